@@ -26,6 +26,8 @@ _DETECT_EVERY_S = 0.33
 _SAME = 0.25
 # If fewer of the joints are visible, the network only guesses.
 _LEAST_SEEN = 0.5
+# The network goes on to see people who have left the image. Head, neck and shoulders are 4 joints.
+_FEWEST_INSIDE = 4
 # Bodies with a smaller radius, in longer sides of the image, are false detections: the detector
 # finds only people with twice this radius and more.
 _SMALLEST = 0.05
@@ -114,7 +116,12 @@ class Person:
         """The body in the next frame, if its motion stays the same."""
         way = self.motion * (self.unseen + 1)
         body = self.body
-        return replace(body, circle=body.circle + way, outline=body.outline + way)
+        return replace(
+            body,
+            circle=body.circle + way,
+            outline=body.outline + way,
+            joints_2d=body.joints_2d + way,
+        )
 
 
 class Followers:
@@ -174,7 +181,7 @@ class Followers:
         self, number: int, expected: dict[int, Body], picture: UInt8[np.ndarray, "h w 3"]
     ) -> None:
         """Find a person at the expected place."""
-        body = self._look(picture, expected[number].circle, [])
+        body = self._look(picture, expected[number].circle, [], expected=expected[number])
         if body is None:
             return
         # The network may jump to somebody in front. The person expected nearest gets the body.
@@ -227,12 +234,14 @@ class Followers:
         circle: Float[np.ndarray, "2 2"],
         in_front: Iterable[Body],
         rough: bool = False,
+        expected: Body | None = None,
     ) -> Body | None:
         """The body in a circle; None if there is none, it is tiny, or most of it is hidden.
 
         Args:
             in_front: people to paint over, because they are in front.
             rough: run the network only once.
+            expected: the body of the previous frame, moved to this one.
         """
         turn, middle = _square(circle)
         square = cv2.warpAffine(
@@ -249,7 +258,8 @@ class Followers:
             _paint(hidden, (other.outline - middle) @ back.T, other.radius / scale)
         square[hidden > 0] = square.mean((0, 1))
         networks = self._networks
-        found = networks.body(square) if rough else networks.body_in_two_looks(square)
+        near = None if expected is None else (expected.joints_2d - middle) @ back.T
+        found = networks.body(square) if rough else networks.body_in_two_looks(square, near)
         if found is None:
             return None
         rows, circle = found
@@ -259,7 +269,9 @@ class Followers:
             return None
         seen = _outside(hidden, rows[:, :2])
         outline = convert(rows[:, :2], MEDIAPIPE_33, METRO_14)
-        if _outside(hidden, outline).mean() < _LEAST_SEEN:
+        in_image = outline @ turn.T + middle
+        inside = ((in_image >= 0) & (in_image < picture.shape[1::-1])).all(-1)
+        if _outside(hidden, outline).mean() < _LEAST_SEEN or inside.sum() < _FEWEST_INSIDE:
             return None
         joints = convert(rows[:, 2:5], MEDIAPIPE_33, METRO_14)
         joints_2d = rows[:, :2] @ turn.T + middle
@@ -270,7 +282,7 @@ class Followers:
             joints_3d,
             np.where(seen, rows[:, 5], 0),
             circle,
-            outline @ turn.T + middle,
+            in_image,
             np.linalg.norm(joints[_STARTS] - joints[_ENDS], axis=-1),
             bool(hidden.any()),
         )

@@ -32,6 +32,7 @@ _MIRRORED = [
     MEDIAPIPE_33.index["_".join({"l": "r", "r": "l"}.get(word, word) for word in joint.split("_"))]
     for joint in MEDIAPIPE_33.joints
 ]
+_LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
 # x and y (px), x, y and z (m, from the middle of the hips) and the visibility (0 to 1) of each
 # landmark; the middle of the hips and the point of the circle around the body toward the head, px.
@@ -108,11 +109,16 @@ class MediaPipe:
         rows = np.column_stack([pixels[:33], world.reshape(39, 3)[:33], expit(points[:33, 3])])
         return rows, pixels[33:]
 
-    def body_in_two_looks(self, picture: UInt8[np.ndarray, "256 256 3"]) -> Found | None:
+    def body_in_two_looks(
+        self,
+        picture: UInt8[np.ndarray, "256 256 3"],
+        expected: Float[np.ndarray, "33 2"] | None = None,
+    ) -> Found | None:
         """The mean of what `body` finds in an image and in the mirrored image.
 
-        This is nearer to the truth than one look. If only one of them finds somebody, it counts; if
-        they differ, because one has confused left and right or sees somebody else, the first does.
+        This is nearer to the truth than one look. If only one of them finds somebody, it counts.
+        They may differ, because one has confused left and right or sees somebody else. Then the one
+        counts that is nearer to the `expected` landmarks (px); without these, the first.
         """
         plain, mirrored = self.body(picture), self.body(np.ascontiguousarray(picture[:, ::-1]))
         if mirrored is None:
@@ -123,8 +129,15 @@ class MediaPipe:
         rows = rows[_MIRRORED]
         if plain is None:
             return rows, circle
-        if np.linalg.norm(plain[0][:, :2] - rows[:, :2], axis=-1).mean() > _ALIKE:
-            return plain
+        apart, exchanged = (
+            np.linalg.norm(plain[0][:, :2] - other[:, :2], axis=-1)
+            for other in (rows, rows[_MIRRORED])
+        )
+        # If only the legs are exchanged, their mean would be between them.
+        if apart.mean() > _ALIKE or exchanged[_LEGS].sum() < apart[_LEGS].sum():
+            near = plain[0][:, :2] if expected is None else expected
+            looks = plain, (rows, circle)
+            return min(looks, key=lambda of: np.linalg.norm(of[0][:, :2] - near, axis=-1).sum())
         return (plain[0] + rows) / 2, (plain[1] + circle) / 2
 
 

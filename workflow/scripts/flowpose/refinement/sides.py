@@ -22,6 +22,9 @@ _STATES = np.array(list(product((False, True), repeat=len(PARTS))))
 _FARTHEST = 0.2
 # Cost of a change of state, so that small gains exchange nothing.
 _CHANGE = 0.4
+# Cost of a frame in which everything is exchanged: estimators are right in most frames. Without it,
+# a single unclear frame could exchange all frames after it.
+_EXCHANGED = 0.03
 # Cost of a frame in which hips and legs are not exchanged together. Without it, nothing would tell
 # which sides of the two belong together.
 _CROSSED = 0.01
@@ -43,7 +46,9 @@ def orders_of(exchanged: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 14"]:
 
 _ORDERS = orders_of(_STATES)
 _HIPS, _LEGS, _ARMS = _STATES.T
-_UNLIKELY = (_HIPS != _LEGS) * (_CROSSED + _HIPS_ALONE * (_HIPS != _ARMS))
+_UNLIKELY = _EXCHANGED * _STATES.mean(1) + (_HIPS != _LEGS) * (
+    _CROSSED + _HIPS_ALONE * (_HIPS != _ARMS)
+)
 # The state of a frame relative to that of another: equal exchanges cancel.
 _RELATIVE = np.array(
     [[int((a ^ b) @ (1 << np.arange(len(PARTS))[::-1])) for b in _STATES] for a in _STATES]
@@ -58,9 +63,6 @@ def exchanged_sides(
     height: float,
 ) -> tuple[Bool[np.ndarray, "T 3"], Bool[np.ndarray, "T 3"]]:
     """Frames in which sides of the detections, and of the 3D pose, are exchanged.
-
-    This finds two consistent labellings, which are mirror images of each other. The one that
-    exchanges fewer frames is returned.
 
     Args:
         detections: px; NaN where there is none.
@@ -80,9 +82,7 @@ def exchanged_sides(
     own = _disagreement(joints, detections, camera, height)[:, _RELATIVE] + _twist(joints)[:, None]
     own += _UNLIKELY[:, None] + _UNLIKELY
     seen, posed = np.divmod(_path(own, by_flow, by_motion), n_states)
-    by_seen, by_pose = _STATES[seen], _STATES[posed]
-    wrong = by_seen.mean() + by_pose.mean() > 1
-    return by_seen ^ wrong, by_pose ^ wrong
+    return _STATES[seen], _STATES[posed]
 
 
 def _left_out(
