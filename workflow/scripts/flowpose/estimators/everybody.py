@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -56,7 +57,6 @@ def find_people(
         InputError: the video is missing, damaged or smaller than the crop, too few frames are used,
             or nobody is in them.
     """
-    # Only the true times of all frames tell which are used: the video is decoded twice.
     times = frame_times(video, fps=fps)
     used = frames_by_time(times, count=None, **frames)
     check_used(video, len(times), len(used), used)
@@ -66,10 +66,12 @@ def find_people(
     with open_video(video, fps=fps) as source:
         view = View.of(source.size, crop, None, aspect=source.aspect)
         check_view(video, source.size, view)
-        decoded = zip(source.pictures(searched), progress(searched), strict=True)
-        pictures = (view.cut(picture) for (_, picture), _ in decoded)
+        decoded = zip_longest(source.pictures(searched), progress(searched))
+        pictures = (view.cut(found[1]) for found, _ in decoded if found)
         seen = list(worked_behind(Followers(networks, _rate(shown)), pictures, threads=1))
-    order = _real_people(seen, shown)
+    # The last frame may have been damaged.
+    times, searched = source.times, searched[: len(seen)]
+    order = _real_people(seen, shown[: len(seen)])
     check(
         len(order) > 0,
         video,

@@ -1,5 +1,6 @@
 """A picture of the people in a video, with their numbers."""
 
+from itertools import islice
 from pathlib import Path
 
 import numpy as np
@@ -24,8 +25,7 @@ def draw_people(
     """
     shown = _frames(people)
     with open_video(video, fps=fps) as source:
-        decoded = source.pictures(range(shown[0], shown[-1] + 1))
-        pictures = {frame: picture for frame, picture in decoded if frame in shown}
+        pictures = dict(islice(source.pictures(shown), len(shown)))
     width, height = people.image_size
     columns = min(len(shown), 3)
     rows = -(-len(shown) // columns)

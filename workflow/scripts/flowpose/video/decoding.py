@@ -5,8 +5,8 @@ import logging
 import re
 import struct
 from collections import deque
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Container, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from fractions import Fraction
 from itertools import chain
 from pathlib import Path
@@ -65,14 +65,19 @@ class Video:
         if first is None:
             raise InputError(f"{path}: no frame of the video can be decoded")
         self._frames = chain([first], self._frames)
-        self.size = _upright(first).shape[1::-1]
+        self.size = _turned((first.width, first.height), first)
         self.aspect = self._aspect(turned=first.rotation % 180 == 90)
         tags = container.metadata | self._stream.metadata
         found = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH, ""))
         self.focal_length = f"{found[1]} mm" if found and float(found[1]) > 0 else None
 
-    def pictures(self, used: range) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
+    def pictures(
+        self, used: Container[int], size: tuple[int, int] | None = None
+    ) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
         """Decode the whole video, to notice if it is truncated.
+
+        Args:
+            size: scale the frames to this width and height, px, in a fast way.
 
         Returns:
             Index and RGB of the frames in `used`.
@@ -92,8 +97,7 @@ class Video:
             self._times.append(time)
             self._duration = frame.duration
             if index in used:
-                picture = _upright(frame)
-                width, height = picture.shape[1::-1]
+                width, height = _turned((frame.width, frame.height), frame)
                 check(
                     (width, height) == self.size,
                     self._path,
@@ -102,12 +106,38 @@ class Video:
                     "cut the video where its size changes",
                 )
                 damaged += [index] if frame.is_corrupt else []
-                yield index, picture
+                yield index, _upright(frame, size)
         if damaged:
             _log.warning("%s: damaged frames: %s", self._path, damaged)
         # Some containers store the times of packets, which may have another order.
         self._times.sort()
         self._check_whole()
+        self._scale_to_fps()
+
+    def read_times(self) -> bool:
+        """Read `times` from the packets of the file instead of decoding them, which is much faster.
+
+        Returns:
+            Whether that was possible: if the file is complete, and each packet is a frame, as in
+            the videos of phones. The video cannot be decoded afterwards.
+        """
+        first = next(self._frames)
+        usual = "mp4" in self._container.format.name and not first.interlaced_frame
+        if not usual or self._stream.codec_context.name not in ("h264", "hevc"):
+            return False
+        n_packets = 0
+        with suppress(av.error.FFmpegError), _opened(self._path) as container:
+            for packet in container.demux(video=0):
+                if packet.pts is not None and packet.size and not packet.is_corrupt:
+                    n_packets += 1
+                    self._times += [] if packet.is_discard else [packet.pts]
+        self._times.sort()
+        if n_packets != self._stream.frames or self._times[:1] != [first.pts]:
+            return False
+        self._scale_to_fps()
+        return True
+
+    def _scale_to_fps(self) -> None:
         span = self._times[-1] - self._times[0]
         if self._fps is not None and span:
             self._unit = (len(self._times) - 1) / (span * Fraction(self._fps))
@@ -239,8 +269,7 @@ def open_video(
         return
     check(Path(path).is_file(), path, "no such video")
     try:
-        # `file:`, as names may have a colon. Tags with invalid text do not matter.
-        container = av.open(f"file:{path}", metadata_errors="replace")
+        container = _opened(path)
     except av.error.FFmpegError as error:
         check_readable(path)
         raise InputError(
@@ -250,14 +279,24 @@ def open_video(
         yield Video(path, container, threads, fps)
 
 
+def _opened(path: Path | str) -> InputContainer:
+    # `file:`, as names may have a colon. Tags with invalid text do not matter.
+    return av.open(f"file:{path}", metadata_errors="replace")
+
+
 def frame_times(
     path: Path | str, threads: int = 1, fps: float | None = None
 ) -> Float[np.ndarray, "F"]:
-    """The time of each frame of a video or folder, s after the first. Decodes the whole video.
+    """The time of each frame of a video or folder, s after the first.
+
+    Unusual videos are decoded for this. Of the others, a last frame may turn out to be damaged.
 
     Raises:
         InputError: as `open_video`, or the video is truncated or damaged.
     """
+    with open_video(path, 1, fps) as video:
+        if isinstance(video, ImageFolder) or video.read_times():
+            return video.times
     with open_video(path, threads, fps) as video:
         deque(video.pictures(range(0)), maxlen=0)
         return video.times
@@ -277,13 +316,19 @@ def _has_all_bytes(path: Path | str) -> bool:
     return 8 < end <= size
 
 
-def _upright(frame: av.VideoFrame) -> UInt8[np.ndarray, "h w 3"]:
-    """RGB of a frame, rotated and mirrored as its file specifies.
+def _turned(size: tuple[int, int], frame: av.VideoFrame) -> tuple[int, int]:
+    """Width and height, exchanged if the frame is shown on its side."""
+    return size[::-1] if frame.rotation % 180 == 90 else size
+
+
+def _upright(frame: av.VideoFrame, size: tuple[int, int] | None) -> UInt8[np.ndarray, "h w 3"]:
+    """RGB of a frame, rotated and mirrored as its file specifies, and scaled to a size.
 
     Apart from mirroring, the result is identical to OpenCV's. That needs the conversion by way of
     BGR, as videos with 10 bits are rounded differently otherwise.
     """
-    bgr = frame.to_ndarray(format="bgr24", interpolation=Interpolation.BICUBIC, threads=1)
+    scaled = frame if size is None else frame.reformat(*_turned(size, frame), threads=1)
+    bgr = scaled.to_ndarray(format="bgr24", interpolation=Interpolation.BICUBIC, threads=1)
     rgb = cv2.cvtColor(bgr, cv2.COLOR_BGR2RGB)
     matrix = frame.side_data.get(Type.DISPLAYMATRIX)
     if matrix is None or frame.rotation % 90:

@@ -20,6 +20,13 @@ from flowpose.storage.whole_files import replacing
 _UNIT = Fraction(1, 240_000)
 # Fast, without visible artefacts. Without B-frames (bf), the container has each frame's duration.
 _OPTIONS = {"preset": "veryfast", "crf": "20", "bf": "0"}
+# A recording with more frames per second than the first is slow motion, and plays with the second.
+_SLOW_MOTION_HZ, _PLAYED_HZ = 90, 30
+
+
+def slowdown(fps: float) -> float:
+    """How many times slower than real time a recording with this frame rate is played."""
+    return fps / _PLAYED_HZ if fps > _SLOW_MOTION_HZ else 1.0
 
 
 class VideoWriter:

@@ -69,7 +69,6 @@ def extract_frames(
     """
     used = used_frames(first, step or 1, count)
     if callable(crop) or any(value is not None for value in (rate, start, end, part)):
-        # This needs the times of all frames, so the video is decoded twice.
         times = frame_times(video, provenance.threads, fps)
         span = {"rate": rate, "start": start, "end": end}
         used = frames_by_time(times, first=first, step=step, count=None, **span)
@@ -105,6 +104,8 @@ def extract_frames(
             frames[-1] = jpeg_round_trip(frame) if jpeg and not source.names else frame
         info = info_of(source)
         check_used(video, info.n_frames, len(index), used)
+        if isinstance(view, FollowingView):
+            view = FollowingView(view.crops[: len(index)], view.size)
         add_header(h5, FramesHeader(np.array(index), source.times[index], info, view))
         h5.attrs["fps"] = source.rate(index)
 

@@ -1,7 +1,7 @@
 """A folder of images instead of a video."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -38,8 +38,10 @@ class ImageFolder:
             film_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH)
         self.focal_length = f"{film_mm} mm" if film_mm else None
 
-    def pictures(self, used: range) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
-        """Index and RGB of the frames in `used`.
+    def pictures(
+        self, used: Container[int], size: tuple[int, int] | None = None
+    ) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
+        """Index and RGB of the frames in `used`, scaled to a size if there is one.
 
         Raises:
             InputError: an image cannot be read, or is of another size than the first.
@@ -55,7 +57,10 @@ class ImageFolder:
                 f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}",
                 "all images of a folder must be of one size",
             )
-            yield index, picture
+            yield (
+                index,
+                picture if size is None else np.array(Image.fromarray(picture).resize(size)),
+            )
 
     @property
     def times(self) -> Float[np.ndarray, "F"]:
