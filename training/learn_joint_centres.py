@@ -3,52 +3,56 @@
     python training/learn_joint_centres.py FOLDER... [--person FOLDER...]
 
 Each FOLDER has the results of a sequence with ground truth, whose first estimate is MediaPipe's.
-Several views of the same person follow one `--person`, so that each person counts once. The output
-is OFFSETS of workflow/scripts/flowpose/pose/joint_centres.py. Those there were learned from five
-people: the demo's man (cam01, cam03 and cam04 of config/evidence.yaml), "walk", "stool", a man who
-sits down and a man who hops.
+Several views of the same person follow one `--person`, so that each person counts once.
+
+This writes workflow/scripts/flowpose/pose/joint_centres.npz. It also prints the errors of each
+person's refined pose with a map that has learned only from the others, with and without the network
+for the depth (docs/lifter.md).
 """
 
 import argparse
 import sys
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
+import pandas as pd
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
+from flowpose.flow.field_file import open_flows
+from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
-from flowpose.pose.joint_centres import OFFSETS, trunk
+from flowpose.pose.joint_angles import joint_angles
+from flowpose.pose.joint_centres import FILE, Map, N, features, joint_centres, trunk
 from flowpose.pose.keypoint_file import read_keypoints
-from flowpose.pose.lifted import lifted
-from flowpose.pose.placing import place, turned_toward
 from flowpose.pose.pose_file import read_pose
-from flowpose.pose.skeletons import HIPS, METRO_14
+from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
 from flowpose.pose.truth_file import read_truth
+from flowpose.refinement.start import scale_to_height
 from flowpose.video.frames_file import read_header
 
-# The body's part of an offset and the camera's are found in turns.
-TURNS = 30
+# The strength of the ridge regression, and what is added to the spread of each feature.
+RIDGE, LEAST_SPREAD = 3.0, 0.05
+KNEES = [METRO_14.index["r_knee"], METRO_14.index["l_knee"]]
+# Estimated and true joints of a view, (n, 14, 3), m.
+Pair = tuple[np.ndarray, np.ndarray]
 
 
-def read_view(folder: Path) -> tuple[np.ndarray, np.ndarray]:
-    """Axes of the trunk (n, 3, 3), and the true minus the estimated joints (n, 14, 3).
-
-    Each true pose is first fitted to the estimated one by a similarity. The unit is the trunk.
-    """
+def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]:
+    """The pose that a map gets, and the refined pose, in the frames with ground truth."""
     estimate, keypoints = read_pose(folder / "pose_0.h5"), read_keypoints(folder / "keypoints.h5")
     header, truth = read_header(folder / "pose_0.h5"), read_truth(folder / "truth.h5").joints_3d
-    camera, seen, weights = Camera.of(header), keypoints.known(), keypoints.confidence
-    joints = estimate.joints_3d - estimate.joints_3d[:, HIPS].mean(1, keepdims=True)
-    joints = lifted(seen, weights, camera, header.time, joints)
-    joints = turned_toward(joints, place(joints, seen, weights, camera))
-    limbs = slice(0, 12)
-    known = np.isfinite(truth[:, limbs]).all((1, 2)) & estimate.estimated
-    axes, length = trunk(joints[known])
-    away = np.zeros_like(joints[known])
-    for t, (found, true) in enumerate(zip(joints[known], truth[known], strict=True)):
-        away[t, limbs] = similar(true[limbs], found[limbs]) - found[limbs]
-    return axes, away / length[:, None]
+    with (
+        open_flows(folder / "flow_0.h5") as flow,
+        patch("flowpose.method.refine.joint_centres", side_effect=correct) as used,
+    ):
+        given = estimate, keypoints, flow, Camera.of(header), header.time
+        pose = refine(*given, misses=flow.misses, network=network).pose
+    known = np.isfinite(truth[:, :N]).all((1, 2)) & estimate.estimated
+    return (used.call_args.args[0][known], truth[known]), (pose.in_space[known], truth[known])
 
 
 def similar(points: np.ndarray, to: np.ndarray) -> np.ndarray:
@@ -59,28 +63,40 @@ def similar(points: np.ndarray, to: np.ndarray) -> np.ndarray:
     return (sizes @ signs) / (a**2).sum() * a @ (u * signs) @ v + to.mean(0)
 
 
-def learn(people: list[list[tuple[np.ndarray, np.ndarray]]]) -> dict[str, np.ndarray]:
-    """The mean offsets, in which each person counts once."""
-    offsets = {name: np.zeros(4) for name in OFFSETS}
-    weights = [1 / len(views) for views in people for _ in views for _ in "lr"]
-    for _ in range(TURNS):
-        for name in OFFSETS:
-            body, depth = [], []
-            for axes, away in (view for views in people for view in views):
-                for side, sign in (("l", 1), ("r", -1)):
-                    off = away[:, METRO_14.index[f"{side}_{name}"]]
-                    rest = off - [0, 0, offsets[name][3]]
-                    body.append(np.einsum("tij,tj->ti", axes, rest).mean(0) * [sign, 1, 1])
-                    own = (offsets[name][:3] * [sign, 1, 1]) @ axes
-                    depth.append((off - own)[:, 2].mean())
-            offsets[name] = np.append(
-                np.average(body, axis=0, weights=weights), np.average(depth, weights=weights)
-            )
-    return offsets
+def learn(people: list[list[Pair]]) -> Map:
+    """The map for the views of some people, and for their mirror images."""
+    x, y, weights = [], [], []
+    for views in people:
+        mirrored = [[of[:, MIRRORED] * [-1, 1, 1] for of in view] for view in views]
+        for found, true in [*views, *mirrored]:
+            axes, length = trunk(found)
+            fitted = found.copy()
+            fitted[:, :N] = [*map(similar, true[:, :N], found[:, :N])]
+            # A similarity shrinks what does not fit, but the map must not change a person's size.
+            middle = fitted[:, :N].mean(1, keepdims=True)
+            larger = scale_to_height(fitted, 1.0) / scale_to_height(found, 1.0)
+            away = (middle + larger * (fitted - middle) - found)[:, :N]
+            x.append(features(found))
+            y.append((away @ axes.swapaxes(1, 2)).reshape(len(found), -1) / length)
+            weights.append(np.full(len(found), 1 / (2 * len(people) * len(views) * len(found))))
+    x, y, weights = map(np.concatenate, (x, y, weights))
+    mean, offsets = weights @ x, weights @ y
+    spread = np.sqrt(weights @ (x - mean) ** 2) + LEAST_SPREAD
+    x = (x - mean) / spread
+    matrix = weights * x.T @ x + RIDGE * np.eye(x.shape[1])
+    return Map(mean, spread, offsets, np.linalg.solve(matrix, weights * x.T @ (y - offsets)))
+
+
+def errors(found: np.ndarray, true: np.ndarray) -> list[float]:
+    """MPJPE and PA-MPJPE of the limbs' joints, mm, and the error of the knees' flexion, degrees."""
+    knees = (joint_angles(found)["flexion"] - joint_angles(true)["flexion"])[:, KNEES]
+    found, true = (of[:, :N] - of[:, HIPS].mean(1, keepdims=True) for of in (found, true))
+    both = np.array([found, [*map(similar, found, true)]])
+    return [*(1000 * np.linalg.norm(both - true, axis=-1).mean((1, 2))), np.abs(knees).mean()]
 
 
 def main() -> None:
-    """Print the offsets."""
+    """Write the map, and print the errors of people who were left out."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )
@@ -88,8 +104,25 @@ def main() -> None:
     parser.add_argument("--person", type=Path, nargs="+", action="append", default=[])
     arguments = parser.parse_args()
     people = [[folder] for folder in arguments.folders] + arguments.person
-    for name, offset in learn([[read_view(view) for view in views] for views in people]).items():
-        print(f'    "{name}": ({", ".join(f"{value:.3f}" for value in offset)}),')
+    if len(people) < 2:
+        parser.error("at least two people are needed")
+    table = {}
+    for name, network in (("MediaPipe", False), ("network", True)):
+        pairs = [[refined(view, network, np.copy)[0] for view in views] for views in people]
+        maps = [learn(pairs[:n] + pairs[n + 1 :]) for n in range(len(people))]
+        for column, corrections in (
+            (name, [np.copy] * len(people)),
+            (f"{name} and map", [partial(joint_centres, learned=of) for of in maps]),
+        ):
+            rows = [
+                np.mean([errors(*refined(view, network, correct)[1]) for view in views], axis=0)
+                for views, correct in zip(people, corrections, strict=True)
+            ]
+            rows.append(np.mean(rows, axis=0))
+            table[column] = ["{:.0f} / {:.0f} / {:.1f}".format(*row) for row in rows]
+    np.savez(FILE, **vars(learn(pairs)))
+    print("MPJPE (mm) / PA-MPJPE (mm) / knee (degrees)")
+    print(pd.DataFrame(table, [*(views[0].name for views in people), "mean"]).to_markdown())
 
 
 if __name__ == "__main__":

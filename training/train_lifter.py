@@ -30,11 +30,14 @@ from flowpose.pose.lifting import (  # noqa: E402
     features,
     in_pointing_camera,
 )
+from flowpose.runtime.devices import precision_on  # noqa: E402
 
 # This person's clips are for the tests alone.
 HELD_BACK = "07"
 BATCH, WIDTH, N_BLOCKS, RATE = 512, 512, 2, 2e-3
 CLIP_RATE = 30
+# With bfloat16, the training takes half as long.
+FAST = precision_on(torch.device("cpu"), "auto") == "fast"
 N_MOMENTS, NOW = len(MOMENTS_S), int(np.argmin(np.abs(MOMENTS_S)))
 # From the trunk outward.
 LEGS, ARMS = ((2, 1, 0), (3, 4, 5)), ((8, 7, 6), (9, 10, 11))
@@ -60,27 +63,26 @@ class Clips:
         weight = np.minimum(self.n_frames, 15 * CLIP_RATE)
         self.weight = weight / weight.sum()
 
-    def draw(
-        self, rng: np.random.Generator, n: int, cut: float
-    ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-        """Joints (n, moments, 12, 3) at any speed, which moments exist, and the body's lengths.
+    def draw(self, rng: np.random.Generator, moments: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Joints (n, moments, 12, 3) at any speed, and the lengths of these bodies.
 
         Args:
-            cut: part of the examples that may be near the ends of a clip.
+            moments: (n, moments) s.
         """
+        n = len(moments)
         clip = rng.choice(len(self.n_frames), n, p=self.weight)
         last = self.n_frames[clip] - 1
-        pace = CLIP_RATE * rng.uniform(0.75, 1.35, n)
-        margin = np.where(rng.random(n) < cut, 0, np.minimum(MOMENTS_S[-1] * pace, last / 2))
+        pace = CLIP_RATE * rng.uniform(0.7, 1.4, n)
+        # Some people move very slowly, or hold a pose.
+        pace *= np.where(rng.random(n) < 0.2, rng.random(n) ** 2, 1)
+        margin = np.minimum(MOMENTS_S[-2] * pace, last / 2)
         now = margin + rng.random(n) * (last - 2 * margin)
-        frame = now[:, None] + pace[:, None] * MOMENTS_S
-        exists = (frame >= 0) & (frame <= last[:, None])
-        frame = np.clip(frame, 0, last[:, None] - 1e-3)
+        frame = np.clip(now[:, None] + pace[:, None] * moments, 0, last[:, None] - 1e-3)
         before = frame.astype(int)
         part = (frame - before).astype(np.float32)[..., None, None]
         before += self.start[clip][:, None]
         joints = (1 - part) * self.joints[before] + part * self.joints[before + 1]
-        return joints, exists, self.lengths[clip]
+        return joints, self.lengths[clip]
 
 
 def lengths(joints: np.ndarray) -> np.ndarray:
@@ -130,20 +132,77 @@ def trunk_axes(joints: np.ndarray) -> np.ndarray:
     return np.stack([left, up, np.cross(left, up)], -2)
 
 
-def people(rng: np.random.Generator, clips: Clips, n: int) -> tuple[np.ndarray, np.ndarray]:
-    """Joints (n, moments, 12, 3) of people with other bodies and postures, and which moments exist.
+def video_moments(rng: np.random.Generator, n: int) -> np.ndarray:
+    """The moments (n, moments) that the network sees, s. Some are near the ends of a video."""
+    before, after = np.where(rng.random((2, n, 1)) < 0.2, rng.uniform(0, 0.8, (2, n, 1)), 1)
+    return np.clip(MOMENTS_S, -before, after).astype(np.float32)
+
+
+def straightened(thigh: np.ndarray, shank: np.ndarray, by: np.ndarray) -> list[np.ndarray]:
+    """Thigh and shank (..., 3) of a knee that is less bent: by up to `by` if it is nearly straight.
+
+    In the clips, the knees of people who stand are bent by about 20 degrees, real ones by about 5.
+    """
+    sizes = [np.linalg.norm(bone, axis=-1, keepdims=True) for bone in (thigh, shank)]
+    along, out = ((thigh / sizes[0] + sign * shank / sizes[1]) / 2 for sign in (1, -1))
+    old = np.arcsin(np.clip(np.linalg.norm(out, axis=-1, keepdims=True), 1e-4, 0.999))
+    new = np.maximum(old - by / 2 * np.maximum(np.cos(2 * old), 0), old / 8)
+    along, out = along * np.cos(new) / np.cos(old), out * np.sin(new) / np.sin(old)
+    return [sizes[0] * (along + out), sizes[1] * (along - out)]
+
+
+def exercising(rng: np.random.Generator, joints: np.ndarray, moments: np.ndarray) -> np.ndarray:
+    """The same people, but they squat, sit, lunge, bow or lift a leg, which few clips show.
+
+    Legs and trunk move between standing and a random posture. The arms move as before.
+    """
+    n = len(joints)
+    phase = rng.uniform(0, 2 * np.pi, (n, 1)) + rng.uniform(0, 4, (n, 1)) * moments
+
+    def deep(shift: np.ndarray | float = 0.0) -> np.ndarray:
+        return np.clip(0.55 + 0.7 * np.cos(phase + shift), 0, 1)
+
+    def limb(forward: np.ndarray, outward: np.ndarray) -> np.ndarray:
+        flat = np.cos(outward)
+        return np.stack([np.sin(outward), -flat * np.cos(forward), flat * np.sin(forward)], -1)
+
+    hips = joints[:, :, [2, 3]].mean(2, keepdims=True)
+    old = (joints - hips) @ np.swapaxes(trunk_axes(joints), -1, -2)
+    lean = 0.06 * normal(rng, n, 1) + rng.uniform(-0.15, 1, (n, 1)) * deep(0.6 * normal(rng, n, 1))
+    new = old @ np.swapaxes(rotations(lean[..., None] * [1, 0, 0]), -1, -2)
+    # Radians: how far thigh and shank point forward, and outward.
+    both = rng.uniform([0.7, -0.7, -0.05, -0.15], [1.9, 0.2, 0.45, 0.15], (n, 1, 4))
+    apart, alone = rng.uniform(-0.03, 0.17, (n, 1)), rng.random((n, 1, 1)) < 0.3
+    for (hip, knee, ankle), side in zip(LEGS, (-1, 1), strict=True):
+        own = rng.uniform([-0.4, -1.7, -0.1, -0.2], [1.6, 0.4, 0.5, 0.3], (n, 1, 4))
+        own *= rng.random((n, 1, 1)) < 0.7
+        angles = np.where(alone, own, both) * deep()[..., None] + 0.05 * normal(rng, n, 1, 4)
+        thigh, shank, thigh_out, shank_out = np.moveaxis(angles, -1, 0)
+        shank = np.clip(shank - 0.08, thigh - 2.4, thigh)
+        for start, end, way in (
+            (hip, knee, limb(thigh, side * (apart + thigh_out))),
+            (knee, ankle, limb(shank, side * (apart + shank_out))),
+        ):
+            length = np.linalg.norm(old[:, :, end] - old[:, :, start], axis=-1, keepdims=True)
+            new[:, :, end] = new[:, :, start] + length * way
+    return new - new[:, :, [0, 5]].mean(2, keepdims=True)
+
+
+def people(rng: np.random.Generator, clips: Clips, moments: np.ndarray) -> np.ndarray:
+    """Joints (n, moments, 12, 3) of people with other bodies and postures.
 
     Half of them move their arms as somebody else does. Trunk and limbs are turned a little, by the
     same angles at all moments.
     """
-    old, exists, old_lengths = clips.draw(rng, n, cut=0.2)
+    n = len(moments)
+    old, old_lengths = clips.draw(rng, moments)
     new_lengths = LEG_M * PROPORTIONS * np.exp(0.06 * normal(rng, n, 7))
     shank, thigh, hips, trunk, shoulders, upper_arm, forearm = (new_lengths / old_lengths).T[
         ..., None, None
     ]
     arms = old[:, :, [7, 6, 10, 11]] - old[:, :, [8, 7, 9, 10]]
     some = n // 2
-    other, _, other_lengths = clips.draw(rng, some, cut=0)
+    other, other_lengths = clips.draw(rng, moments[:some])
     others = other[:, :, [7, 6, 10, 11]] - other[:, :, [8, 7, 9, 10]]
     turn = np.swapaxes(trunk_axes(old[:some]), -1, -2) @ trunk_axes(other)
     longer = (old_lengths[:some] / other_lengths)[:, None, [5, 6, 5, 6], None]
@@ -160,19 +219,23 @@ def people(rng: np.random.Generator, clips: Clips, n: int) -> tuple[np.ndarray, 
     chest = pelvis + turned((chest - pelvis) * trunk, bend)
     half = turned((old[:, :, 9] - old[:, :, 8]) / 2 * shoulders, bend)
     joints[:, :, 8], joints[:, :, 9] = chest - half, chest + half
+    straighter = rng.uniform(0.05, 0.35, (n, 1, 1)).astype(np.float32)
     for root, middle, end in LEGS:
-        turn = rotations(0.11 * normal(rng, n, 3))
+        turn = rotations(0.08 * normal(rng, n, 3))
         upper, lower = old[:, :, middle] - old[:, :, root], old[:, :, end] - old[:, :, middle]
+        upper, lower = straightened(upper, lower, straighter)
         joints[:, :, middle] = joints[:, :, root] + turned(upper * thigh, turn)
         joints[:, :, end] = joints[:, :, middle] + turned(lower * shank, turn)
     for i, (root, middle, end) in enumerate(ARMS):
         turn = rotations(0.22 * normal(rng, n, 3)) @ bend
         upper, lower = arms[:, :, 2 * i], arms[:, :, 2 * i + 1]
         joints[:, :, middle] = joints[:, :, root] + turned(upper * upper_arm, turn)
+        turn = rotations(0.2 * normal(rng, n, 3)) @ turn
         joints[:, :, end] = joints[:, :, middle] + turned(lower * forearm, turn)
+    joints[::4] = exercising(rng, joints[::4], moments[::4])
     flip = rng.random(n) < 0.5
     joints[flip] = joints[flip][:, :, MIRROR] * np.array([-1, 1, 1], np.float32)
-    return joints, exists
+    return joints
 
 
 def cameras(rng: np.random.Generator, n: int) -> np.ndarray:
@@ -180,15 +243,16 @@ def cameras(rng: np.random.Generator, n: int) -> np.ndarray:
     usual = 0.12 + 0.15 * normal(rng, n)
     pitch = np.where(rng.random(n) < 0.7, usual, rng.uniform(-0.3, 0.6, n))
     yaw, roll, zero = rng.uniform(-np.pi, np.pi, n), 0.08 * normal(rng, n), np.zeros(n)
+    # To the camera, people who lie or stand on their hands look like this.
+    roll = np.where(rng.random(n) < 0.06, rng.uniform(-np.pi, np.pi, n), roll)
     turns = [(zero, zero, roll), (pitch, zero, zero), (zero, yaw, zero)]
     around_z, around_x, around_y = (rotations(np.stack(turn, -1)) for turn in turns)
     # From y up to y down and z forward.
     return np.array([[1], [-1], [-1]], np.float32) * (around_z @ around_x @ around_y)
 
 
-def confidences(rng: np.random.Generator, exists: np.ndarray) -> np.ndarray:
+def confidences(rng: np.random.Generator, n: int) -> np.ndarray:
     """Confidence (n, moments, 12): in some examples, some joints are hidden, or never found."""
-    n = len(exists)
     seen = 1 - 0.1 * rng.random((n, N_MOMENTS, 12), np.float32)
     hidden = (rng.random((n, 1, 12)) < 0.25) & (rng.random((n, 1, 1)) < 0.3)
     first = rng.integers(0, N_MOMENTS, (n, 1, 12))
@@ -198,7 +262,7 @@ def confidences(rng: np.random.Generator, exists: np.ndarray) -> np.ndarray:
     hidden = hidden & (first <= moment) & (moment < end)
     seen = np.where(hidden, rng.random((n, 1, 12), np.float32), seen)
     lacking = (rng.random((n, 1, 12)) < 0.15) & (rng.random((n, 1, 1)) < 0.1)
-    return np.where(lacking | ~exists[..., None], 0, seen).astype(np.float32)
+    return np.where(lacking, 0, seen).astype(np.float32)
 
 
 def errors_in_image(rng: np.random.Generator, seen: np.ndarray) -> np.ndarray:
@@ -208,7 +272,6 @@ def errors_in_image(rng: np.random.Generator, seen: np.ndarray) -> np.ndarray:
     errors = 0.012 * (0.8 * noise[:, 1:] + 0.6 * noise[:, :-1]) * (7 - 6 * seen[..., None])
     jumps = rng.random(seen.shape) < 0.004
     errors += 0.15 * jumps[..., None] * normal(rng, *errors.shape)
-    # Moments outside a clip count as hidden, too. So `lift` never shows the network such moments.
     worst = 1 - seen.min(1, keepdims=True)[..., None]
     return errors + 0.05 * worst * normal(rng, n, 1, 12, 2)
 
@@ -250,7 +313,7 @@ def exchanged_sides(rng: np.random.Generator, n: int) -> np.ndarray:
 
 def examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tensor, Tensor]:
     """What the network sees of people (n, features), and their poses (n, 12, 3), m."""
-    joints, exists = people(rng, clips, n)
+    joints = people(rng, clips, video_moments(rng, n))
     # The camera stands still, or it goes with the person.
     follows = (rng.random(n) < 0.25)[:, None, None]
     joints -= np.where(follows, joints.mean(2), joints[:, NOW].mean(1)[:, None])[:, :, None]
@@ -261,11 +324,11 @@ def examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tensor, Te
     detected = (joints + beside) @ to_camera
     detected[..., 2] = np.maximum(detected[..., 2] + away[:, None, None], 0.3)
     joints = joints @ to_camera
-    seen = confidences(rng, exists)
+    seen = confidences(rng, n)
     detected[..., :2] += errors_in_image(rng, seen)
     points, turn = in_pointing_camera(detected / detected[..., 2:], seen)
     joints = joints @ np.swapaxes(turn, -1, -2)
-    depths = np.where(exists[..., None], other_estimate(rng, joints), np.nan)
+    depths = other_estimate(rng, joints)
     pose = joints[:, NOW] - joints[:, NOW].mean(1, keepdims=True)
     pose *= (AVERAGE_SIZE_M / body_size(pose))[:, None, None]
     # The pose has left and right as the detector has them in this frame.
@@ -324,7 +387,8 @@ def batches(rng: np.random.Generator, clips: Clips, n: int) -> Iterator[tuple[Te
 
 def distances(network: Network, x: Tensor, pose: Tensor) -> tuple[Tensor, Tensor]:
     """Distances to the true joints (n, 12), m, and the loss of the expected ones."""
-    joints, log_error = network(x)
+    with torch.autocast("cpu", enabled=FAST):
+        joints, log_error = (output.float() for output in network(x))
     distance = (joints - pose).norm(dim=-1)
     # The likelihood in an exponential distribution. It does not move the joints.
     surprise = distance.detach() * torch.exp(-log_error) + log_error
@@ -367,7 +431,7 @@ def save(network: Network, path: Path) -> None:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--steps", type=int, default=9_000)
+    parser.add_argument("--steps", type=int, default=50_000)
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument(
         "--output", type=Path, default=ROOT / "workflow/scripts/flowpose/pose/lifting.npz"

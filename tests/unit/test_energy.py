@@ -204,7 +204,7 @@ def test_changes_of_velocity_are_those_of_a_tenth_of_a_second(body):
     variables[:, -1] += -TIME + 5 * TIME**2 / 2
     found = energy.state(variables, Rotation.identity()).residuals["smoothness"]
     np.testing.assert_allclose(found[:, 3 * WRIST], 3 * 0.1**2 / BEND_M)
-    np.testing.assert_allclose(found[:, -1], 5 * 0.1**2 / HIPS_BEND_M)
+    np.testing.assert_allclose(found[:, -1], 5 * 0.1**2 / HIPS_BEND_M[2])
     assert np.count_nonzero(np.abs(found) > 1e-9) == 2 * (T - 2)
 
 

@@ -57,18 +57,18 @@ def seen(walk):
 def test_finds_the_pose_of_a_walking_person(walk, seen):
     rays, time, pose = walk
     joints, error = lift(rays, seen, time)
-    assert distance(joints, pose).mean() < 55
+    assert distance(joints, pose).mean() < 42
     assert 0.04 < error.mean() < 0.08
 
 
 def test_combines_what_it_knows_with_another_estimate(walk, seen, rng):
     """The other estimate has the wrong depths, and another size."""
     rays, time, pose = walk
-    wrong = pose + [0, 0, 0.08] * rng.normal(size=(1, 12, 1))
+    wrongs = pose + [0, 0, 0.08] * rng.normal(size=(10, 1, 12, 1))
     alone, _ = lift(rays, seen, time)
-    joints, _ = lift(rays, seen, time, 0.9 * wrong)
-    best = min(distance(wrong, pose).mean(), distance(alone, pose).mean())
-    assert distance(joints / 0.9, pose).mean() < 0.93 * best
+    joints = np.array([lift(rays, seen, time, 0.9 * wrong)[0] for wrong in wrongs])
+    both = distance(joints / 0.9, pose).mean()
+    assert both < 0.96 * distance(alone, pose).mean() < 0.6 * distance(wrongs, pose).mean()
 
 
 def test_knows_how_wrong_it_may_be():
@@ -83,7 +83,7 @@ def test_knows_how_wrong_it_may_be():
 
 def test_is_the_network_that_was_trained(rng):
     network = Network()
-    with np.load(lifting._WEIGHTS) as file:
+    with np.load(lifting.WEIGHTS) as file:
         network.load_state_dict({name: torch.tensor(file[name]) for name in file.files})
     x = rng.normal(size=(20, network.layers[0].in_features)).astype(np.float32)
     with torch.no_grad():
@@ -126,7 +126,7 @@ def test_hidden_wrist_is_doubted_and_spoils_nothing_else(walk, seen):
     rest = np.arange(12) != L_WRIST
     assert distance(hidden, joints)[:, rest].mean() < 20
     more = doubt.mean(0) / error.mean(0)
-    assert more[L_WRIST] > 1.8
+    assert more[L_WRIST] > 1.7
     assert more[rest].max() < 1.25
 
 

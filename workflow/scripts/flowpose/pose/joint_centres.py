@@ -1,35 +1,61 @@
-"""From MediaPipe's landmarks to the centres of joints."""
+"""From MediaPipe's landmarks to the centres of joints, by a linear map that knows the pose."""
+
+from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.npz.plain import read_npz
 from flowpose.pose.skeletons import HIPS, METRO_14
 
-# How far the centre of a joint is from MediaPipe's landmark, in lengths of the trunk: outward, up
-# and forward along the axes of the trunk, and away from the camera.
-# training/learn_joint_centres.py has learned these from five people.
-OFFSETS = {
-    "hip": (0.004, -0.019, 0.022, 0.013),
-    "shoulder": (0.010, -0.001, 0.020, -0.052),
-    "elbow": (0.050, -0.036, -0.026, 0.004),
-    "wrist": (0.014, -0.009, -0.017, 0.064),
-}
+# training/learn_joint_centres.py has learned it from five people.
+FILE = Path(__file__).with_suffix(".npz")
+# The map does not know neck and head, the last two joints.
+N = 12
+# Poses unlike those that it learned from, such as a handstand, must not get large corrections.
+_MOST_DEVIATIONS = 2.5
 
 
-def joint_centres(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 14 3"]:
-    """A pose of MediaPipe with corrected hips, shoulders, elbows and wrists.
+@dataclass(frozen=True)
+class Map:
+    """A linear regression from the `features` of a pose to the offsets of its joints.
 
-    Knees and ankles stay as they are, or the angle of the knee would suffer.
+    Attributes:
+        mean: of the features.
+        spread: their standard deviation.
+        offsets: the mean offsets, in the axes and in lengths of the trunk.
+        slopes: how they change with the standardised features.
+    """
+
+    mean: Float[np.ndarray, "45"]
+    spread: Float[np.ndarray, "45"]
+    offsets: Float[np.ndarray, "36"]
+    slopes: Float[np.ndarray, "45 36"]
+
+
+def features(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 45"]:
+    """The joints in the axes and in lengths of the trunk, and these axes in those of the camera."""
+    axes, length = trunk(joints)
+    own = (joints[:, :N] - joints[:, HIPS].mean(1, keepdims=True)) @ axes.swapaxes(1, 2)
+    return np.hstack([own.reshape(-1, 3 * N) / length, axes.reshape(-1, 9)])
+
+
+def joint_centres(
+    joints: Float[np.ndarray, "T 14 3"], learned: Map | None = None
+) -> Float[np.ndarray, "T 14 3"]:
+    """A pose of MediaPipe with corrected joints.
 
     Args:
         joints: METRO_14, m, in the axes of the camera.
+        learned: None: the map in FILE.
     """
+    learned = learned or Map(**read_npz(FILE))
     axes, length = trunk(joints)
+    unusual = (features(joints) - learned.mean) / learned.spread
+    offsets = learned.offsets + unusual.clip(-_MOST_DEVIATIONS, _MOST_DEVIATIONS) @ learned.slopes
     centres = joints.copy()
-    for name, (outward, up, forward, away) in OFFSETS.items():
-        for side, sign in (("l", 1), ("r", -1)):
-            offset = np.array([sign * outward, up, forward]) @ axes + [0, 0, away]
-            centres[:, METRO_14.index[f"{side}_{name}"]] += length * offset
+    centres[:, :N] += (length * offsets).reshape(-1, N, 3) @ axes
     shoulders = [METRO_14.index["r_shoulder"], METRO_14.index["l_shoulder"]]
     neck = METRO_14.index["neck"]
     # The head moves with the neck.

@@ -1,16 +1,19 @@
 """The pose that a network sees in 2D joints, with all joints of METRO_14."""
 
+from pathlib import Path
+
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.pose.camera import Camera
-from flowpose.pose.lifting import lift
+from flowpose.pose.lifting import WEIGHTS, lift
 from flowpose.pose.skeletons import HEAD_ABOVE_NECK, HIPS, METRO_14
 
 # The network does not know neck and head, the last two joints.
 _N = 12
-# The usual error of MediaPipe's joints, m.
-_ESTIMATE_M = 0.08
+# If the network expects this error, m, MediaPipe's joint counts as much as its own. This is more
+# than MediaPipe's usual error, because the network has already used MediaPipe's depths.
+_ESTIMATE_M = 0.15
 _NECK, _SHOULDERS = METRO_14.index["neck"], [METRO_14.index[f"{side}_shoulder"] for side in "rl"]
 
 
@@ -20,6 +23,7 @@ def lifted(
     camera: Camera,
     time: Float[np.ndarray, "T"],
     estimate: Float[np.ndarray, "T 14 3"] | None = None,
+    network: Path | str = WEIGHTS,
 ) -> Float[np.ndarray, "T 14 3"]:
     """A person's pose by a network that has learned from motion capture how people move.
 
@@ -30,16 +34,17 @@ def lifted(
         estimate: an estimate to correct, m, in the axes of a camera that points at the person.
             Without one, the person gets the size of an average adult, and joints that were not
             detected in some frames are interpolated.
+        network: the file with its weights.
 
     Returns:
         M, relative to the hips, in the axes of a camera that points at the person.
     """
     rays = np.pad(camera.rays(detections[:, :_N]), ((0, 0), (0, 0), (0, 1)), constant_values=1)
     if estimate is None:
-        joints, _ = lift(*_without_gaps(rays, weights[:, :_N], time), time)
+        joints, _ = lift(*_without_gaps(rays, weights[:, :_N], time), time, None, network)
     else:
         known = estimate[:, :_N] - estimate[:, :_N].mean(1, keepdims=True)
-        joints, error = lift(rays, weights[:, :_N], time, estimate[:, :_N])
+        joints, error = lift(rays, weights[:, :_N], time, estimate[:, :_N], network)
         # Both poses count by how sure they are.
         part = _ESTIMATE_M**2 / (_ESTIMATE_M**2 + error**2)
         joints = known + part[..., None] * (joints - known)

@@ -13,6 +13,8 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.errors import check
+from flowpose.npz.plain import read_npz
 from flowpose.pose.skeletons import LENGTH_BONES, MIRRORED
 
 # The moments at which the network sees the joints, s from the frame whose pose it tells.
@@ -23,7 +25,7 @@ AVERAGE_SIZE_M = 4.55
 _STARTS, _ENDS = np.array([bone for bone in LENGTH_BONES if max(bone) < len(MIRROR)]).T
 # The network gets depths in this unit, m. They are then as large as its other numbers.
 _DEPTH_UNIT_M = 0.25
-_WEIGHTS = Path(__file__).with_suffix(".npz")
+WEIGHTS = Path(__file__).with_suffix(".npz")
 
 
 def lift(
@@ -31,6 +33,7 @@ def lift(
     confidence: Float[np.ndarray, "T 12"],
     time: Float[np.ndarray, "T"],
     estimate: Float[np.ndarray, "T 12 3"] | None = None,
+    network: Path | str = WEIGHTS,
 ) -> tuple[Float[np.ndarray, "T 12 3"], Float[np.ndarray, "T 12"]]:
     """A person's pose in each frame of a video.
 
@@ -42,11 +45,15 @@ def lift(
         estimate: poses from another estimator, for example MediaPipe, to combine with the
             network's knowledge; m, in the axes of a camera that points at the person. NaN in
             frames without a pose; at least one needs one.
+        network: the file with the weights, from training/train_lifter.py.
 
     Returns:
         The joints around their middle in the axes of a camera that points at the person, m; the
         person has the size of `estimate`, or that of an average adult. And the distance to the
         true joint that the network expects, m.
+
+    Raises:
+        InputError: the file does not have the weights of this network.
     """
     found = np.isfinite(rays).all(-1)
     seen = np.where(found, confidence, 0).astype(np.float32)
@@ -59,9 +66,9 @@ def lift(
         size = float(np.median(body_size(estimate[known])))
         depth = estimate[known][..., 2:] * (AVERAGE_SIZE_M / size)
         depths = _at_moments(time, time[known], depth, np.ones(depth.shape[:2]))[0][..., 0]
-    joints, error = _network(features(points, seen, depths))
+    joints, error = _network(features(points, seen, depths), network)
     mirrored = features(points[:, :, MIRROR] * [-1, 1], seen[:, :, MIRROR], depths[:, :, MIRROR])
-    joints_2, error_2 = _network(mirrored)
+    joints_2, error_2 = _network(mirrored, network)
     joints = (joints + joints_2[:, MIRROR] * [-1, 1, 1]) / 2
     scale = size / AVERAGE_SIZE_M
     return scale * joints, scale * (error + error_2[:, MIRROR]) / 2
@@ -138,18 +145,22 @@ def _at_moments(
 
 
 @cache
-def _layers() -> list[tuple[Float[np.ndarray, "outputs inputs"], Float[np.ndarray, "outputs"]]]:
+def _layers(
+    file: Path | str,
+) -> list[tuple[Float[np.ndarray, "outputs inputs"], Float[np.ndarray, "outputs"]]]:
     """The weights and biases of the network's layers."""
-    with np.load(_WEIGHTS) as file:
-        arrays = [file[name].astype(np.float32) for name in file.files]
+    arrays = list(read_npz(file).values())
+    fits = len(arrays) >= 4 and arrays[0].shape[1:] == (len(MOMENTS_S) * len(MIRROR) * 4,)
+    check(fits, file, "not the weights of this network", "training/train_lifter.py writes them")
+    arrays = [array.astype(np.float32) for array in arrays]
     return list(zip(arrays[::2], arrays[1::2], strict=True))
 
 
 def _network(
-    x: Float[np.ndarray, "n features"],
+    x: Float[np.ndarray, "n features"], file: Path | str = WEIGHTS
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
     """Joints and their expected errors, m. `Network` in training/train_lifter.py is the same."""
-    first, *inner, last = _layers()
+    first, *inner, last = _layers(file)
     x = _gelu(_linear(x, first))
     for one, two in zip(inner[::2], inner[1::2], strict=True):
         x = x + _linear(_gelu(_linear(_normal(x), one)), two)

@@ -4,10 +4,11 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import gaussian_filter1d
+from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
 
 from flowpose.pose.camera import NEAREST_M, Camera
+from flowpose.pose.gaps import low_pass
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.refinement.equations import Equations
 
@@ -15,13 +16,24 @@ from flowpose.refinement.equations import Equations
 # this, it counts linearly instead of quadratically (smooth L1 loss).
 ESTIMATE_M = 0.05
 DETECTION_M = 0.03
-BONE_M = 0.01
-REST_M = 0.02
+# The sides of the trunk get shorter and longer when the back bends or the shoulders rise.
+BONE_M, TRUNK_M = 0.01, 0.05
+# A foot that rests for half a second certainly stands, and must not drift away.
+REST_M, STAND_M, _STAND_S = 0.02, 0.004, 0.5
 # The flow's error grows with the motion.
 FLOW_M, FLOW_PART = 0.03, 0.2
 # Changes of velocity: those of a joint relative to the hips grow with its speed.
 BEND_M, BEND_PART = 0.05, 0.3
-HIPS_BEND_M = 0.1
+# The hips along x, y and z. Their distance follows from the person's size in the image, whose
+# errors last for many frames and look like motion.
+HIPS_BEND_M = np.array([0.1, 0.1, 0.01])
+# The estimate's own changes of velocity cost nothing up to about 4 Hz. This is the width of the
+# filter, s. Otherwise, smoothing would lower the peaks of every step.
+_OWN_MOTION_S = 0.065
+# How far an error of the estimate reaches through this filter, s.
+_DOUBT_S = 0.2
+# The power of noise from 1 to 4 Hz, relative to that above 4 Hz.
+_NOISE_BELOW = 8
 # How far the whole estimate is usually turned away from the truth.
 TURN_RAD = np.radians(12)
 _TENTH_S = 0.1
@@ -32,6 +44,8 @@ N_JOINTS, N_VARIABLES = 3 * _N, 3 * _N + 3
 FEET = [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]]
 # (15, 14): 1 where a bone starts, -1 where it ends.
 _ENDS = np.subtract(*np.eye(_N)[np.array(LENGTH_BONES).T])
+_TRUNK = METRO_14.pairs("r_hip r_shoulder", "l_hip l_shoulder")
+_STRETCH_M = np.array([TRUNK_M if bone in _TRUNK else BONE_M for bone in LENGTH_BONES])
 # Avoids a division by 0 for bones without length, m squared.
 _TINY = 1e-12
 
@@ -122,14 +136,24 @@ class PoseEnergy:
             * metres[:, None],
             "flow": (evidence.flow_trust * pace / (FLOW_M + FLOW_PART * flow_speed))[..., None]
             * metres[:-1, None],
-            "bones": pace / BONE_M,
-            "resting": (evidence.resting * pace / REST_M)[..., None],
+            "bones": pace / _STRETCH_M,
+            "resting": (evidence.resting * pace / _usual_slips(evidence))[..., None],
             "smoothness": 1 / _usual_bends(joints, pace),
         }
         before, after = pace[:-1], pace[1:]
         # The second derivative over time, in units of 0.1 s; frames need not be equally far apart.
         step = 2 / (1 / before + 1 / after)
         self._stencil = step * before, -step * (before + after), step * after
+        # Around a doubtful frame, the estimate's motion is probably an error.
+        around = 2 * round(_DOUBT_S / float(np.median(np.diff(evidence.time)))) + 1
+        real = np.repeat(minimum_filter1d(trust, around, axis=0)[1:-1] == 1, 3, axis=1)
+        own = low_pass(self._bends(self.start), _OWN_MOTION_S, evidence.time)
+        self._own_bends = np.pad(real, ((0, 0), (0, 3))) * _signal(self.start, evidence.time) * own
+
+    def _bends(self, variables: Float[np.ndarray, "T 45"]) -> Float[np.ndarray, "T-2 45"]:
+        """The change of each variable's velocity within 0.1 s, m per 0.1 s."""
+        first, middle, last = self._stencil
+        return first * variables[:-2] + middle * variables[1:-1] + last * variables[2:]
 
     def state(self, variables: Float[np.ndarray, "T 45"], turn: Rotation) -> State:
         """The residuals of a pose."""
@@ -138,16 +162,13 @@ class PoseEnergy:
         pixels = self._camera.project(joints)
         bones = _ENDS @ relative
         estimate = turn.apply(self._estimate.reshape(-1, 3)).reshape(relative.shape)
-        bend = sum(
-            part * variables[i : len(variables) - 2 + i] for i, part in enumerate(self._stencil)
-        )
         residuals = {
             "estimate": relative - estimate,
             "detections": pixels - self._seen,
             "flow": np.diff(pixels, axis=0) - self._moved,
             "bones": np.diff(_lengths(bones), axis=0),
             "resting": np.diff(joints[:, FEET], axis=0),
-            "smoothness": bend,
+            "smoothness": self._bends(variables) - self._own_bends,
         }
         residuals = {name: self._scales[name] * off for name, off in residuals.items()}
         residuals["turn"] = turn.as_rotvec() / TURN_RAD
@@ -204,6 +225,22 @@ class PoseEnergy:
             rows[:, joint, :, 3 * joint : 3 * joint + 3] = by_place[:, joint]
         rows[..., N_JOINTS:] = by_place
         return rows
+
+
+def _signal(
+    variables: Float[np.ndarray, "T 45"], time: Float[np.ndarray, "T"]
+) -> Float[np.ndarray, "45"]:
+    """Which part of each variable's motion from 1 to 4 Hz is not noise, as in a Wiener filter."""
+    smooth, slow = (low_pass(variables, width * _OWN_MOTION_S, time) for width in (1, 4))
+    noise, motion = (variables - smooth).var(0), (smooth - slow).var(0)
+    return np.maximum(1 - _NOISE_BELOW * noise / (motion + _TINY), 0)
+
+
+def _usual_slips(evidence: Evidence) -> Float[np.ndarray, "pairs 2"]:
+    """How far a resting ankle usually moves within 0.1 s, m."""
+    half = round(_STAND_S / 2 / float(np.median(np.diff(evidence.time))))
+    rests = uniform_filter1d(evidence.resting, 2 * half + 1, axis=0)
+    return np.interp(rests, [0.8, 0.95], [REST_M, STAND_M])
 
 
 def _usual_bends(
