@@ -11,7 +11,7 @@ from flowpose.pose.joint_angles import joint_angles
 
 def test_an_array_of_another_shape_is_an_error():
     with pytest.raises(TypeCheckError, match="parameter 'joints'"):
-        joint_angles(np.zeros((2, 13, 3)))
+        joint_angles(np.zeros((2, 14, 2)))
 
 
 def test_no_module_was_imported_before_the_checks_were_installed():

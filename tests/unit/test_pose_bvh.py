@@ -1,6 +1,7 @@
 """BVH as an independent reader of the format understands it."""
 
 import logging
+from dataclasses import replace
 
 import bvhio
 import numpy as np
@@ -13,7 +14,7 @@ from flowpose.exports.exported_pose import read_exported_pose
 from flowpose.exports.rigid_body import BONES, fit_rigid_body, smallest_rotation
 from flowpose.pose.skeletons import HIPS, METRO_14
 
-NODES = {bone.joint: bone.name for bone in BONES if bone.joint}
+NODES = {bone.joint: bone.name for bone in BONES if bone.joint in METRO_14.index}
 
 
 def turned(body, n=6):
@@ -39,7 +40,7 @@ def turned(body, n=6):
     return joints + np.linspace(0, 0.5, n)[:, None, None] * [1, 0.2, 0]
 
 
-def read_back(path, n=6):
+def read_back(path, n=26):
     """Where the nodes are, by name, y up (m)."""
     root = bvhio.readAsHierarchy(str(path))
     places = {bone.name: np.empty((n, 3)) for bone in BONES}
@@ -59,8 +60,14 @@ def write(folder, joints, provenance):
 
 
 def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
-    path, expected = write(tmp_path, turned(body), provenance)
-    places = read_back(path)
+    """All frames are used here: between frames, bones would change their length."""
+    path, pose = (
+        tmp_path / "pose.bvh",
+        read_exported_pose(*files(tmp_path, turned(body), provenance)),
+    )
+    pose = replace(pose, header=replace(HEADER, index=np.arange(6)))
+    pose_bvh.write(path, pose)
+    places, expected = read_back(path, 6), pose.on_ground(path)
     for joint, node in NODES.items():
         of_joint = expected[:, METRO_14.index[joint]]
         np.testing.assert_allclose(places[node], of_joint, atol=1e-4, err_msg=joint)
@@ -82,7 +89,7 @@ def test_the_log_says_how_far_constant_bones_move_joints(tmp_path, walk, provena
 def test_the_file_has_the_frames_and_their_rate(tmp_path, body, provenance):
     path, _ = write(tmp_path, turned(body), provenance)
     bvh = bvhio.readAsBvh(str(path))
-    assert bvh.FrameCount == 6 and bvh.FrameTime == pytest.approx(0.1)
+    assert bvh.FrameCount == 26 and bvh.FrameTime == pytest.approx(1 / 50)
     assert bvh.Root.Name == "Hips" and len(bvh.Root.Channels) == 6
     assert HEADER.fps == pytest.approx(10)
 
@@ -90,7 +97,7 @@ def test_the_file_has_the_frames_and_their_rate(tmp_path, body, provenance):
 def test_a_man_at_rest_has_no_rotations(rng):
     """Arms out, legs down, looking at the camera, whatever his size."""
     at_rest = fit_rigid_body(np.tile(rest_pose(rng), (2, 1, 1)))
-    for bone in BONES:
+    for bone in at_rest.bones:
         assert np.abs(at_rest.local_rotation(bone).magnitude()).max() < 1e-7, bone.name
 
 
@@ -170,7 +177,7 @@ def test_channels_have_no_jumps_by_whole_turns(tmp_path, body, provenance):
     path, _ = write(tmp_path, joints, provenance)
     rows = path.read_text().partition("Frame Time")[2].splitlines()[1:]
     values = np.array([row.split() for row in rows], float)
-    assert values.shape == (6, 3 + 3 * len(BONES))
+    assert values.shape == (26, 3 + 3 * (len(BONES) - 2))
     heading = values[:, 5]
     assert abs(heading[-1] - heading[0]) > 360 and np.abs(np.diff(heading)).max() < 100
 

@@ -74,6 +74,8 @@ def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
     np.testing.assert_array_equal(found["joints_3d_after"], walk + ORIGIN)
     np.testing.assert_array_equal(found["joints_3d_before"], walk + 0.01 + ORIGIN)
     for name, angles in joint_angles(walk).items():
+        # Nobody was seen in this frame.
+        angles[2] = np.nan
         np.testing.assert_allclose(found[f"{name}_deg_after"], angles, atol=1e-9)
         np.testing.assert_allclose(found[f"{name}_deg_before"], angles, atol=1e-9)
     middle = (found["video_size_px"] - 1) / 2
@@ -89,7 +91,7 @@ def test_the_example_of_the_readme_prints_the_angle_of_the_knee(tmp_path, walk, 
         joints[:, METRO_14.index[f"l_{name}"]] = place
     path = tmp_path / "results" / "video" / "my" / "pose.npz"
     path.parent.mkdir(parents=True)
-    pose_npz.write(path, read_exported_pose(*files(tmp_path, joints, provenance)))
+    pose_npz.write(path, read_exported_pose(*files(tmp_path, joints, provenance, missing=())))
     (code,) = re.findall(r"```python\n(.*?)```", README.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
@@ -108,9 +110,10 @@ def test_csv_has_a_row_a_frame_and_joint(tmp_path, exported, walk):
     after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
     np.testing.assert_allclose(after, walk[2, wrist] + ORIGIN, atol=1e-6)
     table = table.set_index(["frame", "joint"])
-    flexion = joint_angles(walk)["flexion"][2, METRO_14.index["l_elbow"]]
-    assert table.loc[(11, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=1e-6)
-    assert np.isnan(table.loc[(11, "l_wrist"), "flexion_after_deg"])
+    flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
+    assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=1e-6)
+    assert np.isnan(table.loc[(16, "l_wrist"), "flexion_after_deg"])
+    assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
     before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
     np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ORIGIN, atol=1e-6)
     for when, placed in (("before", exported.before), ("after", exported.after)):

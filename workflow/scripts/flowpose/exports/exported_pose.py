@@ -1,43 +1,50 @@
 """The content of all pose exports: the pose before and after the method."""
 
-import logging
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 import numpy as np
 from jaxtyping import Bool, Float
+from scipy.ndimage import median_filter
 
 from flowpose.errors import check
 from flowpose.exports.ground import on_ground
-from flowpose.pose.gaps import at_times
+from flowpose.pose.camera import Camera
+from flowpose.pose.gaps import at_times, smoothly_at_times
+from flowpose.pose.joint_angles import joint_angles, without_jumps
 from flowpose.pose.pose_file import Pose, read_pose
-from flowpose.pose.skeletons import METRO_14
-from flowpose.video.frames_file import FollowingView, FramesHeader, View, read_header
+from flowpose.pose.skeletons import ANKLE_OF, HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.video.frames_file import FramesHeader, read_header
 
-# Frames count as evenly spaced if their times differ by less than this part of a frame.
-_SAME_TIME = 0.1
-
-_log = logging.getLogger(__name__)
+# A joint is seen if its confidence is at least this for most of the time around the frame, s. So a
+# limb that passes behind another one leaves no gap.
+_SURE, _AROUND_S = 0.5, 0.4
+_HIPS_AND_ANKLES = ("r_hip", "l_hip", "r_ankle", "l_ankle")
 
 
 @dataclass(frozen=True)
 class PlacedPose:
-    """A pose in space and in the image of the video.
+    """A pose in space and in the image of the video. Its joints are METRO_14, or WITH_FEET.
 
     Attributes:
-        joints_3d: (T, 14, 3) METRO_14 joints in front of the camera, m; x is right, y down, z
-            forward.
-        joints_2d: (T, 14, 2) the same joints, px of the video.
+        joints_3d: in front of the camera, m; x is right, y down, z forward.
+        joints_2d: the same joints, px of the video.
     """
 
-    joints_3d: Float[np.ndarray, "T 14 3"]
-    joints_2d: Float[np.ndarray, "T 14 2"]
+    joints_3d: Float[np.ndarray, "T J 3"]
+    joints_2d: Float[np.ndarray, "T J 2"]
 
     @classmethod
-    def of(cls, pose: Pose, view: View | FollowingView) -> "PlacedPose":
-        """Convert a pose in px of the frames to px of the video."""
-        return cls(pose.in_space, view.to_video(pose.joints_2d.astype(np.float64)))
+    def of(cls, pose: Pose, header: FramesHeader) -> "PlacedPose":
+        """Add the feet of a pose to its joints, and convert px of the frames to px of the video."""
+        joints, pixels = pose.in_space, pose.joints_2d.astype(np.float64)
+        if pose.feet is not None:
+            feet = joints[:, ANKLE_OF] + pose.feet
+            joints = np.concatenate([joints, feet], axis=1)
+            pixels = np.concatenate([pixels, Camera.of(header).project(feet)], axis=1)
+        return cls(joints, header.view.to_video(pixels))
 
 
 @dataclass(frozen=True)
@@ -48,34 +55,67 @@ class ExportedPose:
         header: the frames and the video.
         before: the estimate.
         after: the refined pose.
-        estimated: (T,) false for frames without an estimate, in which the pose is interpolated.
+        estimated: false for frames without an estimate, in which the pose is interpolated.
+        confidence: of the detector, 0 to 1; NaN for joints that it does not have. It is 0 outside
+            of the image, and in frames without an estimate.
     """
 
     header: FramesHeader
     before: PlacedPose
     after: PlacedPose
     estimated: Bool[np.ndarray, "T"]
+    confidence: Float[np.ndarray, "T J"]
 
-    def markers(self, path: Path | str) -> Float[np.ndarray, "T 14 3"]:
-        """The refined joints on the ground, m, y up; NaN in frames without an estimate.
+    @property
+    def skeleton(self) -> Skeleton:
+        """The J joints."""
+        return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
 
-        Raises:
-            InputError: hips or ankles are not known.
-        """
-        return np.where(self.estimated[:, None, None], self.on_ground(path), np.nan)
+    @cached_property
+    def inside(self) -> Bool[np.ndarray, "T J"]:
+        """Which joints are in the image."""
+        return np.isfinite(in_the_picture(self.after.joints_2d, self.header)[..., 0])
+
+    @cached_property
+    def seen(self) -> Bool[np.ndarray, "T J"]:
+        """Which joints were seen. The others are guesses."""
+        frames = 2 * round(_AROUND_S * self.header.fps / 2) + 1
+        there = self.inside & self.estimated[:, None]
+        unsure = median_filter(there & (self.confidence < _SURE), (frames, 1))
+        return there & ~unsure
+
+    def angles(self, placed: PlacedPose) -> dict[str, Float[np.ndarray, "T J"]]:
+        """The `joint_angles` of `before` or `after`, degrees; NaN if they need a guessed joint."""
+        known = self.seen.copy()
+        # If the shoulders are seen, the trunk's direction is good enough for their angles.
+        known[:, HIPS] = True
+        angles = joint_angles(np.where(known[..., None], placed.joints_3d, np.nan))
+        of_arms = [joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints]
+        counts = self.seen[:, HIPS].any(1, keepdims=True) | np.array(of_arms)
+        return {
+            name: np.apply_along_axis(without_jumps, 0, np.where(counts, values, np.nan))
+            for name, values in angles.items()
+        }
+
+    def markers(self, path: Path | str) -> Float[np.ndarray, "F J 3"]:
+        """The joints of `on_ground`, with NaN for those that were not seen."""
+        joints, time = self.on_ground(path), self.header.time
+        seen = at_times(self.seen.astype(float), time, even_times(self.header, path)) >= 0.5
+        return np.where(seen[..., None], joints, np.nan)
 
     def on_ground(
-        self, path: Path | str, needed: Sequence[str] = ("r_hip", "l_hip", "r_ankle", "l_ankle")
-    ) -> Float[np.ndarray, "T 14 3"]:
-        """The refined joints on the ground, m, y up, for a format that has no 2D joints.
+        self, path: Path | str, needed: Sequence[str] = _HIPS_AND_ANKLES
+    ) -> Float[np.ndarray, "F J 3"]:
+        """The refined joints on the ground, m, y up, at `even_times`.
 
         Args:
-            needed: joints without which the file cannot be written.
+            path: the file that is written, for messages.
+            needed: joints without which it cannot be written.
 
         Raises:
-            InputError: one of these is not known.
+            InputError: one of these is not known, or the frames have no times.
         """
-        joints = self.after.joints_3d.astype(np.float64)
+        joints, time = self.after.joints_3d.astype(np.float64), self.header.time
         known = np.isfinite(joints)
         lacking = [joint for joint in needed if not known[:, METRO_14.index[joint]].all()]
         check(
@@ -84,7 +124,8 @@ class ExportedPose:
             f"the 3D positions of {', '.join(lacking)} are not known, but needed",
             "export pose.csv, pose.npz, pose.coco.json or openpose",
         )
-        return on_ground(joints, self.header.time)
+        wanted = even_times(self.header, path)
+        return smoothly_at_times(on_ground(joints, time), time, wanted)
 
 
 def read_exported_pose(before: Path | str, after: Path | str) -> ExportedPose:
@@ -97,14 +138,16 @@ def read_exported_pose(before: Path | str, after: Path | str) -> ExportedPose:
     Raises:
         InputError: a file is missing or damaged.
     """
-    header = read_header(before)
-    estimate = read_pose(before)
-    return ExportedPose(
-        header,
-        PlacedPose.of(estimate, header.view),
-        PlacedPose.of(read_pose(after), header.view),
-        estimate.estimated,
-    )
+    return exported_pose(read_pose(before), read_pose(after), read_header(before))
+
+
+def exported_pose(estimate: Pose, refined: Pose, header: FramesHeader) -> ExportedPose:
+    """The pose to export."""
+    before, after = PlacedPose.of(estimate, header), PlacedPose.of(refined, header)
+    there = np.isfinite(in_the_picture(after.joints_2d, header)[..., 0])
+    confidence = np.nan if refined.confidence is None else refined.confidence
+    confidence = np.where(there & estimate.estimated[:, None], confidence, 0)
+    return ExportedPose(header, before, after, estimate.estimated, confidence)
 
 
 def in_the_picture(
@@ -117,27 +160,19 @@ def in_the_picture(
     return np.where(inside, points, np.nan)
 
 
-def mean_rate(header: FramesHeader, path: Path | str) -> float:
-    """Frames per second.
+def video_rate(header: FramesHeader, path: Path | str) -> float:
+    """The video's frames per second, from the first frame that is used to the last.
 
     Raises:
         InputError: the frames have no times.
     """
     check(header.fps > 0, path, "the video has no times", "export pose.npz or pose.csv")
-    return header.fps
+    return float(np.ptp(header.index) / np.ptp(header.time))
 
 
-def at_even_times(
-    joints: Float[np.ndarray, "T J 3"], header: FramesHeader, path: Path | str
-) -> Float[np.ndarray, "T J 3"]:
-    """Joints interpolated to the mean frame rate, for formats that have only one rate.
+def even_times(header: FramesHeader, path: Path | str) -> Float[np.ndarray, "F"]:
+    """A time for each of these frames of the video, s, for formats that have only one rate.
 
-    Phones film fewer frames in the dark, which would shift the motion by seconds.
+    The true times may be uneven: phones film fewer frames in the dark.
     """
-    time = header.time
-    even = time[0] + np.arange(len(time)) / mean_rate(header, path)
-    shift = float(np.abs(time - even).max())
-    if shift < _SAME_TIME / header.fps:
-        return joints
-    _log.info("%s: interpolated to even times, which differ by up to %.0f ms", path, 1000 * shift)
-    return at_times(joints, time, even)
+    return header.time[0] + np.arange(np.ptp(header.index) + 1) / video_rate(header, path)

@@ -1,8 +1,9 @@
 """Standing a pose on the ground, for formats with y up."""
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float
 
+from flowpose.pose.joint_angles import unit
 from flowpose.pose.skeletons import HIPS, METRO_14
 
 _ANKLES = [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]]
@@ -12,21 +13,25 @@ _ANKLE_M = 0.08
 _SLOW, _ABOVE_M = 0.3, 0.08
 # Feet in the same square of this size, m, are at the same place.
 _PLACE_M = 0.3
-# The usual errors of an ankle's height, m, and of a camera that should be level, as a slope.
+# The usual errors of an ankle's height, m, and of the camera's tilt, as a slope.
 _ERROR_M, _SLOPE = 0.05, 0.1
+# A body is straight if the cosine between legs and trunk is above this. It stands if it leans by
+# less than these slopes in the image, and toward the camera.
+_STRAIGHT, _ASIDE, _TOWARD = 0.94, 0.2, 0.8
 
 
 def on_ground(
-    joints: Float[np.ndarray, "T 14 3"], time: Float[np.ndarray, "T"]
-) -> Float[np.ndarray, "T 14 3"]:
+    joints: Float[np.ndarray, "T J 3"], time: Float[np.ndarray, "T"]
+) -> Float[np.ndarray, "T J 3"]:
     """Joints with y up, on a level ground at y = 0, m.
 
-    The ground is the plane on which the feet stand. It is assumed to be nearly level in the image,
-    because a person who stays in place shows only its height. x is right as the camera sees it, and
-    z toward the camera. The person starts at x = z = 0.
+    The ground is the plane on which the feet stand. A person who stays in place shows only its
+    height. Then the camera is assumed to be tilted so that the person stands upright.
+
+    x is right as the camera sees it, and z toward the camera. The person starts at x = z = 0.
 
     Args:
-        joints: METRO_14, in front of the camera (x right, y down, z forward).
+        joints: METRO_14 or WITH_FEET, in front of the camera (x right, y down, z forward).
         time: of each frame, s.
     """
     ankles = joints[:, _ANKLES]
@@ -44,7 +49,9 @@ def on_ground(
     off = feet - np.average(feet, axis=0, weights=weights)
     across, ridge = off[:, [0, 2]], (_ERROR_M / _SLOPE) ** 2 * np.eye(2)
     weighted = weights * across.T
-    slopes = np.linalg.solve(weighted @ across + ridge, weighted @ off[:, 1])
+    slopes = np.linalg.solve(
+        weighted @ across + ridge, weighted @ off[:, 1] + ridge @ [0, _tilt(joints, stands)]
+    )
     up = np.array([slopes[0], -1.0, slopes[1]])
     up /= np.linalg.norm(up)
     right = np.array([1.0, 0.0, 0.0]) - up[0] * up
@@ -53,3 +60,13 @@ def on_ground(
     level[..., 1] += _ANKLE_M - np.median(feet @ up)
     level[..., [0, 2]] -= level[0, HIPS].mean(0)[[0, 2]]
     return level
+
+
+def _tilt(joints: Float[np.ndarray, "T J 3"], stands: Bool[np.ndarray, "T 2"]) -> float:
+    """How far the person leans away from the camera when they stand, as a slope; 0: not known."""
+    ankles, hips = joints[:, _ANKLES].mean(1), joints[:, HIPS].mean(1)
+    neck = joints[:, METRO_14.index["neck"]]
+    straight = (unit(hips - ankles) * unit(neck - hips)).sum(-1) > _STRAIGHT
+    x, y, z = (neck - ankles).T
+    upright = straight & stands.any(1) & (np.abs(x) < _ASIDE * -y) & (np.abs(z) < _TOWARD * -y)
+    return float(np.median(z[upright] / -y[upright])) if upright.any() else 0.0

@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.exports.exported_pose import ExportedPose, at_even_times, mean_rate
-from flowpose.exports.rigid_body import BONES, RigidBody, fit_rigid_body
+from flowpose.exports.exported_pose import ExportedPose, video_rate
+from flowpose.exports.rigid_body import RigidBody, fit_rigid_body
 from flowpose.pose.skeletons import METRO_14
 from flowpose.storage.whole_files import replacing
 
@@ -17,8 +17,10 @@ _log = logging.getLogger(__name__)
 # hips.
 _ORDER = "ZXY"
 _ROTATIONS = " ".join(f"{axis}rotation" for axis in _ORDER)
-# BVH needs an end point for each chain. Hands, feet and head have length 0.
+# BVH needs an end point for each chain. Hands, toes and head have length 0.
 _END_SITE = "OFFSET 0 0 0"
+# BVH has no gaps. Limbs that are in the image in a smaller part of the frames do not move.
+_RARELY = 0.1
 
 
 def write(path: Path | str, pose: ExportedPose) -> None:
@@ -30,9 +32,10 @@ def write(path: Path | str, pose: ExportedPose) -> None:
     Raises:
         InputError: the frames have no times, or a joint is not known.
     """
-    rate = mean_rate(pose.header, path)
-    joints = at_even_times(pose.on_ground(path, METRO_14.joints), pose.header, path)
-    body = fit_rigid_body(joints)
+    rate = video_rate(pose.header, path)
+    joints = pose.on_ground(path, METRO_14.joints)
+    outside = np.array(pose.skeleton.joints)[pose.inside.mean(0) < _RARELY]
+    body = fit_rigid_body(joints, unknown=outside.tolist())
     distances_mm = 1000 * body.distances(joints)
     _log.info(
         "%s: bones have a constant length, which moves joints by %.2f mm on average, at most "
@@ -62,7 +65,7 @@ def _hierarchy(body: RigidBody, name: str, depth: int = 0) -> Iterator[str]:
     yield f"{within}OFFSET {offset}"
     positions = "" if depth else "Xposition Yposition Zposition "
     yield f"{within}CHANNELS {3 if depth else 6} {positions}{_ROTATIONS}"
-    children = [bone.name for bone in BONES if bone.parent == name]
+    children = [bone.name for bone in body.bones if bone.parent == name]
     for child in children:
         yield from _hierarchy(body, child, depth + 1)
     if not children:
@@ -71,10 +74,10 @@ def _hierarchy(body: RigidBody, name: str, depth: int = 0) -> Iterator[str]:
 
 
 def _motion(body: RigidBody) -> Float[np.ndarray, "T channels"]:
-    """The values of all channels, in the order of `BONES`."""
+    """The values of all channels, in the order of the bones."""
     angles = [
         body.local_rotation(bone).as_euler(_ORDER, degrees=True, suppress_warnings=True)
-        for bone in BONES
+        for bone in body.bones
     ]
     return np.column_stack([body.root, *map(_without_jumps, angles)])
 

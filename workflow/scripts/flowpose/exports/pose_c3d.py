@@ -7,8 +7,7 @@ import c3d
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.exports.exported_pose import ExportedPose, at_even_times, mean_rate
-from flowpose.pose.skeletons import METRO_14
+from flowpose.exports.exported_pose import ExportedPose, even_times, video_rate
 from flowpose.storage.whole_files import replacing
 
 _MM_PER_M = 1000
@@ -22,17 +21,17 @@ def write(path: Path | str, pose: ExportedPose) -> None:
     Raises:
         InputError: the frames have no times, there are too many, or hips or ankles are not known.
     """
-    n_frames = len(pose.after.joints_3d)
+    n_frames = len(even_times(pose.header, path))
     check(
         n_frames <= _MAX_FRAMES,
         path,
         f"{n_frames} frames, but a C3D file has at most {_MAX_FRAMES}",
-        "export pose.trc, or use fewer frames: frames.step, frames.end",
+        "export pose.trc, or use a part of the video: frames.start, frames.end",
     )
-    writer = c3d.Writer(point_rate=mean_rate(pose.header, path), point_units="mm")
-    writer.set_point_labels(METRO_14.joints)
+    writer = c3d.Writer(point_rate=video_rate(pose.header, path), point_units="mm")
+    writer.set_point_labels(pose.skeleton.joints)
     writer.set_screen_axis("+X", "+Y")
-    points = _MM_PER_M * at_even_times(pose.markers(path), pose.header, path)
+    points = _MM_PER_M * pose.markers(path)
     # The residual is 0 for a known point, and -1 for an unknown one.
     residuals = np.where(np.isfinite(points).all(-1), 0, -1)
     rows = np.dstack([points, residuals, 0 * residuals]).astype(np.float32)

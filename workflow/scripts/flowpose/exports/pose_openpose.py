@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.exports.exported_pose import ExportedPose, in_the_picture
-from flowpose.pose.skeletons import METRO_14, convert
+from flowpose.pose.skeletons import METRO_14, Skeleton, convert
 from flowpose.readers.openpose import BODY_25
 from flowpose.storage.whole_files import replacing
 
@@ -16,12 +16,13 @@ _VERSION = 1.3
 def write(path: Path | str, pose: ExportedPose) -> None:
     """Write a file for each frame: the pose after the method, px of the video, as BODY_25.
 
-    Joints that METRO_14 lacks, or that are outside of the image, are written as not detected (0, 0,
+    Joints that the pose lacks, or that are outside of the image, are written as not detected (0, 0,
     0); all others have confidence 1. Frames in which the pose is interpolated, or outside of the
     image, have no person.
     """
     joints = pose.after.joints_2d
-    points = convert(joints, METRO_14, BODY_25)
+    names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
+    points = convert(joints, Skeleton("exported", names), BODY_25)
     ends = [METRO_14.index[joint] for joint in ("r_hip", "l_hip")]
     points[:, BODY_25.index["mid_hip"]] = joints[:, ends].mean(1)
     points = in_the_picture(points, pose.header)

@@ -4,8 +4,7 @@ from pathlib import Path
 
 import numpy as np
 
-from flowpose.exports.exported_pose import ExportedPose, mean_rate
-from flowpose.pose.skeletons import METRO_14
+from flowpose.exports.exported_pose import ExportedPose, even_times, video_rate
 from flowpose.storage.whole_files import replacing
 
 _HEAD = (
@@ -20,16 +19,16 @@ def write(path: Path | str, pose: ExportedPose) -> None:
     Raises:
         InputError: the frames have no times, or hips or ankles are not known.
     """
-    rate = f"{mean_rate(pose.header, path):.6f}"
+    rate = f"{video_rate(pose.header, path):.6f}"
     joints = pose.markers(path)
     n_frames, n_joints = joints.shape[:2]
     numbers = [f"{axis}{j}" for j in range(1, n_joints + 1) for axis in "XYZ"]
-    rows = np.column_stack([pose.header.time, joints.reshape(n_frames, -1)])
+    rows = np.column_stack([even_times(pose.header, path), joints.reshape(n_frames, -1)])
     lines = [
         ["PathFileType", "4", "(X/Y/Z)", Path(path).name],
         _HEAD,
         [rate, rate, str(n_frames), str(n_joints), "m", rate, "1", str(n_frames)],
-        ["Frame#", "Time", *(f"{joint}\t\t" for joint in METRO_14.joints)],
+        ["Frame#", "Time", *(f"{joint}\t\t" for joint in pose.skeleton.joints)],
         ["", "", *numbers],
         [],
         # An unknown marker has empty cells.

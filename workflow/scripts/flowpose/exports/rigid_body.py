@@ -1,16 +1,17 @@
 """Converting joints to rotations of a skeleton with constant bone lengths, for animation tools."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
 from scipy.spatial.transform import Rotation
 
-from flowpose.pose.skeletons import HIPS, METRO_14
+from flowpose.pose.skeletons import HIPS, METRO_14, WITH_FEET
 
 _RIGHT, _LEFT, _UP, _DOWN = (-1, 0, 0), (1, 0, 0), (0, 1, 0), (0, -1, 0)
 _SAME_PLACE = (0, 0, 0)
+_TO_TOE = (0, -5 / 13, 12 / 13)
 # If a quaternion is shorter than this, the directions are opposite, and the axis is undefined.
 _OPPOSITE = 1e-6
 # If the sine of the angle between two vectors is smaller, they define no plane.
@@ -24,14 +25,14 @@ class Bone:
     Attributes:
         name: usual name in animation tools.
         parent: name of the parent node; "" for the root.
-        joint: METRO_14 joint at its position; "" for the middle of the hips.
+        joint: the joint of WITH_FEET at its position; "" for the middle of the hips.
         direction: from its parent in the rest pose, in which a person faces z in a T-pose.
     """
 
     name: str
     parent: str
     joint: str
-    direction: tuple[int, int, int]
+    direction: tuple[float, float, float]
 
 
 def _limbs(side: str, prefix: str, out: tuple[int, int, int]) -> dict[str, list[Bone]]:
@@ -40,6 +41,7 @@ def _limbs(side: str, prefix: str, out: tuple[int, int, int]) -> dict[str, list[
             Bone(f"{side}UpLeg", "Hips", f"{prefix}_hip", out),
             Bone(f"{side}Leg", f"{side}UpLeg", f"{prefix}_knee", _DOWN),
             Bone(f"{side}Foot", f"{side}Leg", f"{prefix}_ankle", _DOWN),
+            Bone(f"{side}ToeBase", f"{side}Foot", f"{prefix}_toe", _TO_TOE),
         ],
         "arm": [
             Bone(f"{side}Shoulder", "Spine", "neck", _UP),
@@ -78,26 +80,31 @@ class RigidBody:
     offsets: Mapping[str, Float[np.ndarray, "3"]]
     rotations: Mapping[str, Rotation]
 
+    @property
+    def bones(self) -> list[Bone]:
+        """Those of BONES that it has: toes may be missing."""
+        return [bone for bone in BONES if bone.name in self.offsets]
+
     def local_rotation(self, bone: Bone) -> Rotation:
         """The rotations of a bone relative to its parent."""
         rotation = self.rotations[bone.name]
         return self.rotations[bone.parent].inv() * rotation if bone.parent else rotation
 
-    def distances(self, joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 14"]:
-        """Distances of its joints from those of a pose, m."""
+    def distances(self, joints: Float[np.ndarray, "T J 3"]) -> Float[np.ndarray, "T 14"]:
+        """Distances of its METRO_14 joints from those of a pose, m."""
         places = {"": self.root}
         found = np.full_like(joints, np.nan)
-        for bone in BONES:
+        for bone in self.bones:
             start = places[bone.parent]
             if bone.parent:
                 start = start + self.rotations[bone.parent].apply(self.offsets[bone.name])
             places[bone.name] = start
             if bone.joint:
-                found[:, METRO_14.index[bone.joint]] = start
-        return np.linalg.norm(found - joints, axis=-1)
+                found[:, WITH_FEET.index[bone.joint]] = start
+        return np.linalg.norm(found - joints, axis=-1)[:, : len(METRO_14)]
 
 
-def fit_rigid_body(joints: Float[np.ndarray, "T 14 3"]) -> RigidBody:
+def fit_rigid_body(joints: Float[np.ndarray, "T J 3"], unknown: Collection[str] = ()) -> RigidBody:
     """Fit a rigid body with the mean bone lengths to a pose.
 
     Joints do not define the rotation of a limb about its own axis. So each limb has the smallest
@@ -106,23 +113,25 @@ def fit_rigid_body(joints: Float[np.ndarray, "T 14 3"]) -> RigidBody:
     shoulders.
 
     Args:
-        joints: METRO_14 joints, m, y up.
+        joints: METRO_14 or WITH_FEET, m, y up.
+        unknown: joints that are only guessed. The limbs that end there stay in the rest pose.
     """
-    places = {joint: joints[:, i] for joint, i in METRO_14.index.items()}
+    places = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
     places[""] = joints[:, list(HIPS)].mean(1)
-    at = {bone.name: places[bone.joint] for bone in BONES}
-    offsets = {bone.name: np.array(bone.direction) * _length(bone, at) for bone in BONES}
+    bones = [bone for bone in BONES if bone.joint in places]
+    at = {bone.name: places[bone.joint] for bone in bones}
+    offsets = {bone.name: np.array(bone.direction) * _length(bone, at) for bone in bones}
     spine = places["neck"] - places[""]
     x, y = _orthogonal(places["l_hip"] - places["r_hip"], spine)
     rotations = {"Hips": _with_axes(x, y)}
     y, x = _orthogonal(spine, places["l_shoulder"] - places["r_shoulder"])
     rotations["Spine"] = _with_axes(x, y)
-    for bone in BONES:
+    for bone in bones:
         if bone.name not in rotations:
             parent = rotations[bone.parent]
-            child = next((below for below in BONES if below.parent == bone.name), None)
+            child = next((below for below in bones if below.parent == bone.name), None)
             turn = Rotation.identity(len(joints))
-            if child is not None:
+            if child is not None and child.joint not in unknown:
                 seen = parent.inv().apply(at[child.name] - at[bone.name])
                 turn = smallest_rotation(np.array(child.direction, float), seen)
             rotations[bone.name] = parent * turn

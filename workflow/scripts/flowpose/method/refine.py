@@ -3,22 +3,24 @@
 import logging
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.errors import check
 from flowpose.pose.camera import Camera
+from flowpose.pose.feet import with_feet
 from flowpose.pose.joint_centres import joint_centres
 from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.lifted import lifted
+from flowpose.pose.lifting import WEIGHTS
 from flowpose.pose.placing import place, turned_toward
 from flowpose.pose.pose_file import Pose, Refined
 from flowpose.pose.skeletons import HIPS
 from flowpose.refinement.energy import Evidence
 from flowpose.refinement.minimising import minimise
-from flowpose.refinement.repair import find_errors
-from flowpose.refinement.sides import orders_of
+from flowpose.refinement.repair import find_errors, repaired
 from flowpose.refinement.smoothing import smoothed
 from flowpose.refinement.start import scale_to_height
 from flowpose.refinement.trust import flow_at, resting, trust_in_flow
@@ -42,6 +44,7 @@ def refine(
     *,
     misses: Float[np.ndarray, "T-1 r c"] | None = None,
     height: float | None = None,
+    network: bool | Path | str = True,
     repair: bool = True,
     follow_flow: bool = True,
     smooth: str | None = None,
@@ -56,6 +59,8 @@ def refine(
         misses: forward-backward error of the flow, px, as the mean over equal cells; None: the flow
             is trusted everywhere.
         height: of the person, m; None: the estimate has the right size.
+        network: whether our network corrects the depth of MediaPipe's poses; or a file with other
+            weights for it (docs/lifter.md).
         repair: look for exchanged sides and detections that jump.
         follow_flow: whether the joints should move as the flow does.
         smooth: only smooth the estimate, by one of `smoothing.FILTERS`.
@@ -72,7 +77,6 @@ def refine(
     )
     if smooth is not None:
         return Refined(smoothed(estimate, time, camera, smooth))
-    detections, confidence = keypoints.known(), np.clip(keypoints.confidence, 0, 1)
     px_per_m, size = estimate.px_per_m, flow[0].shape[:2]
 
     def trust(places: Float[np.ndarray, "T 14 2"]) -> Float[np.ndarray, "T-1 14"]:
@@ -85,47 +89,35 @@ def refine(
     sure[list(estimate.missing)] = _DOUBTFUL
     repairs = None
     if repair:
-        repairs = find_errors(joints, detections, flow, trust(detections), camera)
-        for line in repairs.summary() or ["nothing to repair"]:
-            _log.info("%s", line)
-        order = orders_of(repairs.detections_exchanged)
-        confidence = np.take_along_axis(confidence, order, axis=1)
-        confidence = np.where(repairs.masked, 0, confidence)
-        detections = np.take_along_axis(detections, order[..., None], axis=1)
-        detections = np.where(confidence[..., None] > 0, detections, np.nan)
-        joints = np.take_along_axis(joints, orders_of(repairs.pose_exchanged)[..., None], axis=1)
-        sure[repairs.pose_exchanged.any(1)] = _DOUBTFUL
-        sure[repairs.masked] = _DOUBTFUL
+        repairs = find_errors(joints, keypoints.known(), flow, trust(keypoints.known()), camera)
+        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
+        joints, keypoints = repaired(joints, keypoints, repairs)
+        sure[repairs.masked | repairs.pose_exchanged.any(1, keepdims=True)] = _DOUBTFUL
 
-    weights = np.where(confidence > 0, np.maximum(confidence, _LEAST_CONFIDENCE), 0)
+    detections, confidence = keypoints.known(), keypoints.confidence
+    weights = np.where(confidence > 0, np.clip(confidence, _LEAST_CONFIDENCE, 1), 0)
     start = replace(estimate, joints_3d=joints, origin=estimate.origin + hips)
-    joints, origin = _start(start, detections, weights, camera, time, height)
+    joints, origin = _start(start, detections, weights, camera, time, height, network)
     places = np.where(np.isfinite(detections), detections, camera.project(joints + origin[:, None]))
-    moved, flow_trust = flow_at(places, flow), trust(places)
-    flow_trust = np.where(np.isfinite(moved).all(-1), flow_trust, 0)
+    moved = flow_at(places, flow)
     # Where a joint was not detected, somebody or something may be in front of it.
-    flow_trust *= (weights[:-1] > 0) & (weights[1:] > 0)
+    flow_trust = trust(places) * (np.isfinite(moved).all(-1) & (weights[:-1] * weights[1:] > 0))
+    rests = resting(places, moved, flow_trust, origin, camera, time)
     evidence = Evidence(
-        time,
-        detections,
-        weights,
-        np.nan_to_num(moved),
-        flow_trust if follow_flow else np.zeros_like(flow_trust),
-        resting(places, moved, flow_trust, origin, camera, time),
+        time, detections, weights, np.nan_to_num(moved), follow_flow * flow_trust, rests
     )
     minimum = minimise(joints.astype(np.float64), origin, evidence, camera, sure, progress)
-    joints_2d = camera.project(minimum.joints + minimum.origin[:, None])
     # Joints that were never detected stay unknown.
-    known = np.isfinite(estimate.joints_3d)
+    joints = np.where(np.isfinite(estimate.joints_3d), minimum.joints, np.nan)
     refined = replace(
         estimate,
-        joints_3d=np.where(known, minimum.joints, np.nan),
+        joints_3d=joints,
         origin=minimum.origin,
-        joints_2d=np.where(known[..., :2], joints_2d, np.nan),
+        joints_2d=camera.project(joints + minimum.origin[:, None]),
         of_crop=False,
         rough_depth=False,
-    )
-    return Refined(refined.with_detections(detections, weights), repairs, minimum.loss)
+    ).with_detections(detections, weights)
+    return Refined(with_feet(refined, keypoints, camera, time), repairs, minimum.loss)
 
 
 def _start(
@@ -135,6 +127,7 @@ def _start(
     camera: Camera,
     time: Float[np.ndarray, "T"],
     height: float | None,
+    network: bool | Path | str,
 ) -> tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T 3"]]:
     """The joints from which the refinement starts, relative to the hips, and the place of these, m.
 
@@ -143,8 +136,10 @@ def _start(
     """
     joints, origin = estimate.joints_3d, estimate.origin
     only_2d = estimate.scored_2d is not None
-    if estimate.rough_depth:
-        joints = lifted(detections, weights, camera, time, None if only_2d else joints)
+    # With 2D joints alone, there is no pose without the network.
+    if estimate.rough_depth and (network or only_2d):
+        file = WEIGHTS if isinstance(network, bool) else network
+        joints = lifted(detections, weights, camera, time, None if only_2d else joints, file)
     if estimate.of_crop:
         origin = _placed(joints, detections, weights, camera, origin)
         joints = turned_toward(joints, origin)

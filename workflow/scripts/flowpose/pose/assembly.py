@@ -14,6 +14,7 @@ from jaxtyping import Float
 from flowpose.errors import check
 from flowpose.pose.camera import Camera
 from flowpose.pose.estimates import Detections, Joints, in_pixels, in_video
+from flowpose.pose.feet import with_feet
 from flowpose.pose.gaps import interpolated
 from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.lifted import lifted
@@ -28,7 +29,7 @@ from flowpose.pose.selection import (
     joints_in_used_frames,
     person_size,
 )
-from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
+from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.video.frames_file import FollowingView, FramesHeader, View
 
@@ -74,7 +75,7 @@ def assemble_estimates(
         picture = weak_camera.project(points)
         square = header.video.aspect == 1
         weak_camera = _in_frames(weak_camera, header.view) if square else None
-    keypoints = Keypoints(*detections_of_one_person(detections, header, picture))
+    keypoints = _keypoints(detections, header, picture)
     seen, sure = keypoints.known(), keypoints.confidence
     if picture is not None:
         seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
@@ -101,7 +102,7 @@ def assemble_estimates(
     check_one_person(there, header, joints, pose.px_per_m)
     _check_person(keypoints, estimated, detections.source)
     check_one_person(keypoints.known(), header, detections)
-    return pose, keypoints
+    return with_feet(pose, keypoints, camera, header.time), keypoints
 
 
 def assemble_joints_2d(
@@ -124,7 +125,7 @@ def assemble_joints_2d(
     points, confidence = detections_of_one_person(detections, header, None, METRO_AND_NOSE)
     found = confidence > 0
     scored = np.where(found[..., None], np.dstack([points, confidence]), 0).astype(np.float32)
-    keypoints = Keypoints(points[:, : len(METRO_14)], confidence[:, : len(METRO_14)])
+    keypoints = _keypoints(detections, header, None)
     filled = np.full_like(keypoints.joints_2d, np.nan)
     for joint in np.flatnonzero(found[:, : len(METRO_14)].any(0)):
         there = np.flatnonzero(found[:, joint])
@@ -144,7 +145,17 @@ def assemble_joints_2d(
     )
     _check_picture(pose, header, detections.source)
     check_one_person(keypoints.known(), header, detections)
-    return pose, keypoints
+    return with_feet(pose, keypoints, camera, header.time), keypoints
+
+
+def _keypoints(
+    detections: Detections, header: FramesHeader, near: Float[np.ndarray, "T 14 2"] | None
+) -> Keypoints:
+    """The joints and feet of the person nearest to `near` (video px)."""
+    points, confidence = detections_of_one_person(detections, header, near, WITH_FEET)
+    n = len(METRO_14)
+    feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
+    return Keypoints(points[:, :n], confidence[:, :n], feet)
 
 
 def _in_camera_axes(
@@ -213,7 +224,10 @@ def _check_picture(pose: Pose, header: FramesHeader, where: str) -> None:
         "are joints in the image given in px of the video, and not as fractions of it?",
     )
     known = np.isfinite(projected).all(-1)
-    inside = float(((projected >= 0) & (projected <= size - 1)).all(-1).mean(where=known))
+    # The video may show only the upper body. Up to half of the joints may be outside of it.
+    in_video = header.view.to_video(projected)
+    filmed = max(((in_video >= 0) & (in_video < header.video.size)).all(-1).sum(), known.sum() / 2)
+    inside = float(((projected >= 0) & (projected <= size - 1)).all(-1).sum() / filmed)
     check(
         inside >= _LEAST_INSIDE,
         where,

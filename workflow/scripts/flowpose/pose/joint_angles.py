@@ -7,7 +7,8 @@ centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbo
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.pose.skeletons import HIPS, METRO_14
+from flowpose.pose.gaps import runs
+from flowpose.pose.skeletons import HIPS, WITH_FEET
 
 ANGLES = ("flexion", "adduction", "elevation", "elevation_plane", "lean_forward", "lean_right")
 # Up in the image, in the camera's frame.
@@ -21,7 +22,7 @@ _FROM_POLE_DEG = 20
 _FRONTAL_DEG, _FROM_TOP_DEG = 30, 30
 
 
-def joint_angles(joints: Float[np.ndarray, "T 14 3"]) -> dict[str, Float[np.ndarray, "T 14"]]:
+def joint_angles(joints: Float[np.ndarray, "T J 3"]) -> dict[str, Float[np.ndarray, "T J"]]:
     """The angles of each joint in degrees, by the names in `ANGLES`.
 
     Joint centres do not show how a limb rotates about its own axis, or whether a knee or elbow is
@@ -29,14 +30,15 @@ def joint_angles(joints: Float[np.ndarray, "T 14 3"]) -> dict[str, Float[np.ndar
     the flexion of a hip is relative to the trunk, and includes that of the spine.
 
     Args:
-        joints: METRO_14 joints, m, camera frame.
+        joints: METRO_14 or WITH_FEET, m, camera frame. With feet, an ankle has a flexion: it is
+            positive if the toes are raised (dorsiflexion).
 
     Returns:
         An array for each angle; NaN for joints that do not have it, and where it is not known. The
         trunk's lean is in the place of the neck, that of a shank in the place of the ankle.
     """
     joints = joints.astype(np.float64)
-    index = METRO_14.index
+    index = WITH_FEET.index
     angles = {name: np.full(joints.shape[:2], np.nan) for name in ANGLES}
     trunk = joints[:, index["neck"]] - joints[:, HIPS].mean(1)
     hips = joints[:, index["r_hip"]] - joints[:, index["l_hip"]]
@@ -63,11 +65,29 @@ def joint_angles(joints: Float[np.ndarray, "T 14 3"]) -> dict[str, Float[np.ndar
         elevation, plane = _elevation(upper_arm, thorax, outward)
         angles["elevation"][:, shoulder], angles["elevation_plane"][:, shoulder] = elevation, plane
         leaning[ankle] = shank
+        if joints.shape[1] == len(WITH_FEET):
+            sole = joints[:, index[f"{side}_toe"]] - joints[:, index[f"{side}_heel"]]
+            angles["flexion"][:, ankle] = _between(shank, sole) - 90
     for joint, segment in leaning.items():
         forward, right = _swing(segment, vertical)
         # The upper end leans in the opposite direction of the lower end.
         angles["lean_forward"][:, joint], angles["lean_right"][:, joint] = -forward, -right
     return angles
+
+
+def without_jumps(angle: Float[np.ndarray, "T"]) -> Float[np.ndarray, "T"]:
+    """An angle over time, degrees, that goes on beyond 180 instead of jumping to -180.
+
+    Example:
+        >>> without_jumps(np.array([160, 170, -175, np.nan, -178])).tolist()
+        [160.0, 170.0, 185.0, nan, 182.0]
+    """
+    usual = np.angle(np.exp(1j * np.radians(angle[np.isfinite(angle)])).sum(), deg=True)
+    angle = angle.copy()
+    for run in runs(np.isfinite(angle)):
+        part = np.unwrap(angle[run], period=360)
+        angle[run] = part - 360 * np.round((np.median(part) - usual) / 360)
+    return angle
 
 
 def angle_differences(
@@ -85,11 +105,11 @@ def _axes(
     Args:
         keep: which of `up` and `right` is kept. The other one is made orthogonal to it.
     """
-    x = _unit(np.cross(up, right))
+    x = unit(np.cross(up, right))
     if keep == "up":
-        y = _unit(up)
+        y = unit(up)
         return np.stack([x, y, np.cross(x, y)], axis=1)
-    z = _unit(right)
+    z = unit(right)
     return np.stack([x, np.cross(z, x), z], axis=1)
 
 
@@ -130,7 +150,7 @@ def _between(a: Float[np.ndarray, "T 3"], b: Float[np.ndarray, "T 3"]) -> Float[
     return np.degrees(np.arctan2(sine, cosine))
 
 
-def _unit(vectors: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T 3"]:
+def unit(vectors: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T 3"]:
     """Vectors of length 1; NaN where they have no length."""
     length = np.linalg.norm(vectors, axis=-1, keepdims=True)
     return vectors / np.where(length > 0, length, np.nan)

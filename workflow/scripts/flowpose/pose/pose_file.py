@@ -8,7 +8,7 @@ from jaxtyping import Bool, Float
 
 from flowpose.pose.person_size import HEIGHT_M, person_height
 from flowpose.pose.repairs import PARTS, Repairs
-from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
+from flowpose.pose.skeletons import FEET, METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
@@ -32,6 +32,9 @@ class Pose:
         weak_camera: METRO's camera, which `mode: reference` refines.
         scored_2d: METRO_AND_NOSE joints that `mode: reference` refines if there are only 2D joints:
             x and y, px, and score; all 0 where not detected.
+        feet: FEET, m, each relative to its ankle; None: they were not detected.
+        confidence: of the detections of the joints, and of the feet if there are any, 0 to 1; NaN
+            for joints that the detector does not have. None: not known.
     """
 
     joints_3d: Float[np.ndarray, "T 14 3"]
@@ -43,6 +46,8 @@ class Pose:
     rough_depth: bool = False
     weak_camera: WeakCamera | None = None
     scored_2d: Float[np.ndarray, "T 15 3"] | None = None
+    feet: Float[np.ndarray, "T 4 3"] | None = None
+    confidence: Float[np.ndarray, "T J"] | None = None
 
     @property
     def in_space(self) -> Float[np.ndarray, "T 14 3"]:
@@ -121,6 +126,11 @@ def write_pose(
             stage_files.add(
                 h5, "scored_2d", pose.scored_2d, axes="frame joint x_y_score", joints=names
             )
+        if pose.feet is not None:
+            stage_files.add(h5, "feet", pose.feet, axes="frame joint xyz", unit="m", joints=FEET)
+        if pose.confidence is not None:
+            names = WITH_FEET.joints[: pose.confidence.shape[1]]
+            stage_files.add(h5, "confidence", pose.confidence, axes="frame joint", joints=names)
         if header is not None:
             add_header(h5, header)
         if refined.loss is not None:
@@ -152,6 +162,8 @@ def read_pose(path: Path | str) -> Pose:
             bool(h5.attrs["rough_depth"]),
             weak_camera,
             stage_files.read(h5, "scored_2d", (n, 15, 3)) if "scored_2d" in h5 else None,
+            stage_files.read(h5, "feet", (n, 4, 3)) if "feet" in h5 else None,
+            stage_files.read(h5, "confidence", (n, None)) if "confidence" in h5 else None,
         )
 
 

@@ -144,7 +144,9 @@ def detections_of_one_person(
     found = confidence > 0
     n = len(header.index)
     people: list[list[int]] = [[] for _ in range(n)]
-    frames = _from_zero(detections, n, points, found, near)
+    # The joints that the pose has, too.
+    body = points[:, : len(METRO_14)], found[:, : len(METRO_14)]
+    frames = _from_zero(detections, n, *body, near)
     for row, place in enumerate(_places(frames, detections, header)):
         if place >= 0 and found[row].any():
             people[place].append(row)
@@ -158,7 +160,7 @@ def detections_of_one_person(
         "give detections of one person, or a pose estimate with a camera",
     )
     rows = [
-        rows[0] if near is None else min(rows, key=_distance_from(near[place], points, found))
+        rows[0] if near is None else min(rows, key=_distance_from(near[place], *body))
         for place, rows in enumerate(people)
         if rows
     ]

@@ -61,6 +61,10 @@ METRO_14 = Skeleton.of(
     "r_ankle r_knee r_hip l_hip l_knee l_ankle r_wrist r_elbow r_shoulder "
     "l_shoulder l_elbow l_wrist neck head",
 )
+FEET = ("r_heel", "r_toe", "l_heel", "l_toe")
+WITH_FEET = Skeleton("with_feet", (*METRO_14.joints, *FEET))
+# The ankle of each of FEET.
+ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
 METRO_AND_NOSE = Skeleton("metro_and_nose", (*METRO_14.joints, "nose"))
 COCO_17 = Skeleton.of(
     "coco_17",
@@ -114,8 +118,10 @@ def sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
     """The source joints for each target joint: one, two (it is in their middle) or none."""
 
     def of(joint: str) -> tuple[int, ...]:
-        if joint in source.index:
-            return (source.index[joint],)
+        # OpenPose and MediaPipe have their own names for the toe.
+        for name in (joint, *(joint.replace("_toe", toe) for toe in ("_big_toe", "_foot_index"))):
+            if name in source.index:
+                return (source.index[name],)
         return tuple(source.index[part] for part in source.middles.get(joint, ()))
 
     return tuple(of(joint) for joint in target.joints)

@@ -6,8 +6,10 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.pose.camera import Camera
+from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.person_size import person_height
 from flowpose.pose.repairs import PARTS, Repairs
+from flowpose.pose.skeletons import ANKLE_OF
 from flowpose.refinement.carrying import carry
 from flowpose.refinement.jumps import MOST_FRAMES, jumped
 from flowpose.refinement.sides import exchanged_sides, orders_of
@@ -49,6 +51,23 @@ def find_errors(
     trust = np.pad(np.take_along_axis(flow_trust, order[:-1], axis=1), ((1, 1), (0, 0)))
     masked &= np.maximum(trust[:-1], trust[1:]) >= _LEAST_TRUST
     return Repairs(by_seen, by_pose, masked & np.isfinite(detections).all(-1))
+
+
+def repaired(
+    joints: Float[np.ndarray, "T 14 3"], keypoints: Keypoints, repairs: Repairs
+) -> tuple[Float[np.ndarray, "T 14 3"], Keypoints]:
+    """Pose and keypoints with their sides exchanged back, and without the detections that jump."""
+    order, feet = orders_of(repairs.detections_exchanged), keypoints.feet
+    points = np.take_along_axis(keypoints.joints_2d, order[..., None], axis=1)
+    confidence = np.where(
+        repairs.masked, 0, np.take_along_axis(keypoints.confidence, order, axis=1)
+    )
+    if feet is not None:
+        # A foot goes with its ankle.
+        feet = np.where((order[:, ANKLE_OF] == ANKLE_OF)[..., None], feet, np.roll(feet, 2, axis=1))
+        feet[repairs.masked[:, ANKLE_OF], 2] = 0
+    joints = np.take_along_axis(joints, orders_of(repairs.pose_exchanged)[..., None], axis=1)
+    return joints, Keypoints(points, confidence, feet)
 
 
 def _parts_with_person(seen: Bool[np.ndarray, "T"]) -> Iterator[slice]:

@@ -1,0 +1,102 @@
+"""Heels and toes in space, from where they were detected in the image.
+
+MediaPipe has feet in 3D, too, but they hardly follow the real ones. So a rigid foot is attached to
+each ankle, and turned until it looks as detected.
+"""
+
+from dataclasses import replace
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.pose.camera import Camera
+from flowpose.pose.gaps import low_pass
+from flowpose.pose.joint_angles import unit
+from flowpose.pose.keypoint_file import Keypoints
+from flowpose.pose.pose_file import Pose
+from flowpose.pose.skeletons import WITH_FEET
+
+# Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
+# landmarks of people who are seen from the side.
+_FOOT = np.array([[0, 0], [-0.105, -0.17], [0.415, -0.17]])
+# The usual size of the foot's two angles, dorsiflexion and turn about the shank; and of the error
+# of a detection, m.
+_USUAL_RAD, _DETECTION_M = np.radians([25, 20]), 0.015
+_STEPS, _SMALL_RAD = 8, 1e-4
+# Width of the filter for the angles, s.
+_NOISE_S = 0.04
+
+
+def with_feet(
+    pose: Pose, keypoints: Keypoints, camera: Camera, time: Float[np.ndarray, "T"]
+) -> Pose:
+    """The same pose with the `confidence` of the keypoints, and with `feet` if these have any."""
+    found, feet = np.dstack([keypoints.joints_2d, keypoints.confidence]), None
+    if keypoints.feet is not None:
+        found = np.concatenate([found, keypoints.feet], axis=1)
+        detections = np.where(found[..., 2:] > 0, found[..., :2], np.nan)
+        feet = fit_feet(pose.in_space.astype(np.float64), detections, camera, time)
+    exists = np.isfinite(found[..., 0]).any(0)
+    return replace(pose, feet=feet, confidence=np.where(exists, found[..., 2].clip(0, 1), np.nan))
+
+
+def fit_feet(
+    joints: Float[np.ndarray, "T 14 3"],
+    detections: Float[np.ndarray, "T 18 2"],
+    camera: Camera,
+    time: Float[np.ndarray, "T"],
+) -> Float[np.ndarray, "T 4 3"]:
+    """The FEET of a pose, m, each relative to its ankle.
+
+    A foot that was not detected is at a right angle to the shank.
+
+    Args:
+        joints: METRO_14 in front of the camera, m.
+        detections: WITH_FEET, px of the frames; NaN where there is none.
+        time: of each frame, s.
+    """
+    index, feet = WITH_FEET.index, []
+    hips = unit(joints[:, index["r_hip"]] - joints[:, index["l_hip"]])
+    for side in "rl":
+        hip, knee, ankle = (joints[:, index[f"{side}_{of}"]] for of in ("hip", "knee", "ankle"))
+        up = unit(knee - ankle)
+        # The more a knee is bent, the better it shows how the leg is turned.
+        forward = unit(np.cross(up, hips + 2 * np.cross(up, unit(hip - knee))))
+        axes = np.stack([forward, up, np.cross(forward, up)], axis=1)
+        axes *= np.median(np.linalg.norm(knee - ankle, axis=-1))
+        seen = detections[:, [index[f"{side}_{of}"] for of in ("ankle", "heel", "toe")]]
+        angles = low_pass(_angles(axes, ankle, seen, camera), _NOISE_S, time)
+        feet.append(_foot(angles)[:, 1:] @ axes)
+    return np.concatenate(feet, axis=1)
+
+
+def _angles(
+    axes: Float[np.ndarray, "T 3 3"],
+    ankle: Float[np.ndarray, "T 3"],
+    seen: Float[np.ndarray, "T 3 2"],
+    camera: Camera,
+) -> Float[np.ndarray, "T 2"]:
+    """The most probable angles of a foot in each frame, by the Gauss-Newton method; radians."""
+    scale = (ankle[:, 2:] / camera.focal / _DETECTION_M)[:, None]
+
+    def residuals(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 8"]:
+        off = scale * (camera.project(ankle[:, None] + _foot(angles) @ axes) - seen)
+        # Only the shape counts: the pose's ankle may be beside the detected one.
+        off = np.nan_to_num(off - off.mean(1, keepdims=True))
+        return np.hstack([off.reshape(len(off), -1), angles / _USUAL_RAD])
+
+    angles = np.zeros((len(ankle), 2))
+    for _ in range(_STEPS):
+        now = residuals(angles)
+        rows = np.stack([residuals(angles + way) - now for way in _SMALL_RAD * np.eye(2)], -1)
+        step = (np.linalg.pinv(rows / _SMALL_RAD) @ now[..., None])[..., 0]
+        # Half steps do not overshoot where the detections are wrong.
+        angles = np.clip(angles - step / 2, -3 * _USUAL_RAD, 3 * _USUAL_RAD)
+    return angles
+
+
+def _foot(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 3 3"]:
+    """Ankle, heel and toe in the axes of the shank: forward, up and right."""
+    (flexion, turn), (x, y) = angles.T[..., None], _FOOT.T
+    ahead, up = x * np.cos(flexion) - y * np.sin(flexion), x * np.sin(flexion) + y * np.cos(flexion)
+    return np.stack([ahead * np.cos(turn), up, ahead * np.sin(turn)], -1)
