@@ -1,3 +1,4 @@
+import atexit
 import inspect
 import sys
 from pathlib import Path
@@ -36,6 +37,7 @@ include: "workflow/rules/method.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/pictures.smk"
 include: "workflow/rules/exports.smk"
+include: "workflow/rules/motion.smk"
 
 
 if config["ablation"]:
@@ -52,14 +54,14 @@ rule all:
         rules.by_action_figure.output if config["human36m"] else [],
         expand(rules.figure.output, sequence=SEQUENCES),
         expand(f"{RESULTS}/{{file}}", sequence=SEQUENCES, file=config["exports"]),
+        rules.motions.output if "motion.csv" in config["exports"] else [],
         rules.ablation.input if config["ablation"] else [],
 
 
 onsuccess:
     if Path(TABLES).exists():
-        print(
-            f"\nResults: {TABLES} (what is what: docs/results.md)", file=sys.stderr
-        )
+        # At the exit, so that it comes after Snakemake's own last lines.
+        atexit.register(print, end_of_run(), file=sys.stderr)
 
 
 onerror:

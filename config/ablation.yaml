@@ -19,4 +19,5 @@ ablation:
   flow not adapted: &pose {cycles: 1, flow: {adaptation: none}}
   no flow at all: {<<: *pose, pose: {repair: false, follow_flow: false}, compared_with: flow not adapted}
   flow not in the energy: {<<: *pose, pose: {follow_flow: false}, compared_with: flow not adapted}
+  no network: {<<: *pose, pose: {network: false}, compared_with: flow not adapted}
   no repair: {<<: *pose, pose: {repair: false}, compared_with: flow not adapted}

@@ -6,7 +6,7 @@ dataset: video
 crop: person
 frames: {first: 0, rate: 30, max_side: 320}
 
-exports: [overlay.mp4, pose.npz, pose.csv]
+exports: [page.html, motion.csv, overlay.mp4, pose.npz, pose.csv]
 
 flow:
   # Fast, and nearly as good for the pose as RAFT. Another model, such as raft_large, needs these weights.

@@ -44,7 +44,7 @@ def test_a_variant_is_the_config_with_keys_changed(given):
         "fast": ("ablation/fast", 1, "no repair"),
     }
     own = rows[CONFIGURED][1]
-    assert own["pose"] == {"repair": True, "follow_flow": False, "smooth": None}
+    assert own["pose"] == {"network": True, "repair": True, "follow_flow": False, "smooth": None}
     assert rows["no repair"][1]["pose"] == own["pose"] | {"repair": False}
     assert rows["fast"][1]["flow"] == own["flow"] | {"updates": 6}
     assert given == before
@@ -67,16 +67,19 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(given):
     """config/ablation.yaml, which is added to any config."""
     path = Path(__file__).parents[2] / "config" / "ablation.yaml"
     rows = rows_of(given, yaml.safe_load(path.read_text())["ablation"])
-    assert len(rows) == 11
+    assert len(rows) == 12
     configs = [str({**config, "ablation": {}}) for name, (_, config) in rows.items()]
     # The config itself is two rows.
-    assert len(set(configs)) == 10
+    assert len(set(configs)) == 11
 
 
 @pytest.mark.parametrize(
     ("ablation", "line"),
     [
-        ({"a": {"pose": {"repiar": 1}}}, "ablation.a.pose.repiar: unknown key; allowed: repair"),
+        (
+            {"a": {"pose": {"repiar": 1}}},
+            "ablation.a.pose.repiar: unknown key; allowed: network, repair",
+        ),
         (
             {"a": {"mode": "reference", "pose": {"repair": False}}},
             "ablation.a.pose: no effect in mode: reference",

@@ -25,7 +25,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         *("flowpose.method.refine", "flowpose.reference.refine"),
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.estimators.everybody", "flowpose.method.estimate_fast_flow"),
-        *("flowpose.adaptation.composing", "flowpose.pictures.overlay"),
+        *("flowpose.adaptation.composing", "flowpose.pictures.comparison"),
         *("flowpose.evaluation.pose_scores", "flowpose.evaluation.flow_scores"),
         *("flowpose.evaluation.sequence_table", "flowpose.evaluation.ablation_table"),
         *("flowpose.pictures.moment", "flowpose.pictures.sequence_page"),

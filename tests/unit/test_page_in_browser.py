@@ -152,8 +152,8 @@ def test_the_slider_moves_the_skeletons_and_the_picture(opened, walk):
         ankle, knee = content.poses[1].joints_2d[frame][:2]
         np.testing.assert_allclose(pixel(page, *((ankle + knee) / 2)), AFTER, atol=3)
         line = page.evaluate("document.querySelector('.plot').layout.shapes[0]")
-        assert (line["x0"], line["x1"]) == (frame, frame)
-    assert page.locator("#when").inner_text() == "frame 4 (0 to 5), 0.40 s, video frame 20"
+        assert (line["x0"], line["x1"]) == (frame / 10, frame / 10)
+    assert page.locator("#when").inner_text() == "0.40 s, frame 20"
 
 
 def test_a_picked_joint_shows_its_curves(opened, walk):

@@ -23,7 +23,7 @@ def drawn(score_files):
     def run(poses, flows):
         axes = Figure().subplots(1, len(PICTURED))
         scores = read_sequence_scores(score_files("walk", poses=poses, flows=flows, n_frames=12))
-        _draw_scores(list(axes), scores, mark=3)
+        _draw_scores(list(axes), scores, np.arange(12) / 10, mark=3)
         return {metrics[0].name: panel for metrics, panel in zip(PICTURED, axes, strict=True)}
 
     return run

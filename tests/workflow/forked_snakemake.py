@@ -3,6 +3,7 @@
 This saves two seconds per run. The tests have about two hundred runs.
 """
 
+import atexit
 import multiprocessing
 import os
 import sys
@@ -52,4 +53,9 @@ def _run(
 
     from snakemake.cli import main
 
-    main()
+    # A fork does not call these functions at its exit, as Python does.
+    atexit._clear()
+    try:
+        main()
+    finally:
+        atexit._run_exitfuncs()

@@ -117,5 +117,5 @@ def test_a_variant_goes_back_to_a_shared_file(project):
     run = project.snakemake(target=pose)
     assert run.ok and run.jobs() == {"pose_refined": 1}, run.text
     # The page of the variant shows its one cycle, not the two cycles of the config.
-    run = project.snakemake("--dry-run", target=f"{folder}/page.html")
+    run = project.snakemake("--dry-run", target=f"{folder}/comparison.html")
     assert "flow_scores_1.h5" in run.text and "flow_scores_2.h5" not in run.text

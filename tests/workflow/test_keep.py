@@ -16,7 +16,7 @@ def lean(finished, tmp_path_factory):
         shutil.rmtree(project.folder / folder)
     config = project.config
     config["keep"] = {"frames": False, "flows": False}
-    config["exports"] = ["pose.csv", "flow/flo", "page.html", "overlay.mp4"]
+    config["exports"] = ["pose.csv", "flow/flo", "comparison.html", "comparison.mp4"]
     project.write_config(config)
     project.keep_only("right")
     run = project.snakemake(target="all")
@@ -29,7 +29,12 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
     gone = {"frames.h5", *(f"flow_{k}.h5" for k in range(3)), "flow_1.pt", "flow_2.pt"}
     left = {path.name for path in results.glob("toy/right/*.*")}
     all_of_it = {path.name for path in (finished.folder / "results").glob("toy/right/*.*")}
-    assert left == all_of_it - gone | {"pose.csv", "small_frames.h5", "page.html", "overlay.mp4"}
+    assert left == all_of_it - gone | {
+        "pose.csv",
+        "small_frames.h5",
+        "comparison.html",
+        "comparison.mp4",
+    }
     flows = [f"{t:06}_{t + 2:06}.flo" for t in range(0, 8, 2)]
     assert sorted(path.name for path in results.glob("toy/right/flow/flo/[!.]*")) == flows
     rows = [(project.folder / TABLE).read_text().splitlines() for project in (lean, finished)]
@@ -40,7 +45,7 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
 def test_what_is_left_is_current(lean):
     found = verdicts(lean)
     assert set(found.values()) == {""} and "toy/right/frames.h5" not in found
-    for export in ("flow/flo", "pose.csv", "page.html", "overlay.mp4"):
+    for export in ("flow/flo", "pose.csv", "comparison.html", "comparison.mp4"):
         assert f"toy/right/{export}" in found
 
 
@@ -62,7 +67,8 @@ def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_pat
     """This applies to a deleted picture, and to a page whose code has changed."""
     project = lean.copy(tmp_path / "project")
     picture, page = (
-        project.folder / "results" / "toy" / "right" / name for name in ("figure.png", "page.html")
+        project.folder / "results" / "toy" / "right" / name
+        for name in ("figure.png", "comparison.html")
     )
     before, old = picture.read_bytes(), "const RATE = 10;"
     picture.unlink()
@@ -70,7 +76,7 @@ def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_pat
     script = "workflow/scripts/flowpose/pictures/sequence_page.js"
     project.edit(script, old, "const RATE = 20;")
     run = project.snakemake(target="all")
-    assert run.ok and run.jobs() == {"figure": 1, "page": 1, "all": 1}, run.text
+    assert run.ok and run.jobs() == {"figure": 1, "comparison_page": 1, "all": 1}, run.text
     assert picture.read_bytes() == before
     assert old not in page.read_text()
 

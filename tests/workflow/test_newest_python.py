@@ -36,5 +36,5 @@ def test_the_pose_of_an_own_video(tmp_path):
         subprocess.run(command, cwd=folder, check=True)
     assert not list(folder.glob(".venv/lib/python3.14/site-packages/torch"))
     with np.load(folder / "results/video/cam01/pose.npz") as pose:
-        assert pose["joints_3d_after"].shape == (50, 14, 3)
+        assert pose["joints_3d_after"].shape == (50, 18, 3)
         assert np.isfinite(pose["joints_3d_after"]).all()

@@ -250,6 +250,12 @@ def refinement(wildcards):
     return settings(wildcards)["pose"] | {"height": sequence(wildcards)["height"]}
 
 
+def network_of(wildcards):
+    """An input function: the weights of the network for the depth, if the config has its own."""
+    file = refinement(wildcards).get("network")
+    return [given(file, RESULTS.format(**wildcards))] if isinstance(file, str) else []
+
+
 def adaptation(wildcards):
     """How RAFT is adapted for a sequence, or `reference`."""
     if is_reference(wildcards):
@@ -395,6 +401,39 @@ def true_flow_of(wildcards):
 def pose_writer(wildcards):
     """The module that exports a format of poses: pose_coco for coco.json."""
     return f"pose_{wildcards.format.partition('.')[0]}"
+
+
+def has_height(wildcards):
+    """A parameter function: whether the pose is scaled to the person's height."""
+    return refinement(wildcards).get("height") is not None
+
+
+def of_earlier_videos(*names):
+    """These files of each video that an earlier run with `video` or `videos` has finished.
+
+    They are parameters and not inputs, because this config does not say how to make them.
+    """
+    folders = Path(TABLES).glob("*") if config["video"] or config["videos"] else []
+    return {
+        folder.name: [str(folder / name) for name in names]
+        for folder in sorted(folders)
+        if folder.name not in SEQUENCES
+        and all((folder / name).is_file() for name in names)
+    }
+
+
+def end_of_run():
+    """Where the results are. For a single video, also the first lines of its motion.md."""
+    lines = [f"Results: {TABLES} (what is what: docs/results.md)"]
+    # Snakemake's graph of jobs is internal. Files that are not in it may be out of date.
+    made = {str(path) for job in workflow.dag.jobs for path in job.output}
+    folder = f"{TABLES}/{next(iter(SEQUENCES))}" if len(SEQUENCES) == 1 else TABLES
+    if f"{folder}/motion.md" in made:
+        text = Path(folder, "motion.md").read_text(encoding="utf-8")
+        lines.insert(0, text.split("\n\n")[1] + "\n")
+    if f"{folder}/page.html" in made:
+        lines.append(f"Open in a browser: {Path(folder, 'page.html').resolve().as_uri()}")
+    return "\n".join(["", *lines])
 
 
 def end_of_failed_run():

@@ -66,6 +66,7 @@ rule pose_refined:
     input:
         pose=result("pose_0.h5"),
         keypoints=result("keypoints.h5"),
+        network=network_of,
         flow=in_cycle(flow_of, before=lambda config: config["mode"] != "reference"),
     output:
         f"{RESULTS}/pose_{{cycle}}.h5",
@@ -77,6 +78,7 @@ rule pose_refined:
         mem_mb=lambda wildcards, input, attempt: attempt * (1000 + input.size_mb // 2),
     params:
         settings=refinement,
+        content=content_of(network_of),
         module=module_of("refine"),
         code=code_of_step("refine_pose.py", "refine"),
     script:

@@ -81,6 +81,7 @@ rule joints_figure:
     params:
         dataset=DATASET,
         sequences=list(SEQUENCES),
+        earlier=EARLIER_SCORES,
         code=code_digest("draw_joints.py"),
     script:
         "../scripts/draw_joints.py"
@@ -126,7 +127,7 @@ rule small_frames:
         "../scripts/shrink_frames.py"
 
 
-rule page:
+rule comparison_page:
     """Frames, poses and curves of a sequence in a browser: one file, which needs no network."""
     input:
         frames=f"{RESULTS}/small_frames.h5",
@@ -136,23 +137,23 @@ rule page:
         flow_scores=first_and_last(flow_scores_of),
     output:
         report(
-            f"{RESULTS}/page.html",
-            caption="../report/page.rst",
+            f"{RESULTS}/comparison.html",
+            caption="../report/comparison.rst",
             category="Pages",
-            labels={"sequence": "{sequence}"},
+            labels={"sequence": "{sequence}", "shows": "before and after"},
         ),
     log:
-        f"{LOGS}/page.log",
+        f"{LOGS}/comparison_page.log",
     conda:
         ENVIRONMENT
     params:
         cycles=lambda wildcards: settings(wildcards)["cycles"],
-        code=code_digest("draw_page.py"),
+        code=code_digest("draw_comparison_page.py"),
     script:
-        "../scripts/draw_page.py"
+        "../scripts/draw_comparison_page.py"
 
 
-rule overlay:
+rule comparison:
     """The video of a sequence with its poses and flows."""
     input:
         video=video_of,
@@ -160,9 +161,9 @@ rule overlay:
         poses=first_and_last(pose_of),
         flows=first_and_last(flow_of),
     output:
-        f"{RESULTS}/overlay.mp4",
+        f"{RESULTS}/comparison.mp4",
     log:
-        f"{LOGS}/overlay.log",
+        f"{LOGS}/comparison.log",
     conda:
         ENVIRONMENT
     threads: 4
@@ -171,6 +172,6 @@ rule overlay:
         fps=lambda wildcards: sequence(wildcards)["fps"],
         cycles=lambda wildcards: settings(wildcards)["cycles"],
         content=content_of(video_of),
-        code=code_digest("draw_overlay.py"),
+        code=code_digest("draw_comparison.py"),
     script:
-        "../scripts/draw_overlay.py"
+        "../scripts/draw_comparison.py"

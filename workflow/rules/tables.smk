@@ -1,4 +1,9 @@
 # Errors of each frame and joint, and their means in tables.
+EARLIER_SCORES = of_earlier_videos(
+    "pose_scores.h5", *(flow_scores_of(config, k) for k in range(config["cycles"] + 1))
+)
+
+
 rule pose_scores:
     """How far the poses of all cycles are from the ground truth and the detections."""
     input:
@@ -75,6 +80,7 @@ rule table:
     params:
         dataset=DATASET,
         sequences=list(SEQUENCES),
+        earlier=EARLIER_SCORES,
         left_out=LEFT_OUT,
         recordings={
             name: [item.get("subject", ""), item.get("action", "")]
@@ -129,6 +135,7 @@ rule summary:
     params:
         dataset=DATASET,
         sequences=list(SEQUENCES),
+        earlier=EARLIER_SCORES,
         code=code_digest("make_summary.py"),
     script:
         "../scripts/make_summary.py"

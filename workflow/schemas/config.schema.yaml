@@ -75,7 +75,7 @@ properties:
     type: array
     default: []
     items:
-      enum: [pose.npz, pose.csv, pose.bvh, pose.trc, pose.c3d, pose.coco.json, openpose, flow/flo, flow/kitti, page.html, overlay.mp4]
+      enum: [pose.npz, pose.csv, pose.bvh, pose.trc, pose.c3d, pose.coco.json, openpose, flow/flo, flow/kitti, motion.csv, page.html, overlay.mp4, comparison.html, comparison.mp4]
     description: a list of the names in config/README.md
   human36m:
     type: [object, "null"]
@@ -228,6 +228,10 @@ properties:
     additionalProperties: false
     default: {}
     properties:
+      network:
+        type: [boolean, string]
+        default: true
+        description: true, false, or the path of weights from training/train_lifter.py
       repair: {$ref: "#/$defs/switch", default: true}
       follow_flow: {$ref: "#/$defs/switch", default: true}
       smooth:

@@ -7,5 +7,7 @@ from flowpose.pictures.joint_bars import draw_joint_bars
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    scores = ScoreFiles.of_sequences(params.sequences, snakemake.input.poses, snakemake.input.flows)
+    scores = ScoreFiles.of_sequences(
+        params.sequences, snakemake.input.poses, snakemake.input.flows, params.earlier
+    )
     draw_joint_bars(collect_joints(scores), output.png, output.pdf, title=params.dataset)

@@ -1,22 +1,19 @@
-"""Rule page: a page about a sequence for the browser."""
+"""Rule page: the overlay, angles, steps and repetitions of a sequence in the browser."""
+
+from pathlib import Path
 
 from jobs import job
-from flowpose.evaluation.sequence_scores import ScoreFiles, read_sequence_scores
-from flowpose.pictures.sequence_page import PageContent, write_page
-from flowpose.pictures.small_frames import read_small_frames
-from flowpose.pose.pose_file import read_pose
-from flowpose.pose.truth_file import read_truth
-from flowpose.video.frames_file import read_header
+from flowpose.exports.exported_pose import read_exported_pose
+from flowpose.motion.measures import measure
+from flowpose.pictures.motion_page import write_motion_page
+from flowpose.video.encoding import slowdown
 
 with job(snakemake):
-    inputs = snakemake.input
-    content = PageContent(
-        snakemake.wildcards.sequence,
-        read_small_frames(inputs.frames),
-        read_header(inputs.poses[0]),
-        [read_pose(path) for path in inputs.poses],
-        read_truth(inputs.truth),
-        read_sequence_scores(ScoreFiles(inputs.pose_scores, inputs.flow_scores)),
-        snakemake.params.cycles,
+    pose = read_exported_pose(snakemake.input.before, snakemake.input.after)
+    write_motion_page(
+        snakemake.output[0],
+        measure(pose, snakemake.params.has_height),
+        Path(snakemake.input.overlay),
+        title=snakemake.wildcards.sequence,
+        slowdown=slowdown(pose.header.video.fps),
     )
-    write_page(snakemake.output[0], content)

@@ -7,7 +7,7 @@ from flowpose.evaluation.sequence_scores import ScoreFiles
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output
-    scores = ScoreFiles.of_sequences(params.sequences, inputs.poses, inputs.flows)
+    scores = ScoreFiles.of_sequences(params.sequences, inputs.poses, inputs.flows, params.earlier)
     cycles = [
         VariantScores(
             name=f"cycle {k}",

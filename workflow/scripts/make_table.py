@@ -10,7 +10,9 @@ from flowpose.evaluation.sequence_table import collect, write
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    scores = ScoreFiles.of_sequences(params.sequences, snakemake.input.poses, snakemake.input.flows)
+    scores = ScoreFiles.of_sequences(
+        params.sequences, snakemake.input.poses, snakemake.input.flows, params.earlier
+    )
     table = collect(
         params.dataset,
         scores,

@@ -48,7 +48,11 @@ class ScoreFiles:
 
     @classmethod
     def of_sequences(
-        cls, names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
+        cls,
+        names: Sequence[str],
+        poses: Sequence[str],
+        flows: Sequence[str],
+        earlier: Mapping[str, Sequence[str]] | None = None,
     ) -> dict[str, "ScoreFiles"]:
         """Assign the files of several sequences to their names.
 
@@ -57,9 +61,10 @@ class ScoreFiles:
             poses: pose_scores.h5 of each sequence.
             flows: flow_scores_k.h5 of all cycles of the first sequence, then of the second one,
                 and so on. All sequences have the same number of cycles.
+            earlier: further sequences, each with its pose_scores.h5 and then its flow_scores_k.h5.
         """
         n = len(flows) // len(poses) if poses else 0
-        return {
+        return {name: cls(of[0], of[1:]) for name, of in (earlier or {}).items()} | {
             name: cls(of, list(flows)[k * n : (k + 1) * n])
             for k, (name, of) in enumerate(zip(names, poses, strict=True))
         }

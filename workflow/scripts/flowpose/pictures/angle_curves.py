@@ -9,18 +9,18 @@ from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from flowpose.exports.exported_pose import ExportedPose
 from flowpose.pictures.drawing import (
     STYLE,
-    draw_curve,
+    curve_style,
     draw_title,
     key,
-    number_frames,
+    label_seconds,
     save,
-    say,
 )
 from flowpose.pictures.joint_curves import name_of
 from flowpose.pictures.palette import COLOURS, after_cycles
-from flowpose.pose.joint_angles import angle_differences, joint_angles
+from flowpose.pose.joint_angles import angle_differences, joint_angles, without_jumps
 from flowpose.pose.skeletons import METRO_14
 
 # From top to bottom: an angle on the right of the body, and on the left.
@@ -34,7 +34,7 @@ _ROWS = (
             ("flexion", "hip"),
             ("adduction", "hip"),
             ("flexion", "knee"),
-            ("lean_forward", "ankle"),
+            ("flexion", "ankle"),
         )
     ),
 )
@@ -44,20 +44,26 @@ _MIN_RANGE = 30
 
 
 def draw_angle_curves(
-    poses: Mapping[str, Float[np.ndarray, "T 14 3"]], *paths: Path | str, title: str, cycles: int
+    pose: ExportedPose,
+    truth: Float[np.ndarray, "T 14 3"],
+    *paths: Path | str,
+    title: str,
+    cycles: int,
 ) -> None:
     """Draw a panel for each angle, as PNG (1600 x 1500 px) or PDF.
 
     Args:
-        poses: METRO_14 joints, m, camera frame, by the names in `COLOURS`.
+        truth: METRO_14 joints, m, camera frame; NaN: unknown.
         title: name of the sequence.
         cycles: how many the method had.
     """
-    angles = {
-        who: joint_angles(poses[who])
-        for who in COLOURS
-        if who in poses and np.isfinite(poses[who]).any()
-    }
+    angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}
+    if np.isfinite(truth).any():
+        true = {
+            name: np.apply_along_axis(without_jumps, 0, of)
+            for name, of in joint_angles(truth).items()
+        }
+        angles = {"truth": true} | angles
     with style.context(STYLE):
         figure = Figure(figsize=(16, 15), dpi=100)
         handles = [key(who, after_cycles(cycles) if who == "after" else who) for who in angles]
@@ -65,9 +71,9 @@ def draw_angle_curves(
         panels = figure.subplots(len(_ROWS), 2, sharex=True, sharey="row", gridspec_kw=_PLACES)
         for row, shown in zip(panels, _ROWS, strict=True):
             for panel, (name, joint) in zip(row, shown, strict=True):
-                if not angles:
-                    say(panel, "not known")
                 index = METRO_14.index[joint]
+                if np.isnan(angles["after"][name][:, index]).all():
+                    panel.text(0.5, 0.5, "not seen", ha="center", transform=panel.transAxes)
                 draw_angle(panel, {who: of[name][:, index] for who, of in angles.items()})
                 panel.set_title(_title(name, joint), fontsize=13)
             low, high = row[0].get_ylim()
@@ -75,14 +81,15 @@ def draw_angle_curves(
             row[0].set_ylim(low - margin, high + margin)
         figure.supylabel("angle (degrees)", fontsize=13)
         for panel in panels[-1]:
-            number_frames(panel, len(next(iter(poses.values()))))
+            label_seconds(panel, pose.header.time, averaged=False)
         save(figure, *paths)
 
 
 def draw_angle(axes: Axes, curves: Mapping[str, Float[np.ndarray, "T"]]) -> None:
     """Draw the curves of an angle; the title on the right has their mean errors."""
     for who, values in curves.items():
-        draw_curve(axes, values, COLOURS[who])
+        # Not averaged over frames, which would lower the peaks.
+        axes.plot(values, color=COLOURS[who], **curve_style(len(values), bold=True))
     if "truth" in curves:
         errors = [
             angle_differences(values, curves["truth"])
@@ -96,6 +103,7 @@ def draw_angle(axes: Axes, curves: Mapping[str, Float[np.ndarray, "T"]]) -> None
 
 def _title(angle: str, joint: str) -> str:
     """An angle for people, such as "right knee: flexion"."""
-    part = name_of(joint).replace("neck", "trunk").replace("ankle", "shank")
+    part = name_of(joint).replace("neck", "trunk")
+    angle = "dorsiflexion" if "ankle" in joint else angle
     condition = " (if the camera is level)" if angle.startswith("lean") else ""
     return f"{part}: {angle.replace('_', ' ')}{condition}"

@@ -13,6 +13,7 @@ from matplotlib.ticker import MaxNLocator
 
 from flowpose.pictures.palette import COLOURS
 from flowpose.storage.whole_files import replacing
+from flowpose.video.frames_file import FramesHeader
 
 STYLE = {
     "font.size": 13,
@@ -36,7 +37,7 @@ STYLE = {
 # Longer curves have no dots; the longest are averaged to this number of points.
 _FEW_POINTS, _MOST_POINTS = 100, 250
 # Maximum number of ticks, so that large numbers do not overlap.
-_FRAME_TICKS = 6
+_TIME_TICKS = 6
 
 
 def save(figure: Figure, *paths: Path | str) -> None:
@@ -90,7 +91,7 @@ def draw_curve(
     """
     start = ((span or 1) - 1) // 2
     frames, values = thinned(start + np.arange(len(values)), values)
-    axes.plot(frames, values, color=colour, **_curve_style(len(values), bold), **style)
+    axes.plot(frames, values, color=colour, **curve_style(len(values), bold), **style)
     return values
 
 
@@ -118,7 +119,7 @@ def frames_a_point(n_frames: int) -> int:
     return -(-n_frames // _MOST_POINTS)
 
 
-def _curve_style(n_points: int, bold: bool) -> dict[str, Any]:
+def curve_style(n_points: int, bold: bool) -> dict[str, Any]:
     """Style of a curve: thin and without dots if there are many frames."""
     few = n_points <= _FEW_POINTS
     return {
@@ -129,11 +130,23 @@ def _curve_style(n_points: int, bold: bool) -> dict[str, Any]:
     }
 
 
-def number_frames(axes: Axes, n_frames: int) -> None:
-    """Set up an axis of frame numbers."""
-    n = frames_a_point(n_frames)
-    axes.set(xlim=(-0.5, n_frames - 0.5), xlabel="frame" if n == 1 else f"frame (means over {n})")
-    axes.xaxis.set_major_locator(MaxNLocator(nbins=_FRAME_TICKS, integer=True, min_n_ticks=1))
+def label_seconds(axes: Axes, time: Float[np.ndarray, "T"], averaged: bool = True) -> None:
+    """Label an axis of frames with their times, s.
+
+    Args:
+        averaged: whether its curves are `thinned`.
+    """
+    n = frames_a_point(len(time)) if averaged else 1
+    ticks = np.round(MaxNLocator(_TIME_TICKS, steps=[1, 2, 5]).tick_values(time[0], time[-1]), 6)
+    ticks = ticks[(ticks >= time[0]) & (ticks <= time[-1])]
+    axes.set_xticks(np.interp(ticks, time, np.arange(len(time))), [f"{tick:g}" for tick in ticks])
+    label = "time (s)" if n == 1 else f"time (s), means of {n} frames"
+    axes.set(xlim=(-0.5, len(time) - 0.5), xlabel=label)
+
+
+def name_pair(header: FramesHeader, pair: int) -> str:
+    """A pair of frames by its time, and by its numbers in the video."""
+    return f"{header.time[pair]:.2f} s, frames {header.index[pair]} to {header.index[pair + 1]}"
 
 
 def say(axes: Axes, text: str) -> None:

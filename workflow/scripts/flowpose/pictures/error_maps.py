@@ -35,7 +35,7 @@ def draw_error_maps(moment: Moment, *paths: Path | str, title: str) -> None:
     Without a true flow, draw the distance between the flows before and after.
 
     Args:
-        title: name of the sequence.
+        title: names the sequence and the frames.
     """
     maps = error_maps(moment)
     person = moment.true_flow.person if moment.true_flow else None
@@ -48,7 +48,7 @@ def draw_error_maps(moment: Moment, *paths: Path | str, title: str) -> None:
             np.clip(_PANEL_INCHES * height / width, 2, 12) + _INCHES_AROUND,
         )
         figure = Figure(figsize=size, dpi=100, layout=layout)
-        draw_title(figure, f"{title}: frames {moment.pair} to {moment.pair + 1}")
+        draw_title(figure, title)
         picture, *panels = figure.subplots(1, 1 + len(maps))
         picture.imshow(moment.picture)
         picture.set_title("First frame")

@@ -16,7 +16,7 @@ from flowpose.pictures.drawing import (
     draw_curve,
     draw_title,
     key,
-    number_frames,
+    label_seconds,
     save,
     say,
 )
@@ -38,7 +38,9 @@ _PLACES = {"left": 0.06, "right": 0.98, "bottom": 0.05, "top": 0.94, "hspace": 0
 _SIDES = {"r": "right", "l": "left"}
 
 
-def draw_joint_curves(scores: SequenceScores, *paths: Path | str, title: str) -> None:
+def draw_joint_curves(
+    scores: SequenceScores, time: Float[np.ndarray, "T"], *paths: Path | str, title: str
+) -> None:
     """Draw a panel for each joint, with curves before and after, as PNG (1600 x 1500 px) or PDF.
 
     Args:
@@ -61,7 +63,7 @@ def draw_joint_curves(scores: SequenceScores, *paths: Path | str, title: str) ->
             figure.supylabel(f"{what[0].lower()}{what[1:]} ({metric.unit})", fontsize=13)
             panels[0, 0].set_ylim(bottom=0)
             for panel in panels[-1]:
-                number_frames(panel, len(scores.scored))
+                label_seconds(panel, time)
         save(figure, *paths)
 
 

@@ -8,6 +8,7 @@ VERMILION, ORANGE, PURPLE = "#D55E00", "#E69F00", "#CC79A7"
 
 # In drawing order.
 COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
+SIDE_COLOURS = {"right": VERMILION, "left": BLUE}
 BETWEEN = SKY_BLUE
 
 

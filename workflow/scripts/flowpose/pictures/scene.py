@@ -1,4 +1,4 @@
-"""The poses of a sequence, and remarks on its frames, for the overlay video."""
+"""The poses of a sequence, and remarks on its frames, for the comparison video."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -67,7 +67,7 @@ def read_scene(poses: Sequence[Path | str], truth: Path | str) -> Scene:
         InputError: a file is missing or damaged, or the frames have no times.
     """
     header = read_header(poses[0])
-    check(header.fps > 0, poses[0], "the video has no times, which the overlay needs")
+    check(header.fps > 0, poses[0], "the video has no times, which the comparison needs")
     estimates = dict(zip(("before", "after"), map(read_pose, poses), strict=False))
     true = read_truth(truth)
     joints_2d = {who: pose.joints_2d.astype(np.float64) for who, pose in estimates.items()}

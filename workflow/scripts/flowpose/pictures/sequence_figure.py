@@ -19,7 +19,8 @@ from flowpose.pictures.drawing import (
     draw_curve,
     draw_title,
     key,
-    number_frames,
+    label_seconds,
+    name_pair,
     save,
     say,
 )
@@ -28,6 +29,7 @@ from flowpose.pictures.moment import Moment
 from flowpose.pictures.palette import BETWEEN, COLOURS, after_cycles
 from flowpose.pictures.part import Part
 from flowpose.pose.skeletons import FLOW_BONES
+from flowpose.video.frames_file import FramesHeader
 
 # Lines that are drawn first are wider, so that they are visible below others.
 _WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
@@ -37,7 +39,9 @@ _ARROW_FACTORS = (1, 2, 5, 10, 20, 50, 100)
 _ARROW_PART = 0.4
 
 
-def draw_figure(moment: Moment, scores: SequenceScores, *paths: Path | str, title: str) -> None:
+def draw_figure(
+    moment: Moment, scores: SequenceScores, header: FramesHeader, *paths: Path | str, title: str
+) -> None:
     """Draw the figure, as PNG (1600 x 1000 px) or PDF.
 
     Args:
@@ -60,11 +64,11 @@ def draw_figure(moment: Moment, scores: SequenceScores, *paths: Path | str, titl
         names = {"after": after_cycles(len(scores.flows) - 1), "pose": "pose's motion"}
         draw_title(
             figure,
-            f"{title}: frames {pair} to {pair + 1}{why}",
+            f"{title}: {name_pair(header, pair)}{why}",
             [key(who, names.get(who, who)) for who in COLOURS if who in moment.motions],
         )
         _draw_moment((*upper.subplots(1, 4), change), moment)
-        _draw_scores(curves, scores, mark=pair)
+        _draw_scores(curves, scores, header.time, mark=pair)
         save(figure, *paths)
 
 
@@ -161,7 +165,9 @@ def _draw_difference(
     axes.set_anchor("N")
 
 
-def _draw_scores(axes: Sequence[Axes], scores: SequenceScores, *, mark: int) -> None:
+def _draw_scores(
+    axes: Sequence[Axes], scores: SequenceScores, time: Float[np.ndarray, "T"], *, mark: int
+) -> None:
     """Draw the curves of a metric in each panel, with a line at the marked frame."""
     for panel, metrics in zip(axes, PICTURED, strict=True):
         known = [metric for metric in metrics if scores.knows(metric)]
@@ -169,7 +175,7 @@ def _draw_scores(axes: Sequence[Axes], scores: SequenceScores, *, mark: int) -> 
         panel.set_title(metric.title)
         if known:
             _draw_curves(panel, metric, scores.history(metric))
-            number_frames(panel, len(scores.scored))
+            label_seconds(panel, time)
             panel.axvline(mark, color="0.8", linewidth=1, zorder=0)
         else:
             say(panel, "not known")

@@ -18,6 +18,8 @@ const COLOURS = page.colours;
 const byId = (id) => document.getElementById(id);
 const people = Object.keys(COLOURS).filter((who) => who in page.poses);
 const N = page.frames.length;
+const secondsOf = (frame) => page.time?.[frame] ?? frame / RATE;
+const HALF_FRAME = (secondsOf(1) - secondsOf(0)) / 2;
 const N_JOINTS = page.joints.length;
 // After the joints, the curves have their mean.
 const state = { frame: 0, joint: N_JOINTS, shown: new Set(people), timer: null, whole: false };
@@ -280,7 +282,7 @@ function curveData(curves) {
     const curve = frames.map((frame) => valueOf(curves, who, frame));
     return [curve, dots(curve)];
   });
-  return { x: y.map(() => frames), y };
+  return { x: y.map(() => frames.map(secondsOf)), y };
 }
 
 // The highest value in any frame.
@@ -295,10 +297,10 @@ function highestOf(curves) {
 function curveLayout(highest) {
   const frames = framesInView();
   return {
-    "xaxis.range": [frames[0] - 0.5, frames.at(-1) + 0.5],
+    "xaxis.range": [secondsOf(frames[0]) - HALF_FRAME, secondsOf(frames.at(-1)) + HALF_FRAME],
     "yaxis.range": [0, 1.05 * highest || 1],
-    "shapes[0].x0": state.frame,
-    "shapes[0].x1": state.frame,
+    "shapes[0].x0": secondsOf(state.frame),
+    "shapes[0].x1": secondsOf(state.frame),
   };
 }
 
@@ -333,11 +335,11 @@ function makePanel(curves) {
       margin: { l: 48, r: 8, t: 6, b: 34 },
       showlegend: false,
       xaxis: {
-        title: { text: "frame", standoff: 4, font: { size: 12 } },
+        title: { text: "time (s)", standoff: 4, font: { size: 12 } },
         zeroline: false,
         showgrid: false,
         ticks: "outside",
-        tickformat: "d",
+        hoverformat: ".2f",
       },
       yaxis: { fixedrange: true, nticks: 5, gridcolor: "#e6e6e6" },
       hovermode: "x unified",
@@ -347,7 +349,7 @@ function makePanel(curves) {
     },
     { responsive: true, displayModeBar: false },
   );
-  plot.on("plotly_click", ({ points }) => go(points[0].x));
+  plot.on("plotly_click", ({ points }) => go(framesInView()[points[0].pointIndex]));
   panels.push({ curves, plot, values, highest: highestOf(curves) });
 }
 
@@ -387,7 +389,7 @@ function go(frame) {
 function draw() {
   const { frame } = state;
   const time = page.time ? `${page.time[frame].toFixed(2)} s, ` : "";
-  byId("when").textContent = `frame ${frame} (0 to ${N - 1}), ${time}video frame ${page.index[frame]}`;
+  byId("when").textContent = `${time}frame ${page.index[frame]}`;
   for (const { badge, frames: marked } of badges) badge.classList.toggle("on", marked.has(frame));
   drawPicture();
   drawSpace();

@@ -1,4 +1,4 @@
-"""The overlay video: decoded, and its pixels looked at."""
+"""The comparison video: decoded, and its pixels looked at."""
 
 import weakref
 
@@ -10,8 +10,8 @@ from video_files import write_video
 from flowpose.errors import InputError
 from flowpose.flow.field_file import FlowReader
 from flowpose.flow.field_writing import write_flows
-from flowpose.pictures import overlay
-from flowpose.pictures.overlay_layout import Layout
+from flowpose.pictures import comparison
+from flowpose.pictures.comparison_layout import Layout
 from flowpose.pictures.skeleton_lines import COLOURS
 from flowpose.pose.pose_file import Refined, write_pose
 from flowpose.pose.repairs import Repairs
@@ -48,7 +48,7 @@ def body_px():
 @pytest.fixture(scope="module")
 def files(tmp_path_factory, body_px):
     """A grey video, and what was made of it: where nothing is known, the truth is not drawn."""
-    folder = tmp_path_factory.mktemp("overlay")
+    folder = tmp_path_factory.mktemp("comparison")
     provenance = Provenance("stage", {}, 1, "code", {})
     pictures = np.full((N, HEIGHT, WIDTH, 3), GREY, np.uint8)
     write_video(folder / "walk.avi", pictures, "ffv1", fps=FPS)
@@ -88,13 +88,13 @@ def draw(files, path, **changed):
         "title": "walk",
         "cycles": 1,
     }
-    overlay.write_overlay(path, **given | changed)
+    comparison.write_comparison(path, **given | changed)
 
 
 @pytest.fixture(scope="module")
 def drawn(files, tmp_path_factory):
-    """The pictures of the overlay, their times, and where in them what is."""
-    path = tmp_path_factory.mktemp("drawn") / "overlay.mp4"
+    """The pictures of the comparison, their times, and where in them what is."""
+    path = tmp_path_factory.mktemp("drawn") / "comparison.mp4"
     draw(files, path)
     with open_video(path) as video:
         pictures = [picture for _, picture in video.pictures(range(99))]
@@ -200,17 +200,17 @@ def test_pictures_and_fields_are_forgotten_when_they_are_drawn(files, tmp_path, 
 
     monkeypatch.setattr(Video, "pictures", pictures)
     monkeypatch.setattr(FlowReader, "__getitem__", field)
-    draw(files, tmp_path / "overlay.mp4")
+    draw(files, tmp_path / "comparison.mp4")
     assert 0 < most["pictures"] <= 3 and 0 < most["fields"] <= 3
 
 
 def test_another_video_is_refused(files, tmp_path):
     short = write_video(tmp_path / "short.avi", np.zeros((9, HEIGHT, WIDTH, 3), np.uint8), "ffv1")
     with pytest.raises(InputError, match=r"short\.avi: it ends before frame 13 \(is it another"):
-        draw(files, tmp_path / "overlay.mp4", video=short)
+        draw(files, tmp_path / "comparison.mp4", video=short)
     wide = write_video(tmp_path / "wide.avi", np.zeros((9, 32, 64, 3), np.uint8), "ffv1")
     with pytest.raises(InputError, match=r"wide\.avi: 64 x 32 px, expected 160 x 160 \("):
-        draw(files, tmp_path / "overlay.mp4", video=wide)
+        draw(files, tmp_path / "comparison.mp4", video=wide)
     with pytest.raises(InputError, match=r"gone\.avi: no such video"):
-        draw(files, tmp_path / "overlay.mp4", video=tmp_path / "gone.avi")
-    assert not list(tmp_path.glob("*overlay*"))
+        draw(files, tmp_path / "comparison.mp4", video=tmp_path / "gone.avi")
+    assert not list(tmp_path.glob("*comparison*"))

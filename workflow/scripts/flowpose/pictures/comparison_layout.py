@@ -1,10 +1,10 @@
-"""The layout of the overlay video."""
+"""The layout of the comparison video."""
 
 from dataclasses import dataclass
 
 import numpy as np
 
-# Range of the longer side of the video in the overlay, px. Larger videos are scaled down, and much
+# Range of the longer side of the video as it is shown, px. Larger videos are scaled down, and much
 # smaller ones up, so that text and lines fit.
 LONGEST, SHORTEST = 1920, 640
 # If the video is wider than this aspect ratio, the panels are below it; if it is narrower than this
@@ -17,7 +17,7 @@ _MIN_WIDTH, _MIN_HEIGHT = 13, 15
 
 @dataclass(frozen=True)
 class Box:
-    """A part of the overlay: first column and row, width and height, px."""
+    """A part of the comparison: first column and row, width and height, px."""
 
     left: int
     top: int
@@ -43,10 +43,10 @@ class Panel:
 
 @dataclass(frozen=True)
 class Layout:
-    """The parts of the overlay, which do not overlap.
+    """The parts of the comparison, which do not overlap.
 
     Attributes:
-        size: width and height of the overlay, px, even.
+        size: width and height of the comparison, px, even.
         letters: font size, px.
         head: line at the top with the name of the sequence and the time.
         picture: the video.

@@ -1,4 +1,4 @@
-"""The legend of the overlay video."""
+"""The legend of the comparison video."""
 
 from collections.abc import Sequence
 
@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 from jaxtyping import Float, UInt8
 
+from flowpose.pictures.comparison_layout import Box
 from flowpose.pictures.flow_colours import FlowColours
 from flowpose.pictures.lettering import write
-from flowpose.pictures.overlay_layout import Box
 from flowpose.pictures.palette import after_cycles
 from flowpose.pictures.scene import Scene
 from flowpose.pictures.skeleton_lines import COLOURS, WHITE, draw_sample

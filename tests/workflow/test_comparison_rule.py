@@ -1,15 +1,15 @@
-"""The rule that makes the overlay video, and the changes that re-run it."""
+"""The rule that makes the comparison video, and the changes that re-run it."""
 
 import numpy as np
 from toy import N_FRAMES, SIDE, STEP
 from video_files import decode
 
-TARGET = "results/toy/right/overlay.mp4"
+TARGET = "results/toy/right/comparison.mp4"
 
 
 def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     run = project.snakemake(target=TARGET)
-    assert run.ok and run.jobs() == {"overlay": 1}, run.text
+    assert run.ok and run.jobs() == {"comparison": 1}, run.text
     header, pictures = decode(project.folder / TARGET, range(N_FRAMES))
     assert header.video.n_frames == (N_FRAMES - 1) // STEP * STEP + 1 and header.video.fps == 50
     # The frame shows the enlarged video, and the area at its right is not empty.
@@ -18,7 +18,7 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     # Without adaptation, the second pose is refined against the first flow.
     config = project.config
     project.write_config(config | {"flow": config["flow"] | {"adaptation": "none"}})
-    assert project.planned(target=TARGET) == {"pose_refined": 1, "overlay": 1}
+    assert project.planned(target=TARGET) == {"pose_refined": 1, "comparison": 1}
     project.write_config(config)
     # Code of other pictures and of metrics does not matter.
     project.edit("workflow/scripts/flowpose/pictures/part.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
@@ -31,4 +31,4 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
         "_PERIOD_S, _RAISED = 8.0",
         "_PERIOD_S, _RAISED = 9.0",
     )
-    assert project.planned(target=TARGET) == {"overlay": 1}
+    assert project.planned(target=TARGET) == {"comparison": 1}

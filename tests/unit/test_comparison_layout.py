@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.pictures.overlay import shown_view
-from flowpose.pictures.overlay_layout import Layout
+from flowpose.pictures.comparison import shown_view
+from flowpose.pictures.comparison_layout import Layout
 
 SIDES = st.integers(16, 4000)
 

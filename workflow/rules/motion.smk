@@ -1,0 +1,85 @@
+# What a person does: ranges of motion, repetitions and steps, and a video and a page that show them.
+rule motion:
+    """The ranges of motion, repetitions and steps of a sequence."""
+    input:
+        before=result("pose_0.h5"),
+        after=last(pose_of),
+    output:
+        csv=f"{RESULTS}/motion.csv",
+        md=f"{RESULTS}/motion.md",
+    log:
+        f"{LOGS}/motion.log",
+    priority: 1
+    conda:
+        ENVIRONMENT
+    params:
+        has_height=has_height,
+        code=code_digest("measure_motion.py"),
+    script:
+        "../scripts/measure_motion.py"
+
+
+rule motions:
+    """The same for all sequences, with a row for each."""
+    input:
+        expand(rules.motion.output.csv, sequence=SEQUENCES),
+    output:
+        csv=update(f"{TABLES}/motion.csv"),
+        md=update(f"{TABLES}/motion.md"),
+    log:
+        f"{FOLDER}/logs/{DATASET}/motions.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        dataset=DATASET,
+        earlier=of_earlier_videos("motion.csv"),
+        code=code_digest("join_motions.py"),
+    script:
+        "../scripts/join_motions.py"
+
+
+rule overlay:
+    """The video of a sequence with its refined pose."""
+    input:
+        video=video_of,
+        before=result("pose_0.h5"),
+        after=last(pose_of),
+    output:
+        f"{RESULTS}/overlay.mp4",
+    log:
+        f"{LOGS}/overlay.log",
+    conda:
+        ENVIRONMENT
+    threads: 4
+    params:
+        video=lambda wildcards: sequence(wildcards)["video"],
+        fps=lambda wildcards: sequence(wildcards)["fps"],
+        content=content_of(video_of),
+        code=code_digest("draw_overlay.py"),
+    script:
+        "../scripts/draw_overlay.py"
+
+
+rule page:
+    """The overlay, the angles and the tables in a browser."""
+    input:
+        before=result("pose_0.h5"),
+        after=last(pose_of),
+        overlay=rules.overlay.output[0],
+    output:
+        report(
+            f"{RESULTS}/page.html",
+            caption="../report/page.rst",
+            category="Pages",
+            labels={"sequence": "{sequence}", "shows": "motion"},
+        ),
+    log:
+        f"{LOGS}/page.log",
+    conda:
+        ENVIRONMENT
+    params:
+        has_height=has_height,
+        code=code_digest("draw_page.py"),
+    script:
+        "../scripts/draw_page.py"

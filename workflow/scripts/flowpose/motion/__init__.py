@@ -1,0 +1,1 @@
+"""What a person does: ranges of motion, repetitions and steps."""
