@@ -1,6 +1,7 @@
 """A person who walks in front of a camera, with exact detections and flow."""
 
 from dataclasses import dataclass
+from pathlib import Path
 
 import mini_human36m_body as body
 import mini_human36m_files as files
@@ -125,3 +126,11 @@ def seen(joints: Float[np.ndarray, "T 14 3"], time: Float[np.ndarray, "T"]) -> S
     return Scene(
         joints, time, Camera(np.full((len(time), 2), FOCAL_PX), np.tile(middle, (len(time), 1)))
     )
+
+
+def captured(clip: str) -> tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T"]]:
+    """A real motion of the CMU database: METRO_14 joints, m, y up; and the times, s."""
+    with np.load(Path(__file__).parents[1] / "resources" / "mocap" / "cmu.npz") as file:
+        joints = file[clip] / 1000
+    neck = joints[:, 8:10].mean(1, keepdims=True)
+    return np.hstack([joints, neck, neck + [0, 0.2, 0]]), np.arange(len(joints)) / 30

@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
@@ -22,21 +23,26 @@ from torch import Tensor, nn
 ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
+from flowpose.datasets.human36m.h36m_skeletons import H36M_32  # noqa: E402
+from flowpose.datasets.human36m.label_files import read_motions  # noqa: E402
+from flowpose.pose.gaps import at_times  # noqa: E402
 from flowpose.pose.lifting import (  # noqa: E402
     AVERAGE_SIZE_M,
     MIRROR,
     MOMENTS_S,
+    WEIGHTS,
     body_size,
     features,
     in_pointing_camera,
 )
+from flowpose.pose.skeletons import METRO_14, convert  # noqa: E402
 from flowpose.runtime.devices import precision_on  # noqa: E402
 
 # This person's clips are for the tests alone.
 HELD_BACK = "07"
 BATCH, WIDTH, N_BLOCKS, RATE = 512, 512, 2, 2e-3
-CLIP_RATE = 30
-# With bfloat16, the training takes half as long.
+CLIP_RATE, HUMAN36M_RATE = 30, 50
+# With bfloat16, the training is faster.
 FAST = precision_on(torch.device("cpu"), "auto") == "fast"
 N_MOMENTS, NOW = len(MOMENTS_S), int(np.argmin(np.abs(MOMENTS_S)))
 # From the trunk outward.
@@ -47,14 +53,29 @@ PROPORTIONS = np.array([0.5, 0.5, 0.24, 0.62, 0.46, 0.345, 0.32], np.float32)
 LEG_M = 0.86
 
 
+def cmu_clips(*, held_back: bool) -> "Clips":
+    """The clips of the person who is held back, or those of all others."""
+    with np.load(ROOT / "resources" / "mocap" / "cmu.npz") as file:
+        names = [name for name in file.files if name.startswith(HELD_BACK) == held_back]
+        return Clips([file[name].astype(np.float32) / 1000 for name in names])
+
+
+def human36m_clips(path: Path, *, held_back: bool) -> "Clips":
+    """The actions in data_3d_h36m.npz of the subjects for testing, or of those for training."""
+    clips = []
+    for subject in ("S9", "S11") if held_back else ("S1", "S5", "S6", "S7", "S8"):
+        for joints in read_motions(path, subject):
+            x, y, z = np.moveaxis(convert(joints, H36M_32, METRO_14)[:, :12], -1, 0)
+            times = np.arange(len(joints)) / HUMAN36M_RATE
+            wanted = np.arange(0, times[-1], 1 / CLIP_RATE)
+            clips.append(at_times(np.stack([x, z, -y], -1).astype(np.float32), times, wanted))
+    return Clips(clips)
+
+
 class Clips:
     """Motion capture of some people; joints in m, y up."""
 
-    def __init__(self, path: Path, *, held_back: bool) -> None:
-        """Read the clips of the person who is held back, or those of all others."""
-        with np.load(path) as file:
-            names = [name for name in file.files if name.startswith(HELD_BACK) == held_back]
-            clips = [file[name].astype(np.float32) / 1000 for name in names]
+    def __init__(self, clips: list[np.ndarray]) -> None:
         self.joints = np.concatenate(clips)
         self.n_frames = np.array([len(clip) for clip in clips])
         self.start = np.cumsum(self.n_frames) - self.n_frames
@@ -395,13 +416,11 @@ def distances(network: Network, x: Tensor, pose: Tensor) -> tuple[Tensor, Tensor
     return distance, surprise.mean()
 
 
-def train(steps: int, seed: int) -> Network:
-    """Train on everybody but the person held back, and print the error for that person."""
+def train(clips: Clips, held_back: Clips, steps: int, seed: int) -> Network:
+    """Train on some clips, and print the error for others."""
     torch.set_num_threads(1)
     torch.manual_seed(seed)
-    path = ROOT / "resources" / "mocap" / "cmu.npz"
-    clips = Clips(path, held_back=False)
-    test = examples(np.random.default_rng(seed + 1), Clips(path, held_back=True), 2000)
+    test = examples(np.random.default_rng(seed + 1), held_back, 2000)
     network = Network()
     solver = torch.optim.AdamW(network.parameters(), betas=(0.9, 0.98), weight_decay=1e-2)
     start = time.monotonic()
@@ -417,7 +436,7 @@ def train(steps: int, seed: int) -> Network:
                 error = distances(network, *test)[0].mean()
             print(
                 f"{step} of {steps} steps, {(time.monotonic() - start) / 60:.1f} min: "
-                f"{1000 * distance.mean():.0f} mm, person held back {1000 * error:.0f} mm",
+                f"{1000 * distance.mean():.0f} mm, held back {1000 * error:.0f} mm",
                 flush=True,
             )
     return network
@@ -433,8 +452,13 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, default=50_000)
     parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument(
-        "--output", type=Path, default=ROOT / "workflow/scripts/flowpose/pose/lifting.npz"
-    )
+    parser.add_argument("--output", type=Path, default=WEIGHTS)
+    parser.add_argument("--human36m", type=Path, help="learn from this data_3d_h36m.npz instead")
     options = parser.parse_args()
-    save(train(options.steps, options.seed), options.output)
+    if options.human36m and options.output == WEIGHTS:
+        parser.error("Human3.6M is for research only: name another file with --output")
+    read = partial(human36m_clips, options.human36m) if options.human36m else cmu_clips
+    save(
+        train(read(held_back=False), read(held_back=True), options.steps, options.seed),
+        options.output,
+    )

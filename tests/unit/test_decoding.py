@@ -11,7 +11,7 @@ import pytest
 from video_files import B_FRAMES, add_sound, copy_stream, decode, turn, write_video
 
 from flowpose.errors import FlowposeError, InputError
-from flowpose.video.decoding import info_of, jpeg_round_trip, open_video
+from flowpose.video.decoding import frame_times, info_of, jpeg_round_trip, open_video
 from flowpose.video.frame_extraction import extract_frames
 from flowpose.video.frames_file import open_frames, read_header
 
@@ -388,3 +388,15 @@ def test_names_with_colons_and_tags_in_any_encoding_do_no_harm(tmp_path, monkeyp
     assert content.count(b"VideoHandler") == 1
     path.write_bytes(content.replace(b"VideoHandler", b"Vid\xe9oHandle\xff"))
     assert decode(path, WHOLE)[0].video.n_frames == N
+
+
+@pytest.mark.parametrize("fps", [None, 240.0])
+def test_times_in_the_packets_are_those_of_the_decoded_frames(tmp_path, rng, monkeypatch, fps):
+    """Also if they are uneven, and the packets have another order."""
+    pictures = np.tile(rng.integers(0, 255, (32, 32, 3), np.uint8), (12, 1, 1, 1))
+    times_ms = [0, 20, 40, 80, 100, 120, 200, 220, 240, 260, 300, 320]
+    path = write_video(tmp_path / "a.mp4", pictures, "libx264", times_ms=times_ms)
+    with open_video(path, fps=fps) as video:
+        assert len(list(video.pictures(range(12)))) == 12
+    monkeypatch.delattr(type(video), "pictures")
+    np.testing.assert_array_equal(frame_times(path, fps=fps), video.times)

@@ -4,7 +4,9 @@ from itertools import groupby
 
 import numpy as np
 import pytest
+from matplotlib.figure import Figure
 
+from flowpose.pictures.drawing import label_seconds
 from flowpose.pictures.skeleton_lines import COLOURS, draw_skeletons
 from flowpose.pictures.turning_view import TurningView
 from flowpose.pose.skeletons import METRO_14
@@ -65,3 +67,11 @@ def test_an_unknown_pose_is_an_empty_view_with_a_text_in_the_middle():
     view.draw(picture, {}, 1.0, 12)
     rows, _ = np.nonzero(picture.min(-1) < 255)
     assert 35 <= rows.min() < 45 <= rows.max() < 55
+
+
+def test_an_axis_of_frames_is_labelled_in_seconds():
+    """The video is used from 2 s on, and its last frames are farther apart."""
+    axes = Figure().subplots()
+    label_seconds(axes, np.array([2, 2.5, 3, 3.5, 4, 6]))
+    found = {label.get_text(): label.get_position()[0] for label in axes.get_xticklabels()}
+    assert found == {"2": 0, "3": 2, "4": 4, "5": 4.5, "6": 5}

@@ -10,7 +10,7 @@ import torch
 ROOT = Path(__file__).parents[2]
 sys.path.insert(0, str(ROOT / "training"))
 
-from train_lifter import HELD_BACK, Clips, Network, examples  # noqa: E402
+from train_lifter import HELD_BACK, Network, cmu_clips, examples  # noqa: E402
 
 from flowpose.pose import lifting  # noqa: E402
 from flowpose.pose.lifting import (  # noqa: E402
@@ -72,7 +72,7 @@ def test_combines_what_it_knows_with_another_estimate(walk, seen, rng):
 
 
 def test_knows_how_wrong_it_may_be():
-    clips = Clips(MOCAP, held_back=True)
+    clips = cmu_clips(held_back=True)
     x, pose = examples(np.random.default_rng(0), clips, 1000)
     joints, error = lifting._network(x.numpy())
     true = distance(joints, pose.numpy())

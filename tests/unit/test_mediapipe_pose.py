@@ -109,3 +109,21 @@ def test_other_files_are_refused(files, tmp_path):
     (tmp_path / "text.tflite").write_text("text")
     with pytest.raises(InputError, match=r"text.tflite: not a network of TensorFlow Lite"):
         MediaPipe(detector, tmp_path / "text.tflite")
+
+
+def test_looks_with_exchanged_legs_are_not_averaged():
+    """The mean would have both legs in the middle. The look counts that fits the frame before."""
+
+    class Striding(Looks):
+        def body(self, picture):
+            rows, circle = super().body(picture)
+            # In the mirrored image, the legs are the wrong way round.
+            rows[25:, 0] += np.tile([10, -10], 4) * (1 if circle[0, 0] == 100 else -1)
+            return rows, circle
+
+    for left in (110, 90):
+        expected = np.zeros((33, 2))
+        expected[:, 0] = [100] * 25 + [left, 200 - left] * 4
+        picture = np.zeros((SIDE, SIDE, 3), np.uint8)
+        rows, _ = Striding(100, 155).body_in_two_looks(picture, expected)
+        np.testing.assert_array_equal(rows[:, :2], expected)

@@ -6,11 +6,13 @@ import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, Rates, noisy_sequence
 from scipy.spatial.transform import Rotation
-from walker import SIZE, AffineFlow, JointFlow, Scene, seen, walker
+from walker import SIZE, AffineFlow, JointFlow, Scene, captured, seen, walker
 
 from flowpose.errors import InputError
 from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
+from flowpose.pose.joint_angles import joint_angles
+from flowpose.pose.joint_centres import joint_centres
 from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.skeletons import HIPS, METRO_14
 from flowpose.refinement import energy, minimising
@@ -438,3 +440,24 @@ def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
     unknown = replace(walk, time=np.zeros(T))
     with pytest.raises(InputError, match="does the video say its frame rate"):
         unknown.refined(walk.estimate(), smooth=smooth)
+
+
+@pytest.mark.parametrize("clip", ["07_01", "09_01"], ids=["walking", "running"])
+def test_exact_steps_keep_the_range_of_the_knees(clip):
+    joints, time = captured(clip)
+    # Toward the camera, where only the estimate shows how the knees bend.
+    scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
+    refined = scene.refined(scene.estimate(), follow_flow=False).pose.in_space
+    found, true = (joint_angles(of)["flexion"][:, KNEES] for of in (refined, scene.joints))
+    np.testing.assert_allclose(found.max(0), true.max(0), rtol=0.04)
+
+
+def test_the_network_and_the_map_can_be_left_out_or_stay_near_a_right_pose(walk):
+    """Also upside down, which the map has never seen."""
+    for degrees in (0, 180):
+        joints = turned(degrees, 2)(walk.estimate().joints_3d)
+        assert 0.01 < np.linalg.norm(joint_centres(joints) - joints, axis=-1).mean() < 0.05
+    rough = walk.estimate(rough_depth=True)
+    mapped = walk.refined(walk.estimate(joint_centres)).pose
+    assert distance(walk.refined(rough, network=False).pose, mapped) < 0.002
+    assert distance(walk.refined(rough).pose, mapped) > 0.01

@@ -1,4 +1,5 @@
 import hashlib
+import zipfile
 
 import pytest
 from web import cut, page
@@ -118,3 +119,24 @@ def test_a_folder_of_google_drive_is_completed_after_a_failure(drive, tmp_path):
     assert fetch(tmp_path, gdrive=ROOT) == [first, second]
     assert first.read_text() == "by hand" and second.read_text() == TWO
     assert not any(ONE in path for path, _ in drive.requests)
+
+
+@pytest.mark.parametrize("served", ["answer = 42\n", "answer = 43\n", None])
+def test_a_file_comes_from_its_authors_or_else_from_a_package(
+    server, tiny_wheel, tmp_path, monkeypatch, served
+):
+    right = "answer = 42\n"
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    # If the authors have the right file, there is no package.
+    monkeypatch.setenv("PIP_FIND_LINKS", str(tmp_path if served == right else tiny_wheel.parent))
+    if served:
+        with zipfile.ZipFile(tmp_path / "models.zip", "w") as archive:
+            archive.writestr("models/tiny.py", served)
+        server.files["/models.zip"] = (tmp_path / "models.zip").read_bytes()
+    source = {"file": "tiny.py", "url": server.url("/models.zip"), "requirement": "tiny==1.5"}
+    folder, sha256 = tmp_path / "fetched", hashlib.sha256(right.encode()).hexdigest()
+    for _ in range(2):
+        assert fetch(folder, sha256=sha256, **source) == list(folder.iterdir())
+    assert (folder / "tiny.py").read_text() == right and len(server.requests) == 1
+    with pytest.raises(FlowposeError, match=r"(?s)no tiny.py with the SHA-256 .*fetched/tiny.py"):
+        fetch(folder, sha256=SHA256, **source)

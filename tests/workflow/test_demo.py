@@ -41,6 +41,8 @@ def test_demo_gets_better(tmp_path):
     path = demo.folder / "config" / "config.yaml"
     config = yaml.safe_load(path.read_text())
     del config["sequences"]["cam01"]
+    # Tests use only the package registry.
+    del config["downloads"]["raft-sintel"]["url"]
     # Smaller frames take a third of the time.
     config["frames"] |= {"first": 30, "width": 224}
     path.write_text(yaml.safe_dump(config))

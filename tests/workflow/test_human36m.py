@@ -1,6 +1,8 @@
 """config/h36m.yaml works, with a small synthetic data set in the formats of Human3.6M."""
 
 import shutil
+import subprocess
+import sys
 
 import mini_human36m as mini
 import numpy as np
@@ -9,11 +11,15 @@ import pytest
 import torch
 import yaml
 from human36m_files import write_cdf
+from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import ROOT, TABLE, Project, copy_sources
 
 from flowpose.datasets.human36m.actions import canonical_action
+from flowpose.datasets.human36m.label_files import write_labels_3d
 from flowpose.npz.pickled import read_pickled
+from flowpose.pose.lifting import WEIGHTS
+from flowpose.pose.pose_file import read_pose
 
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
@@ -133,3 +139,24 @@ def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_error
     assert "positions in the image (D2_Positions)" in run.text
     assert "no labels of S9 Walking 1; found those of Photo 1" in run.text
     assert [(spoilt.folder / stage).is_file() for stage in stages] == [False, True]
+
+
+def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_errors, tmp_path):
+    project = project.copy(tmp_path / "project")
+    labels, weights = tmp_path / "labels.npz", project.folder / "data/h36m/lifter.npz"
+    actions = read_pickled(project.folder / LABELS / "data_3d_h36m.npz", "positions_3d")["S9"]
+    write_labels_3d(labels, {f"S{n}": actions for n in (1, 5, 6, 7, 8, 9, 11)})
+    options = ["--human36m", labels, "--output", weights, "--steps", "100"]
+    subprocess.run([sys.executable, ROOT / "training/train_lifter.py", *options], check=True)
+    config = project.config
+    update_config(config, yaml.safe_load((ROOT / "config/h36m_lifter.yaml").read_text()))
+    project.write_config(config | {"flow": config["flow"] | {"model": "dis", "adaptation": "none"}})
+    shutil.rmtree(project.folder / "metro_estimates_h36m")
+    target = "results/h36m-lifter/S9 Walking 1/pose_1.h5"
+    run = project.snakemake(target=target)
+    assert run.ok, run.text
+    trained = read_pose(project.folder / target).joints_3d
+    shutil.copy(WEIGHTS, weights)
+    assert project.snakemake(target=target).jobs() == {"pose_refined": 1}
+    apart = np.linalg.norm(read_pose(project.folder / target).joints_3d - trained, axis=-1)
+    assert 0.005 < apart.mean() < 0.2

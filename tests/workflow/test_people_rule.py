@@ -2,10 +2,13 @@
 
 import json
 import shutil
+from dataclasses import replace
 
 import numpy as np
+import pandas as pd
 import pytest
 import yaml
+from fake_instant_hmr import JOINTS, write_network
 from toy import ROOT, Project, copy_sources
 from video_files import write_video
 
@@ -156,3 +159,39 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     assert again.estimator.endswith("model other")
     first = people.of(1).joints_2d[: len(again.frames)]
     np.testing.assert_allclose(again.joints_2d, first, atol=0.01)
+
+
+def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
+    project, folder = replace(project, configfile=None), project.folder / "results" / "video"
+    for name, hips in (("monday", 110), ("tuesday", 220)):
+        pictures = np.zeros((12, 240, 320, 3), np.uint8)
+        pictures[:, hips - 8 : hips + 8, 150:166] = 255
+        write_video(project.folder / f"{name}.mkv", pictures, "ffv1", fps=30)
+        targets = [f"results/video/{of}" for of in ("table.csv", "motion.csv", f"{name}/page.html")]
+        run = project.snakemake("--config", f"video={name}.mkv", target=targets)
+        assert run.ok and run.text.rstrip().endswith(f"results/video/{name}/page.html"), run.text
+        assert ("The legs are not in the picture" in run.text) == (name == "tuesday")
+    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"monday", "tuesday", "mean"}
+    ankles = pd.read_csv(folder / "motion.csv", index_col=0)["left ankle dorsiflexion range (deg)"]
+    assert ankles["monday"] < 5 and np.isnan(ankles["tuesday"])
+    shutil.rmtree(folder / "monday")
+    run = project.snakemake("--config", "video=tuesday.mkv", target=targets)
+    assert run.jobs() == {"table": 1, "motions": 1}
+    assert "monday" not in (folder / "motion.md").read_text()
+
+
+def test_a_stronger_network_finds_the_joints(project, spots):
+    pictures = np.zeros((12, 240, 320, 3), np.uint8)
+    pictures[:, 102:118, 150:166] = 255
+    write_video(project.folder / "a.mkv", pictures, "ffv1", fps=30)
+    write_network(project.folder / "strong.onnx")
+    project, target = replace(project, configfile=None), "results/video/a/pose.npz"
+    run = project.snakemake("--config", "video=a.mkv", "onnx_model=strong.onnx", target=target)
+    assert run.ok, run.text
+    # MediaPipe's pose would have been corrected by centimetres.
+    with np.load(project.folder / target) as pose:
+        joints = dict(zip(pose["joints"], pose["joints_3d_after"][5], strict=True))
+    np.testing.assert_allclose(
+        joints["l_wrist"] - joints["r_knee"], JOINTS[62] - JOINTS[12], atol=0.01
+    )
+    assert "l_toe" in joints

@@ -221,6 +221,12 @@ def mediapipe_model(wildcards):
     return given(config["mediapipe_model"], RESULTS.format(**wildcards))
 
 
+def onnx_model(wildcards):
+    """An input function: the stronger network for the joints, if the config has one."""
+    file = config["onnx_model"]
+    return [given(file, RESULTS.format(**wildcards))] if file else []
+
+
 def weights_of(wildcards):
     """An input function: the weights of RAFT before any finetuning."""
     return given(settings(wildcards)["flow"]["weights"], RESULTS.format(**wildcards))
@@ -432,7 +438,9 @@ def end_of_run():
         text = Path(folder, "motion.md").read_text(encoding="utf-8")
         lines.insert(0, text.split("\n\n")[1] + "\n")
     if f"{folder}/page.html" in made:
-        lines.append(f"Open in a browser: {Path(folder, 'page.html').resolve().as_uri()}")
+        lines.append(
+            f"Open in a browser: {Path(folder, 'page.html').resolve().as_uri()}"
+        )
     return "\n".join(["", *lines])
 
 

@@ -107,6 +107,7 @@ rule people:
         video=video_of,
         detector=DETECTOR,
         landmarks=mediapipe_model,
+        onnx=onnx_model,
     output:
         people=f"{RESULTS}/people.h5",
         table=f"{RESULTS}/people.tsv",
@@ -134,7 +135,7 @@ rule people:
             else sequence(wildcards)["crop"]
         ),
         fps=lambda wildcards: sequence(wildcards)["fps"],
-        content=content_of(video_of, mediapipe_model),
+        content=content_of(video_of, mediapipe_model, onnx_model),
         code=code_digest("find_people.py"),
     script:
         "../scripts/find_people.py"

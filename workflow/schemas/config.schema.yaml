@@ -36,6 +36,10 @@ properties:
   mediapipe_model:
     $ref: "#/$defs/path"
     default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
+  onnx_model:
+    type: [string, "null"]
+    default: null
+    description: the path of an ONNX file in the form of InstantHMR's, or null
   allow_missing:
     type: boolean
     default: false
@@ -102,7 +106,8 @@ properties:
         default: 17
         description: 17 or 32
       metro:
-        $ref: "#/$defs/path"
+        type: [string, "null"]
+        description: the path of a folder, or null
         default: metro_estimates_h36m
       dcpose:
         $ref: "#/$defs/path"
@@ -304,12 +309,17 @@ $defs:
   download:
     type: object
     additionalProperties: false
-    description: "url, with or without sha256; or requirement and sha256; or gdrive"
+    description: "url, with or without sha256; or requirement and sha256; or gdrive; or file, sha256, url and requirement"
     oneOf:
       - {required: [url], propertyNames: {enum: [url, sha256]}}
       - {required: [requirement, sha256], maxProperties: 2}
       - {required: [gdrive], maxProperties: 1}
+      - {required: [file, sha256, requirement], propertyNames: {enum: [file, sha256, url, requirement]}}
     properties:
+      file:
+        type: string
+        pattern: ^\w[\w.-]*$
+        description: the name of a file in the archive, without its folder
       url:
         type: string
         pattern: ^https?://[^/]+/.*[^/]$

@@ -2,6 +2,7 @@
 
 from jobs import job, progress
 from flowpose.estimators.everybody import find_people
+from flowpose.estimators.instant_hmr import InstantHMR
 from flowpose.estimators.mediapipe_pose import MediaPipe
 from flowpose.pictures.people_picture import draw_people
 from flowpose.pose.people_file import write_people
@@ -15,6 +16,9 @@ with job(snakemake) as provenance:
         crop=params.crop,
         frames=params.frames,
         fps=params.fps,
+        stronger=InstantHMR(*snakemake.input.onnx, snakemake.threads)
+        if snakemake.input.onnx
+        else None,
         progress=progress(snakemake, "frame"),
     )
     write_people(output.people, people, provenance)

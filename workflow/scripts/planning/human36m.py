@@ -44,7 +44,9 @@ def human36m_sequences(
             sequences[name] = recording | {
                 "video": str(video),
                 "estimates": {
-                    "pose": {"format": "metro", "file": metro},
+                    "pose": {"format": "metro", "file": metro}
+                    if human36m["metro"]
+                    else {"format": "none"},
                     "keypoints": {"format": "dcpose", "file": dcpose},
                 },
                 "truth": recording

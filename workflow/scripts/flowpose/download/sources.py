@@ -1,7 +1,9 @@
 """Downloading a file, a Python package or a folder of Google Drive."""
 
+import logging
 import subprocess
 import sys
+import zipfile
 from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -12,6 +14,7 @@ import gdown
 import pooch
 
 from flowpose.errors import FlowposeError
+from flowpose.storage import whole_files
 
 _TIMEOUT_S = 60
 # Packages are downloaded for their data. All machines get the same file, which has a known SHA-256.
@@ -25,8 +28,9 @@ def fetch(
     requirement: str | None = None,
     gdrive: str | None = None,
     sha256: str | None = None,
+    file: str | None = None,
 ) -> list[Path]:
-    """Download files to a folder, unless they exist. Exactly one of three sources is given.
+    """Download files to a folder, unless they exist. Without `file`, one source is given.
 
     Args:
         url: address of a file, http or https.
@@ -34,15 +38,19 @@ def fetch(
             several wheels, this is the one for Python 3.12 and Linux on x86-64.
         gdrive: id of a public folder of Google Drive.
         sha256: SHA-256 of the file or package. Other files with its name are replaced.
+        file: keep only the file with this name and `sha256`. It is taken from the zip archive at
+            `url`, or from the package if that fails.
 
     Raises:
         FlowposeError: the download failed, or has another SHA-256.
     """
+    if file:
+        return [_from_archives(folder / file, sha256, [{"url": url}, {"requirement": requirement}])]
     if gdrive:
         address = "https://drive.google.com/uc?id={}"
         return [
-            _retrieve(folder / file.path, address.format(file.id), None, _download_from_drive)
-            for file in _list_drive(gdrive)
+            _retrieve(folder / of.path, address.format(of.id), None, _download_from_drive)
+            for of in _list_drive(gdrive)
         ]
     if requirement:
         return [_retrieve(folder / f"{requirement}.whl", requirement, sha256, _download_package)]
@@ -50,6 +58,33 @@ def fetch(
     name = Path(unquote(urlsplit(url).path)).name
     download = pooch.HTTPDownloader(progressbar=sys.stderr.isatty(), timeout=_TIMEOUT_S)
     return [_retrieve(folder / name, url, sha256, download)]
+
+
+def _from_archives(path: Path, sha256: str | None, sources: list[dict[str, str | None]]) -> Path:
+    """Take a file from the first source whose archive has it, unless it exists."""
+    if path.is_file() and whole_files.sha256(path) == sha256:
+        return path
+    path.parent.mkdir(parents=True, exist_ok=True)
+    failures = []
+    for source in (source for source in sources if all(source.values())):
+        try:
+            with (
+                TemporaryDirectory(dir=path.parent) as folder,
+                zipfile.ZipFile(fetch(Path(folder), **source)[0]) as archive,
+            ):
+                names = [name for name in archive.namelist() if Path(name).name == path.name]
+                # `extract` creates no links, and no files outside of the folder.
+                for found in (Path(archive.extract(name, folder)) for name in names):
+                    if whole_files.sha256(found) == sha256:
+                        return found.replace(path)
+            failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
+        except (FlowposeError, zipfile.BadZipFile) as error:
+            failures.append(f"{source}: {error.__cause__ or error}")
+        logging.getLogger(__name__).warning(failures[-1])
+    raise FlowposeError(
+        f"{'; '.join(failures)} (check the network and the config's downloads; or get the file in "
+        f"another way, save it as {path}, and run the same command again)"
+    )
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:

@@ -1,1 +1,1 @@
-"""Pose estimators, which run in their own environments."""
+"""The pose estimators that the workflow runs."""

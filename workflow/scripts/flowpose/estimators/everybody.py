@@ -2,18 +2,21 @@
 
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, UInt8
 
 from flowpose.errors import check
 from flowpose.estimators.bodies import Body, Followers
+from flowpose.estimators.instant_hmr import InstantHMR
 from flowpose.estimators.mediapipe_pose import MediaPipe
 from flowpose.pose.people_file import People
-from flowpose.pose.skeletons import MEDIAPIPE_33
+from flowpose.pose.skeletons import MEDIAPIPE_33, convert_confidence
 from flowpose.runtime.streams import worked_behind
 from flowpose.video.decoding import frame_times, open_video
 from flowpose.video.frame_extraction import check_used, check_view
@@ -29,6 +32,8 @@ _SHORTEST_S, _SHORTEST_PART = 0.5, 0.5
 _MOST_CHANGE, _WITHIN_S, _SLOW_HZ = 0.08, 0.05, 10
 # With fewer frames per second, people who move fast would be lost.
 _LEAST_HZ = 18
+# A person is this much larger than their landmarks, of which the eyes are the highest.
+_WHOLE = 1.1
 
 _log = logging.getLogger(__name__)
 
@@ -40,6 +45,7 @@ def find_people(
     crop: tuple[int, int, int, int] | None,
     frames: Mapping[str, Any],
     fps: float | None = None,
+    stronger: InstantHMR | None = None,
     progress: Callable[[Iterable], Iterable] = iter,
 ) -> People:
     """Find everybody in a video, and follow each.
@@ -51,6 +57,7 @@ def find_people(
         crop: x, y, width, height of the part that is used, video px; None: the whole image.
         frames: which frames are used (`selection.frames_by_time`), without `count`.
         fps: see `open_video`.
+        stronger: finds the joints of the people whom MediaPipe follows; None: MediaPipe does.
         progress: wraps the frames as they are decoded.
 
     Raises:
@@ -68,7 +75,8 @@ def find_people(
         check_view(video, source.size, view)
         decoded = zip_longest(source.pictures(searched), progress(searched))
         pictures = (view.cut(found[1]) for found, _ in decoded if found)
-        seen = list(worked_behind(Followers(networks, _rate(shown)), pictures, threads=1))
+        look = partial(_bodies, Followers(networks, _rate(shown)), stronger)
+        seen = list(worked_behind(look, pictures, threads=1))
     # The last frame may have been damaged.
     times, searched = source.times, searched[: len(seen)]
     order = _real_people(seen, shown[: len(seen)])
@@ -92,10 +100,10 @@ def find_people(
         view.to_video(np.stack([body.joints_2d for body in bodies])).astype(np.float32),
         np.stack([body.joints_3d for body in bodies]).astype(np.float32),
         np.stack([body.confidence for body in bodies]).astype(np.float32),
-        MEDIAPIPE_33,
+        stronger.skeleton if stronger else MEDIAPIPE_33,
         times,
         source.size,
-        networks.name,
+        (stronger or networks).name,
     )
     for number in range(1, len(order) + 1):
         known = people.of(number).frames
@@ -104,6 +112,21 @@ def find_people(
             *(video, number, len(known), np.ptp(known) // searched.step + 1, known[0], known[-1]),
         )
     return people
+
+
+def _bodies(
+    followers: Followers, stronger: InstantHMR | None, picture: UInt8[np.ndarray, "h w 3"]
+) -> dict[int, Body]:
+    """The people in the next frame, with the joints of the stronger network if there is one."""
+    bodies = dict(followers(picture))
+    if stronger:
+        for number, body in bodies.items():
+            low, high = body.joints_2d.min(0), body.joints_2d.max(0)
+            points, joints = stronger(picture, (low + high) / 2, _WHOLE * float((high - low).max()))
+            # Only MediaPipe says which joints are hidden.
+            sure = convert_confidence(body.confidence, MEDIAPIPE_33, stronger.skeleton)
+            bodies[number] = replace(body, joints_2d=points, joints_3d=joints, confidence=sure)
+    return bodies
 
 
 def _searched(used: range, times: Float[np.ndarray, "F"]) -> range:

@@ -150,7 +150,7 @@ def _between(a: Float[np.ndarray, "T 3"], b: Float[np.ndarray, "T 3"]) -> Float[
     return np.degrees(np.arctan2(sine, cosine))
 
 
-def unit(vectors: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T 3"]:
+def unit(vectors: Float[np.ndarray, "T n"]) -> Float[np.ndarray, "T n"]:
     """Vectors of length 1; NaN where they have no length."""
     length = np.linalg.norm(vectors, axis=-1, keepdims=True)
     return vectors / np.where(length > 0, length, np.nan)

@@ -7,7 +7,7 @@ import numpy as np
 from jaxtyping import Float, Int
 
 from flowpose.pose.landmarks import Landmarks
-from flowpose.pose.skeletons import Skeleton
+from flowpose.pose.skeletons import MEDIAPIPE_33, Skeleton
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
 
@@ -59,7 +59,7 @@ class People:
             confidence=np.nan_to_num(everywhere(self.confidence)),
             skeleton=self.skeleton,
             image_size=self.image_size,
-            from_mediapipe=True,
+            from_mediapipe=self.skeleton.joints == MEDIAPIPE_33.joints,
         )
 
 

@@ -89,6 +89,21 @@ def read_labels_3d(
     return joints, keyed
 
 
+def read_motions(path: Path | str, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:
+    """The joints of all actions of a subject in world coordinates, m, z up.
+
+    Raises:
+        InputError: the file is not a label file, lacks the subject, or has camera coordinates.
+    """
+    motions = []
+    for action, value in _of_subject(path, "positions_3d", subject).items():
+        where = f"{path}: {subject} {action}"
+        motions.append(_array(value, (len(H36M_32), 3), where))
+        in_world = coordinate_frame(motions[-1], where) == "world"
+        check(in_world, where, "world coordinates are needed", "make the file from human36m.raw")
+    return motions
+
+
 def read_labels_2d(
     path: Path | str, subject: str, action: str
 ) -> dict[str, Float[np.ndarray, "F K 2"]]:
