@@ -7,9 +7,14 @@ import subprocess
 import numpy as np
 import pytest
 from page_content import EPE, GREYS, HEIGHT, WIDTH, N, content_of
+from puppet import black_video, filmed, squats
 
+from flowpose.motion.measures import measure
+from flowpose.pictures.motion_page import write_motion_page
+from flowpose.pictures.overlay import write_overlay
 from flowpose.pictures.sequence_page import write_page
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
+from flowpose.video.encoding import slowdown
 
 WRIST = METRO_14.index["l_wrist"]
 AFTER = (0x00, 0x72, 0xB2)
@@ -287,3 +292,30 @@ def test_a_box_hides_a_pose_and_the_button_plays(opened, walk):
     page.get_by_role("button", name="Pause").click()
     seen = page.evaluate("seen")
     assert len(set(seen)) > 2 and set(seen) <= set(range(N))
+
+
+@pytest.mark.parametrize(("width", "fps"), [(1400, 30), (360, 120)])
+def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
+    browser, tmp_path, width, fps
+):
+    """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
+    pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
+    write_overlay(overlay, black_video(tmp_path, pose), pose, title="")
+    write_motion_page(path, measure(pose), overlay, title="<b>", slowdown=slowdown(float(fps)))
+    overlay.unlink()
+    page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
+    page.on("pageerror", lambda error: errors.append(error))
+    page.goto(path.as_uri())
+    page.wait_for_function("video.readyState >= 2")
+    assert page.inner_text("h1") == "<b>" and page.inner_text("li").startswith("2 repetitions")
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+    knee = page.locator("canvas").first
+    knee.click(position={"x": 38 + (knee.bounding_box()["width"] - 52) / 4, "y": 50})
+    page.wait_for_function(
+        "Math.abs(parseFloat(document.querySelector('output').value) - 1) < 0.02"
+    )
+    assert page.evaluate("video.currentTime") == pytest.approx(fps / 30, rel=0.02)
+    assert page.locator("#curves span").first.inner_text() == "90°"
+    page.evaluate("video.play()")
+    page.wait_for_function("parseFloat(document.querySelector('output').value) > 1.2")
+    assert not errors

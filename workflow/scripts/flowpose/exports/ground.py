@@ -15,6 +15,7 @@ _SLOW, _ABOVE_M = 0.3, 0.08
 _PLACE_M = 0.3
 # The usual errors of an ankle's height, m, and of the camera's tilt, as a slope.
 _ERROR_M, _SLOPE = 0.05, 0.1
+_STEEPEST = 2.5 * _SLOPE
 # A body is straight if the cosine between legs and trunk is above this. It stands if it leans by
 # less than these slopes in the image, and toward the camera.
 _STRAIGHT, _ASIDE, _TOWARD = 0.94, 0.2, 0.8
@@ -49,9 +50,11 @@ def on_ground(
     off = feet - np.average(feet, axis=0, weights=weights)
     across, ridge = off[:, [0, 2]], (_ERROR_M / _SLOPE) ** 2 * np.eye(2)
     weighted = weights * across.T
-    slopes = np.linalg.solve(
-        weighted @ across + ridge, weighted @ off[:, 1] + ridge @ [0, _tilt(joints, stands)]
-    )
+    upright = np.array([0, _tilt(joints, stands)])
+    slopes = np.linalg.solve(weighted @ across + ridge, weighted @ off[:, 1] + ridge @ upright)
+    # A steeper plane is a staircase or a hill.
+    if np.linalg.norm(slopes - upright) > _STEEPEST:
+        slopes = upright
     up = np.array([slopes[0], -1.0, slopes[1]])
     up /= np.linalg.norm(up)
     right = np.array([1.0, 0.0, 0.0]) - up[0] * up

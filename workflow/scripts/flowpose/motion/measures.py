@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
+from scipy.ndimage import maximum_filter1d
 
 from flowpose.exports.exported_pose import ExportedPose
 from flowpose.exports.ground import on_ground
@@ -30,6 +31,8 @@ _LIMBS = {"leg": ("knee", "ankle"), "arm": ("elbow", "wrist")}
 _OFTEN, _ALWAYS = 0.2, 0.9
 # So long before and after a walk, s, a motion is a step, too, and not a repetition.
 _AROUND_WALK_S = 0.5
+# From the side, the far ankle is hidden in every step, but not for longer than this, s.
+_HIDDEN_S = 1.0
 
 
 @dataclass(frozen=True)
@@ -40,6 +43,7 @@ class Motion:
         time: of each frame, s.
         angles: ANGLES, degrees; NaN where their joints were not seen.
         repeated: the angle by which the repetitions were counted.
+        other_side: how many more the other arm or leg makes, in turns or afterwards.
         unseen: a sentence about the limbs that were not seen; empty if all were.
         to_scale: whether the person's height and the focal length were known.
     """
@@ -49,6 +53,7 @@ class Motion:
     walks: list[Walk]
     repeated: str
     repetitions: list[Repetition]
+    other_side: int
     unseen: str
     to_scale: bool
 
@@ -64,8 +69,10 @@ def measure(pose: ExportedPose, has_height: bool = False) -> Motion:
     joints, walks = pose.after.joints_3d.astype(np.float64), []
     legs = [index[f"{side}_{joint}"] for joint in ("ankle", "knee", "hip") for side in "rl"]
     if np.isfinite(joints[:, legs]).all():
-        # From the side, the far leg is hidden in every step.
-        seen = np.any(pose.seen[:, legs[:2]], axis=1) & np.all(pose.inside[:, legs], axis=1)
+        lately = maximum_filter1d(
+            pose.seen[:, legs[:2]], round(_HIDDEN_S * pose.header.fps) + 1, axis=0
+        )
+        seen = np.all(lately, axis=1) & np.all(pose.inside[:, legs], axis=1)
         walks = find_walks(on_ground(joints, time), time, seen)
     walking = np.zeros(len(time), bool)
     for walk in walks:
@@ -73,7 +80,25 @@ def measure(pose: ExportedPose, has_height: bool = False) -> Motion:
         walking |= (time > start - _AROUND_WALK_S) & (time < end + _AROUND_WALK_S)
     others = {name: np.where(walking, np.nan, angle) for name, angle in angles.items()}
     to_scale = has_height and pose.header.video.focal_length is not None
-    return Motion(time, angles, walks, *find_repetitions(others, time), _unseen(pose), to_scale)
+    return Motion(time, angles, walks, *_repeated(others, time), _unseen(pose), to_scale)
+
+
+def _repeated(
+    angles: dict[str, Float[np.ndarray, "T"]], time: Float[np.ndarray, "T"]
+) -> tuple[str, list[Repetition], int]:
+    """`repeated`, `repetitions` and `other_side` of a `Motion`."""
+    found = find_repetitions(angles, time)
+    if not found:
+        return "", [], 0
+    name, repetitions = next(iter(found.items()))
+    side, _, kind = name.partition(" ")
+    other = f"{SIDES[side == 'right']} {kind}"
+    if other not in found:
+        return name, repetitions, 0
+    both = np.array([angles[name], angles[other]])
+    both = both[:, np.isfinite(both).all(0)]
+    together = both.shape[1] > 1 and np.cov(both)[0, 1] > both.std(1).prod() / 2
+    return name, repetitions, 0 if together else len(found[other])
 
 
 def _unseen(pose: ExportedPose) -> str:

@@ -2,20 +2,30 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from itertools import compress, zip_longest
 
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.pose.gaps import runs
+from flowpose.pose.joint_angles import unit
 
-# In a repetition, an angle goes out and back by at least this, degrees, and by this part of the
-# second largest such motion. The largest may be something else, such as picking up a weight.
-_LEAST_DEG, _LEAST_PART = 25, 0.5
+# In a repetition, an angle goes out and back by at least this, degrees, and by this part of its
+# usual swing.
+_LEAST_DEG, _LEAST_PART = 15, 0.45
+# Small motions must repeat more often: in total by at least this, degrees.
+_TOTAL_DEG = 100
 # A repetition begins and ends where the angle is this part of its range away from the rest.
 _AT_REST = 0.1
-# In repetitions, all angles change alike. This is the least cosine between their changes in one
-# repetition and the usual ones, and the least part of all repetitions that must have it.
-_ALIKE, _MOST = 0.8, 0.75
+# A posture is the rest if the person is nearer to it than to the other for this part of the time.
+_RESTS = 0.65
+# A last rise counts without the way back if it has this part of the usual size.
+_WHOLE = 0.85
+# In repetitions, all angles change alike: these are cosines between their changes in one motion and
+# the usual ones. A motion below the first is something else; most must be above the second.
+_OTHER, _ALIKE, _MOST = 0.6, 0.85, 0.7
+# Most also last about as long as usual, by this factor; and none is shorter than that, s.
+_LONGER, _SHORTEST_S = 1.6, 0.2
 
 
 @dataclass(frozen=True)
@@ -25,13 +35,15 @@ class Repetition:
     Attributes:
         frames: from the rest before it to the rest after it.
         start: when the angle leaves the rest, s.
+        leaves: the last frame before that.
         turn: the frame in which it is farthest from it.
-        end: when it is back, s.
+        end: when it is back, s; NaN if the video ends before.
         size: how far it goes both out and back, degrees.
     """
 
     frames: slice
     start: float
+    leaves: int
     turn: int
     end: float
     size: float
@@ -39,8 +51,8 @@ class Repetition:
 
 def find_repetitions(
     angles: Mapping[str, Float[np.ndarray, "T"]], time: Float[np.ndarray, "T"]
-) -> tuple[str, list[Repetition]]:
-    """The angle that shows a repeated motion best, and its repetitions: two or more, or none.
+) -> dict[str, list[Repetition]]:
+    """The repetitions of each angle that has two or more. The angle that shows them best is first.
 
     Args:
         angles: degrees, by their names; NaN where they are not known.
@@ -48,42 +60,62 @@ def find_repetitions(
     """
     every = np.column_stack(list(angles.values()))
     found = {name: _alike(_of_angle(angle, time), every) for name, angle in angles.items()}
-    best = max(found, key=lambda name: sum(of.size**2 for of in found[name]))
-    return best, found[best]
+    sizes = {name: [one.size for one in of] for name, of in found.items()}
+    names = [name for name, of in sizes.items() if len(of) > 1 and sum(of) >= _TOTAL_DEG]
+    names.sort(key=lambda name: -(len(sizes[name]) - 1) * np.median(sizes[name]) ** 2)
+    return {name: found[name] for name in names}
 
 
 def _alike(found: list[Repetition], angles: Float[np.ndarray, "T n"]) -> list[Repetition]:
-    """The repetitions if most are the same motion; none if, for example, arms keep the balance."""
+    """The motions that repeat; none if most differ, as when arms keep the balance."""
     if len(found) < 2:
         return []
-    rests = np.array([angles[of.frames][[0, -1]].mean(0) for of in found])
-    changes = np.nan_to_num(angles[[of.turn for of in found]] - rests)
-    changes /= np.linalg.norm(changes, axis=1, keepdims=True)
-    others = changes.sum(0) - changes
-    alike = (changes * others).sum(1) > _ALIKE * np.linalg.norm(others, axis=1)
-    return found if alike.mean() >= _MOST else []
+    starts = [of.leaves for of in found]
+    changes = np.nan_to_num(unit(np.nan_to_num(angles[[of.turn for of in found]] - angles[starts])))
+    cosines = (changes * unit(changes.sum(0) - changes)).sum(1)
+    durations = np.array([of.end - of.start for of in found])
+    durations = np.nan_to_num(durations, nan=np.nanmedian(durations))
+    regular = np.abs(np.log(durations / np.median(durations))) < np.log(_LONGER)
+    if np.mean(regular & (cosines > _ALIKE)) < _MOST:
+        return []
+    return list(compress(found, (cosines > _OTHER) & (durations > _SHORTEST_S)))
 
 
 def _of_angle(angle: Float[np.ndarray, "T"], time: Float[np.ndarray, "T"]) -> list[Repetition]:
-    """The repetitions of an angle. The rest is the posture in which the person begins."""
+    """The motions of an angle out of its rest and back."""
     frames = np.flatnonzero(np.isfinite(angle))
     values, time = angle[frames], time[frames]
-    swings = np.sort(np.abs(np.diff(values[_turns(values, _LEAST_DEG)])))
-    if len(swings) < 4:
+    turns = _rests_and_turns(values)
+    if len(turns) < 4:
         return []
-    # A motion out and back has two swings.
-    turns = _turns(values, max(_LEAST_DEG, _LEAST_PART * float(swings[-3])))
-    found = []
-    for before, far, after in zip(turns[::2], turns[1::2], turns[2::2], strict=False):
-        away = np.abs(values[before : after + 1] - values[far])
-        ends = np.where(np.arange(before, after + 1) < far, away[0], away[-1])
-        moving = next(run for run in runs(away < (1 - _AT_REST) * ends) if run.stop > far - before)
-        start, end = (
-            time[before + at - 1 : before + at + 1].mean() for at in (moving.start, moving.stop)
-        )
-        whole = slice(int(frames[before]), int(frames[after]) + 1)
-        found.append(Repetition(whole, start, int(frames[far]), end, ends.min()))
-    return found
+    rest, found = np.median(values[turns[::2]]), []
+    for before, far, after in zip_longest(turns[:-1:2], turns[1::2], turns[2::2]):
+        last = after or far
+        away = np.abs(values[before : last + 1] - values[far])
+        sizes = np.where(np.arange(before, last + 1) <= far, away[0], away[-1])
+        # Before and after the exercise, the angle may be beyond its rest.
+        out = away <= (1 - _AT_REST) * np.minimum(sizes, abs(rest - values[far]))
+        moving = next(run for run in runs(out) if run.stop > far - before)
+        start, end = (time[before + at - 1 :][:2].mean() for at in (moving.start, moving.stop))
+        leaves, turn = frames[[before + moving.start - 1, far]].tolist()
+        whole = slice(int(frames[before]), int(frames[last]) + 1)
+        found.append(Repetition(whole, start, leaves, turn, end if after else np.nan, sizes.min()))
+    # A test of rising from a chair ends in standing. Other motions count only with their way back.
+    risen = rest - values[turns[-1]] > _WHOLE * np.median([of.size for of in found])
+    return found if len(turns) % 2 or risen else found[:-1]
+
+
+def _rests_and_turns(values: Float[np.ndarray, "n"]) -> list[int]:
+    """The extremes of an angle, from a rest on. If in doubt, the person begins at rest."""
+    swings = np.abs(np.diff(values[_turns(values, _LEAST_DEG)]))
+    if len(swings) < 3:
+        return []
+    usual = np.quantile(swings, 0.5, weights=swings, method="inverted_cdf")
+    turns = _turns(values, max(_LEAST_DEG, _LEAST_PART * float(usual)))
+    first, second = (np.abs(values - np.median(values[turns[n::2]])) for n in (0, 1))
+    # If the person ends as they began, that is the rest, however long they hold the other posture.
+    late = len(turns) % 2 == 0 and np.mean((second < first)[turns[0] : turns[-2] + 1]) > _RESTS
+    return turns[int(late) :]
 
 
 def _turns(values: Float[np.ndarray, "n"], least: float) -> list[int]:

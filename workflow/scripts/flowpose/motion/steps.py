@@ -20,7 +20,8 @@ _LEADS_M, _STEP_M = 0.02, 0.1
 _LONGEST_S, _PAUSE_S = 2.0, 0.4
 # Width of the filter for the direction in which the person faces, s. The pelvis turns in each step.
 _HEADING_S = 0.4
-# The person runs if the knee of the leg that passes the other one is bent by more than this.
+# The person runs if the knee of the leg that passes the other one is bent by more than this, and
+# the hips are low at that moment. In walking, they are high.
 _RUNS_DEG = 75
 # A runner's foot lands when it moves back with this part of its top speed, relative to the hips.
 _LANDS = 0.7
@@ -28,8 +29,9 @@ _LANDS = 0.7
 _FLAT = 0.42
 # So near to the first and the last frame, s, the speed of a foot is not known well enough.
 _ENDS_S = 0.06
-# The ground moves if feet that stand are faster than this part of the person's speed.
-_MOVES = 0.3
+# The ground moves if feet that stand are faster than this part of the person's speed. A runner's
+# feet stand too briefly to tell this as exactly.
+_MOVES, _MOVES_IF_RUNNING = 0.15, 0.3
 # In each step, a thigh points forward by less than this. On a bicycle, it never does.
 _THIGH_DEG = 12
 
@@ -97,7 +99,13 @@ def find_walks(
             groups.append([])
         groups[-1].append(now)
     walks = (legs.walk(group) for group in groups if len(group) > 1)
-    return [walk for walk in walks if walk]
+    return [walk for walk in walks if walk and _adds_up(walk)]
+
+
+def _adds_up(walk: Walk) -> bool:
+    """Whether the steps explain the speed. Those of a dancer or a climber do not."""
+    by_steps = np.nanmean([step.length for step in walk.steps]) * walk.cadence / 60
+    return bool(abs(by_steps - walk.speed) < walk.speed / 3)
 
 
 @dataclass(frozen=True)
@@ -142,7 +150,9 @@ class _Legs:
         behind = [self.thigh[of.frames, 1 - of.side].min() for of in leads]
         if usual.mean() < 2 / 3 or np.median(behind) > _THIGH_DEG:
             return None
-        running = bool(np.median(self.knee[swings]) > _RUNS_DEG)
+        between = np.array([self.hips[of.frames, 1].mean() for of in leads])
+        low = np.median(2 * self.hips[passes, 1] - between[1:] - between[:-1]) < 0
+        running = bool(low and np.median(self.knee[swings]) > _RUNS_DEG)
         events = np.array([self.events(lead, running) for lead in leads]).T
         events[(events < self.time[0] + _ENDS_S) | (events > self.time[-1] - _ENDS_S)] = np.nan
         (lands, lifts), durations = events, np.diff(events)
@@ -154,7 +164,9 @@ class _Legs:
         )
         ground = self.ground(middles, sides[:-1], float(np.nanmedian(durations)))
         along = np.median((ground * self.forward[passes]).sum(-1))
-        moves = abs(along) > _MOVES * np.median(-self.heel[stands])
+        moves = abs(along) > (_MOVES_IF_RUNNING if running else _MOVES) * np.median(
+            -self.heel[stands]
+        )
         # From each landing to the next, and from each lift-off: how far ground and hips move, m.
         slid = moves * ground * durations[..., None]
         hips = np.array([at_times(self.hips, self.time, times) for times in events])
@@ -180,7 +192,7 @@ class _Legs:
             # The toe leaves the ground when the knee is straightest (Fellin et al. 2010).
             straightens = -np.gradient(self.knee[frames, other], time)
             slower = heel[: heel.argmin() + 1] - _LANDS * min(heel.min(), 0)
-            return _falls(slower, time), _falls(straightens, time)
+            return _falls(slower, time[: len(slower)]), _falls(straightens, time)
         # The heel is farthest ahead of the hips, and the toe farthest behind (Zeni et al. 2008).
         return _falls(heel, time), _falls(-self.toe[frames, other], time)
 

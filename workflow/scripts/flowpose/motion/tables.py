@@ -8,6 +8,7 @@ import pandas as pd
 
 from flowpose.evaluation.paper_table import markdown_table
 from flowpose.motion.measures import Motion
+from flowpose.pose.gaps import runs
 from flowpose.storage.whole_files import damage_named, replacing
 
 # Decimals of each unit in tables for people.
@@ -45,7 +46,10 @@ def totals(motion: Motion) -> dict[str, float]:
     total: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(counts)}
     if motion.repetitions:
         total["repetition time (s)"] = found["repetitions"]["duration (s)"].mean()
-        total["period (s)"] = found["repetitions"]["turn (s)"].diff().mean()
+        periods = found["repetitions"]["turn (s)"].diff()
+        # Without the breaks between sets.
+        total["period (s)"] = periods[periods < 2 * periods.median()].mean()
+        total["repetitions of the other side"] = motion.other_side
     if walks:
         total["cadence (1/min)"] = np.average([of.cadence for of in walks], weights=counts)
         total["speed (m/s)"] = np.average([of.speed for of in walks], weights=counts)
@@ -61,6 +65,12 @@ def sentences(motion: Motion) -> list[str]:
             f"{total['repetitions']} repetitions, counted by the {motion.repeated}: one every "
             f"{total['period (s)']:.2f} s ({60 / total['period (s)']:.0f} per minute)."
         )
+        if motion.other_side:
+            said.append(f"The other side makes {motion.other_side} repetitions of its own.")
+        during = slice(motion.repetitions[0].turn, motion.repetitions[-1].turn)
+        gaps = runs(np.isnan(motion.angles[motion.repeated][during]))
+        if any(np.ptp(motion.time[during][gap]) > total["period (s)"] / 2 for gap in gaps):
+            said.append("There may be more, because this angle was not seen for a while.")
     if motion.walks:
         said.append(
             f"{total['steps']} steps: {total['cadence (1/min)']:.0f} per minute, "

@@ -36,7 +36,9 @@ def write_motion_page(
         "time": motion.time.round(4).tolist(),
         "slowdown": slowdown,
         "panels": _panels(motion),
-        "repetitions": [[of.start, of.end] for of in motion.repetitions],
+        "repetitions": [
+            [of.start, np.fmax(of.end, motion.time[of.turn])] for of in motion.repetitions
+        ],
         "steps": [[of.time, SIDE_COLOURS[of.side]] for walk in motion.walks for of in walk.steps],
     }
     text = Template(_HERE.with_suffix(".html").read_text(encoding="utf-8")).substitute(
