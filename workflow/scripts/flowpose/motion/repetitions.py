@@ -23,7 +23,7 @@ _RESTS = 0.65
 _WHOLE = 0.85
 # In repetitions, all angles change alike: these are cosines between their changes in one motion and
 # the usual ones. A motion below the first is something else; most must be above the second.
-_OTHER, _ALIKE, _MOST = 0.6, 0.85, 0.7
+_OTHER, _ALIKE, _MOST = 0.6, 0.85, 0.65
 # Most also last about as long as usual, by this factor; and none is shorter than that, s.
 _LONGER, _SHORTEST_S = 1.6, 0.2
 
