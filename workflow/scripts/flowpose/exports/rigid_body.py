@@ -170,7 +170,7 @@ def _orthogonal(
     lengths = np.linalg.norm(first, axis=-1) * np.linalg.norm(second, axis=-1)
     told = np.flatnonzero(np.linalg.norm(np.cross(first, second), axis=-1) > _IN_LINE * lengths)
     if len(told):
-        nearest = told[np.abs(told - np.arange(len(first))[:, None]).argmin(1)]
+        nearest = told[np.searchsorted((told[1:] + told[:-1]) / 2, np.arange(len(first)))]
         first, second = first[nearest], second[nearest]
     else:
         first = np.where(first.any(-1, keepdims=True), first, np.array(_UP))

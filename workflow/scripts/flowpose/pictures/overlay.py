@@ -94,6 +94,8 @@ def _with_skeleton(
         if a in points and b in points:
             side, other = (WITH_FEET.joints[joint][:2] for joint in (a, b))
             colour = _COLOURS[side] if side == other else _WHITE
+            # Without an outline, orange is hard to see on skin.
+            cv2.line(picture, points[a], points[b], _WHITE, width + 2, cv2.LINE_AA, _BITS)
             cv2.line(picture, points[a], points[b], colour, width, cv2.LINE_AA, _BITS)
     for point in places:
         cv2.circle(picture, point, width * 2**_BITS, _WHITE, cv2.FILLED, cv2.LINE_AA, _BITS)
