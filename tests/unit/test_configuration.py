@@ -255,7 +255,8 @@ def test_a_download_from_no_place_or_two_is_refused_with_what_is_possible(config
     (line,) = problems(config | {"downloads": {"a": download}})
     assert line.startswith(f"downloads.a: {download!r} is not valid")
     assert line.endswith(
-        "allowed: url, with or without sha256; or requirement and sha256; or gdrive"
+        "allowed: url, with or without sha256; or requirement and sha256; or gdrive; "
+        "or file, sha256, url and requirement"
     )
 
 

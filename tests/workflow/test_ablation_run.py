@@ -38,7 +38,7 @@ def test_the_rows_that_come_with_the_workflow(project):
     own = {"frames": 2, "truth": 2, "estimates": 2, "flow_initial": 4}
     assert {rule: planned[rule] for rule in own} == own
     assert planned["flow_finetuned"] == 8 and planned["flow_composed"] == 4
-    assert planned["pose_scores"] == 18
+    assert planned["pose_scores"] == 20
 
 
 def test_variants_are_compared(project):

@@ -16,8 +16,9 @@ from flowpose.refinement.equations import Equations
 # this, it counts linearly instead of quadratically (smooth L1 loss).
 ESTIMATE_M = 0.05
 DETECTION_M = 0.03
+BONE_M = 0.01
 # The sides of the trunk get shorter and longer when the back bends or the shoulders rise.
-BONE_M, TRUNK_M = 0.01, 0.05
+TRUNK_M = 0.05
 # A foot that rests for half a second certainly stands, and must not drift away.
 REST_M, STAND_M, _STAND_S = 0.02, 0.004, 0.5
 # The flow's error grows with the motion.
