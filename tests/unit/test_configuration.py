@@ -10,7 +10,7 @@ from planning.configuration import complete
 
 FOLDER = Path(__file__).parents[2] / "config"
 # These are only added to others. See test_ablation.py for the first.
-ADDITIONS = ("ablation.yaml", "sintel_paper.yaml")
+ADDITIONS = ("ablation.yaml", "h36m_lifter.yaml", "sintel_paper.yaml")
 CONFIGS = [path for path in sorted(FOLDER.glob("*.yaml")) if path.name not in ADDITIONS]
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 SEQUENCE = {"video": "video.mp4", "estimates": RECORDING, "truth": RECORDING}

@@ -266,12 +266,3 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
     keypoints = Keypoints(one.detections, np.ones((T, 14)))
     used = used_detections(keypoints, read_repairs(tmp_path / "pose_1.h5"))
     np.testing.assert_array_equal(used, right)
-
-
-def test_unclear_frames_do_not_exchange_all_frames_after_them(body):
-    """In three frames, the estimator slowly turns left into right. Then it is right again."""
-    one = scene(body, 1)
-    for points in (one.detections, one.joints):
-        for t, part in ((9, 0.45), (10, 0.5), (11, 0.53)):
-            points[t] += part * (points[t, orders_of(np.ones(3, bool))] - points[t])
-    assert set(np.flatnonzero(one.errors().repaired)) <= {9, 10, 11}

@@ -8,7 +8,11 @@ import pytest
 CONFIGS = {
     "keys and values": [
         ("cycels", 2, "cycels: unknown key; allowed: dataset, results, mode, cycles"),
-        ("pose.reapir", False, "pose.reapir: unknown key; allowed: network, repair, follow_flow, smooth"),
+        (
+            "pose.reapir",
+            False,
+            "pose.reapir: unknown key; allowed: network, repair, follow_flow, smooth",
+        ),
         ("cycles", 0, "cycles: 0 is less than the minimum of 1; allowed: a whole number from 1"),
         ("mode", "fast", "mode: 'fast' is not one of ['default', 'reference']"),
         ("height", 163, "height: 163 is greater than the maximum of 2.6; allowed: the height of"),
