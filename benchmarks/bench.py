@@ -33,8 +33,7 @@ from measure import in_turns, row  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.pose.camera import Camera  # noqa: E402
-from flowpose.pose.keypoint_file import Keypoints  # noqa: E402
-from flowpose.pose.pose_file import Pose  # noqa: E402
+from flowpose.pose.pose_file import Keypoints, Pose  # noqa: E402
 from flowpose.pose.weak_perspective import Crop, WeakCamera  # noqa: E402
 from flowpose.reference.refine import refine  # noqa: E402
 

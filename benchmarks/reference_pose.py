@@ -4,8 +4,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
 from flowpose.reference.energy import PoseWeights
 

@@ -22,10 +22,8 @@ from flow_of_strips import StripFlow
 from jaxtyping import Bool, Float
 
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.placing import place
-from flowpose.pose.pose_file import Pose
-from flowpose.pose.repairs import PARTS
+from flowpose.pose.pose_file import PARTS, Keypoints, Pose
 from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
 
 N_FRAMES, FPS = 16, 10

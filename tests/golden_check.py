@@ -45,8 +45,7 @@ from golden_labels import check_labels
 from flowpose.adaptation.finetuning import Course
 from flowpose.errors import FlowposeError
 from flowpose.flow.patches import FlowPatches
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.raft.checkpoint import load_raft, torchvision_key

@@ -10,8 +10,7 @@ from flowpose.datasets.human36m.h36m_skeletons import H36M_32
 from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS
 from flowpose.evaluation.pose_metrics import joint_errors
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose, Refined
+from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.reference.adapt import reference_target
 from flowpose.reference.pixelwise_errors import errors_as_reference

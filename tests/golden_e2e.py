@@ -29,7 +29,7 @@ from golden_compare import (
 from video_files import decode
 
 from flowpose.adaptation.finetuning import Course
-from flowpose.npz.pickled import read_pickled
+from flowpose.npz import read_pickled
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Pose, Refined

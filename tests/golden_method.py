@@ -21,8 +21,7 @@ from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.adaptation.composing import ComposedFlows
 from flowpose.adaptation.target import body_target
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose, Refined
+from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14
 from flowpose.refinement.sides import orders_of
 

@@ -6,8 +6,7 @@ from video_files import write_video
 from flowpose.exports.exported_pose import exported_pose
 from flowpose.pose.camera import Camera
 from flowpose.pose.feet import with_feet
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import WITH_FEET
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 

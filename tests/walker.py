@@ -10,8 +10,7 @@ from jaxtyping import Float
 
 from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose, Refined
+from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import HIPS
 
 # Width and height of the frames, px. A person of 1.7 m is about 60 px tall in them.

@@ -27,8 +27,7 @@ from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
 from flowpose.pose.joint_angles import joint_angles
 from flowpose.pose.joint_centres import FILE, Map, N, features, joint_centres, trunk
-from flowpose.pose.keypoint_file import read_keypoints
-from flowpose.pose.pose_file import read_pose
+from flowpose.pose.pose_file import read_keypoints, read_pose
 from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
 from flowpose.pose.truth_file import read_truth
 from flowpose.refinement.start import scale_to_height

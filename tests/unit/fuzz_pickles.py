@@ -17,7 +17,7 @@ import torch
 
 sys.path.insert(0, str(Path(__file__).parents[2] / "workflow" / "scripts"))
 
-from flowpose.npz.pickled import _ALLOWED, _Unpickler
+from flowpose.npz import _ALLOWED, _Unpickler
 
 FORBIDDEN = ("open", "os.", "subprocess.", "exec", "compile", "socket.", "ctypes.", "shutil.")
 GOOD = [

@@ -13,8 +13,7 @@ from flowpose.flow.field_writing import write_flows
 from flowpose.pictures import comparison
 from flowpose.pictures.comparison_layout import Layout
 from flowpose.pictures.skeleton_lines import COLOURS
-from flowpose.pose.pose_file import Refined, write_pose
-from flowpose.pose.repairs import Repairs
+from flowpose.pose.pose_file import Refined, Repairs, write_pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth, write_truth
 from flowpose.storage.provenance import Provenance

@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from flowpose.evaluation.flow_metrics import end_point_errors, per_height, pixelwise_errors
-from flowpose.pose.person_size import person_height
+from flowpose.pose.skeletons import person_height
 
 T, HEIGHT, WIDTH = 6, 30, 40
 FLOW = np.zeros((20, 30, 2), np.float32)

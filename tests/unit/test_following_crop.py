@@ -5,8 +5,7 @@ import pytest
 
 from flowpose.flow.steady import steady_flow
 from flowpose.pose.estimates import Detections
-from flowpose.pose.following_crop import person_view
-from flowpose.pose.person_crop import person_crop
+from flowpose.pose.person_crop import person_crop, person_view
 from flowpose.pose.skeletons import Skeleton
 from flowpose.video.frames_file import FollowingView, View
 

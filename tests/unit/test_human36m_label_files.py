@@ -16,7 +16,7 @@ from flowpose.datasets.human36m.label_files import (
     write_labels_3d,
 )
 from flowpose.errors import InputError
-from flowpose.npz.pickled import read_pickled
+from flowpose.npz import read_pickled
 
 WALKING = POSITIONS["S9"]["Walking"]
 CAMERA = CAMERAS[3]

@@ -14,8 +14,8 @@ from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32
 from flowpose.datasets.human36m.label_files import write_labels_2d, write_labels_3d
 from flowpose.datasets.human36m.recordings import read_labels
 from flowpose.errors import InputError
-from flowpose.pose.labels import assemble_truth
 from flowpose.pose.skeletons import METRO_14
+from flowpose.pose.truth_file import assemble_truth
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 F = 9

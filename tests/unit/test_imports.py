@@ -16,7 +16,12 @@ def test_no_job_imports_what_plans():
 def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     """PyTorch takes seconds, parts of SciPy one, several times what the others take together."""
     modules = [
-        *("jobs", "flowpose.video.frames_file", "flowpose.pose.assembly", "flowpose.pose.labels"),
+        *(
+            "jobs",
+            "flowpose.video.frames_file",
+            "flowpose.pose.assembly",
+            "flowpose.pose.truth_file",
+        ),
         *(
             f"flowpose.readers.{name}"
             for name in ("coco", "metro", "movement", "openpose", "phalp")

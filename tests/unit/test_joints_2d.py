@@ -10,8 +10,7 @@ from flowpose.flow.patches import FlowPatches
 from flowpose.method import refine as method
 from flowpose.pose.assembly import assemble_joints_2d
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose, Refined, read_pose, write_pose
+from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_pose, write_pose
 from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.readers.dcpose import DCPOSE_17, read_detections
 from flowpose.reference import refine as reference

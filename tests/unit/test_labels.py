@@ -5,8 +5,8 @@ import pytest
 
 from flowpose.datasets import unlabelled
 from flowpose.errors import InputError
-from flowpose.pose.labels import Labels, assemble_truth
 from flowpose.pose.skeletons import METRO_14, Skeleton
+from flowpose.pose.truth_file import Labels, assemble_truth
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 F = 6

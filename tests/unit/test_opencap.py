@@ -7,8 +7,8 @@ import pytest
 
 from flowpose.datasets.opencap import read_labels
 from flowpose.errors import InputError
-from flowpose.pose.labels import assemble_truth
 from flowpose.pose.skeletons import METRO_14
+from flowpose.pose.truth_file import assemble_truth
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 # The video starts 0.1 s after the markers.

@@ -14,7 +14,7 @@ import pytest
 import torch
 
 from flowpose.errors import InputError
-from flowpose.npz.pickled import _Unpickler, read_pickled
+from flowpose.npz import _Unpickler, read_pickled
 
 
 class Command:

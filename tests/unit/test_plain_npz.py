@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.npz.plain import camera_index, field, read_npz
+from flowpose.npz import camera_index, field, read_npz
 
 
 def test_arrays_come_back(tmp_path, rng):

@@ -11,7 +11,7 @@ import pytest
 
 from flowpose.exports import pose_csv, pose_npz
 from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.npz.plain import read_npz
+from flowpose.npz import read_npz
 from flowpose.pose.joint_angles import joint_angles
 from flowpose.pose.pose_file import Pose, Refined, write_pose
 from flowpose.pose.skeletons import METRO_14

@@ -6,8 +6,7 @@ from flowpose.errors import InputError
 from flowpose.evaluation.pose_metrics import POSE_METRICS
 from flowpose.evaluation.pose_scores import used_detections, write_pose_scores
 from flowpose.evaluation.score_files import read_scores
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.repairs import Repairs
+from flowpose.pose.pose_file import Keypoints, Repairs
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.pose.truth_file import Truth
 from flowpose.storage import stage_files

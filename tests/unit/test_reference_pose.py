@@ -10,8 +10,7 @@ from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.reference.adam import AdamOptions, minimise

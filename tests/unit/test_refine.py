@@ -13,7 +13,7 @@ from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
 from flowpose.pose.joint_angles import joint_angles
 from flowpose.pose.joint_centres import joint_centres
-from flowpose.pose.keypoint_file import Keypoints
+from flowpose.pose.pose_file import Keypoints
 from flowpose.pose.skeletons import HIPS, METRO_14
 from flowpose.refinement import energy, minimising
 from flowpose.refinement.sides import orders_of

@@ -7,10 +7,8 @@ import pytest
 
 from flowpose.evaluation.pose_scores import used_detections
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.person_size import person_height
-from flowpose.pose.pose_file import Pose, Refined, read_repairs, write_pose
-from flowpose.pose.skeletons import METRO_14
+from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_repairs, write_pose
+from flowpose.pose.skeletons import METRO_14, person_height
 from flowpose.refinement.carrying import carry
 from flowpose.refinement.repair import find_errors
 from flowpose.refinement.sides import orders_of

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
 
-from flowpose.pose.repairs import Repairs
+from flowpose.pose.pose_file import Repairs
 from flowpose.refinement.repair import find_errors
 
 SEEDS = range(200)

@@ -8,8 +8,7 @@ from far_poses import far_pose
 
 from flowpose.errors import InputError
 from flowpose.pictures.scene import Scene, between, read_scene, remarks_of
-from flowpose.pose.pose_file import Refined, write_pose
-from flowpose.pose.repairs import Repairs
+from flowpose.pose.pose_file import Refined, Repairs, write_pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth, write_truth
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View

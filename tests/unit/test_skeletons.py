@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32
-from flowpose.pose.repairs import PARTS
+from flowpose.pose.pose_file import PARTS
 from flowpose.pose.skeletons import (
     METRO_14,
     MIRRORED,

@@ -8,9 +8,17 @@ import pyfive
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.pose.keypoint_file import Keypoints, read_keypoints, write_keypoints
-from flowpose.pose.pose_file import Pose, Refined, read_pose, read_repairs, write_pose
-from flowpose.pose.repairs import Repairs
+from flowpose.pose.pose_file import (
+    Keypoints,
+    Pose,
+    Refined,
+    Repairs,
+    read_keypoints,
+    read_pose,
+    read_repairs,
+    write_keypoints,
+    write_pose,
+)
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth, read_truth, write_truth
 from flowpose.pose.weak_perspective import Crop, WeakCamera

@@ -4,8 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from flowpose.storage.provenance import read_records, write_record
-from flowpose.storage.verification import problems
+from flowpose.storage.provenance import problems, read_records, write_record
 from flowpose.storage.whole_files import sha256
 
 STEPS = {"frames": "video", "flow": "frames", "pose": "flow", "truth": "frames"}

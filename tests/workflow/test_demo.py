@@ -9,8 +9,7 @@ from toy import ONE_THREAD, Project, copy_sources
 from flowpose.flow.field_file import open_flows
 from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import read_keypoints
-from flowpose.pose.pose_file import read_pose
+from flowpose.pose.pose_file import read_keypoints, read_pose
 from flowpose.refinement.trust import flow_at
 from flowpose.video.frames_file import read_header
 

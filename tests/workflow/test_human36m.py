@@ -17,7 +17,7 @@ from toy import ROOT, TABLE, Project, copy_sources
 
 from flowpose.datasets.human36m.actions import canonical_action
 from flowpose.datasets.human36m.label_files import write_labels_3d
-from flowpose.npz.pickled import read_pickled
+from flowpose.npz import read_pickled
 from flowpose.pose.lifting import WEIGHTS
 from flowpose.pose.pose_file import read_pose
 

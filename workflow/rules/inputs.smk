@@ -28,7 +28,7 @@ rule frames:
         code=lambda wildcards: code_digest(
             "extract_frames.py",
             *(reader["module"] for reader in readers_for_frames(wildcards).values()),
-            *["flowpose.pose.following_crop"]
+            *["flowpose.pose.person_crop"]
             * (sequence(wildcards)["crop"] == "person"),
         ),
     script:

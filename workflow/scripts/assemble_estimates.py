@@ -6,8 +6,7 @@ from importlib import import_module
 from jobs import job, read_part
 from flowpose.pose.assembly import assemble_estimates, assemble_joints_2d
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import write_keypoints
-from flowpose.pose.pose_file import Refined, write_pose
+from flowpose.pose.pose_file import Refined, write_keypoints, write_pose
 from flowpose.pose.selection import detections_in_video
 from flowpose.video.frames_file import read_header
 

@@ -3,8 +3,7 @@
 from jobs import job, read_part
 from flowpose.adaptation.target import body_target
 from flowpose.flow.true_flow_file import TrueField, write_true_flow
-from flowpose.pose.keypoint_file import read_keypoints
-from flowpose.pose.pose_file import read_pose
+from flowpose.pose.pose_file import read_keypoints, read_pose
 from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:

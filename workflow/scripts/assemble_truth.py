@@ -3,8 +3,7 @@
 import logging
 
 from jobs import job, read_part
-from flowpose.pose.labels import assemble_truth
-from flowpose.pose.truth_file import write_truth
+from flowpose.pose.truth_file import assemble_truth, write_truth
 from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:

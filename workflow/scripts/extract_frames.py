@@ -15,7 +15,7 @@ with job(snakemake) as provenance:
             if "pose" in params.readers and len(detections.crowded):
                 detections = read_part(params.readers["pose"], "read_detections")
             # By name, so that frames with a given crop do not depend on this code.
-            finder = import_module("flowpose.pose.following_crop")
+            finder = import_module("flowpose.pose.person_crop")
             crop = partial(
                 finder.person_view,
                 detections,

@@ -5,8 +5,7 @@ from importlib import import_module
 from jobs import job, progress
 from flowpose.flow.field_file import open_flows
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import read_keypoints
-from flowpose.pose.pose_file import read_pose, write_pose
+from flowpose.pose.pose_file import read_keypoints, read_pose, write_pose
 from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:

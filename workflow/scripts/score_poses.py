@@ -3,8 +3,7 @@
 from jobs import job
 from flowpose.evaluation.frame_marks import read_marks
 from flowpose.evaluation.pose_scores import used_detections, write_pose_scores
-from flowpose.pose.keypoint_file import read_keypoints
-from flowpose.pose.pose_file import read_pose, read_repairs
+from flowpose.pose.pose_file import read_keypoints, read_pose, read_repairs
 from flowpose.pose.truth_file import read_truth
 
 with job(snakemake) as provenance:

@@ -3,8 +3,7 @@
 import sys
 from pathlib import Path
 
-from flowpose.storage.provenance import read_records
-from flowpose.storage.verification import problems
+from flowpose.storage.provenance import problems, read_records
 
 found = problems(read_records(snakemake.params.folder))
 wrong = sum(map(bool, found.values()))

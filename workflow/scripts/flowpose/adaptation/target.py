@@ -7,8 +7,8 @@ import numpy as np
 from jaxtyping import Float, Int16
 
 from flowpose.adaptation.body import limb_points, visible_limbs
-from flowpose.pose.person_size import person_height
 from flowpose.pose.pose_file import Pose
+from flowpose.pose.skeletons import person_height
 
 
 @dataclass(frozen=True)

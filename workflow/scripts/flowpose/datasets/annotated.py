@@ -5,9 +5,9 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.npz.plain import field, names, read_npz
-from flowpose.pose.labels import Labels
+from flowpose.npz import field, names, read_npz
 from flowpose.pose.skeletons import METRO_14, Skeleton
+from flowpose.pose.truth_file import Labels
 
 # If all joints are within this distance of the upper left corner, px, they are not in px.
 _FRACTIONS_END = 2.0

@@ -7,9 +7,9 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.errors import check
-from flowpose.npz.plain import Arrays, camera_index, field, read_npz
-from flowpose.pose.labels import Labels
+from flowpose.npz import Arrays, camera_index, field, read_npz
 from flowpose.pose.skeletons import METRO_14
+from flowpose.pose.truth_file import Labels
 
 _M_PER_MM = 1e-3
 # Possible numbers of OpenCV's distortion coefficients.

@@ -8,9 +8,9 @@ from jaxtyping import Float
 
 from flowpose.datasets.multiview import seen_by
 from flowpose.errors import InputError, check
-from flowpose.npz.plain import camera_index, field, read_npz
-from flowpose.pose.labels import Labels
+from flowpose.npz import camera_index, field, read_npz
 from flowpose.pose.skeletons import METRO_14, Skeleton, convert
+from flowpose.pose.truth_file import Labels
 
 _MM_PER_M = 1e3
 # The bodies of OpenSim's models whose origins are the centres of these joints.

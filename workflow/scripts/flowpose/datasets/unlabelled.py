@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from flowpose.pose.labels import Labels
 from flowpose.pose.skeletons import METRO_14
+from flowpose.pose.truth_file import Labels
 
 
 def read_labels() -> Labels:

@@ -13,7 +13,7 @@ from flowpose.evaluation.metric import FlowComparison, FlowMetric, Scores
 from flowpose.flow.patches import FlowPatches
 from flowpose.flow.sampling import sample_flow
 from flowpose.flow.true_flow_file import TrueField
-from flowpose.pose.person_size import person_height
+from flowpose.pose.skeletons import person_height
 from flowpose.runtime.streams import Stream
 
 # The authors' code divides the sum of the errors by this number, however many joints there are.

@@ -12,8 +12,7 @@ from flowpose.evaluation.metric import PoseMetric
 from flowpose.evaluation.roots import consecutive, root_relative, rooted
 from flowpose.evaluation.truthless_metrics import TRUTHLESS_METRICS, speeds_of_change
 from flowpose.pose.joint_angles import angle_differences, joint_angles
-from flowpose.pose.person_size import person_height
-from flowpose.pose.skeletons import HIPS
+from flowpose.pose.skeletons import HIPS, person_height
 
 _MM_PER_M = 1000.0
 # With fewer points, the best rotation is not unique.

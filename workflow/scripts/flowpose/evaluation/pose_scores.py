@@ -11,11 +11,8 @@ from flowpose.evaluation.metric import PoseComparison
 from flowpose.evaluation.pose_metrics import POSE_METRICS
 from flowpose.evaluation.roots import rooted
 from flowpose.evaluation.score_files import add_scores
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.person_size import person_height
-from flowpose.pose.pose_file import Pose
-from flowpose.pose.repairs import Repairs
-from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
+from flowpose.pose.pose_file import Keypoints, Pose, Repairs
+from flowpose.pose.skeletons import LENGTH_BONES, METRO_14, person_height
 from flowpose.pose.truth_file import Truth
 from flowpose.refinement.sides import orders_of
 from flowpose.storage import stage_files

@@ -12,11 +12,10 @@ from flowpose.errors import check
 from flowpose.pose.camera import Camera
 from flowpose.pose.feet import with_feet
 from flowpose.pose.joint_centres import joint_centres
-from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.lifted import lifted
 from flowpose.pose.lifting import WEIGHTS
 from flowpose.pose.placing import place, turned_toward
-from flowpose.pose.pose_file import Pose, Refined
+from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import HIPS
 from flowpose.refinement.energy import Evidence
 from flowpose.refinement.minimising import minimise

@@ -9,8 +9,7 @@ from jaxtyping import Bool, Float
 
 from flowpose.errors import check
 from flowpose.evaluation.roots import root_relative
-from flowpose.pose.pose_file import read_pose, read_repairs
-from flowpose.pose.repairs import PARTS, Repairs
+from flowpose.pose.pose_file import PARTS, Repairs, read_pose, read_repairs
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import read_truth
 from flowpose.video.frames_file import FramesHeader, read_header

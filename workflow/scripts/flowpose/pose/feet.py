@@ -12,8 +12,7 @@ from jaxtyping import Float
 from flowpose.pose.camera import Camera
 from flowpose.pose.gaps import low_pass
 from flowpose.pose.joint_angles import unit
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.pose_file import Pose
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import WITH_FEET
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's

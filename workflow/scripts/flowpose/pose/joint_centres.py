@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.npz.plain import read_npz
+from flowpose.npz import read_npz
 from flowpose.pose.skeletons import HIPS, METRO_14
 
 # training/learn_joint_centres.py has learned it from five people.

@@ -14,7 +14,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.errors import check
-from flowpose.npz.plain import read_npz
+from flowpose.npz import read_npz
 from flowpose.pose.skeletons import LENGTH_BONES, MIRRORED
 
 # The moments at which the network sees the joints, s from the frame whose pose it tells.

@@ -11,8 +11,7 @@ from jaxtyping import Bool, Float, Int
 
 from flowpose.errors import InputError, check
 from flowpose.pose.estimates import Estimates
-from flowpose.pose.person_size import person_height
-from flowpose.pose.skeletons import HIPS, METRO_14
+from flowpose.pose.skeletons import HIPS, METRO_14, person_height
 from flowpose.video.frames_file import FramesHeader
 
 # Forearms, upper arms, shins and thighs. Unlike height, their length does not depend on posture.

@@ -6,13 +6,66 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.pose.person_size import HEIGHT_M, person_height
-from flowpose.pose.repairs import PARTS, Repairs
-from flowpose.pose.skeletons import FEET, METRO_14, METRO_AND_NOSE, WITH_FEET
+from flowpose.pose.skeletons import (
+    FEET,
+    HEIGHT_M,
+    METRO_14,
+    METRO_AND_NOSE,
+    WITH_FEET,
+    person_height,
+)
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
 from flowpose.video.frames_file import FramesHeader, add_header
+
+# The parts of the body in which left and right may be exchanged, and their joints.
+PARTS = {
+    part: [i for i, joint in enumerate(METRO_14.joints) if joint[2:] in joints]
+    for part, joints in (
+        ("hips", ("hip",)),
+        ("legs", ("knee", "ankle")),
+        ("arms", ("shoulder", "elbow", "wrist")),
+    )
+}
+
+
+@dataclass(frozen=True)
+class Repairs:
+    """The errors that were found.
+
+    Attributes:
+        detections_exchanged: whether left and right were exchanged in the detections of each frame,
+            for each of PARTS.
+        pose_exchanged: the same for the 3D pose.
+        masked: detections that jumped to a wrong place; joints as after the exchange.
+    """
+
+    detections_exchanged: Bool[np.ndarray, "T 3"]
+    pose_exchanged: Bool[np.ndarray, "T 3"]
+    masked: Bool[np.ndarray, "T 14"]
+
+    @property
+    def repaired(self) -> Bool[np.ndarray, "T"]:
+        """Frames in which sides of the detections or of the pose were exchanged."""
+        return (self.detections_exchanged | self.pose_exchanged).any(1)
+
+    def summary(self) -> list[str]:
+        """A line for each kind of error, with its frames."""
+        lines = []
+        for what, exchanged in (
+            ("detections", self.detections_exchanged),
+            ("pose", self.pose_exchanged),
+        ):
+            for part, column in zip(PARTS, exchanged.T, strict=True):
+                if column.any():
+                    frames = np.flatnonzero(column).tolist()
+                    lines.append(f"{what}: left and right {part} exchanged in frames {frames}")
+        for joint, column in zip(METRO_14.joints, self.masked.T, strict=True):
+            if column.any():
+                frames = np.flatnonzero(column).tolist()
+                lines.append(f"detections: {joint} jumps in frames {frames}, and is ignored there")
+        return lines
 
 
 @dataclass(frozen=True)
@@ -174,3 +227,48 @@ def read_repairs(path: Path | str) -> Repairs | None:
             return None
         names = ("detections_exchanged", "pose_exchanged", "masked")
         return Repairs(*(stage_files.read(h5, name) for name in names))
+
+
+@dataclass(frozen=True)
+class Keypoints:
+    """METRO_14 joints detected in the image.
+
+    Attributes:
+        joints_2d: (T, 14, 2) px of the frames; NaN where the detector has no such joint.
+        confidence: (T, 14) 0 to 1; 0 where nothing was detected.
+        feet: (T, 4, 3) x, y and confidence of FEET; None: the detector has found none.
+    """
+
+    joints_2d: Float[np.ndarray, "T 14 2"]
+    confidence: Float[np.ndarray, "T 14"]
+    feet: Float[np.ndarray, "T 4 3"] | None = None
+
+    def known(self) -> Float[np.ndarray, "T 14 2"]:
+        """The joints that were detected, px; NaN for the others."""
+        return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
+
+    def weights(self) -> Float[np.ndarray, "T 14"]:
+        """1 for joints that were detected, else 0."""
+        found = (self.confidence > 0) & np.isfinite(self.joints_2d).all(-1)
+        return found.astype(np.float64)
+
+
+def write_keypoints(path: Path | str, keypoints: Keypoints, provenance: Provenance) -> None:
+    """Write keypoints.h5."""
+    joints = METRO_14.joints
+    with stage_files.create(path, provenance) as h5:
+        stage_files.add(
+            h5, "joints_2d", keypoints.joints_2d, axes="frame joint xy", unit="px", joints=joints
+        )
+        stage_files.add(h5, "confidence", keypoints.confidence, axes="frame joint", joints=joints)
+        if keypoints.feet is not None:
+            axes = "frame joint x_y_confidence"
+            stage_files.add(h5, "feet", keypoints.feet, axes=axes, unit="px, px, 1", joints=FEET)
+
+
+def read_keypoints(path: Path | str) -> Keypoints:
+    """Read keypoints.h5."""
+    with stage_files.opened(path) as h5:
+        joints_2d = stage_files.read(h5, "joints_2d", (None, 14, 2))
+        feet = stage_files.read(h5, "feet", (len(joints_2d), 4, 3)) if "feet" in h5 else None
+        return Keypoints(joints_2d, stage_files.read(h5, "confidence", joints_2d.shape[:2]), feet)

@@ -8,8 +8,7 @@ import numpy as np
 from jaxtyping import Bool, Float, Int
 
 from flowpose.errors import check
-from flowpose.pose.estimates import Detections, Estimates, Joints, in_pixels, in_video
-from flowpose.pose.frame_rows import FRAMES_OFF
+from flowpose.pose.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_pixels, in_video
 from flowpose.pose.gaps import interpolated
 from flowpose.pose.skeletons import (
     HEAD_ABOVE_NECK,

@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.npz.plain import Arrays, camera_index, field, read_npz
+from flowpose.npz import Arrays, camera_index, field, read_npz
 from flowpose.pose.estimates import Detections, Joints
 from flowpose.pose.landmarks import Landmarks
 from flowpose.pose.skeletons import MEDIAPIPE_33

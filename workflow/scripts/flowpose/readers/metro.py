@@ -10,7 +10,7 @@ import numpy as np
 from jaxtyping import Float, Float32
 
 from flowpose.errors import InputError, check
-from flowpose.npz.pickled import read_pickled
+from flowpose.npz import read_pickled
 from flowpose.pose.estimates import Joints
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.weak_perspective import Crop, WeakCamera

@@ -5,9 +5,8 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.errors import check
-from flowpose.npz.plain import Arrays, field, names, read_npz
-from flowpose.pose.estimates import Detections, Joints
-from flowpose.pose.frame_rows import is_found
+from flowpose.npz import Arrays, field, names, read_npz
+from flowpose.pose.estimates import Detections, Joints, is_found
 from flowpose.pose.landmarks import Landmarks
 from flowpose.pose.skeletons import skeleton_of
 

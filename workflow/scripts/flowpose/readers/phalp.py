@@ -9,7 +9,7 @@ import numpy as np
 from jaxtyping import Float, Int
 
 from flowpose.errors import InputError, check
-from flowpose.npz.pickled import read_joblib
+from flowpose.npz import read_joblib
 from flowpose.pose.estimates import Detections, Joints
 from flowpose.pose.skeletons import METRO_14
 

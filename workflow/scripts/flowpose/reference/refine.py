@@ -10,9 +10,8 @@ from jaxtyping import Bool, Float
 
 from flowpose.flow.patches import FlowPatches
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
 from flowpose.pose.placing import place
-from flowpose.pose.pose_file import Pose, Refined
+from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.weak_perspective import Crop, WeakCamera, fit_weak_perspective
 from flowpose.reference.adam import AdamOptions, minimise

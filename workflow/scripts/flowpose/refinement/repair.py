@@ -6,10 +6,8 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.pose.camera import Camera
-from flowpose.pose.keypoint_file import Keypoints
-from flowpose.pose.person_size import person_height
-from flowpose.pose.repairs import PARTS, Repairs
-from flowpose.pose.skeletons import ANKLE_OF
+from flowpose.pose.pose_file import PARTS, Keypoints, Repairs
+from flowpose.pose.skeletons import ANKLE_OF, person_height
 from flowpose.refinement.carrying import carry
 from flowpose.refinement.jumps import MOST_FRAMES, jumped
 from flowpose.refinement.sides import exchanged_sides, orders_of

@@ -11,10 +11,9 @@ import numpy as np
 from jaxtyping import Bool, Float, Int
 
 from flowpose.pose.camera import Camera
-from flowpose.pose.person_size import HEIGHT_M
 from flowpose.pose.placing import place
-from flowpose.pose.repairs import PARTS
-from flowpose.pose.skeletons import METRO_14, MIRRORED
+from flowpose.pose.pose_file import PARTS
+from flowpose.pose.skeletons import HEIGHT_M, METRO_14, MIRRORED
 
 # The possible states of a frame: for each of PARTS, whether its sides are exchanged.
 _STATES = np.array(list(product((False, True), repeat=len(PARTS))))

@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
+from functools import cache
 from pathlib import Path
 
 from flowpose.storage.whole_files import replacing, sha256
@@ -72,3 +73,31 @@ def _moved_folders(before: Path, now: Path) -> tuple[str, str]:
         old, new = old.parent, new.parent
     first, second = (json.dumps(str(folder))[:-1] + "/" for folder in (old, new))
     return first, second
+
+
+def problems(records: Iterable[Record]) -> dict[str, str]:
+    """Compare results with the records of the jobs that made them.
+
+    Returns:
+        The problem of each result that exists, or "". Deleted inputs are no problem, unless they
+        were results whose own inputs have changed.
+    """
+    made = {path: record for record in records for path in record.outputs}
+    digest = cache(sha256)
+
+    @cache
+    def changed_input(path: str) -> str:
+        for source, before in made[path].inputs.items() if path in made else ():
+            if Path(source).exists() and digest(source) != before:
+                return f"{source} has changed"
+            if why := changed_input(source):
+                return why
+        return ""
+
+    return {
+        path: "damaged: its content is not what was written"
+        if digest(path) != record.outputs[path]
+        else changed_input(path)
+        for path, record in made.items()
+        if Path(path).exists()
+    }

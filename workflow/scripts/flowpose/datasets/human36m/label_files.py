@@ -18,7 +18,7 @@ from flowpose.datasets.human36m.cameras import camera_of
 from flowpose.datasets.human36m.coordinates import CoordinateFrame, coordinate_frame
 from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32, SKELETONS
 from flowpose.errors import InputError, check
-from flowpose.npz.pickled import read_pickled
+from flowpose.npz import read_pickled
 from flowpose.pose.skeletons import Skeleton
 from flowpose.storage.whole_files import replacing
 

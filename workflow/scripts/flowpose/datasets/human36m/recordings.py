@@ -11,8 +11,8 @@ from flowpose.datasets.human36m.coordinates import CoordinateFrame
 from flowpose.datasets.human36m.h36m_skeletons import H36M_32
 from flowpose.datasets.human36m.label_files import SKELETONS, read_labels_2d, read_labels_3d
 from flowpose.errors import check
-from flowpose.pose.labels import Labels
 from flowpose.pose.skeletons import Skeleton
+from flowpose.pose.truth_file import Labels
 
 # Projected 3D labels agree with VideoPose3D's 2D labels to 0.001 px; those of other cameras are
 # hundreds of px away.

@@ -1,1 +1,0 @@
-"""Reading npz and pickle files of other tools, without running code from them."""
