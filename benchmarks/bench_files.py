@@ -10,8 +10,7 @@ import numpy as np
 from bench_flow import moving_frames
 from measure import in_turns, row
 
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.field_writing import write_flows
+from flowpose.flow.field_file import open_flows, write_flows
 from flowpose.storage.provenance import Provenance
 from flowpose.video.frame_extraction import extract_frames
 from flowpose.video.frames_file import open_frames

@@ -44,14 +44,15 @@ from golden_labels import check_labels
 
 from flowpose.adaptation.finetuning import Course
 from flowpose.errors import FlowposeError
-from flowpose.flow.patches import FlowPatches
+from flowpose.flow.sampling import FlowPatches
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.raft.checkpoint import load_raft, torchvision_key
 from flowpose.readers.dcpose import DCPOSE_17
 from flowpose.reference.adapt import finetune_toward, skeleton_points
-from flowpose.reference.energy import (
+from flowpose.reference.estimate_flow import estimate_flows_as_reference
+from flowpose.reference.refine import (
     PoseWeights,
     ReferenceEnergy,
     bone_lengths,
@@ -60,7 +61,6 @@ from flowpose.reference.energy import (
     sample_flow_as_reference,
     unpack,
 )
-from flowpose.reference.estimate_flow import estimate_flows_as_reference
 from flowpose.runtime.devices import prepare
 
 

@@ -20,7 +20,6 @@ from mini_human36m_render import Doll
 from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.adaptation.composing import ComposedFlows
-from flowpose.adaptation.target import body_target
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14
 from flowpose.refinement.sides import orders_of
@@ -92,7 +91,7 @@ def run(rough_depth: bool) -> tuple[Refined, Float[np.ndarray, "T-1 H W 2"]]:
     mediapipe = {"of_crop": rough_depth, "rough_depth": rough_depth}
     given = Pose(**vars(estimate) | mediapipe)
     refined = scene.refined(given, keypoints, flow, misses=misses, height=HEIGHT)
-    composed = ComposedFlows(flow, body_target(refined.pose, SIZE[::-1]))
+    composed = ComposedFlows(flow, refined.pose)
     return refined, np.stack([composed[t] for t in range(T - 1)])
 
 

@@ -2,8 +2,7 @@ import numpy as np
 import pytest
 from far_poses import far_pose
 
-from flowpose.adaptation.body import HALF_WIDTHS, POINTS_PER_LIMB, limb_points, visible_limbs
-from flowpose.adaptation.target import body_target
+from flowpose.adaptation.body import HALF_WIDTHS, POINTS_PER_LIMB, Body, limb_points, visible_limbs
 from flowpose.pose.skeletons import METRO_14
 
 SIZE = 200, 240
@@ -81,21 +80,21 @@ def person(n=3, missing=()):
 def test_all_that_is_drawn_moves_as_the_pose_does():
     pose = person()
     np.testing.assert_allclose(pose.px_per_m, PX_PER_M, rtol=1e-6)
-    target = body_target(pose, SIZE)
+    target = Body(pose)
     for t in range(2):
-        drawing = target.drawing(t)
-        np.testing.assert_allclose(drawing.motion, np.tile([3, -2], (308, 1)), atol=1e-3)
+        part, motion = target.drawing(t, SIZE)
+        np.testing.assert_allclose(motion, np.tile([3, -2], (308, 1)), atol=1e-3)
         points = limb_points(pose.joints_2d[t])
         seen = np.rint(points).astype(int)
         inside = ((seen >= 0) & (seen < [SIZE[1], SIZE[0]])).all(-1)
-        assert (drawing.part[seen[inside, 1], seen[inside, 0]] >= 0).all()
-    assert target.height == pytest.approx(np.ptp(pose.joints_2d[0], axis=0).max(), rel=1e-5)
+        assert (part[seen[inside, 1], seen[inside, 0]] >= 0).all()
+    assert target.height_px == pytest.approx(np.ptp(pose.joints_2d[0], axis=0).max(), rel=1e-5)
 
 
 def test_a_joint_between_moves_with_both_ends():
     pose = person(2)
     pose.joints_2d[1, AT["r_ankle"], 0] += 50
-    motion = body_target(pose, SIZE).drawing(0).motion.reshape(-1, POINTS_PER_LIMB, 2)
+    motion = Body(pose).drawing(0, SIZE)[1].reshape(-1, POINTS_PER_LIMB, 2)
     np.testing.assert_allclose(motion[R_SHIN, :, 0], np.linspace(3, 53, 22), atol=1e-3)
 
 
@@ -109,16 +108,16 @@ def test_a_body_is_drawn_where_it_was_seen_and_moves_as_the_pose_does():
     away = np.stack([8 * sure, 0 * sure], -1)
     np.testing.assert_allclose(seen.seen_2d, pose.joints_2d + away, atol=1e-4)
 
-    drawn = body_target(seen, SIZE).drawing(0)
-    np.testing.assert_allclose(drawn.motion, np.tile([3, -2], (308, 1)), atol=1e-3)
+    part, motion = Body(seen).drawing(0, SIZE)
+    np.testing.assert_allclose(motion, np.tile([3, -2], (308, 1)), atol=1e-3)
     expected = visible_limbs(
         seen.seen_2d[0], pose.joints_3d[0, :, 2], SIZE, px_per_m=float(pose.px_per_m[0])
     )
-    np.testing.assert_array_equal(drawn.part, expected)
+    np.testing.assert_array_equal(part, expected)
     # Where the pose is projected, if no detection tells.
-    assert (body_target(pose, SIZE).drawing(0).part != expected).any()
+    assert (Body(pose).drawing(0, SIZE)[0] != expected).any()
 
 
 def test_pairs_with_an_interpolated_frame_have_no_target():
-    target = body_target(person(4, missing=(2,)), SIZE)
-    assert [bool((target.drawing(t).part >= 0).any()) for t in range(3)] == [True, False, False]
+    target = Body(person(4, missing=(2,)))
+    assert [bool((target.drawing(t, SIZE)[0] >= 0).any()) for t in range(3)] == [True, False, False]

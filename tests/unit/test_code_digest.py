@@ -124,15 +124,16 @@ def test_only_rules_that_use_a_module_depend_on_it():
 
     def used(script, module):
         files = [code_digest.SCRIPTS / script, *code_digest._module_files(f"flowpose.{module}")]
-        return {path.stem for path in code_digest._closure(files)}
+        closure = code_digest._closure(files)
+        return {name for path in closure for name in (path.stem, path.parent.name)}
 
     flow = used("estimate_flow.py", "method.estimate_flow")
     adapted = used("finetune_flow.py", "method.adapt")
     refined = used("refine_pose.py", "method.refine")
     paper = used("refine_pose.py", "reference.refine")
-    assert {"refine", "minimising"} <= refined and "adam" in paper
-    assert not {"checkpoint", "adam"} & refined and "minimising" not in paper
-    assert "checkpoint" in flow and "target" in adapted
+    assert {"refine", "minimising"} <= refined and "reference" in paper
+    assert not {"checkpoint", "reference"} & refined and "minimising" not in paper
+    assert "checkpoint" in flow and "body" in adapted
     assert not {"refine", "minimising"} & (flow | adapted)
     # They read frames, and do not decode a video.
     assert "decoding" not in flow | adapted

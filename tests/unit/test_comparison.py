@@ -8,8 +8,7 @@ from far_poses import far_pose
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.flow.field_file import FlowReader
-from flowpose.flow.field_writing import write_flows
+from flowpose.flow.field_file import FlowReader, write_flows
 from flowpose.pictures import comparison
 from flowpose.pictures.comparison_layout import Layout
 from flowpose.pictures.skeleton_lines import COLOURS

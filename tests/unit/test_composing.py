@@ -2,9 +2,9 @@
 
 import numpy as np
 import pytest
+from far_poses import far_pose
 
 from flowpose.adaptation.composing import ComposedFlows, composed_flow
-from flowpose.adaptation.target import Drawing, Target
 
 SIDE, HEIGHT = 100, 100.0
 BACKGROUND, ESTIMATED, TRUE = np.float32([[1, 0], [5, 2], [7, 3]])
@@ -60,11 +60,12 @@ def test_a_person_who_fills_the_picture_has_no_background(flow):
     np.testing.assert_array_equal(composed_flow(flow, drawn_over, everywhere, HEIGHT), drawn_over)
 
 
-def test_flows_are_composed_one_at_a_time_and_left_as_they_were(flow, drawn):
-    part = np.where(drawn, 0, -1).astype(np.int16)
-    target = Target(lambda t: Drawing(part, np.float64([[7, 3 + t]])), HEIGHT)
+def test_flows_are_composed_one_at_a_time_and_left_as_they_were(flow):
+    joints = np.tile(np.random.default_rng(0).uniform(-0.2, 0.2, (14, 3)), (3, 1, 1))
+    joints[:, 0] = 0
+    joints[..., :2] += np.array([[-0.07, -0.03], [0, 0], [0.07, 0.04]])[:, None]
     flows = np.stack([flow, flow])
-    composed = ComposedFlows(flows, target)
+    composed = ComposedFlows(flows, far_pose(joints, 100.0, [50, 50]))
     assert len(composed) == 2
     np.testing.assert_array_equal(composed[1][50, 50], [7, 4])
     np.testing.assert_array_equal(

@@ -12,8 +12,7 @@ from flowpose.datasets.flow_files import read_true_flow
 from flowpose.exports import flow_flo, flow_kitti, pose_coco, pose_openpose
 from flowpose.exports.exported_pose import read_exported_pose
 from flowpose.exports.flow_folder import write_flow_folder
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.field_writing import write_flows
+from flowpose.flow.field_file import open_flows, write_flows
 from flowpose.pose.estimates import in_video
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.readers.openpose import BODY_25, read_detections

@@ -6,8 +6,7 @@ from hypothesis import strategies as st
 from hypothesis.extra import numpy as arrays
 
 from flowpose.errors import InputError
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.field_writing import write_flows
+from flowpose.flow.field_file import open_flows, write_flows
 from flowpose.storage import stage_files
 
 SHAPE = (3, 4, 5)

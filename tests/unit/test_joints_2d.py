@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from scipy.optimize import approx_fprime
 
-from flowpose.flow.patches import FlowPatches
+from flowpose.flow.sampling import FlowPatches
 from flowpose.method import refine as method
 from flowpose.pose.assembly import assemble_joints_2d
 from flowpose.pose.camera import Camera
@@ -15,8 +15,7 @@ from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.readers.dcpose import DCPOSE_17, read_detections
 from flowpose.reference import refine as reference
 from flowpose.reference.adapt import joints_target
-from flowpose.reference.energy import PoseWeights
-from flowpose.reference.refine import joints_energy
+from flowpose.reference.refine import PoseWeights, joints_energy
 from flowpose.refinement.smoothing import FILTERS
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 

@@ -8,9 +8,14 @@ import pytest
 import torch
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.adaptation import passes_done
-from flowpose.adaptation.finetuning import Course, finetune_all, finetune_read_out
-from flowpose.adaptation.passes_done import PassesDone, PassesFile
+from flowpose.adaptation import finetuning
+from flowpose.adaptation.finetuning import (
+    Course,
+    PassesDone,
+    PassesFile,
+    finetune_all,
+    finetune_read_out,
+)
 from flowpose.pose.pose_file import Pose
 from flowpose.raft.checkpoint import place_raft
 from flowpose.raft.inference import estimate_flows
@@ -177,7 +182,7 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(kept, monkeypa
     def refuse(*_):
         raise error
 
-    monkeypatch.setattr(passes_done.torch, "save", refuse)
+    monkeypatch.setattr(finetuning.torch, "save", refuse)
     file.write(done)
     assert "an interruption would lose the passes so far" in caplog.text
     # Those of the pass before are still there.

@@ -4,9 +4,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from flowpose.errors import InputError
-from flowpose.flow.patches import FlowPatches
-from flowpose.flow.sampling import sample_flow
-from flowpose.reference.energy import sample_flow_as_reference
+from flowpose.flow.sampling import FlowPatches, sample_flow
+from flowpose.reference.refine import sample_flow_as_reference
 
 N, HEIGHT, WIDTH = 3, 30, 40
 FLOWS = np.random.default_rng(0).normal(0, 3, (N, HEIGHT, WIDTH, 2)).astype(np.float32)

@@ -13,9 +13,14 @@ from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.reference.adam import AdamOptions, minimise
-from flowpose.reference.energy import PoseWeights, ReferenceEnergy, pack
-from flowpose.reference.refine import refine
+from flowpose.reference.refine import (
+    AdamOptions,
+    PoseWeights,
+    ReferenceEnergy,
+    minimise,
+    pack,
+    refine,
+)
 
 T, HEIGHT, WIDTH = 5, 40, 60
 NOTHING = dict.fromkeys(vars(PoseWeights()), 0)

@@ -6,7 +6,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.flow.windows import blended, pairs_of
+from flowpose.flow.field_file import blended, pairs_of
 
 
 @given(st.integers(2, 400), st.integers(1, 30))

@@ -7,7 +7,6 @@ import numpy as np
 import pandas as pd
 
 from flowpose.adaptation.composing import ComposedFlows
-from flowpose.adaptation.target import body_target
 from flowpose.evaluation.ablation_table import MAIN_METRICS
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
 from flowpose.flow.field_file import open_flows
@@ -72,7 +71,7 @@ def test_variants_are_compared(project):
         open_flows(composed / "flow_1.h5") as found,
         read_hdf5(composed / "flow_1.h5") as h5,
     ):
-        expected = ComposedFlows(flows, body_target(refined, flows[0].shape[:2]))
+        expected = ComposedFlows(flows, refined)
         for t in range(len(flows)):
             # Near the outline of the body, rounding of the flow can change which flow is chosen.
             assert np.isclose(found[t], expected[t], atol=1 / 64).mean() > 0.99

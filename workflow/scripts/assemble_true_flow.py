@@ -1,7 +1,7 @@
 """Rule true_flow: the true flow of a data set, for the frames that are used."""
 
 from jobs import job, read_part
-from flowpose.adaptation.target import body_target
+from flowpose.adaptation.body import Body
 from flowpose.flow.true_flow_file import TrueField, write_true_flow
 from flowpose.pose.pose_file import read_keypoints, read_pose
 from flowpose.video.frames_file import read_header
@@ -10,18 +10,18 @@ with job(snakemake) as provenance:
     inputs = snakemake.input
     files = read_part(snakemake.params.true_flow, "read_true_flow")
     header = read_header(inputs.frames)
-    width, height = header.view.size
+    size = header.view.size[::-1]
     # Without masks, the person is the body at the detected joints.
     keypoints = read_keypoints(inputs.keypoints)
     pose = read_pose(inputs.pose).with_detections(keypoints.joints_2d, keypoints.weights())
-    body = body_target(pose, (height, width))
+    body = Body(pose)
     write_true_flow(
         snakemake.output[0],
         (
-            TrueField(flow, body.drawing(t).part >= 0 if person is None else person, occluded)
+            TrueField(flow, body.drawing(t, size)[0] >= 0 if person is None else person, occluded)
             for t, (flow, person, occluded) in enumerate(files.of_pairs(header))
         ),
-        (len(header.index) - 1, height, width),
+        (len(header.index) - 1, *size),
         provenance,
         masks=["person"] + ["occluded"] * (files.occlusions is not None),
     )

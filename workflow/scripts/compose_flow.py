@@ -2,17 +2,14 @@
 
 from jobs import job, progress
 from flowpose.adaptation.composing import ComposedFlows
-from flowpose.adaptation.target import body_target
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.field_writing import write_flows
-from flowpose.flow.windows import pairs_of
+from flowpose.flow.field_file import open_flows, pairs_of, write_flows
 from flowpose.pose.pose_file import read_pose
 from flowpose.runtime.streams import Part
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
     pairs = pairs_of(snakemake.wildcards.get("window"), len(flows))
     size = flows[0].shape[:2]
-    composed = ComposedFlows(flows, body_target(read_pose(snakemake.input.pose), size))
+    composed = ComposedFlows(flows, read_pose(snakemake.input.pose))
     part = Part(composed, pairs)
     write_flows(
         snakemake.output[0],

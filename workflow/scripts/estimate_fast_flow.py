@@ -1,8 +1,7 @@
 """Rule flow_fast: the flow without a network."""
 
 from jobs import job, progress
-from flowpose.flow.field_writing import write_flows
-from flowpose.flow.windows import pairs_of
+from flowpose.flow.field_file import pairs_of, write_flows
 from flowpose.method.estimate_fast_flow import estimate_fast_flow
 from flowpose.runtime.streams import Part
 from flowpose.video.frames_file import open_frames

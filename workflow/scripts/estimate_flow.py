@@ -3,9 +3,8 @@
 from importlib import import_module
 
 from jobs import job, progress
-from flowpose.flow.field_writing import write_flows
-from flowpose.flow.windows import pairs_of
-from flowpose.raft.running import running_raft
+from flowpose.flow.field_file import pairs_of, write_flows
+from flowpose.raft.checkpoint import running_raft
 from flowpose.runtime.streams import Part
 from flowpose.video.frames_file import open_frames
 

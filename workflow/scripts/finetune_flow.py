@@ -4,14 +4,10 @@ from dataclasses import asdict
 from importlib import import_module
 
 from jobs import job, progress, warn
-from flowpose.adaptation.finetuning import Course
-from flowpose.adaptation.passes_done import PassesFile
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.field_writing import write_flows
-from flowpose.flow.windows import pairs_of
+from flowpose.adaptation.finetuning import Course, PassesFile
+from flowpose.flow.field_file import open_flows, pairs_of, write_flows
 from flowpose.pose.pose_file import read_pose
-from flowpose.raft.checkpoint import save_raft
-from flowpose.raft.running import running_raft
+from flowpose.raft.checkpoint import running_raft, save_raft
 from flowpose.video.frames_file import open_frames
 
 with job(snakemake) as provenance:

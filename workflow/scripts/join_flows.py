@@ -5,9 +5,7 @@ from contextlib import ExitStack
 import numpy as np
 
 from jobs import job, progress
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.field_writing import write_flows
-from flowpose.flow.windows import blended, pairs_of
+from flowpose.flow.field_file import blended, open_flows, pairs_of, write_flows
 from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance, ExitStack() as files:

@@ -3,7 +3,8 @@
 import numpy as np
 from jaxtyping import Float, Int16
 
-from flowpose.pose.skeletons import METRO_14
+from flowpose.pose.pose_file import Pose
+from flowpose.pose.skeletons import METRO_14, person_height
 
 POINTS_PER_LIMB = 22
 # Avoids a division by 0 for limbs that point at the camera, px squared.
@@ -11,94 +12,87 @@ _POINT = 1e-9
 # Half widths in m: three quarters of the mean radii of men's limbs (circumference / 2 pi: thigh
 # 90 mm, calf 58, upper arm 54, forearm 46, head 95), so that drawn limbs stay within the person.
 _LIMBS = (
-    ("hip", "knee", 0.068),
-    ("knee", "ankle", 0.044),
-    ("shoulder", "elbow", 0.040),
-    ("elbow", "wrist", 0.035),
+    *((f"{side}_hip", f"{side}_knee", 0.068) for side in "rl"),
+    *((f"{side}_knee", f"{side}_ankle", 0.044) for side in "rl"),
+    *((f"{side}_shoulder", f"{side}_elbow", 0.040) for side in "rl"),
+    *((f"{side}_elbow", f"{side}_wrist", 0.035) for side in "rl"),
+    ("neck", "head", 0.071),
 )
-_HEAD = 0.071
 # The torso consists of strips from the line of the shoulders to that of the hips.
 _STRIPS, _STRIP = 5, 0.06
-# For each limb: the two joints between which it starts, the two between which it ends, the position
-# of both ends between these joints (0: at the first, 1: at the second), and its half width.
-_SHAPE = (
-    *(
-        ("r_shoulder", "l_shoulder", "r_hip", "l_hip", strip / (_STRIPS - 1), _STRIP)
-        for strip in range(_STRIPS)
-    ),
-    *((f"{s}_{a}", f"{s}_{a}", f"{s}_{b}", f"{s}_{b}", 0.0, w) for a, b, w in _LIMBS for s in "rl"),
-    ("neck", "neck", "head", "head", 0.0, _HEAD),
-)
-_STARTS, _OTHER_STARTS, _ENDS, _OTHER_ENDS = (
-    [METRO_14.index[joint] for joint in joints] for joints in list(zip(*_SHAPE, strict=True))[:4]
-)
-_SHARES, HALF_WIDTHS = np.array([limb[4:] for limb in _SHAPE]).T
+HALF_WIDTHS = np.array([_STRIP] * _STRIPS + [half_width for *_, half_width in _LIMBS])
 
 
-def limb_ends(
-    points: Float[np.ndarray, "14 dim"],
-) -> tuple[Float[np.ndarray, "14 dim"], Float[np.ndarray, "14 dim"]]:
-    """Start and end of each of the 14 limbs (5 strips of the torso, 8 limbs, head)."""
-    share = _SHARES[:, None].astype(points.dtype)
-    start = points[_STARTS] + share * (points[_OTHER_STARTS] - points[_STARTS])
-    end = points[_ENDS] + share * (points[_OTHER_ENDS] - points[_ENDS])
-    return start, end
+class Body:
+    """The limbs of a pose, to draw their motion over a flow (paper section 3.2).
+
+    They are drawn at the detected joints (`Pose.seen_2d`) if these are known. Their motion is that
+    of the pose. Nothing is drawn for pairs with an interpolated pose.
+    """
+
+    def __init__(self, pose: Pose) -> None:
+        self._joints, self._px_per_m = pose.joints_2d.copy(), pose.px_per_m
+        self._joints[list(pose.missing)] = np.nan
+        self._places = self._joints
+        if pose.seen_2d is not None:
+            self._places = np.where(np.isfinite(self._joints), pose.seen_2d, np.nan)
+        # Without a 3D pose, all limbs are equally far away.
+        self._depth = np.nan_to_num(pose.joints_3d[..., 2])
+        self.height_px = person_height(self._joints)
+
+    def drawing(
+        self, t: int, size: tuple[int, int]
+    ) -> tuple[Int16[np.ndarray, "H W"], Float[np.ndarray, "308 2"]]:
+        """The `visible_limbs` of pair `t`, and the motion of the `limb_points`, px."""
+        motion = limb_points(self._joints[t + 1]) - limb_points(self._joints[t])
+        shown = visible_limbs(self._places[t], self._depth[t], size, float(self._px_per_m[t]))
+        shown[~np.isfinite(motion).all(-1)[shown]] = -1
+        return shown, motion
+
+
+def _limb_ends(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "14 2 dim"]:
+    """Start and end of the strips of the torso, and of the other limbs."""
+    at = dict(zip(METRO_14.joints, points, strict=True))
+    right, left = (np.stack([at[f"{side}_shoulder"], at[f"{side}_hip"]]) for side in "rl")
+    strips = [right + strip / (_STRIPS - 1) * (left - right) for strip in range(_STRIPS)]
+    return np.array([*strips, *((at[start], at[end]) for start, end, _ in _LIMBS)])
+
+
+def limb_points(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308 dim"]:
+    """POINTS_PER_LIMB points along each limb, from end to end, limb after limb."""
+    starts, ends = np.split(_limb_ends(points), 2, axis=1)
+    share = np.linspace(0, 1, POINTS_PER_LIMB, dtype=points.dtype)[:, None]
+    return (starts + share * (ends - starts)).reshape(-1, points.shape[-1])
 
 
 def visible_limbs(
     joints: Float[np.ndarray, "14 2"],
     depth: Float[np.ndarray, "14"],
     size: tuple[int, int],
-    *,
     px_per_m: float,
 ) -> Int16[np.ndarray, "H W"]:
-    """For each pixel, the limb that it shows and the nearest point on the limb's axis.
+    """For each pixel, the index of the nearest `limb_points` of the limb that it shows; -1: none.
 
-    A pixel belongs to a limb if it is at most the half width from its axis. If several limbs
-    overlap, the one whose surface is nearest to the camera is visible. Limbs with an end that is
-    not finite are left out.
-
-    Args:
-        joints: METRO_14 joints, px.
-        depth: of the joints, away from the camera, m.
-        size: height and width of the image, px.
-        px_per_m: scale of the body in the image.
-
-    Returns:
-        POINTS_PER_LIMB times the index of the limb, plus the index of the point; -1: no limb.
+    Where limbs overlap, the one whose surface is nearest to the camera is visible. Limbs with an
+    end that is not finite are left out. The joints and the size (height, width) are in px, the
+    depth in m.
     """
-    height, width = size
-    shown = np.full(size, -1, np.int16)
-    nearest = np.full(size, np.inf)
-    points = np.column_stack([joints, depth])
-    for limb, (start, end, half_width) in enumerate(
-        zip(*limb_ends(points), HALF_WIDTHS, strict=True)
-    ):
+    shown, nearest = np.full(size, -1, np.int16), np.full(size, np.inf)
+    for limb, (start, end) in enumerate(_limb_ends(np.column_stack([joints, depth]))):
         if not np.isfinite([start, end]).all():
             continue
-        (*axis, start_depth), (*_, end_depth) = start, end
-        radius, bone = half_width * px_per_m, (end - start)[:2]
+        radius, bone = HALF_WIDTHS[limb] * px_per_m, (end - start)[:2]
         low = np.floor(np.minimum(start, end)[:2] - radius).astype(int)
         high = np.ceil(np.maximum(start, end)[:2] + radius).astype(int) + 1
-        (left, top), (right, bottom) = (
-            np.clip(low, 0, (width, height)),
-            np.clip(high, 0, (width, height)),
-        )
+        (left, top), (right, bottom) = np.clip([low, high], 0, size[::-1])
         part = slice(top, bottom), slice(left, right)
-        y, x = np.ogrid[part]
-        along = ((x - axis[0]) * bone[0] + (y - axis[1]) * bone[1]) / max(bone @ bone, _POINT)
-        along = np.clip(along, 0, 1)
-        away = np.hypot(x - axis[0] - along * bone[0], y - axis[1] - along * bone[1])
-        surface = start_depth + along * (end_depth - start_depth) - half_width
+        rows, columns = np.ogrid[part]
+        x, y = columns - start[0], rows - start[1]
+        along = np.clip((x * bone[0] + y * bone[1]) / max(bone @ bone, _POINT), 0, 1)
+        away = np.hypot(x - along * bone[0], y - along * bone[1])
+        surface = start[2] + along * (end[2] - start[2]) - HALF_WIDTHS[limb]
         visible = (away <= radius) & (surface < nearest[part])
         point = POINTS_PER_LIMB * limb + np.rint(along * (POINTS_PER_LIMB - 1))
         shown[part][visible] = point[visible]
         nearest[part][visible] = surface[visible]
     return shown
-
-
-def limb_points(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308 dim"]:
-    """POINTS_PER_LIMB points along each limb, from end to end, limb after limb."""
-    starts, ends = limb_ends(points)
-    share = np.linspace(0, 1, POINTS_PER_LIMB, dtype=points.dtype)[:, None]
-    return (starts[:, None] + share * (ends - starts)[:, None]).reshape(-1, points.shape[-1])

@@ -1,12 +1,11 @@
 """Combining RAFT's flow with the motion of a pose."""
 
-from dataclasses import dataclass
-
 import cv2
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
-from flowpose.adaptation.target import Target
+from flowpose.adaptation.body import Body
+from flowpose.pose.pose_file import Pose
 from flowpose.runtime.streams import Stream
 
 # In person heights: how far the real body, with hair and clothes, may reach beyond the drawn limbs;
@@ -14,28 +13,23 @@ from flowpose.runtime.streams import Stream
 _REACH, _SAME = 0.1, 0.003
 
 
-@dataclass(frozen=True)
 class ComposedFlows:
-    """Flows in which a person moves as a pose does, computed on access.
+    """Flows in which a person moves as a pose does, px, computed on access."""
 
-    Attributes:
-        flows: from each frame to the next, px.
-        target: the motion of the pose.
-    """
-
-    flows: Stream[Float[np.ndarray, "H W 2"]]
-    target: Target
+    def __init__(self, flows: Stream[Float[np.ndarray, "H W 2"]], pose: Pose) -> None:
+        self._flows, self._body = flows, Body(pose)
 
     def __len__(self) -> int:
-        return len(self.flows)
+        return len(self._flows)
 
     def __getitem__(self, t: int) -> Float[np.ndarray, "H W 2"]:
-        return self.compose(t, self.flows[t])
+        return self.compose(t, self._flows[t])
 
     def compose(self, t: int, flow: Float[np.ndarray, "H W 2"]) -> Float[np.ndarray, "H W 2"]:
         """Another flow of pair `t`, composed with the same motion."""
-        drawing = self.target.drawing(t)
-        return composed_flow(flow, drawing.over(flow), drawing.part >= 0, self.target.height)
+        shown, motion = self._body.drawing(t, flow.shape[:2])
+        drawn_over = np.where(shown[..., None] < 0, flow, motion.astype(flow.dtype)[shown])
+        return composed_flow(flow, drawn_over, shown >= 0, self._body.height_px)
 
 
 def composed_flow(
@@ -52,9 +46,7 @@ def composed_flow(
     background. If both are equal, the flow there is kept.
 
     Args:
-        flow: px.
-        drawn_over: the flow with the body's motion in the pixels of the drawn body.
-        drawn: the pixels of the drawn body.
+        drawn_over: the flow with the body's motion in the `drawn` pixels.
         height: of the person, px.
     """
     if not drawn.any():

@@ -1,6 +1,10 @@
-"""Finetuning RAFT on one video toward the motion of a pose (paper section 3.2)."""
+"""Finetuning RAFT on one video, with checkpoints from which an interrupted run continues."""
 
-from collections.abc import Callable, Iterable, Iterator
+import json
+import logging
+import tempfile
+import zipfile
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
@@ -8,22 +12,100 @@ from typing import Any
 
 import numpy as np
 import torch
-from jaxtyping import Float, UInt8
+from jaxtyping import Float, Shaped, UInt8
 from torch import Tensor, nn
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.adaptation.passes_done import PassesDone
-from flowpose.adaptation.spooling import spooled
+from flowpose.errors import FlowposeError, check
 from flowpose.raft.inference import LastUpdate, estimate_flow, last_updates, read_out
 from flowpose.raft.padding import PaddedFrames, as_images, upload
 from flowpose.runtime.devices import Precision
 from flowpose.runtime.streams import Stream, read_ahead
+from flowpose.storage.whole_files import check_zip, full_disk_named, replacing
 
 # Adam's learning rates at the first step.
 READ_OUT, ALL = 1e-3, 1e-4
 # The smooth L1 loss is quadratic up to this residual, then linear.
 KNEE_PX = 0.3
+
+
+@dataclass(frozen=True)
+class PassesDone:
+    """A checkpoint after a pass. Finetuning is deterministic, so it needs no random state.
+
+    Attributes:
+        weights: of the model, with BatchNorm's statistics.
+        adam: the optimiser's state.
+        losses: of every pair before its step, px.
+    """
+
+    weights: Mapping[str, Tensor]
+    adam: Mapping[str, Any]
+    losses: Float[Tensor, "passes n_pairs"]
+
+
+class PassesFile:
+    """The file of an unfinished finetuning, rewritten after every pass."""
+
+    def __init__(self, path: Path | str, belongs_to: Mapping[str, object]) -> None:
+        """Use a path, which need not exist.
+
+        Args:
+            belongs_to: everything that the result depends on, for JSON. A checkpoint with other
+                values is ignored.
+        """
+        self._path = Path(path)
+        self._belongs_to = json.dumps(belongs_to, sort_keys=True)
+
+    @classmethod
+    def beside(cls, output: Path | str, belongs_to: Mapping[str, object]) -> "PassesFile":
+        """The file for an output of a job, which is not an output itself.
+
+        Snakemake deletes the outputs of interrupted jobs.
+        """
+        path = Path(output)
+        return cls(path.with_name(f".{path.stem}.checkpoint"), belongs_to)
+
+    def read(self) -> PassesDone | None:
+        """The checkpoint, if there is a valid one; the log says why a file is ignored."""
+        if not self._path.is_file():
+            return None
+        try:
+            check(zipfile.is_zipfile(self._path), self._path, "damaged: not a zip archive")
+            check_zip(self._path)
+            found = torch.load(self._path, map_location="cpu", weights_only=True)
+            belongs_to = found.pop("belongs_to")
+            done = PassesDone(**found)
+        except Exception as error:  # torch raises many types for damaged files
+            logging.warning(
+                "starts from the beginning, because the checkpoint is damaged: %s: %s",
+                self._path,
+                error,
+            )
+            return None
+        if belongs_to != self._belongs_to:
+            logging.info(
+                "starts from the beginning: %s was made with other inputs, settings or code",
+                self._path,
+            )
+            return None
+        return done
+
+    def write(self, done: PassesDone) -> None:
+        """Replace the checkpoint. A failure is logged, and does not stop the finetuning."""
+        try:
+            with replacing(self._path) as temporary:
+                torch.save({**vars(done), "belongs_to": self._belongs_to}, temporary)
+        except (FlowposeError, OSError, RuntimeError) as error:
+            logging.warning(
+                "cannot save a checkpoint, so an interruption would lose the passes so far: %s",
+                error,
+            )
+
+    def remove(self) -> None:
+        """Delete the checkpoint after the finetuning."""
+        self._path.unlink(missing_ok=True)
 
 
 @dataclass(frozen=True)
@@ -186,3 +268,23 @@ def _finetune(
             so_far = torch.cat(losses).view(-1, n_pairs)
             course.save(PassesDone(model.state_dict(), adam.state_dict(), so_far))
     return torch.cat(losses).view(course.passes, n_pairs).cpu().double().numpy()
+
+
+def spooled(
+    arrays: Iterable[Shaped[np.ndarray, "*shape"]], n: int, output: Path | str | None = None
+) -> Shaped[np.ndarray, "{n} *shape"]:
+    """Keep `n` arrays in a temporary file.
+
+    Args:
+        output: the temporary file is in the folder of this one; None: in the system's.
+
+    Raises:
+        FlowposeError: the disk is full.
+    """
+    path = Path(output or Path(tempfile.gettempdir(), "arrays"))
+    with full_disk_named(path), tempfile.TemporaryFile(dir=path.parent) as spool:
+        # Not written through the memory map: with a full disk, that would kill the process.
+        for array in arrays:
+            spool.write(np.ascontiguousarray(array).data)
+        spool.flush()
+        return np.memmap(spool, array.dtype, "c", shape=(n, *array.shape))

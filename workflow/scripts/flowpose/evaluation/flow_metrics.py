@@ -10,8 +10,7 @@ from jaxtyping import Float
 
 from flowpose.evaluation.dense_errors import BELOW_PX, dense_errors
 from flowpose.evaluation.metric import FlowComparison, FlowMetric, Scores
-from flowpose.flow.patches import FlowPatches
-from flowpose.flow.sampling import sample_flow
+from flowpose.flow.sampling import FlowPatches, sample_flow
 from flowpose.flow.true_flow_file import TrueField
 from flowpose.pose.skeletons import person_height
 from flowpose.runtime.streams import Stream

@@ -1,15 +1,25 @@
-"""Reading flow_k.h5, one field at a time."""
+"""flow_k.h5, read and written one field at a time, and its windows for a long video."""
 
-from collections.abc import Iterator
+import zlib
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
 import h5py
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Shaped
 
+from flowpose.errors import check
+from flowpose.runtime.streams import Stream, worked_behind
 from flowpose.storage import stage_files
+from flowpose.storage.provenance import Provenance
 from flowpose.storage.whole_files import damage_named
+
+# Flow is rounded to multiples of this, px, if they fit into 16 bits.
+_UNIT = 1 / 128
+_INT16_MAX = np.iinfo(np.int16).max
+# Pairs of frames that a window shares with the next one.
+_OVERLAP = 10
 
 
 class FlowReader:
@@ -43,3 +53,132 @@ def open_flows(path: Path | str) -> Iterator[FlowReader]:
     """The fields of flow_k.h5, to read one at a time."""
     with stage_files.opened(path) as h5:
         yield FlowReader(h5)
+
+
+def write_flows(
+    path: Path | str,
+    flows: Iterable[Float[np.ndarray, "H W 2"]],
+    shape: tuple[int, int, int],
+    provenance: Provenance,
+    *,
+    lossless: bool = False,
+    precision: str = "exact",
+    device: str = "cpu",
+    loss: Float[np.ndarray, "passes {shape[0]}"] | None = None,
+    misses: Sequence[Float[np.ndarray, "r c"]] = (),
+) -> None:
+    """Write flow_k.h5.
+
+    Args:
+        flows: one field for each pair of frames, px.
+        shape: number of fields, and their height and width.
+        lossless: store float32. Otherwise fields are rounded to multiples of 1/128 px, or coarser
+            if they have values above 255 px.
+        precision: precision of RAFT, `exact` or `fast`.
+        device: device that computed them.
+        loss: loss of each pair in each pass of the finetuning, px.
+        misses: forward-backward errors of each pair, px, as the mean over equal cells. The list
+            may be filled while the flows are written.
+
+    Raises:
+        InputError: a field has values that are not finite.
+    """
+    with stage_files.create(path, provenance) as h5:
+        dataset = stage_files.add_stream(
+            h5,
+            "flow",
+            (*shape, 2),
+            "float32" if lossless else "int16",
+            axes="pair row column xy",
+            unit="flow_unit px",
+        )
+        units = np.ones(shape[0])
+
+        def packed(pair: tuple[int, Float[np.ndarray, "H W 2"]]) -> bytes:
+            t, flow = pair
+            check(
+                bool(np.isfinite(flow).all()),
+                path,
+                f"the flow of pair {t} is not finite",
+                "the finetuning diverged: set flow.adaptation to fuse",
+            )
+            if not lossless:
+                units[t] = _unit(flow)
+                flow = np.rint(flow / units[t])
+            return _chunk(np.ascontiguousarray(flow, dataset.dtype))
+
+        numbered = zip(range(shape[0]), flows, strict=True)
+        # In threads: compressing a field takes longer than computing it on a GPU.
+        for t, chunk in enumerate(worked_behind(packed, numbered, provenance.threads)):
+            dataset.id.write_direct_chunk((t, 0, 0, 0), chunk)
+        stage_files.add(h5, "flow_unit", units, axes="pair", unit="px")
+        stage_files.set_text(h5, "precision", precision)
+        stage_files.set_text(h5, "device", device)
+        if loss is not None:
+            stage_files.add(h5, "loss", loss, axes="pass pair", unit="px")
+        if misses:
+            values = np.stack(misses).astype(np.float16)
+            stage_files.add(h5, "miss", values, axes="pair row column", unit="px")
+
+
+def _chunk(values: Shaped[np.ndarray, "..."]) -> bytes:
+    """Compress an array like HDF5's filters, which use only one thread."""
+    # Imported here, so that jobs that only read flows start faster.
+    from numcodecs import Fletcher32, Shuffle
+
+    compressed = zlib.compress(Shuffle(values.itemsize).encode(values), stage_files.GZIP_LEVEL)
+    return bytes(Fletcher32().encode(compressed))
+
+
+def _unit(flow: Float[np.ndarray, "H W 2"]) -> float:
+    """The smallest unit in which a field fits into 16 bits, px."""
+    unit = _UNIT
+    while np.abs(flow).max() > unit * _INT16_MAX:
+        unit *= 2
+    return unit
+
+
+def pairs_of(window: str | None, n_pairs: int) -> range:
+    """The pairs of frames of a window.
+
+    Args:
+        window: for example `.2_of_9`; None: all of the video.
+        n_pairs: of the video.
+    """
+    if window is None:
+        return range(n_pairs)
+    number, count = map(int, window.strip(".").split("_of_"))
+    # A short video needs fewer windows. The others have only its last pair.
+    count = max(1, min(count, n_pairs // (2 * _OVERLAP)))
+    if number > count:
+        return range(n_pairs - 1, n_pairs)
+    first, stop = n_pairs * (number - 1) // count, n_pairs * number // count
+    return range(max(first - _OVERLAP // 2, 0), min(stop + _OVERLAP // 2, n_pairs))
+
+
+def blended(
+    windows: Sequence[Stream[Float[np.ndarray, "..."]]], pairs: Sequence[range]
+) -> Iterator[Float[np.ndarray, "..."]]:
+    """The values of each pair of frames, from the windows that contain it.
+
+    The weight of a window falls linearly toward its ends. Equal values are not changed.
+
+    Args:
+        windows: a value for each pair of a window.
+        pairs: of each window.
+    """
+    for t in range(pairs[-1].stop):
+        values, weights = zip(
+            *(
+                (window[t - its.start], min(t - its.start + 1, its.stop - t))
+                for window, its in zip(windows, pairs, strict=True)
+                if t in its
+            ),
+            strict=True,
+        )
+        first = values[0]
+        changes = (
+            np.float32(weight / sum(weights)) * (value - first)
+            for value, weight in zip(values[1:], weights[1:], strict=True)
+        )
+        yield sum(changes, start=first)

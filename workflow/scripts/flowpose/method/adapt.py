@@ -10,7 +10,6 @@ from torchvision.models.optical_flow import RAFT
 
 from flowpose.adaptation.composing import ComposedFlows
 from flowpose.adaptation.finetuning import Course, finetune_all, finetune_read_out
-from flowpose.adaptation.target import body_target
 from flowpose.pose.pose_file import Pose
 from flowpose.raft.inference import estimate_flows
 from flowpose.runtime.devices import Precision
@@ -47,7 +46,7 @@ def adapt(
         The loss of every pair in each pass, px; and the adapted flows of the pairs, px.
     """
     shown = Part(frames, range(pairs.start, pairs.stop + 1))
-    composed = ComposedFlows(flow, body_target(pose, shown[0].shape[:2]))
+    composed = ComposedFlows(flow, pose)
     targets = Part(composed, pairs)
     if adaptation == "finetune_all":
         loss = finetune_all(model, shown, targets, course, updates=updates, precision=precision)

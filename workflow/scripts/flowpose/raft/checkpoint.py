@@ -1,6 +1,9 @@
-"""RAFT's networks and their weights."""
+"""Loading RAFT's weights onto a device, and saving them."""
 
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
@@ -9,7 +12,15 @@ from torch import Tensor
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.errors import InputError, check
-from flowpose.runtime.devices import Precision
+from flowpose.runtime.devices import (
+    Device,
+    Precision,
+    compute_device,
+    device_name,
+    memory_shortage_explained,
+    precision_on,
+    prepare,
+)
 from flowpose.storage.whole_files import check_zip, replacing
 
 Size = Literal["raft_large", "raft_small"]
@@ -116,3 +127,39 @@ def _read_state(path: Path) -> dict[str, Tensor]:
             new: value for key, value in raw.items() if (new := torchvision_key(key)) is not None
         }
     return raw
+
+
+@dataclass(frozen=True)
+class RunningRaft:
+    """RAFT, ready to run.
+
+    Attributes:
+        precision: in which it computes.
+        device: name of the device.
+    """
+
+    model: RAFT
+    precision: Precision
+    device: str
+
+
+@contextmanager
+def running_raft(
+    weights: Path | str,
+    size: Size,
+    *,
+    device: Device = "auto",
+    precision: Precision | Literal["auto"] = "auto",
+    threads: int = 1,
+) -> Iterator[RunningRaft]:
+    """Load RAFT, and reserve a device for it.
+
+    Raises:
+        InputError: the file is no checkpoint of this RAFT.
+        FlowposeError: there is no such device, or its memory is too small.
+    """
+    with memory_shortage_explained(), compute_device(device) as used:
+        found = precision_on(used, precision)
+        prepare(threads, fast=found == "fast")
+        model = place_raft(load_raft(weights, size), used, precision=found)
+        yield RunningRaft(model, found, device_name(used))

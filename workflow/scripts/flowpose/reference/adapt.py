@@ -9,9 +9,7 @@ from jaxtyping import Float, Float32, Float64, UInt8
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.adaptation.finetuning import Course
-from flowpose.adaptation.passes_done import PassesDone
-from flowpose.adaptation.spooling import spooled
+from flowpose.adaptation.finetuning import Course, PassesDone, spooled
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import PaddedFrames, as_images, upload

@@ -3,8 +3,7 @@
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.flow.patches import FlowPatches
-from flowpose.flow.sampling import sample_flow
+from flowpose.flow.sampling import FlowPatches, sample_flow
 from flowpose.runtime.streams import Stream
 
 

@@ -4,8 +4,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.flow.patches import FlowPatches
-from flowpose.flow.sampling import sample_flow
+from flowpose.flow.sampling import FlowPatches, sample_flow
 from flowpose.pose.camera import Camera
 from flowpose.refinement.energy import FEET
 from flowpose.runtime.streams import Stream
