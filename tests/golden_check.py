@@ -49,7 +49,7 @@ from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.raft.checkpoint import load_raft, torchvision_key
-from flowpose.readers.dcpose import DCPOSE_17
+from flowpose.readers.paper import DCPOSE_17
 from flowpose.reference.adapt import finetune_toward, skeleton_points
 from flowpose.reference.estimate_flow import estimate_flows_as_reference
 from flowpose.reference.refine import (

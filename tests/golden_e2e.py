@@ -34,7 +34,7 @@ from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Pose, Refined
 from flowpose.raft.checkpoint import load_raft
-from flowpose.readers import dcpose, metro
+from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.reference.adapt import finetune_toward
 from flowpose.reference.estimate_flow import estimate_flows_as_reference
 from flowpose.video.decoding import jpeg_round_trip
@@ -83,8 +83,8 @@ class Run:
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
         header, pictures = decode(video_file, used_frames(FIRST, STEP, n))
         self._metro, self._keypoints = assemble_estimates(
-            metro.read_joints(estimates),
-            dcpose.read_detections(detections),
+            read_metro(estimates),
+            read_dcpose(detections),
             header,
             Camera.of(header),
         )

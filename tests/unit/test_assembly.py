@@ -12,9 +12,8 @@ from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.estimates import Detections, Joints
 from flowpose.pose.selection import detections_of_one_person
-from flowpose.pose.skeletons import HIPS, METRO_14, Skeleton, convert
+from flowpose.pose.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.readers.mediapipe import MEDIAPIPE_33
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 F, SIZE, FPS = 10, (640, 480), 30

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.readers.dcpose import DCPOSE_17, read_detections
+from flowpose.readers.paper import DCPOSE_17, read_dcpose
 
 
 def person(x=0.0):
@@ -18,7 +18,7 @@ def read(tmp_path, detections):
         for t, k in detections
     ]
     (tmp_path / "d.json").write_text(json.dumps({"Info": info}))
-    return read_detections(tmp_path / "d.json")
+    return read_dcpose(tmp_path / "d.json")
 
 
 def test_entries_go_by_the_number_in_their_path(tmp_path):
@@ -50,4 +50,4 @@ def test_a_file_without_detections_has_no_rows(tmp_path):
 def test_a_file_that_is_not_a_result_is_named(tmp_path, text):
     (tmp_path / "d.json").write_text(text)
     with pytest.raises(InputError, match=r"d\.json: not a result file of DCPose"):
-        read_detections(tmp_path / "d.json")
+        read_dcpose(tmp_path / "d.json")

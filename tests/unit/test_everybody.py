@@ -9,7 +9,7 @@ from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.estimators.everybody import find_people
-from flowpose.readers.mediapipe import MEDIAPIPE_33
+from flowpose.pose.skeletons import MEDIAPIPE_33
 from planning import code_digest
 
 NETWORKS = FakeMediaPipe()

@@ -15,7 +15,7 @@ from flowpose.exports.flow_folder import write_flow_folder
 from flowpose.flow.field_file import open_flows, write_flows
 from flowpose.pose.estimates import in_video
 from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.readers.openpose import BODY_25, read_detections
+from flowpose.readers.keypoints import BODY_25, read_openpose
 from flowpose.storage.whole_files import sha256
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
@@ -29,7 +29,7 @@ def exported(tmp_path, walk, provenance):
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     pose_openpose.write(tmp_path / "openpose", exported)
-    found = in_video(read_detections(tmp_path / "openpose"), exported.header.video.n_frames)
+    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video.n_frames)
     assert found.skeleton == BODY_25 and found.numbering == "video"
     # Nobody where the pose was interpolated.
     assert found.frames.tolist() == [1, 6, 16, 21, 26]
@@ -96,7 +96,7 @@ def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
     assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
 
     pose_openpose.write(tmp_path / "openpose", exported)
-    found = in_video(read_detections(tmp_path / "openpose"), exported.header.video.n_frames)
+    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video.n_frames)
     assert found.frames.tolist() == [1, 16, 21, 26]
     wrist = BODY_25.index["r_wrist"]
     assert found.confidence[0, wrist] == 1 and not np.delete(found.confidence[0], wrist).any()

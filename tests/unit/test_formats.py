@@ -7,18 +7,12 @@ from pathlib import Path
 from planning.formats import FORMATS
 
 README = Path(__file__).parents[2] / "config" / "README.md"
-READS = {
-    "pose": "read_joints",
-    "keypoints": "read_detections",
-    "truth": "read_labels",
-    "true_flow": "read_true_flow",
-}
 ENTRIES = [(part, name, found) for part, of in FORMATS.items() for name, found in of.items()]
 
 
 def test_a_reader_takes_the_keys_of_its_format():
-    for part, name, found in ENTRIES:
-        read = getattr(import_module(found.module), READS[part])
+    for _, name, found in ENTRIES:
+        read = getattr(import_module(found.module), found.function)
         parameters = inspect.signature(read).parameters
         assert list(parameters) == list(found.keys), name
         optional = [key for key, of in parameters.items() if of.default is not of.empty]

@@ -22,10 +22,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
             "flowpose.pose.assembly",
             "flowpose.pose.truth_file",
         ),
-        *(
-            f"flowpose.readers.{name}"
-            for name in ("coco", "metro", "movement", "openpose", "phalp")
-        ),
+        *(f"flowpose.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.datasets.multiview", "flowpose.datasets.flow_files"),
         *("flowpose.method.refine", "flowpose.reference.refine"),
         # Who needs only poses can do without PyTorch: `make pose`.

@@ -12,7 +12,7 @@ from flowpose.pose.assembly import assemble_joints_2d
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_pose, write_pose
 from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
-from flowpose.readers.dcpose import DCPOSE_17, read_detections
+from flowpose.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.reference import refine as reference
 from flowpose.reference.adapt import joints_target
 from flowpose.reference.refine import PoseWeights, joints_energy
@@ -147,7 +147,7 @@ def assembled(points, folder):
     header = FramesHeader(np.arange(5), time, video, View.of(video.size, None, None))
     camera = Camera.of(header)
     return (
-        *assemble_joints_2d(read_detections(folder / "dcpose.json"), header, camera),
+        *assemble_joints_2d(read_dcpose(folder / "dcpose.json"), header, camera),
         camera,
         time,
     )

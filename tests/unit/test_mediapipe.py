@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.readers.mediapipe import MEDIAPIPE_33, read_detections, read_joints
+from flowpose.readers.poses import MEDIAPIPE_33, read_mediapipe_detections, read_mediapipe_joints
 
 F, SIZE = 8, (640, 480)
 
@@ -27,7 +27,7 @@ def read(arrays, tmp_path):
     def run(camera="cam02", **changes):
         np.savez(tmp_path / "mediapipe.npz", **arrays | changes)
         file = tmp_path / "mediapipe.npz"
-        return read_detections(file, camera), read_joints(file, camera)
+        return read_mediapipe_detections(file, camera), read_mediapipe_joints(file, camera)
 
     return run
 

@@ -6,7 +6,7 @@ import torch
 from test_pickled_npz import save
 
 from flowpose.errors import InputError
-from flowpose.readers.metro import read_joints
+from flowpose.readers.paper import read_metro
 
 CUDA_FILE = Path(__file__).parents[1] / "golden" / "metro_cuda_fixture_results.npz"
 
@@ -28,11 +28,11 @@ def results(rng):
 
 def read(tmp_path, results):
     save(tmp_path / "walk_results.npz", results)
-    return read_joints(tmp_path / "walk_results.npz")
+    return read_metro(tmp_path / "walk_results.npz")
 
 
 def test_tensors_from_a_gpu_are_read_without_one():
-    joints = read_joints(CUDA_FILE)
+    joints = read_metro(CUDA_FILE)
     assert joints.points.shape == (6, 14, 3) and joints.n_frames == 6
     assert np.isfinite(joints.points).all() and np.isfinite(joints.camera.parameters).all()
 

@@ -6,7 +6,7 @@ import pytest
 from flowpose.errors import InputError
 from flowpose.pose.estimates import in_video
 from flowpose.pose.skeletons import METRO_14, sources
-from flowpose.readers.openpose import BODY_25, HALPE_26, OPENPOSE_18, read_detections
+from flowpose.readers.keypoints import BODY_25, HALPE_26, OPENPOSE_18, read_openpose
 
 
 def person(n=25, shift=0.0):
@@ -27,7 +27,7 @@ def test_a_row_is_a_person_of_a_frame(tmp_path):
     write(tmp_path / "json", 1)
     write(tmp_path / "json", 2, person(shift=3), person(shift=400))
     write(tmp_path / "json", 3)
-    found = read_detections(tmp_path / "json")
+    found = read_openpose(tmp_path / "json")
     assert (in_video(found, 4).frames.tolist(), found.numbering) == ([0, 2, 2], "video")
     np.testing.assert_allclose(found.points[:, 7], [[70, 36], [73, 36], [470, 36]])
     np.testing.assert_allclose(found.confidence[1], person()[:, 2])
@@ -44,7 +44,7 @@ def test_a_row_is_a_person_of_a_frame(tmp_path):
 )
 def test_metro_joints_come_from_the_published_indices(tmp_path, skeleton, joints):
     write(tmp_path, 0, person(len(skeleton)))
-    assert read_detections(tmp_path).skeleton == skeleton
+    assert read_openpose(tmp_path).skeleton == skeleton
     expected = tuple(() if joint is None else (joint,) for joint in joints)
     assert sources(skeleton, METRO_14) == expected
 
@@ -56,7 +56,7 @@ def frames(tmp_path):
     def run(name, numbers, n_frames=6, pictures=()):
         for number in numbers:
             write(tmp_path / "json", number, person(), name=name)
-        found = in_video(read_detections(tmp_path / "json"), n_frames, pictures)
+        found = in_video(read_openpose(tmp_path / "json"), n_frames, pictures)
         return sorted(found.frames.tolist())
 
     return run
@@ -131,17 +131,17 @@ def test_a_joint_that_is_zero_or_nan_has_confidence_0(tmp_path):
     write(tmp_path, 0, seen)
     write(tmp_path, 1, np.full((26, 3), np.nan))
     write(tmp_path, 2, np.array(np.nan))
-    (found,) = read_detections(tmp_path).found
+    (found,) = read_openpose(tmp_path).found
     assert np.flatnonzero(~found).tolist() == [4, 7]
 
 
 def test_a_folder_of_two_videos_is_refused_and_hidden_files_do_not_count(tmp_path):
     write(tmp_path, 1, person())
     (tmp_path / "._walk_000000000001_keypoints.json").write_bytes(b"of a Mac")
-    assert len(read_detections(tmp_path).frames) == 1
+    assert len(read_openpose(tmp_path).frames) == 1
     write(tmp_path, 1, person(), name="run_{:012}_keypoints.json")
     with pytest.raises(InputError, match="several files for one frame"):
-        in_video(read_detections(tmp_path), 3)
+        in_video(read_openpose(tmp_path), 3)
 
 
 @pytest.mark.parametrize("scale", [1, 2])
@@ -151,7 +151,7 @@ def test_fractions_of_the_picture_are_refused(tmp_path, scale):
     seen[:, :2] = scale * seen[:, :2] / 250 - (scale - 1)
     write(tmp_path, 0, seen)
     with pytest.raises(InputError, match=r"from -1 to 1, px are needed .*--keypoint_scale 0"):
-        read_detections(tmp_path)
+        read_openpose(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -167,18 +167,18 @@ def test_a_file_of_another_form_is_named(tmp_path, text, message):
     write(tmp_path, 0, person())
     (tmp_path / "walk_000000000001_keypoints.json").write_text(text)
     with pytest.raises(InputError, match=f"walk_000000000001_keypoints.json: .*{message}"):
-        read_detections(tmp_path)
+        read_openpose(tmp_path)
 
 
 def test_folders_without_what_is_needed_are_refused(tmp_path):
     with pytest.raises(InputError, match="json: no such folder"):
-        read_detections(tmp_path / "json")
+        read_openpose(tmp_path / "json")
     (tmp_path / "walk.txt").write_text("{}")
     with pytest.raises(InputError, match=r"no files \*_keypoints.json or \*.json"):
-        read_detections(tmp_path)
+        read_openpose(tmp_path)
     write(tmp_path, 0)
     with pytest.raises(InputError, match="nobody was detected in any of the 1 files"):
-        read_detections(tmp_path)
+        read_openpose(tmp_path)
     write(tmp_path, 1, person(25), person(18))
     with pytest.raises(InputError, match=r"people of \[18, 25\] joints"):
-        read_detections(tmp_path)
+        read_openpose(tmp_path)

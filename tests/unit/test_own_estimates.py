@@ -10,7 +10,7 @@ import pytest
 from video_files import write_video
 
 from flowpose.pose.skeletons import COCO_17, Skeleton
-from flowpose.readers.own_npz import read_detections
+from flowpose.readers.poses import read_npz_detections
 
 DOCS = Path(__file__).parents[2] / "docs"
 TEXT = (DOCS / "own-estimates.md").read_text()
@@ -51,7 +51,7 @@ def run(tmp_path):
 def test_the_example_with_rtmlib(run, tmp_path):
     """Its stand-in finds a small and a large person; nobody in frame 3."""
     (tmp_path / "rtmlib.py").write_text(RTMLIB)
-    detections = read_detections(run("rtmlib"))
+    detections = read_npz_detections(run("rtmlib"))
     assert detections.found.all(1).tolist() == [True, True, True, False]
     np.testing.assert_array_equal(detections.points[0], [[9, j] for j in range(17)])
     assert (detections.confidence[:3] == 1).all()

@@ -3,7 +3,7 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.readers.own_npz import read_detections, read_joints
+from flowpose.readers.poses import read_npz_detections, read_npz_joints
 
 F = 5
 NAMES = [name for name in METRO_14.joints if name not in ("neck", "head")]
@@ -37,11 +37,11 @@ def write(arrays, tmp_path):
 
 def test_names_may_be_bytes(write, arrays):
     file = write(joints=arrays["joints"].astype(bytes))
-    assert read_detections(file).skeleton.joints == tuple(arrays["joints"])
+    assert read_npz_detections(file).skeleton.joints == tuple(arrays["joints"])
 
 
 def test_estimates_are_the_arrays(write, arrays):
-    detections, joints = read_detections(write()), read_joints(write())
+    detections, joints = read_npz_detections(write()), read_npz_joints(write())
     found = [0, 1, 3, 4]
     assert joints.frames.tolist() == found and joints.camera is None
     np.testing.assert_array_equal(joints.points, arrays["joints_3d"][found])
@@ -59,7 +59,7 @@ def test_estimates_are_the_arrays(write, arrays):
 def test_what_is_seen_is_sure_where_no_confidence_is_given(write, arrays):
     pixels = arrays["joints_2d"].copy()
     pixels[4, 3, 0] = np.nan
-    detections = read_detections(write(confidence=None, joints_3d=None, joints_2d=pixels))
+    detections = read_npz_detections(write(confidence=None, joints_3d=None, joints_2d=pixels))
     expected = np.ones((F, len(arrays["joints"])))
     expected[2], expected[4, 3] = 0, 0
     np.testing.assert_array_equal(detections.confidence, expected)
@@ -74,11 +74,11 @@ def test_joints_that_were_not_detected_may_be_zeros(write, arrays, zero):
     found = np.ones((F, len(arrays["joints"])), bool)
     found[0, 3], found[1:3] = False, False
     given = write(joints_2d=pixels, confidence=None)
-    np.testing.assert_array_equal(read_detections(given).found, found)
+    np.testing.assert_array_equal(read_npz_detections(given).found, found)
     found[4, 5] = False
     given = write(joints_2d=pixels, confidence=confidence)
-    np.testing.assert_array_equal(read_detections(given).found, found)
-    joints = read_joints(given)
+    np.testing.assert_array_equal(read_npz_detections(given).found, found)
+    joints = read_npz_joints(given)
     assert joints.frames.tolist() == [0, 3, 4]
     np.testing.assert_array_equal(np.isfinite(joints.picture).all(-1), found[[0, 3, 4]])
 
@@ -86,14 +86,14 @@ def test_joints_that_were_not_detected_may_be_zeros(write, arrays, zero):
 def test_joints_in_space_that_were_not_estimated_may_be_zeros(write, arrays):
     world = arrays["joints_3d"].copy()
     world[0, 3], world[2:4] = 0, 0
-    joints = read_joints(write(joints_3d=world))
+    joints = read_npz_joints(write(joints_3d=world))
     assert joints.frames.tolist() == [0, 1, 4]
     assert np.argwhere(np.isnan(joints.points).any(-1)).tolist() == [[0, 3]]
 
 
 def test_a_joint_may_be_the_origin_of_all_others(write, arrays):
     world, n = arrays["joints_3d"], list(arrays["joints"]).index("nose")
-    joints = read_joints(write(joints_3d=world - world[:, [n]]))
+    joints = read_npz_joints(write(joints_3d=world - world[:, [n]]))
     assert joints.frames.tolist() == [0, 1, 3, 4]
     assert (joints.points[:, n] == 0).all()
 
@@ -106,7 +106,7 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin
     world -= world[:, [names.index(end) for end in ends]].mean(1, keepdims=True)
     wrist = names.index("l_wrist")
     world[:, wrist] = 0
-    joints = read_joints(write(joints_3d=world))
+    joints = read_npz_joints(write(joints_3d=world))
     assert joints.frames.tolist() == [0, 1, 3, 4] and np.isnan(joints.points[:, wrist]).all()
 
 
@@ -126,4 +126,4 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin
 )
 def test_what_does_not_fit_is_named(write, changes, message):
     with pytest.raises(InputError, match=f"own.npz: {message}"):
-        read_joints(write(**changes))
+        read_npz_joints(write(**changes))

@@ -9,8 +9,7 @@ from flowpose.errors import InputError
 from flowpose.pose.landmarks import Landmarks
 from flowpose.pose.people_file import People, read_people, write_people
 from flowpose.pose.people_table import write_people_table
-from flowpose.pose.skeletons import METRO_14, Skeleton, convert
-from flowpose.readers.mediapipe import MEDIAPIPE_33
+from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert
 from flowpose.readers.people import person_of, read_detections, read_joints
 from flowpose.video.selection import frames_by_time
 from planning.configuration import complete

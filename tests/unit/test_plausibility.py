@@ -13,7 +13,7 @@ from flowpose.pose.camera import Camera
 from flowpose.pose.estimates import Joints
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.pose.skeletons import METRO_14, MIRRORED
-from flowpose.readers import mediapipe
+from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 from flowpose.video.selection import frames_by_time
 
@@ -124,11 +124,11 @@ def test_a_child_in_metres_is_not_refused(moving, picture):
 )
 def test_real_estimates_are_accepted(camera, step, caplog):
     """In cam02, left and right are exchanged in a third of the frames."""
-    joints = mediapipe.read_joints(DEMO, camera)
+    joints = read_mediapipe_joints(DEMO, camera)
     index = np.arange(0, 100, step)
     info = VideoInfo(joints.image_size, 60.0, 100)
     used = FramesHeader(index, index / 60, info, View.of(joints.image_size, None, 432))
-    detections = mediapipe.read_detections(DEMO, camera)
+    detections = read_mediapipe_detections(DEMO, camera)
     pose, _ = assemble_estimates(joints, detections, used, Camera.of(used))
     assert pose.missing == () and "other axes" not in caplog.text
 

@@ -6,14 +6,14 @@ import pytest
 from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32
 from flowpose.pose.pose_file import PARTS
 from flowpose.pose.skeletons import (
+    MEDIAPIPE_33,
     METRO_14,
     MIRRORED,
     convert,
     convert_confidence,
     sources,
 )
-from flowpose.readers.dcpose import DCPOSE_17
-from flowpose.readers.mediapipe import MEDIAPIPE_33
+from flowpose.readers.paper import DCPOSE_17
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,8 @@ from test_verify import verdicts
 from toy import N_FRAMES, Project
 from web import serving
 
-from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.readers.mediapipe import MEDIAPIPE_33
-from flowpose.readers.openpose import BODY_25
+from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, convert
+from flowpose.readers.keypoints import BODY_25
 
 POSE = "results/toy/right/pose_0.h5"
 FOLDER = "inputs/openpose"

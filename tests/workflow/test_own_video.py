@@ -10,7 +10,7 @@ import pytest
 from toy import N_FRAMES, SIDE
 
 from flowpose.pose.person_crop import person_crop
-from flowpose.readers.mediapipe import read_detections
+from flowpose.readers.poses import read_mediapipe_detections
 from flowpose.video.decoding import open_video
 
 VIDEO = 'inputs/it\'s [a] "clip" #1 é.avi'
@@ -48,7 +48,7 @@ def project(finished, tmp_path_factory):
 
 def test_frames_are_those_of_the_table_and_the_crop_is_found(project):
     inputs = project.folder / "inputs"
-    found = read_detections(inputs / "estimates.npz", "right")
+    found = read_mediapipe_detections(inputs / "estimates.npz", "right")
     used, times = range(0, N_FRAMES, 2), np.arange(N_FRAMES) / 50
     x, y, width, height = crop = person_crop(found, used, times, (SIDE, SIDE))
     assert min(x, y) > 0 and max(width, height) < SIDE

@@ -100,18 +100,17 @@ EDITS = [
     ),
     # Readers: only the sequence that uses them.
     (
-        "readers/mediapipe.py",
+        "readers/poses.py",
         '"world_m", 3)',
         '"world_m", 3) * 2',
         OF_ONE_ESTIMATE,
     ),
     (
-        "readers/metro.py",
+        "readers/paper.py",
         "return values.reshape(shape)",
         "return 1.1 * values.reshape(shape)",
         OF_ONE_ESTIMATE,
     ),
-    ("readers/dcpose.py", '"dcpose_17"', '"posetrack_17"', OF_ONE_ESTIMATE),
     ("datasets/human36m/actions.py", '"Photo"', '"Picture"', TABLES),
 ]
 
@@ -136,7 +135,7 @@ def test_edits_that_change_no_result(project):
         # Code of pictures, on which the table does not depend.
         ("pictures/part.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("readers/openpose.py", '"body_25"', '"body25"'),
+        ("readers/keypoints.py", '"body_25"', '"body25"'),
         ("datasets/unlabelled.py", '"no truth"', '"none"'),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),

@@ -13,9 +13,8 @@ import yaml
 from forked_snakemake import run_snakemake
 from torchvision.models.optical_flow import raft_small
 
-from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.readers.dcpose import DCPOSE_17
-from flowpose.readers.mediapipe import MEDIAPIPE_33
+from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, convert
+from flowpose.readers.paper import DCPOSE_17
 
 TABLE = "results/table.csv"
 ROOT = Path(__file__).parents[2]

@@ -285,7 +285,8 @@ def reader_of(part):
 
     def reader(wildcards):
         arguments = dict(sorted(sequence(wildcards)[part].items()))
-        return {"module": FORMATS[part][arguments.pop("format")].module, **arguments}
+        found = FORMATS[part][arguments.pop("format")]
+        return {"module": found.module, "function": found.function, **arguments}
 
     return reader
 

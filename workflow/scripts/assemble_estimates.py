@@ -15,12 +15,12 @@ with job(snakemake) as provenance:
     header = read_header(snakemake.input.frames)
     if params.focal_length is not None:
         header = replace(header, video=replace(header.video, focal_length=params.focal_length))
-    detections = read_part(params.keypoints, "read_detections")
+    detections = read_part(params.keypoints)
     found = dict(params.pose)
     if found.get("person") == "largest" and "person" not in params.keypoints:
         in_video = detections_in_video(detections, header)
         found["person"] = import_module(found["module"]).person_of(found["file"], in_video)
-    if joints := read_part(found, "read_joints"):
+    if joints := read_part(found):
         pose, keypoints = assemble_estimates(joints, detections, header, Camera.of(header))
     else:
         pose, keypoints = assemble_joints_2d(detections, header, Camera.of(header))

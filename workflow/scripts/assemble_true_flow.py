@@ -8,7 +8,7 @@ from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:
     inputs = snakemake.input
-    files = read_part(snakemake.params.true_flow, "read_true_flow")
+    files = read_part(snakemake.params.true_flow)
     header = read_header(inputs.frames)
     size = header.view.size[::-1]
     # Without masks, the person is the body at the detected joints.

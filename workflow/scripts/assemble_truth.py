@@ -7,7 +7,7 @@ from flowpose.pose.truth_file import assemble_truth, write_truth
 from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:
-    labels = read_part(snakemake.params.truth, "read_labels")
+    labels = read_part(snakemake.params.truth)
     for remark in labels.remarks:
         logging.info(remark)
     header = read_header(snakemake.input.frames)

@@ -9,11 +9,11 @@ from flowpose.video.frame_extraction import extract_frames
 with job(snakemake) as provenance:
     params, crop, part = snakemake.params, snakemake.params.crop, None
     if params.readers:
-        detections = read_part(params.readers["keypoints"], "read_detections")
+        detections = read_part(params.readers["keypoints"])
         part = detections.part if params.only_with_person else None
         if crop == "person":
             if "pose" in params.readers and len(detections.crowded):
-                detections = read_part(params.readers["pose"], "read_detections")
+                detections = read_part(params.readers["pose"] | {"function": "read_detections"})
             # By name, so that frames with a given crop do not depend on this code.
             finder = import_module("flowpose.pose.person_crop")
             crop = partial(

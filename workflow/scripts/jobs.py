@@ -63,16 +63,16 @@ def job(snakemake) -> Iterator[Provenance]:
     lock.release()
 
 
-def read_part(part: Mapping[str, Any], function: str) -> Any:
+def read_part(part: Mapping[str, Any]) -> Any:
     """Read a part of a sequence, as its format does.
 
     The module is imported by name, so that a job does not depend on the code of other formats.
 
     Args:
-        part: the `module`, and the arguments of its function (see `reader_of` in common.smk).
+        part: the `module`, its `function`, and the arguments (see `reader_of` in common.smk).
     """
-    arguments = {key: value for key, value in part.items() if key != "module"}
-    return getattr(import_module(part["module"]), function)(**arguments)
+    arguments = {key: value for key, value in part.items() if key not in ("module", "function")}
+    return getattr(import_module(part["module"]), part["function"])(**arguments)
 
 
 def title(snakemake) -> str:

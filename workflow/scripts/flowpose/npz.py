@@ -1,11 +1,7 @@
-"""Reading pickled arrays and tensors without running code from the file.
+"""Reading npz and pickle files without running code from them. Wrong ones raise an InputError.
 
-METRO's estimates and VideoPose3D's labels are npz files of pickled dictionaries with NumPy arrays
-or CUDA tensors. PHALP's results are a pickle by joblib, which writes the content of arrays between
-the pickled objects. A pickle can call any function. Here, it can call only the functions in
-`_ALLOWED`, which rebuild arrays and tensors. NumPy's own functions are not among them, because some
-of them accept bytes as pointers. Tensors are loaded to the CPU. PyTorch is imported only for files
-with tensors, as that takes seconds.
+METRO, VideoPose3D and PHALP pickle arrays or CUDA tensors. A pickle can call any function; here,
+only those in `_ALLOWED`. NumPy's own are not among them, because they accept bytes as pointers.
 """
 
 import io
@@ -15,33 +11,20 @@ import re
 import zipfile
 import zlib
 from collections import OrderedDict
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import IO, Any, ClassVar
 
 import numpy as np
 
-from flowpose.errors import InputError, check
+from flowpose.errors import check, parsing
 
 Arrays = dict[str, np.ndarray]
 
 
-@contextmanager
-def unreadable_named(path: Path | str, kind: str) -> Iterator[None]:
-    """Replace the many types of errors that missing and damaged files raise."""
-    check(Path(path).is_file(), path, "no such file")
-    try:
-        yield
-    except InputError:
-        raise
-    except Exception as error:
-        raise InputError(f"{path}: not a readable {kind}: {error!r}") from error
-
-
 def read_npz(path: Path | str) -> Arrays:
     """All arrays of an npz, except pickled objects, which could run code: these are errors."""
-    with unreadable_named(path, "npz file of plain arrays"):
+    with parsing(path, "a readable npz file of plain arrays"):
         data = np.load(path, allow_pickle=False)
         check(isinstance(data, np.lib.npyio.NpzFile), path, "a single array, not an npz file")
         with data:
@@ -70,15 +53,8 @@ def camera_index(data: Arrays, path: Path | str, camera: str) -> int:
 
 
 def read_pickled(path: Path | str, name: str) -> object:
-    """Read an object that `np.savez(path, name=object)` stored.
-
-    Returns:
-        Dictionaries, lists, numbers, strings, NumPy arrays and CPU tensors, nested.
-
-    Raises:
-        InputError: the file is not an npz, has no such entry, or contains other types.
-    """
-    with unreadable_named(path, "npz file"), zipfile.ZipFile(path) as archive:
+    """The object that `np.savez(path, name=object)` stored, with its tensors on the CPU."""
+    with parsing(path, "a readable npz file"), zipfile.ZipFile(path) as archive:
         members = [member.removesuffix(".npy") for member in archive.namelist()]
         check(name in members, path, f"expected an entry {name}, found {', '.join(members)}")
         with archive.open(f"{name}.npy") as stream:
@@ -94,15 +70,8 @@ def read_pickled(path: Path | str, name: str) -> object:
 
 
 def read_joblib(path: Path | str) -> object:
-    """Read an object that `joblib.dump(object, path)` stored, uncompressed or by zlib.
-
-    Returns:
-        As `read_pickled`.
-
-    Raises:
-        InputError: the file is not such a pickle, or contains other types.
-    """
-    with unreadable_named(path, "joblib file"):
+    """The object that `joblib.dump(object, path)` stored, uncompressed or by zlib."""
+    with parsing(path, "a readable joblib file"):
         content = Path(path).read_bytes()
         if content.startswith(b"\x78"):
             content = zlib.decompress(content)
@@ -133,7 +102,7 @@ def _storage(content: Any) -> object:
 
     PyTorch also loads classes and functions, which a pickle could call. These are no storage.
     """
-    import torch
+    import torch  # Only here, as it takes seconds.
 
     storage = torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
     return torch.empty(0, dtype=storage.dtype).set_(storage)

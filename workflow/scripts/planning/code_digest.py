@@ -17,7 +17,7 @@ UNCOUNTED = (
     *(f"flowpose/storage/{name}.py" for name in ("provenance", "whole_files")),
 )
 # Functions whose text arguments are messages, which are ignored as well.
-_SAYING = {"check", "warn", "print", "info", "warning", "error"}
+_SAYING = {"check", "parsing", "warn", "print", "info", "warning", "error"}
 _TEXTS = (ast.JoinedStr, ast.Constant)
 # A module's other files, such as a network's weights, have its name, and are in the same folder.
 _BESIDE = (".html", ".js", ".npz")

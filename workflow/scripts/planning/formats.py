@@ -17,59 +17,60 @@ class Format:
     """A format.
 
     Attributes:
-        module: has the function that reads it: `read_joints` (a pose), `read_detections`
-            (keypoints), `read_labels` (ground truth) or `read_true_flow`.
+        module: has the `function` that reads it.
         keys: the keys of the config besides `format`. They are the function's arguments.
         optional: keys that may be left out.
     """
 
     module: str
+    function: str
     keys: Mapping[str, Kind] = field(default_factory=dict)
     optional: tuple[str, ...] = ()
 
 
-_MEDIAPIPE = Format("flowpose.readers.mediapipe", {"file": "path", "camera": "text"})
-_PEOPLE = Format(
-    "flowpose.readers.people", {"file": "path", "person": "person"}, optional=("person",)
-)
-_NPZ = Format("flowpose.readers.own_npz", {"file": "path"})
-_PHALP = Format("flowpose.readers.phalp", {"file": "path"})
+_FILE: dict[str, Kind] = {"file": "path"}
+_CAMERA: dict[str, Kind] = {"file": "path", "camera": "text"}
+_PERSON: dict[str, Kind] = {"file": "path", "person": "person"}
 POSES = {
-    "mediapipe": _MEDIAPIPE,
-    "metro": Format("flowpose.readers.metro", {"file": "path"}),
-    "people": _PEOPLE,
-    "phalp": _PHALP,
-    "npz": _NPZ,
-    "trc": Format("flowpose.readers.trc", {"file": "path"}),
-    "none": Format("flowpose.readers.no_pose"),
+    "mediapipe": Format("flowpose.readers.poses", "read_mediapipe_joints", _CAMERA),
+    "metro": Format("flowpose.readers.paper", "read_metro", _FILE),
+    "people": Format("flowpose.readers.people", "read_joints", _PERSON, optional=("person",)),
+    "phalp": Format("flowpose.readers.poses", "read_phalp_joints", _FILE),
+    "npz": Format("flowpose.readers.poses", "read_npz_joints", _FILE),
+    "trc": Format("flowpose.readers.poses", "read_trc", _FILE),
+    "none": Format("flowpose.readers.poses", "read_no_pose"),
 }
 KEYPOINTS = {
-    "mediapipe": _MEDIAPIPE,
-    "dcpose": Format("flowpose.readers.dcpose", {"file": "path"}),
-    "openpose": Format("flowpose.readers.openpose", {"folder": "folder"}),
-    "ultralytics": Format("flowpose.readers.ultralytics", {"folder": "folder"}),
-    "mmpose": Format("flowpose.readers.mmpose", {"file": "path"}),
-    "coco": Format("flowpose.readers.coco", {"file": "path"}),
-    "movement": Format("flowpose.readers.movement", {"file": "path"}),
-    "people": _PEOPLE,
-    "phalp": _PHALP,
-    "npz": _NPZ,
+    "mediapipe": Format("flowpose.readers.poses", "read_mediapipe_detections", _CAMERA),
+    "dcpose": Format("flowpose.readers.paper", "read_dcpose", _FILE),
+    "openpose": Format("flowpose.readers.keypoints", "read_openpose", {"folder": "folder"}),
+    "ultralytics": Format("flowpose.readers.keypoints", "read_ultralytics", {"folder": "folder"}),
+    "mmpose": Format("flowpose.readers.keypoints", "read_mmpose", _FILE),
+    "coco": Format("flowpose.readers.keypoints", "read_coco", _FILE),
+    "movement": Format("flowpose.readers.keypoints", "read_movement", _FILE),
+    "people": Format("flowpose.readers.people", "read_detections", _PERSON, optional=("person",)),
+    "phalp": Format("flowpose.readers.poses", "read_phalp_detections", _FILE),
+    "npz": Format("flowpose.readers.poses", "read_npz_detections", _FILE),
 }
 TRUTHS = {
-    "multiview": Format("flowpose.datasets.multiview", {"file": "path", "camera": "text"}),
+    "multiview": Format("flowpose.datasets.multiview", "read_labels", _CAMERA),
     "human36m": Format(
         "flowpose.datasets.human36m.recordings",
+        "read_labels",
         {"file": "path", "file_2d": "path", "subject": "text", "action": "text", "camera": "text"},
     ),
     "opencap": Format(
-        "flowpose.datasets.opencap", {"file": "path", "calibration": "path", "camera": "text"}
+        "flowpose.datasets.opencap",
+        "read_labels",
+        {"file": "path", "calibration": "path", "camera": "text"},
     ),
-    "annotated": Format("flowpose.datasets.annotated", {"file": "path"}),
-    "none": Format("flowpose.datasets.unlabelled"),
+    "annotated": Format("flowpose.datasets.annotated", "read_labels", _FILE),
+    "none": Format("flowpose.datasets.unlabelled", "read_labels"),
 }
 TRUE_FLOWS = {
     "files": Format(
         "flowpose.datasets.flow_files",
+        "read_true_flow",
         {"folder": "folder", "persons": "folder", "occlusions": "folder"},
         optional=("persons", "occlusions"),
     ),

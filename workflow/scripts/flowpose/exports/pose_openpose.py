@@ -7,7 +7,7 @@ import numpy as np
 
 from flowpose.exports.exported_pose import ExportedPose, in_the_picture
 from flowpose.pose.skeletons import METRO_14, Skeleton, convert
-from flowpose.readers.openpose import BODY_25
+from flowpose.readers.keypoints import BODY_25
 from flowpose.storage.whole_files import replacing
 
 _VERSION = 1.3

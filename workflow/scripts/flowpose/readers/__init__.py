@@ -1,1 +1,1 @@
-"""Reading estimated poses and keypoints, with a module for each format."""
+"""Reading estimated poses and keypoints. A missing or wrong file raises an InputError."""

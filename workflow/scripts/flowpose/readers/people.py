@@ -12,40 +12,19 @@ from flowpose.pose.skeletons import METRO_14, convert
 
 
 def read_detections(file: Path | str, person: int | str = "largest") -> Detections:
-    """The landmarks of a person in the image; confidence 0 where they were not seen.
-
-    Args:
-        person: a number, or `largest`.
-
-    Raises:
-        InputError: the file is missing, damaged, in another format, or has no such person.
-    """
+    """The 2D landmarks of a person, who is a number or `largest`."""
     people = _read(file, person)
     detections = people.landmarks().detections(f"{file}: joints_2d")
     return replace(detections, part=range(people.frames[0], people.frames[-1] + 1))
 
 
 def read_joints(file: Path | str, person: int | str = "largest") -> Joints:
-    """The 3D landmarks of a person, in the frames in which they were seen; there is no camera.
-
-    Args:
-        person: see `read_detections`.
-
-    Raises:
-        InputError: see `read_detections`.
-    """
+    """The 3D landmarks of a person, in the frames in which they were seen."""
     return _read(file, person).landmarks().joints(f"{file}: joints_3d")
 
 
 def person_of(file: Path | str, detections: Detections) -> int:
-    """The number of the person in the detections of another tool; if several, the largest.
-
-    Args:
-        detections: in px and frames of the video.
-
-    Raises:
-        InputError: the detections show none of the people in the file.
-    """
+    """Who is in another tool's detections, in px and frames of the video; if several, person 1."""
     if len(detections.crowded):
         return 1
     people = read_people(file)
@@ -68,11 +47,6 @@ def _read(file: Path | str, person: int | str) -> People:
     people = read_people(file)
     numbers = np.unique(people.numbers).tolist()
     number = 1 if person == "largest" else int(person)
-    picture = Path(file).with_suffix(".png")
-    check(
-        number in numbers,
-        f"person: {person}",
-        f"{file} has {len(numbers)}",
-        f"{picture} shows their numbers",
-    )
+    remedy = f"{Path(file).with_suffix('.png')} shows their numbers"
+    check(number in numbers, f"person: {person}", f"{file} has {len(numbers)}", remedy)
     return people.of(number)
