@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 import torch
 
-from flowpose.datasets.human36m.h36m_skeletons import H36M_32
+from flowpose.datasets.h36m_labels import H36M_32
 from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS
 from flowpose.evaluation.pose_metrics import joint_errors
 from flowpose.pose.camera import Camera

@@ -6,9 +6,9 @@ from pathlib import Path
 import numpy as np
 from golden_compare import LABEL_M, LABEL_PX, Row, absolute
 
-from flowpose.datasets.human36m.actions import CAMERAS
-from flowpose.datasets.human36m.cameras import camera_of
-from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32
+from flowpose.datasets.h36m_cameras import camera_of
+from flowpose.datasets.h36m_labels import H36M_17, H36M_32
+from flowpose.datasets.h36m_names import CAMERAS
 
 
 def check_labels(path: Path) -> Iterator[Row]:

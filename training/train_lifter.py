@@ -23,8 +23,7 @@ from torch import Tensor, nn
 ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
-from flowpose.datasets.human36m.h36m_skeletons import H36M_32  # noqa: E402
-from flowpose.datasets.human36m.label_files import read_motions  # noqa: E402
+from flowpose.datasets.h36m_labels import H36M_32, read_motions  # noqa: E402
 from flowpose.pose.gaps import at_times  # noqa: E402
 from flowpose.pose.lifting import (  # noqa: E402
     AVERAGE_SIZE_M,

@@ -14,10 +14,8 @@ import torch
 from web import serving
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.frame_marks import MARKS
-from flowpose.evaluation.metric import Scores
-from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.score_files import add_scores
+from flowpose.evaluation.metric import Scores, add_scores
+from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
 from flowpose.evaluation.sequence_scores import ScoreFiles
 from flowpose.pose.skeletons import METRO_14
 from flowpose.runtime.devices import prepare

@@ -7,12 +7,12 @@ from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
 
 from flowpose.errors import InputError
-from flowpose.evaluation.ablation_table import (
+from flowpose.evaluation.mean_tables import (
     MAIN_METRICS,
     VariantScores,
     collect_ablation,
+    write_ablation,
 )
-from flowpose.evaluation.ablation_text import write_ablation
 from flowpose.evaluation.paper_table import latex_table
 from flowpose.pictures.ablation_figure import _draw_metric, read_ablation
 

@@ -2,8 +2,8 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from flowpose.evaluation.action_table import collect_by_action, write_by_action
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
+from flowpose.evaluation.mean_tables import collect_by_action, write_by_action
 from flowpose.evaluation.pose_metrics import POSE_METRICS
 from flowpose.evaluation.sequence_scores import METRICS
 

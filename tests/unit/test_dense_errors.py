@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from flowpose.evaluation.dense_errors import REGIONS, dense_errors, regions
+from flowpose.evaluation.flow_metrics import REGIONS, dense_errors, regions
 from flowpose.flow.true_flow_file import TrueField
 
 HEIGHT, WIDTH = 120, 90

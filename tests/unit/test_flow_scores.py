@@ -2,9 +2,8 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.flow_scores import write_flow_scores
-from flowpose.evaluation.score_files import read_scores
+from flowpose.evaluation.flow_metrics import FLOW_METRICS, write_flow_scores
+from flowpose.evaluation.metric import read_scores
 from flowpose.flow.field_file import write_flows
 from flowpose.flow.true_flow_file import TrueField, write_true_flow
 from flowpose.pose.pose_file import Pose

@@ -1,6 +1,6 @@
 import numpy as np
 
-from flowpose.evaluation.frame_marks import MARKS, read_marks
+from flowpose.evaluation.pose_metrics import MARKS, read_marks
 from flowpose.storage import stage_files
 
 

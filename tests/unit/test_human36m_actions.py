@@ -1,7 +1,7 @@
 import pytest
 from human36m_files import GOLDEN
 
-from flowpose.datasets.human36m.actions import (
+from flowpose.datasets.h36m_names import (
     ACTIVITIES,
     activity_of,
     canonical_action,

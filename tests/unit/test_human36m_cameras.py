@@ -5,8 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.datasets.human36m.actions import CAMERAS
-from flowpose.datasets.human36m.cameras import SUBJECTS, camera_of
+from flowpose.datasets.h36m_cameras import SUBJECTS, camera_of
+from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import InputError
 
 ALL = [(subject, camera) for subject in SUBJECTS for camera in CAMERAS]

@@ -5,16 +5,16 @@ import pytest
 from human36m_files import ACTIONS, GOLDEN, POSITIONS, save
 from test_pickled_npz import Command
 
-from flowpose.datasets.human36m.actions import CAMERAS
-from flowpose.datasets.human36m.coordinates import coordinate_frame
-from flowpose.datasets.human36m.h36m_skeletons import H36M_32
-from flowpose.datasets.human36m.label_files import (
+from flowpose.datasets.h36m_labels import (
+    H36M_32,
+    coordinate_frame,
     labelled,
     read_labels_2d,
     read_labels_3d,
     write_labels_2d,
     write_labels_3d,
 )
+from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import InputError
 from flowpose.npz import read_pickled
 

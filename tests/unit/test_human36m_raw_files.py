@@ -17,7 +17,7 @@ from human36m_files import (
     write_tgz,
 )
 
-from flowpose.datasets.human36m.raw_files import read_raw
+from flowpose.datasets.h36m_raw import read_raw
 from flowpose.errors import InputError
 
 KINDS = (".cdf", ".cdf.mat", ".h5")
@@ -180,7 +180,7 @@ def test_a_member_that_is_not_a_file_is_refused(tmp_path, archive, kind):
 
 
 def test_a_member_too_large_is_refused(tmp_path, archive, monkeypatch):
-    monkeypatch.setattr("flowpose.datasets.human36m.raw_files._LARGEST_MEMBER", 100)
+    monkeypatch.setattr("flowpose.datasets.h36m_raw._LARGEST_MEMBER", 100)
     add_member(archive, f"S9/{DEEP}/Walking.cdf", bytes(101))
     archive.close()
     with pytest.raises(InputError, match="refused: 101 bytes, too large"):

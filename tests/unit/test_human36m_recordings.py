@@ -8,11 +8,15 @@ from human36m_files import GOLDEN, POSITIONS, save
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.datasets.human36m.actions import CAMERAS
-from flowpose.datasets.human36m.cameras import camera_of
-from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32
-from flowpose.datasets.human36m.label_files import write_labels_2d, write_labels_3d
-from flowpose.datasets.human36m.recordings import read_labels
+from flowpose.datasets.h36m_cameras import camera_of
+from flowpose.datasets.h36m_labels import (
+    H36M_17,
+    H36M_32,
+    read_labels,
+    write_labels_2d,
+    write_labels_3d,
+)
+from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import InputError
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import assemble_truth

@@ -28,8 +28,8 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.estimators.everybody", "flowpose.method.estimate_fast_flow"),
         *("flowpose.adaptation.composing", "flowpose.pictures.comparison"),
-        *("flowpose.evaluation.pose_scores", "flowpose.evaluation.flow_scores"),
-        *("flowpose.evaluation.sequence_table", "flowpose.evaluation.ablation_table"),
+        *("flowpose.evaluation.pose_scores", "flowpose.evaluation.flow_metrics"),
+        *("flowpose.evaluation.sequence_table", "flowpose.evaluation.mean_tables"),
         *("flowpose.pictures.moment", "flowpose.pictures.sequence_page"),
     ]
     slow = {"torch", "scipy.signal", "scipy.stats"}

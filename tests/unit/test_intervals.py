@@ -3,7 +3,7 @@ import pytest
 from scipy.stats import t
 
 from flowpose.errors import InputError
-from flowpose.evaluation.intervals import interval
+from flowpose.evaluation.mean_tables import interval
 
 
 def test_the_interval_is_students(rng):

@@ -7,8 +7,7 @@ import matplotlib
 import numpy as np
 import pytest
 
-from flowpose.download.manifest import write_manifest
-from flowpose.download.members import take
+from flowpose.download.manifest import take, write_manifest
 from flowpose.download.sources import fetch
 from flowpose.errors import InputError
 from flowpose.estimators.mediapipe_pose import PEOPLE_SIDE, SIDE, MediaPipe

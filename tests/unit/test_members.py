@@ -2,8 +2,7 @@ import zipfile
 
 import pytest
 
-from flowpose.download.manifest import write_manifest
-from flowpose.download.members import take
+from flowpose.download.manifest import take, write_manifest
 from flowpose.errors import FlowposeError, InputError
 
 

@@ -5,8 +5,8 @@ import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
 
-from flowpose.evaluation.action_table import collect_by_action
 from flowpose.evaluation.joint_table import collect_joints
+from flowpose.evaluation.mean_tables import collect_by_action
 from flowpose.evaluation.sequence_scores import METRICS, read_sequence_scores
 from flowpose.flow.true_flow_file import TrueField
 from flowpose.pictures.action_bars import draw_metric_by_action

@@ -6,9 +6,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
 
-from flowpose.evaluation.metric import PoseComparison
+from flowpose.evaluation.metric import PoseComparison, consecutive, root_relative
 from flowpose.evaluation.pose_metrics import (
     POSE_METRICS,
+    TRUTHLESS_METRICS,
     acceleration_errors,
     aligned_joint_errors,
     correct_joints,
@@ -17,8 +18,6 @@ from flowpose.evaluation.pose_metrics import (
     motion_errors,
     scaled_joint_errors,
 )
-from flowpose.evaluation.roots import consecutive, root_relative
-from flowpose.evaluation.truthless_metrics import TRUTHLESS_METRICS
 from flowpose.pose.skeletons import METRO_14
 
 ALL = np.ones((1, 14), bool)

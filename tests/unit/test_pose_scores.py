@@ -3,9 +3,9 @@ import pytest
 from far_poses import far_pose
 
 from flowpose.errors import InputError
+from flowpose.evaluation.metric import read_scores
 from flowpose.evaluation.pose_metrics import POSE_METRICS
 from flowpose.evaluation.pose_scores import used_detections, write_pose_scores
-from flowpose.evaluation.score_files import read_scores
 from flowpose.pose.pose_file import Keypoints, Repairs
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.pose.truth_file import Truth

@@ -5,10 +5,8 @@ import pytest
 from matplotlib.figure import Figure
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.metric import Scores
-from flowpose.evaluation.pictured import PICTURED
-from flowpose.evaluation.score_files import add_scores
-from flowpose.evaluation.sequence_scores import read_sequence_scores
+from flowpose.evaluation.metric import Scores, add_scores
+from flowpose.evaluation.sequence_scores import PICTURED, read_sequence_scores
 from flowpose.flow.true_flow_file import TrueField
 from flowpose.pictures.moment import Moment, pair_to_show
 from flowpose.pictures.moment_file import read_moment, write_moment

@@ -3,7 +3,7 @@ from itertools import chain
 import numpy as np
 import pytest
 
-from flowpose.datasets.human36m.h36m_skeletons import H36M_17, H36M_32
+from flowpose.datasets.h36m_labels import H36M_17, H36M_32
 from flowpose.pose.pose_file import PARTS
 from flowpose.pose.skeletons import (
     MEDIAPIPE_33,

@@ -5,7 +5,7 @@ import pytest
 from scipy.spatial.transform import Rotation
 
 from flowpose.evaluation.metric import PoseComparison
-from flowpose.evaluation.truthless_metrics import (
+from flowpose.evaluation.pose_metrics import (
     TRUTHLESS_METRICS,
     bone_deviations,
     detection_distances,

@@ -7,8 +7,8 @@ import numpy as np
 import pandas as pd
 
 from flowpose.adaptation.composing import ComposedFlows
-from flowpose.evaluation.ablation_table import MAIN_METRICS
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
+from flowpose.evaluation.mean_tables import MAIN_METRICS
 from flowpose.flow.field_file import open_flows
 from flowpose.pose.pose_file import read_pose
 from flowpose.refinement.smoothing import gaussian

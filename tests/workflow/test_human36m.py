@@ -15,8 +15,8 @@ from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import ROOT, TABLE, Project, copy_sources
 
-from flowpose.datasets.human36m.actions import canonical_action
-from flowpose.datasets.human36m.label_files import write_labels_3d
+from flowpose.datasets.h36m_labels import write_labels_3d
+from flowpose.datasets.h36m_names import canonical_action
 from flowpose.npz import read_pickled
 from flowpose.pose.lifting import WEIGHTS
 from flowpose.pose.pose_file import read_pose

@@ -111,7 +111,7 @@ EDITS = [
         "return 1.1 * values.reshape(shape)",
         OF_ONE_ESTIMATE,
     ),
-    ("datasets/human36m/actions.py", '"Photo"', '"Picture"', TABLES),
+    ("datasets/h36m_names.py", '"Photo"', '"Picture"', TABLES),
 ]
 
 

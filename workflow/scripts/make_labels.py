@@ -4,13 +4,13 @@ import logging
 import sys
 
 from jobs import job
-from flowpose.datasets.human36m.label_files import (
+from flowpose.datasets.h36m_labels import (
     SKELETONS,
     labelled,
     write_labels_2d,
     write_labels_3d,
 )
-from flowpose.datasets.human36m.raw_files import ACTIONS_OF_A_SUBJECT, read_raw
+from flowpose.datasets.h36m_raw import ACTIONS_OF_A_SUBJECT, read_raw
 from flowpose.errors import InputError
 
 

@@ -1,8 +1,7 @@
 """Rule summary: mean scores of a data set in every cycle, with intervals, for papers."""
 
 from jobs import job
-from flowpose.evaluation.ablation_table import VariantScores, collect_ablation
-from flowpose.evaluation.ablation_text import write_ablation
+from flowpose.evaluation.mean_tables import VariantScores, collect_ablation, write_ablation
 from flowpose.evaluation.sequence_scores import ScoreFiles
 
 with job(snakemake):

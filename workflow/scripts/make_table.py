@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.datasets.human36m.actions import ACTIVITIES, activity_of
-from flowpose.evaluation.action_table import collect_by_action, write_by_action
+from flowpose.datasets.h36m_names import ACTIVITIES, activity_of
+from flowpose.evaluation.mean_tables import collect_by_action, write_by_action
 from flowpose.evaluation.sequence_scores import ScoreFiles
 from flowpose.evaluation.sequence_table import collect, write
 

@@ -1,8 +1,7 @@
 """Rule flow_scores: the errors of a cycle's flow."""
 
 from jobs import job
-from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.flow_scores import write_flow_scores
+from flowpose.evaluation.flow_metrics import FLOW_METRICS, write_flow_scores
 from flowpose.pose.pose_file import read_pose
 from flowpose.pose.truth_file import read_truth
 from flowpose.reference.pixelwise_errors import METRICS_AS_REFERENCE

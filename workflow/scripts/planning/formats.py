@@ -55,7 +55,7 @@ KEYPOINTS = {
 TRUTHS = {
     "multiview": Format("flowpose.datasets.multiview", "read_labels", _CAMERA),
     "human36m": Format(
-        "flowpose.datasets.human36m.recordings",
+        "flowpose.datasets.h36m_labels",
         "read_labels",
         {"file": "path", "file_2d": "path", "subject": "text", "action": "text", "camera": "text"},
     ),

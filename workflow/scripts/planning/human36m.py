@@ -5,8 +5,13 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from flowpose.datasets.human36m.actions import SHIFTED, UNLABELLED, split_video_name
-from flowpose.datasets.human36m.layout import RAW_FOLDERS, RAW_KINDS
+from flowpose.datasets.h36m_names import (
+    RAW_FOLDERS,
+    RAW_KINDS,
+    SHIFTED,
+    UNLABELLED,
+    split_video_name,
+)
 from flowpose.errors import check
 
 

@@ -6,11 +6,9 @@ from collections.abc import Mapping
 import numpy as np
 import pandas as pd
 
-from flowpose.evaluation.intervals import interval
-from flowpose.evaluation.metric import FlowMetric, Metric, masked_mean
-from flowpose.evaluation.pictured import PICTURED
-from flowpose.evaluation.score_files import read_scores
-from flowpose.evaluation.sequence_scores import ScoreFiles
+from flowpose.evaluation.mean_tables import interval
+from flowpose.evaluation.metric import FlowMetric, Metric, masked_mean, read_scores
+from flowpose.evaluation.sequence_scores import PICTURED, ScoreFiles
 from flowpose.storage import stage_files
 
 TIMES = ("before", "after")

@@ -1,13 +1,16 @@
 """Types of metrics, of the data that they compare, and of their values."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+import h5py
 import numpy as np
 from jaxtyping import Bool, Float
 
+from flowpose.pose.skeletons import HIPS
 from flowpose.runtime.streams import Stream
+from flowpose.storage import stage_files
 
 
 @dataclass(frozen=True)
@@ -175,3 +178,49 @@ class FlowMetric(Metric):
 
     score: Callable[[FlowComparison], Scores]
     at_pose: bool = False
+
+
+def add_scores(
+    group: h5py.Group, name: str, scores: Scores, joints: Sequence[str], *, axes: tuple[str, str]
+) -> None:
+    """Write the values of a metric to an HDF5 group.
+
+    Args:
+        joints: names of the joints or bones along the second axis.
+        axes: names of both axes. If the values have only one axis, the second name and `joints`
+            are ignored.
+    """
+    n = scores.values.ndim
+    named, joints = " ".join(axes[:n]), joints if n > 1 else ()
+    stage_files.add(group, name, scores.values, axes=named, unit=scores.unit, joints=joints)
+    stage_files.add(group, f"valid_{name}", scores.valid, axes=named, joints=joints)
+
+
+def read_scores(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, Scores]:
+    """Read the values of metrics from an HDF5 group. Keys are the names of the metrics."""
+    return {
+        metric.name: Scores(
+            stage_files.read(group, metric.name),
+            stage_files.read(group, f"valid_{metric.name}"),
+            stage_files.text(group[metric.name], "unit"),
+        )
+        for metric in metrics
+    }
+
+
+def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
+    """METRO_14 joints relative to the middle of the hips."""
+    return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
+
+
+def rooted(known: Bool[np.ndarray, "T 14"]) -> Bool[np.ndarray, "T 14"]:
+    """Which joints are known, in frames in which both hips are known."""
+    return known & known[:, HIPS].all(-1, keepdims=True)
+
+
+def consecutive(
+    valid: Bool[np.ndarray, "T J"], n: int
+) -> Bool[np.ndarray, "{max(len(valid)-n+1,0)} J"]:
+    """Which joints are valid in n consecutive frames. Row t is about frames t to t + n - 1."""
+    length = max(len(valid) - n + 1, 0)
+    return np.all([valid[i : i + length] for i in range(n)], axis=0)

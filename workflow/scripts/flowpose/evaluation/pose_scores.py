@@ -7,10 +7,8 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.errors import check
-from flowpose.evaluation.metric import PoseComparison
+from flowpose.evaluation.metric import PoseComparison, add_scores, rooted
 from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.roots import rooted
-from flowpose.evaluation.score_files import add_scores
 from flowpose.pose.pose_file import Keypoints, Pose, Repairs
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14, person_height
 from flowpose.pose.truth_file import Truth

@@ -8,10 +8,8 @@ import numpy as np
 from jaxtyping import Bool
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.frame_marks import MARKS
-from flowpose.evaluation.metric import Metric, Scores
-from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.score_files import read_scores
+from flowpose.evaluation.metric import Metric, Scores, read_scores
+from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
 from flowpose.storage import stage_files
 
 # In the order of the table's columns.
@@ -117,3 +115,15 @@ def read_sequence_scores(files: ScoreFiles) -> SequenceScores:
         with stage_files.opened(path) as h5:
             flows.append(read_scores(h5, FLOW_METRICS))
     return SequenceScores(scored, poses, marks, flows)
+
+
+_SHOWN: tuple[Metric, ...] = tuple(
+    metric for metric in (*FLOW_METRICS, *POSE_METRICS) if metric.pictured
+)
+# A tuple for each panel: a metric, then the metrics that replace it. Pictures show the first one
+# that has values.
+PICTURED = tuple(
+    (metric, *(other for other in _SHOWN if other.instead_of == metric.name))
+    for metric in _SHOWN
+    if not metric.instead_of
+)

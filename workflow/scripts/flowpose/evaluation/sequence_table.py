@@ -7,9 +7,9 @@ from types import MappingProxyType
 import pandas as pd
 
 from flowpose.errors import check
-from flowpose.evaluation.frame_marks import MARKS
 from flowpose.evaluation.metric import Metric
 from flowpose.evaluation.paper_table import markdown_table
+from flowpose.evaluation.pose_metrics import MARKS
 from flowpose.evaluation.sequence_scores import (
     METRICS,
     ScoreFiles,

@@ -12,7 +12,7 @@ from matplotlib.layout_engine import ConstrainedLayoutEngine
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator
 
-from flowpose.evaluation.ablation_table import DIFFERENCE, MAIN_METRICS
+from flowpose.evaluation.mean_tables import DIFFERENCE, MAIN_METRICS
 from flowpose.evaluation.metric import Metric
 from flowpose.pictures.drawing import save
 from flowpose.pictures.palette import BLACK, BLUE, GREEN, PURPLE, VERMILION

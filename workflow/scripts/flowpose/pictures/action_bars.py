@@ -6,9 +6,9 @@ import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
 
-from flowpose.evaluation.action_table import BOUNDS, MEANS
+from flowpose.evaluation.mean_tables import BOUNDS, MEANS
 from flowpose.evaluation.metric import Metric
-from flowpose.evaluation.pictured import PICTURED
+from flowpose.evaluation.sequence_scores import PICTURED
 from flowpose.pictures.metric_bars import PAIR, draw_metrics, draw_pairs_of_bars
 from flowpose.storage.whole_files import damage_named
 

@@ -7,11 +7,9 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.metric import FlowMetric, Metric, Scores
-from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.roots import consecutive, rooted
+from flowpose.evaluation.metric import FlowMetric, Metric, Scores, consecutive, rooted
+from flowpose.evaluation.pose_metrics import POSE_METRICS, speeds_of_change
 from flowpose.evaluation.sequence_scores import SequenceScores
-from flowpose.evaluation.truthless_metrics import speeds_of_change
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth

@@ -9,7 +9,7 @@ import numpy as np
 from jaxtyping import Float, UInt8
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.score_files import read_scores
+from flowpose.evaluation.metric import read_scores
 from flowpose.flow.field_file import open_flows
 from flowpose.flow.sampling import FlowPatches, sample_flow
 from flowpose.flow.steady import steady_flow

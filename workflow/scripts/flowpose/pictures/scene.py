@@ -8,7 +8,7 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.errors import check
-from flowpose.evaluation.roots import root_relative
+from flowpose.evaluation.metric import root_relative
 from flowpose.pose.pose_file import PARTS, Repairs, read_pose, read_repairs
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import read_truth

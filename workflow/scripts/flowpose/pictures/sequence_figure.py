@@ -12,8 +12,7 @@ from matplotlib.layout_engine import ConstrainedLayoutEngine
 from matplotlib.patheffects import withStroke
 
 from flowpose.evaluation.metric import Metric, Scores
-from flowpose.evaluation.pictured import PICTURED
-from flowpose.evaluation.sequence_scores import SequenceScores
+from flowpose.evaluation.sequence_scores import PICTURED, SequenceScores
 from flowpose.pictures.drawing import (
     STYLE,
     draw_curve,

@@ -13,8 +13,8 @@ import numpy as np
 from jaxtyping import Bool, Float
 from plotly.offline import get_plotlyjs
 
-from flowpose.evaluation.frame_marks import MARKS
-from flowpose.evaluation.roots import root_relative
+from flowpose.evaluation.metric import root_relative
+from flowpose.evaluation.pose_metrics import MARKS
 from flowpose.evaluation.sequence_scores import SequenceScores
 from flowpose.pictures.frame_curves import Curves, frame_curves
 from flowpose.pictures.palette import COLOURS, after_cycles

@@ -75,3 +75,9 @@ def split_video_name(video: Path | str) -> tuple[str, str]:
         f"{', '.join(CAMERAS)}",
     )
     return canonical_action(action), camera
+
+
+# Folders with a subject's 3D positions, in the original data set and in the archive of Martinez et
+# al., and the types of these files.
+RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
+RAW_KINDS = (".cdf", ".cdf.mat", ".h5")

@@ -11,7 +11,7 @@ import numpy as np
 import torch
 from jaxtyping import Float, Float32, Num
 
-from flowpose.datasets.human36m.actions import CAMERAS
+from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import InputError
 
 _MM_PER_M = 1000

@@ -18,10 +18,8 @@ import numpy as np
 from jaxtyping import Float, Float32
 from scipy.io import loadmat
 
-from flowpose.datasets.human36m.actions import canonical_action
-from flowpose.datasets.human36m.coordinates import coordinate_frame
-from flowpose.datasets.human36m.h36m_skeletons import H36M_32
-from flowpose.datasets.human36m.layout import RAW_FOLDERS, RAW_KINDS
+from flowpose.datasets.h36m_labels import H36M_32, coordinate_frame
+from flowpose.datasets.h36m_names import RAW_FOLDERS, RAW_KINDS, canonical_action
 from flowpose.errors import FlowposeError, InputError, check
 from flowpose.storage.whole_files import read_hdf5
 
