@@ -8,7 +8,7 @@ from scipy.optimize import approx_fprime
 
 from flowpose.flow.sampling import FlowPatches
 from flowpose.method import refine as method
-from flowpose.pose.assembly import assemble_joints_2d
+from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_pose, write_pose
 from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
@@ -147,7 +147,7 @@ def assembled(points, folder):
     header = FramesHeader(np.arange(5), time, video, View.of(video.size, None, None))
     camera = Camera.of(header)
     return (
-        *assemble_joints_2d(read_dcpose(folder / "dcpose.json"), header, camera),
+        *assemble_estimates(None, read_dcpose(folder / "dcpose.json"), header, camera),
         camera,
         time,
     )

@@ -4,7 +4,7 @@ from dataclasses import replace
 from importlib import import_module
 
 from jobs import job, read_part
-from flowpose.pose.assembly import assemble_estimates, assemble_joints_2d
+from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Refined, write_keypoints, write_pose
 from flowpose.pose.selection import detections_in_video
@@ -20,9 +20,6 @@ with job(snakemake) as provenance:
     if found.get("person") == "largest" and "person" not in params.keypoints:
         in_video = detections_in_video(detections, header)
         found["person"] = import_module(found["module"]).person_of(found["file"], in_video)
-    if joints := read_part(found):
-        pose, keypoints = assemble_estimates(joints, detections, header, Camera.of(header))
-    else:
-        pose, keypoints = assemble_joints_2d(detections, header, Camera.of(header))
+    pose, keypoints = assemble_estimates(read_part(found), detections, header, Camera.of(header))
     write_pose(output.pose, Refined(pose), provenance, header)
     write_keypoints(output.keypoints, keypoints, provenance)

@@ -1,9 +1,4 @@
-"""Turning the estimates that a reader returns into the pose and keypoints of a sequence.
-
-This converts px, places the person in front of the camera and checks whether the pose can be right,
-for all formats.
-`flowpose.pose.selection` selects the frames and the person.
-"""
+"""Turning the estimates that any reader returns into the pose and keypoints of a sequence."""
 
 import logging
 from dataclasses import replace
@@ -41,12 +36,14 @@ _LEAST_SIZE_PX = 16
 _LEAST_INSIDE = 0.5
 # Estimates in the camera's axes may be turned by up to 20 degrees from what is seen.
 _OTHER_AXES_DEG = 30
+# This many frames, evenly chosen, show the axes.
+_MOST_FRAMES = 60
 
 _log = logging.getLogger(__name__)
 
 
 def assemble_estimates(
-    joints: Joints, detections: Detections, header: FramesHeader, camera: Camera
+    joints: Joints | None, detections: Detections, header: FramesHeader, camera: Camera
 ) -> tuple[Pose, Keypoints]:
     """The pose and the keypoints of the frames that are used, as METRO_14 in px of these frames.
 
@@ -56,6 +53,7 @@ def assemble_estimates(
     joints, or else the detections.
 
     Args:
+        joints: None: a network estimates them from the detections, which must be of one person.
         camera: of the video, in px of the frames.
 
     Raises:
@@ -64,10 +62,22 @@ def assemble_estimates(
             (`plausibility`).
     """
     n_frames, pictures = header.video.n_frames, header.video.pictures
-    joints = in_video(joints, n_frames, pictures)
     detections = in_pixels(in_video(detections, n_frames, pictures), header.video.size)
-    for estimates in (joints, detections):
-        check_video(estimates, header)
+    if joints is not None:
+        joints = in_video(joints, n_frames, pictures)
+        check_video(joints, header)
+    check_video(detections, header)
+    if joints is None:
+        pose, keypoints = _from_2d(detections, header, camera)
+    else:
+        pose, keypoints = _from_3d(joints, detections, header, camera)
+    check_one_person(keypoints.known(), header, detections)
+    return with_feet(pose, keypoints, camera, header.time), keypoints
+
+
+def _from_3d(
+    joints: Joints, detections: Detections, header: FramesHeader, camera: Camera
+) -> tuple[Pose, Keypoints]:
     used, points, weak_camera, picture = joints_in_used_frames(joints, header)
     missing = tuple(sorted(set(range(len(points))) - set(used)))
     check_size(points, joints.source)
@@ -81,7 +91,12 @@ def assemble_estimates(
         seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
         sure = np.isfinite(seen).all(-1).astype(float)
     if joints.camera is None:
-        points = _in_camera_axes(points, seen, camera, joints.source)
+        turn = _turn_to_camera(points, seen, camera)
+        if (angle := np.degrees(turn.magnitude())) >= _OTHER_AXES_DEG:
+            _log.warning(
+                "%s: other axes than the camera's, turned by %.0f degrees", joints.source, angle
+            )
+            points = turn.apply(points.reshape(-1, 3)).reshape(points.shape)
         check_shape(points, seen, header, joints.source)
     origin = _placed(points, seen, sure, camera, header, f"{joints.source} and {detections.source}")
     # METRO's own projection is what the paper refines.
@@ -101,24 +116,13 @@ def assemble_estimates(
     there = np.where(pose.estimated[:, None, None], estimated, np.nan)
     check_one_person(there, header, joints, pose.px_per_m)
     _check_person(keypoints, estimated, detections.source)
-    check_one_person(keypoints.known(), header, detections)
-    return with_feet(pose, keypoints, camera, header.time), keypoints
+    return pose, keypoints
 
 
-def assemble_joints_2d(
+def _from_2d(
     detections: Detections, header: FramesHeader, camera: Camera
 ) -> tuple[Pose, Keypoints]:
-    """The pose and the keypoints if there are only detections, which must be of one person.
-
-    A network estimates the 3D joints (`lifted`). Joints that were not detected in a frame are
-    interpolated in the pose; those that never were are NaN.
-
-    Raises:
-        InputError: see `assemble_estimates`.
-    """
-    n_frames, pictures = header.video.n_frames, header.video.pictures
-    detections = in_pixels(in_video(detections, n_frames, pictures), header.video.size)
-    check_video(detections, header)
+    """Joints that were not detected in a frame are interpolated; those that never were are NaN."""
     # PoseTrack's neck, head and hips are not quite METRO's, but here they are all there is.
     joints = tuple(joint.removesuffix("_posetrack") for joint in detections.skeleton.joints)
     detections = replace(detections, skeleton=replace(detections.skeleton, joints=joints))
@@ -134,18 +138,12 @@ def assemble_joints_2d(
     known = np.isfinite(filled).all(-1)
     joints_3d = lifted(filled, known.astype(float), camera, header.time)
     origin = _placed(joints_3d, filled, known.astype(float), camera, header, detections.source)
+    joints_3d = np.where(known[..., None], joints_3d, np.nan)
     pose = Pose(
-        np.where(known[..., None], joints_3d, np.nan),
-        origin,
-        filled,
-        missing,
-        of_crop=True,
-        rough_depth=True,
-        scored_2d=scored,
+        joints_3d, origin, filled, missing, of_crop=True, rough_depth=True, scored_2d=scored
     )
     _check_picture(pose, header, detections.source)
-    check_one_person(keypoints.known(), header, detections)
-    return with_feet(pose, keypoints, camera, header.time), keypoints
+    return pose, keypoints
 
 
 def _keypoints(
@@ -158,19 +156,33 @@ def _keypoints(
     return Keypoints(points[:, :n], confidence[:, :n], feet)
 
 
-def _in_camera_axes(
-    points: Float[np.ndarray, "T 14 3"],
-    seen: Float[np.ndarray, "T 14 2"],
-    camera: Camera,
-    where: str,
-) -> Float[np.ndarray, "T 14 3"]:
-    """Turn joints with axes of their own, such as those of a room, into those of the camera."""
-    turn = turn_to_camera(points, seen, camera)
-    angle = np.degrees(turn.magnitude())
-    if angle < _OTHER_AXES_DEG:
-        return points
-    _log.warning("%s: other axes than the camera's, turned by %.0f degrees", where, angle)
-    return turn.apply(points.reshape(-1, 3)).reshape(points.shape)
+def _turn_to_camera(
+    joints: Float[np.ndarray, "T 14 3"], seen: Float[np.ndarray, "T 14 2"], camera: Camera
+) -> Rotation:
+    """The one rotation after which the camera sees the joints (m) where they were seen (px)."""
+    some = np.unique(np.linspace(0, len(joints) - 1, _MOST_FRAMES).astype(int))
+    joints, seen, camera = joints[some], seen[some], Camera(camera.focal[some], camera.centre[some])
+    known = np.isfinite(seen).all(-1) & np.isfinite(joints).all(-1)
+    rays = camera.rays(seen)
+
+    def off(turn: Rotation) -> Float[np.ndarray, "n"]:
+        """How far the placed joints are from where they were seen, as angles."""
+        turned = turn.apply(joints.reshape(-1, 3)).reshape(joints.shape)
+        origin = place(turned, seen, known.astype(float), camera)
+        # A pose that can only be placed behind the camera is wrong everywhere.
+        found = camera.rays(camera.project(turned + np.nan_to_num(origin)[:, None]))
+        return np.where(known[..., None], found - rays, 0).ravel()
+
+    # The search starts from the best of all rotations that exchange or invert axes.
+    start = min(Rotation.create_group("O"), key=lambda turn: float(np.abs(off(turn)).sum()))
+    # The soft loss ignores single wrong frames. Its unit is the usual error of a joint.
+    found = least_squares(
+        lambda vector: off(Rotation.from_rotvec(vector) * start),
+        np.zeros(3),
+        loss="soft_l1",
+        f_scale=0.05 * float(np.nanstd(rays)),
+    )
+    return Rotation.from_rotvec(found.x) * start
 
 
 def _placed(
@@ -187,7 +199,7 @@ def _placed(
     unfit = header.index[~fits & ((sure > 0).sum(1) >= _ENOUGH_JOINTS)]
     known = np.flatnonzero(fits).tolist()
     check(
-        bool(known) and not len(unfit),
+        known and not len(unfit),
         where,
         "no place in front of the camera shows the pose where its joints were detected"
         + (f" in frame {unfit[0]}" if len(unfit) else ""),
@@ -250,42 +262,3 @@ def _check_person(keypoints: Keypoints, estimated: Float[np.ndarray, "T 14 2"], 
         f"the distance between detections and pose is {typical:.1f} times the person's size",
         "are they of another sequence or person? For MediaPipe, the key person selects the person",
     )
-
-
-# This many frames, evenly chosen, show the orientation.
-_MOST_FRAMES = 60
-# The search starts from the nearest of these rotations: all that exchange or invert axes.
-_STARTS = Rotation.create_group("O")
-
-
-def turn_to_camera(
-    joints: Float[np.ndarray, "T 14 3"], seen: Float[np.ndarray, "T 14 2"], camera: Camera
-) -> Rotation:
-    """The rotation, the same for all frames, after which a camera sees the joints where they were.
-
-    Args:
-        joints: METRO_14, m, in any right-handed axes that do not move relative to the camera.
-        seen: the same joints, px of the frames; NaN where unknown.
-    """
-    some = np.unique(np.linspace(0, len(joints) - 1, _MOST_FRAMES).astype(int))
-    joints, seen, camera = joints[some], seen[some], Camera(camera.focal[some], camera.centre[some])
-    known = np.isfinite(seen).all(-1) & np.isfinite(joints).all(-1)
-    rays = camera.rays(seen)
-
-    def off(turn: Rotation) -> Float[np.ndarray, "n"]:
-        """How far the placed joints are from where they were seen, as angles."""
-        turned = turn.apply(joints.reshape(-1, 3)).reshape(joints.shape)
-        origin = place(turned, seen, known.astype(float), camera)
-        # A pose that can only be placed behind the camera is wrong everywhere.
-        found = camera.rays(camera.project(turned + np.nan_to_num(origin)[:, None]))
-        return np.where(known[..., None], found - rays, 0).ravel()
-
-    start = min(_STARTS, key=lambda turn: float(np.abs(off(turn)).sum()))
-    # The soft loss ignores single wrong frames. Its unit is the usual error of a joint.
-    found = least_squares(
-        lambda vector: off(Rotation.from_rotvec(vector) * start),
-        np.zeros(3),
-        loss="soft_l1",
-        f_scale=0.05 * float(np.nanstd(rays)),
-    )
-    return Rotation.from_rotvec(found.x) * start

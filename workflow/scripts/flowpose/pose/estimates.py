@@ -1,4 +1,4 @@
-"""The types that readers of estimates return. Readers only parse; `assembly` does the rest."""
+"""The estimates that readers return, and which frames of the video their rows are of."""
 
 import re
 from collections.abc import Sequence
@@ -12,6 +12,9 @@ from flowpose.errors import check
 from flowpose.pose.skeletons import Skeleton
 from flowpose.pose.weak_perspective import WeakCamera
 
+# Decoders differ in the number of frames at the end of a video, by up to this.
+FRAMES_OFF = 2
+
 
 @dataclass(frozen=True, kw_only=True)
 class Estimates:
@@ -20,7 +23,6 @@ class Estimates:
     Attributes:
         source: the file, and the field in it, for messages.
         frames: frame number of each row.
-        skeleton: the joints of each row.
         numbering: whether `frames` count the frames of the video, or only those that are used.
         files: file names without suffix, if they say which frames the estimates are of. `frames`
             are then positions in this list (`in_video`).
@@ -45,10 +47,9 @@ class Detections(Estimates):
     """2D joints: one row for each person in each frame, in any order.
 
     Attributes:
-        points: (n, K, 2) video px.
-        confidence: (n, K) 0 to 1; ignored for joints that were not `found`.
-        fractions: whether `points` are fractions of the image's width and height instead
-            (`in_pixels`).
+        points: video px.
+        confidence: 0 to 1; ignored for joints that were not `found`.
+        fractions: whether `points` are fractions of the image's size instead (`in_pixels`).
         part: the part of the video in which the person is there, if it is known.
     """
 
@@ -74,12 +75,10 @@ class Joints(Estimates):
     """3D joints of one person: one row for each frame, in order. Frames may be missing.
 
     Attributes:
-        points: (n, J, 3) m, x right, y down, z forward.
+        points: m, x right, y down, z forward.
         camera: projects them into the image; None: the estimator has no camera.
-        picture: (n, J, 2) the same joints in the image, video px, if the estimator has these but
-            no camera; NaN where unknown.
-        of_crop: whether the estimator has seen only a crop around the person, see
-            `placing.turned_toward`.
+        picture: the same joints, video px, from estimators without a camera; NaN where unknown.
+        of_crop: whether the estimator has seen only a crop around the person (`turned_toward`).
         rough_depth: whether they are MediaPipe's, whose depth a network corrects.
     """
 
@@ -94,28 +93,26 @@ _Found = TypeVar("_Found", bound=Estimates)
 
 
 def in_video(estimates: _Found, n_frames: int, pictures: tuple[str, ...] = ()) -> _Found:
-    """Number the frames of estimates as in the video, from 0.
-
-    Args:
-        n_frames: number of frames of the video.
-        pictures: file names without suffix, if the video is a folder of images.
+    """Number the frames from 0, as in a video or in a folder of `pictures` (names without suffix).
 
     Raises:
         InputError: the numbers of rows and frames differ, or file names do not tell the frame.
     """
-    if estimates.files:
-        files, first = estimates.files, estimates.first_file
-        frames = frames_of(files, n_frames, pictures, estimates.source, first)
-        # If files have the names of images, some images may have none.
-        complete = first is not None or set(pictures) & set(files)
-        seen = n_frames if complete else int(frames.max()) + 1
-        return replace(estimates, frames=frames[estimates.frames], files=(), n_frames=seen)
+    source, files = estimates.source, estimates.files
+    if files:
+        if set(pictures) & set(files):
+            frames = _by_name(files, pictures, source)
+        else:
+            frames = _by_number(files, n_frames, source, estimates.first_file)
+            if estimates.first_file is None:
+                n_frames = int(frames.max()) + 1
+        return replace(estimates, frames=frames[estimates.frames], files=(), n_frames=n_frames)
     if estimates.numbering == "video":
         if estimates.n_frames is not None:
-            check_rows(estimates.source, estimates.n_frames, n_frames)
+            check_rows(source, estimates.n_frames, n_frames)
         else:
             last = int(estimates.frames.max(initial=0))
-            check_rows(estimates.source, last + 1, n_frames, may_end_early=True)
+            check_rows(source, last + 1, n_frames, may_end_early=True)
     return estimates
 
 
@@ -124,12 +121,6 @@ def in_pixels(detections: Detections, video_size: tuple[int, int]) -> Detections
     if not detections.fractions:
         return detections
     return replace(detections, points=detections.points * np.array(video_size), fractions=False)
-
-
-# Decoders differ in the number of frames at the end of a video, by up to this.
-FRAMES_OFF = 2
-# OpenPose's file names for frames of a video, which it counts from 0.
-_OPENPOSE_VIDEO = re.compile(r".*_\d{12}")
 
 
 def check_rows(source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False) -> None:
@@ -150,42 +141,22 @@ def is_found(points: Float[np.ndarray, "*n 2"]) -> Bool[np.ndarray, "*n"]:
     return np.asarray(np.isfinite(points).all(-1) & ~nowhere)
 
 
-def frames_of(
-    files: Sequence[str],
-    n_frames: int,
-    pictures: Sequence[str],
-    source: str,
-    first_file: int | None = None,
-) -> Int[np.ndarray, "n"]:
-    """The frame of each file by its name, from 0; -1: the video has no such image.
-
-    Args:
-        files: file names without suffix.
-        n_frames: number of frames of the video.
-        pictures: file names without suffix, if the video is a folder of images.
-        source: the folder of the files, for messages.
-        first_file: number in the name of the first frame's file, if frames without people have no
-            file; None: every frame has one.
-
-    Raises:
-        InputError: the names do not tell the frame, or the video has no such frame.
-    """
+def _by_name(files: Sequence[str], pictures: Sequence[str], source: str) -> Int[np.ndarray, "n"]:
+    """The frame of each file is the image of the same name; -1: there is none."""
+    # Either may be a subset of the other. If neither is, the numbering may differ.
+    extra, lacking = sorted(set(files) - set(pictures)), sorted(set(pictures) - set(files))
+    check(
+        not (extra and lacking),
+        source,
+        f"there is a file for {extra[:1]}, but the folder of images has no such image; and "
+        f"there is none for its image {lacking[:1]}",
+        "give the files that were made from these images",
+    )
     index = {name: frame for frame, name in enumerate(pictures)}
-    if not index.keys().isdisjoint(files):
-        # Either may be a subset of the other. If neither is, the numbering may differ.
-        extra, lacking = sorted(set(files) - index.keys()), sorted(index.keys() - set(files))
-        check(
-            not (extra and lacking),
-            source,
-            f"there is a file for {extra[:1]}, but the folder of images has no such image; and "
-            f"there is none for its image {lacking[:1]}",
-            "give the files that were made from these images",
-        )
-        return np.array([index.get(name, -1) for name in files])
-    return _numbered(files, n_frames, source, first_file)
+    return np.array([index.get(name, -1) for name in files])
 
 
-def _numbered(
+def _by_number(
     files: Sequence[str], n_frames: int, source: str, first_file: int | None
 ) -> Int[np.ndarray, "n"]:
     """The frame of each file by the number at the end of its name.
@@ -201,12 +172,8 @@ def _numbered(
         f"file names must end in the number of a frame, found {files[0]}",
         "or be those of the images, if the video is a folder of images",
     )
-    check(
-        len(set(numbers.tolist())) == len(files),
-        source,
-        "several files for one frame",
-        "of several videos?",
-    )
+    distinct = len(set(numbers)) == len(files)
+    check(distinct, source, "several files for one frame", "of several videos?")
     first, last = int(numbers.min()), int(numbers.max())
     if first_file is not None:
         numbers, last = numbers - first_file, last - first_file
@@ -214,7 +181,8 @@ def _numbered(
         numbers, last = numbers - first, last - first
     else:
         check(
-            first == 0 or all(map(_OPENPOSE_VIDEO.fullmatch, files)),
+            # OpenPose counts the frames of a video from 0, with 12 digits.
+            first == 0 or all(re.fullmatch(r".*_\d{12}", name) for name in files),
             source,
             f"files are numbered from {first} to {last}, the video has {n_frames} frames: is its "
             "first frame number 0 or 1?",

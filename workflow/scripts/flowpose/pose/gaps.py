@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 
 import numpy as np
+import scipy  # It loads its parts at their first use, and few jobs need them.
 from jaxtyping import Bool, Float
-from scipy.ndimage import gaussian_filter1d
 
 from flowpose.video.frames_file import FramesHeader
 
@@ -24,11 +24,7 @@ def at_times(
     wanted: Float[np.ndarray, "T"],
     beyond: float | None = None,
 ) -> Float[np.ndarray, "T *shape"]:
-    """Values interpolated linearly from the times at which they are known to others.
-
-    Args:
-        beyond: the value before the first time and after the last; None: that at this time.
-    """
+    """Interpolate linearly to other times; outside the known ones, use `beyond` or the nearest."""
     columns = values.reshape(len(values), -1).T
     found = [np.interp(wanted, known, column, left=beyond, right=beyond) for column in columns]
     return np.stack(found, -1).astype(values.dtype).reshape(len(wanted), *values.shape[1:])
@@ -43,14 +39,12 @@ def smoothly_at_times(
 
     A value is NaN if that at the nearest known time is.
     """
-    # Not at the top: this import is slow, and few jobs need it.
-    from scipy.interpolate import CubicSpline
-
     columns = values.reshape(len(values), -1).T
     found = np.zeros((len(columns), len(wanted)))
     for column, result in zip(columns, found, strict=True):
         if (there := np.isfinite(column)).sum() > 1:
-            result[:] = CubicSpline(known[there], column[there], bc_type="natural")(wanted)
+            spline = scipy.interpolate.CubicSpline(known[there], column[there], bc_type="natural")
+            result[:] = spline(wanted)
         result[(there.sum() < 2) | (np.interp(wanted, known, there) < 0.5)] = np.nan
     return found.T.reshape(len(wanted), *values.shape[1:])
 
@@ -68,8 +62,8 @@ def low_pass(
         time: of the frames, s, which gives their usual interval.
     """
     width = width / float(np.median(np.diff(time)))
-    once = gaussian_filter1d(values, width, axis=0)
-    return once + gaussian_filter1d(values - once, width, axis=0)
+    once = scipy.ndimage.gaussian_filter1d(values, width, axis=0)
+    return once + scipy.ndimage.gaussian_filter1d(values - once, width, axis=0)
 
 
 def runs(marked: Bool[np.ndarray, "T"]) -> list[slice]:

@@ -1,15 +1,15 @@
-"""The crop of a video around a person, from the detected joints."""
+"""The crop of a video around the detected joints. It follows a person who walks by."""
 
-import math
-from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Float, Int
 from scipy.ndimage import maximum_filter1d, uniform_filter1d
 
 from flowpose.errors import InputError, check
 from flowpose.pose.estimates import Detections, in_pixels, in_video
+from flowpose.pose.gaps import at_times
 from flowpose.video.frames_file import Box, FollowingView, View
 
 # Margin on each side, in sizes of the person: joints are inside the body, and RAFT needs context.
@@ -18,6 +18,13 @@ _MARGIN = 0.2
 _STEADY_S = 0.25
 # With fewer other detections than this, more than half may be wrong by chance.
 _LEAST_OTHERS = 4
+# A crop that follows is interpolated between those of the joints this long before and after, s.
+_SPAN_S = 0.5
+# It contains the joints of this number of spans before and after. This is longer than a step of a
+# slow walk, so that the crop does not become wider and narrower with every step.
+_STEADY_SPANS = 4
+# The crop follows if the person becomes larger by this factor.
+_WORTH = 1.25
 
 
 def person_crop(
@@ -27,12 +34,8 @@ def person_crop(
     video_size: tuple[int, int],
     aspect: float = 1.0,
     pictures: tuple[str, ...] = (),
-) -> tuple[int, int, int, int]:
-    """The box around all joints in the frames that are used, with a margin.
-
-    The margin is a fifth of the person's size, and ends at the border of the image. Outliers are
-    ignored: detections farther than the margin from a line through those of nearby frames. An
-    estimator's first frames may be far off.
+) -> Box:
+    """The box around all joints in the frames that are used, without outliers, with a margin.
 
     Args:
         used: indices of these frames in the video.
@@ -41,12 +44,8 @@ def person_crop(
         aspect: pixel aspect ratio, width by height.
         pictures: file names without suffix, if the video is a folder of images.
 
-    Returns:
-        x, y, width, height, whole video px.
-
     Raises:
-        InputError: nobody was detected, several people in a frame, or in a video of another size or
-            number of frames.
+        InputError: the detections are of nobody, of several people, or of another video.
     """
     check(
         detections.image_size in (None, video_size),
@@ -58,35 +57,28 @@ def person_crop(
     # Measure sizes and distances in square px.
     stretch = np.array([aspect, 1.0])
     detections = replace(detections, points=detections.points * stretch)
-    found = detections.found
-    rows = _rows_used(detections, found, used)
+    found, rows = detections.found, _rows_used(detections, used)
     sizes = [np.ptp(detections.points[row][found[row]], axis=0).max() for row in rows]
     margin = _MARGIN * float(np.median(sizes))
-    borne_out = _bearing_out(detections, found, _shown(detections, used, times), margin)
-    seen = found & np.isin(np.arange(len(found)), rows)[:, None]
-    first, last = (
-        np.array(
-            [_outermost(way * detections.points[..., axis], seen, borne_out) for axis in (0, 1)]
-        )
-        for way in (-1, 1)
-    )
-    crop = _part_of_picture((-first - margin) / stretch, (last + margin) / stretch, video_size)
+    first, last = _corners(detections, rows, _shown(detections, used, times), margin)
+    start = np.maximum(np.floor((first - margin) / stretch), 0)
+    # Pixel centres are at whole numbers.
+    stop = np.minimum(np.ceil((last + margin) / stretch) + 1, video_size)
     check(
-        min(crop[2:]) > 0,
+        (start < stop).all(),
         detections.source,
         f"all joints lie outside the image of {video_size} px",
         "are joints given in px of the video, and not as fractions of it?",
     )
-    return crop
+    x, y, width, height = map(int, (*start, *(stop - start)))
+    return x, y, width, height
 
 
-def _rows_used(
-    detections: Detections, found: Bool[np.ndarray, "n K"], used: range
-) -> Int[np.ndarray, "m"]:
+def _rows_used(detections: Detections, used: range) -> Int[np.ndarray, "m"]:
     """The rows of the person in the frames that are used, one for each frame."""
     # Detections numbered by the frames used have no others.
     there = np.isin(detections.frames, used) | (detections.numbering == "used")
-    rows = np.flatnonzero(there & found.any(1))
+    rows = np.flatnonzero(there & detections.found.any(1))
     check(
         len(rows) > 0,
         detections.source,
@@ -103,18 +95,6 @@ def _rows_used(
     return rows
 
 
-def _part_of_picture(
-    first: Float[np.ndarray, "2"], last: Float[np.ndarray, "2"], video_size: tuple[int, int]
-) -> tuple[int, int, int, int]:
-    """x, y, width, height of the box between two corners, in whole px inside the image."""
-    x, y = (max(0, math.floor(side)) for side in first)
-    # The last column and row inside: pixel centres are at whole numbers.
-    right, bottom = (
-        min(size - 1, math.ceil(side)) for size, side in zip(video_size, last, strict=True)
-    )
-    return x, y, right - x + 1, bottom - y + 1
-
-
 def _shown(
     detections: Detections, used: range, times: Float[np.ndarray, "F"]
 ) -> Float[np.ndarray, "n"]:
@@ -127,64 +107,39 @@ def _shown(
     return np.where(beyond, np.nan, times[np.where(beyond, 0, detections.frames)])
 
 
-def _once(frames: Int[np.ndarray, "n"]) -> Int[np.ndarray, "m"]:
-    values, counts = np.unique(frames, return_counts=True)
-    return values[counts == 1]
+def _corners(
+    detections: Detections, rows: Int[np.ndarray, "m"], time: Float[np.ndarray, "n"], margin: float
+) -> Float[np.ndarray, "2 2"]:
+    """The least and the largest x and y in some rows; outliers count only if all joints are."""
+    points, found = detections.points, detections.found
+    alone = ~np.isin(detections.frames, detections.crowded)
 
+    def agrees(row: int, joint: int) -> bool:
+        others = found[:, joint] & alone
+        others[row] = False
+        return _on_path(points[row, joint], points[others, joint], time[others] - time[row], margin)
 
-def _bearing_out(
-    detections: Detections,
-    found: Bool[np.ndarray, "n K"],
-    shown: Float[np.ndarray, "n"],
-    margin: float,
-) -> Callable[[int, int], bool]:
-    """A function that tells whether a joint of a row agrees with the same joint in other rows."""
-    # Ignore frames with several people.
-    alone = np.isin(detections.frames, _once(detections.frames[found.any(1)]))
-    others = found & (alone & np.isfinite(shown))[:, None]
-
-    def borne_out(row: int, joint: int) -> bool:
-        path = np.flatnonzero(others[:, joint] & (np.arange(len(others)) != row))
-        return _on_path(
-            detections.points[row, joint],
-            shown[row],
-            detections.points[path, joint],
-            shown[path],
-            margin,
-        )
-
-    return borne_out
-
-
-def _outermost(
-    along: Float[np.ndarray, "n K"],
-    seen: Bool[np.ndarray, "n K"],
-    borne_out: Callable[[int, int], bool],
-) -> float:
-    """The largest coordinate of the detections that agree with others; of all, if none does."""
-    rows, joints = np.nonzero(seen)
-    order = np.argsort(-along[rows, joints], kind="stable")
-    held = (n for n in order if borne_out(int(rows[n]), int(joints[n])))
-    outermost = next(held, order[0])
-    return float(along[rows[outermost], joints[outermost]])
+    places, joints = np.nonzero(found[rows])
+    rows, corners = rows[places], np.empty((2, 2))
+    for axis, along in enumerate(points[rows, joints].T):
+        for corner, inward in enumerate((np.argsort(along), np.argsort(-along))):
+            outermost = next((n for n in inward if agrees(int(rows[n]), int(joints[n]))), inward[0])
+            corners[corner, axis] = along[outermost]
+    return corners
 
 
 def _on_path(
     point: Float[np.ndarray, "2"],
-    time: float,
     others: Float[np.ndarray, "n 2"],
-    times: Float[np.ndarray, "n"],
+    since: Float[np.ndarray, "n"],
     margin: float,
 ) -> bool:
-    """Whether a detection is near a line through the joint's other detections.
+    """Whether a detection is near a line through the joint's others, which are `since` s later.
 
-    There are three lines: through the detections up to `_STEADY_S` before, through those up to
-    `_STEADY_S` after, and through those up to half of that before and after. One near line is
-    enough. If there are too few other detections for any line, the result is true.
+    There are three lines: through those before, after and around it. One near line is enough. If
+    there are too few other detections for any line, the result is true.
     """
-    since = times - time
-    half = _STEADY_S / 2
-    spans = ((-_STEADY_S, 0.0), (0.0, _STEADY_S), (-half, half))
+    spans = _STEADY_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)])
     # A frame's time is not exact.
     tolerance = 1e-6
     near = [(since >= a - tolerance) & (since <= b + tolerance) for a, b in spans]
@@ -199,26 +154,13 @@ def _on_path(
 def _at_zero(
     points: Float[np.ndarray, "n 2"], times: Float[np.ndarray, "n"]
 ) -> Float[np.ndarray, "2"]:
-    """The position at time 0 of a line through points, by the repeated median (Siegel 1982).
-
-    It is robust against up to half of the points.
-    """
+    """Where a robust line through points is at time 0, by the repeated median (Siegel 1982)."""
     later = times[None] - times[:, None]
     with np.errstate(divide="ignore", invalid="ignore"):
         slopes = (points[None] - points[:, None]) / later[..., None]
     slopes[later == 0] = np.nan
     slope = np.median(np.nanmedian(slopes, axis=1), axis=0)
     return np.asarray(np.median(points - slope * times[:, None], axis=0))
-
-
-# The crop is computed from the joints up to this time before and after, s, and interpolated between
-# such times.
-_SPAN_S = 0.5
-# It contains the joints of this number of spans before and after. This is longer than a step of a
-# slow walk, so that the crop does not become wider and narrower with every step.
-_STEADY_SPANS = 4
-# The crop follows if the person becomes larger by this factor.
-_WORTH = 1.25
 
 
 def person_view(
@@ -231,18 +173,10 @@ def person_view(
     *,
     max_side: int | None,
 ) -> Box | FollowingView:
-    """The crop around a person in all frames; or one that follows them, if they walk far.
+    """The `person_crop` of all frames; or one that follows the person, if they walk far.
 
     Args:
-        used: indices of the frames that are used.
-        times: time of each frame of the video, s.
-        video_size: width and height, px.
-        aspect: pixel aspect ratio, width by height.
-        pictures: file names without suffix, if the video is a folder of images.
         max_side: the longest side of a frame, px; None: not limited.
-
-    Raises:
-        InputError: see `person_crop`.
     """
     about = (times, video_size, aspect, pictures)
     whole = person_crop(detections, used, *about)
@@ -253,7 +187,7 @@ def person_view(
     shown = times[np.clip(detections.frames, 0, len(times) - 1)]
     seconds = times[used.start :: used.step][: len(used)]
     centres = np.arange(seconds[0], seconds[-1] + _SPAN_S, _SPAN_S)
-    boxes: list[tuple[float, ...]] = []
+    boxes = {}
     for centre in centres:
         first, stop = np.searchsorted(seconds, (centre - _SPAN_S, centre + _SPAN_S), "left")
         rows = np.abs(shown - centre) <= 2 * _SPAN_S
@@ -263,20 +197,18 @@ def person_view(
             points=detections.points[rows],
             confidence=detections.confidence[rows],
         )
-        try:
+        # Where nobody was found, the crop is interpolated.
+        with suppress(InputError):
             x, y, width, height = person_crop(near, used[first : stop + 1], *about)
-            boxes.append((x, y, x + width, y + height))
-        except InputError:
-            # Nobody was found there: the crop is interpolated.
-            boxes.append((np.nan,) * 4)
-    corners = _at(centres, centres, np.array(boxes, float))
+            boxes[centre] = x, y, x + width, y + height
+    corners = at_times(np.array(list(boxes.values()), float), np.array(list(boxes)), centres)
     # Between two times, both boxes contain the joints, and so does every mean of them.
     sides = _steady_sides(corners[:, 2:] - corners[:, :2], max_side)
     if max(whole[2:]) < _WORTH * np.median(sides.max(1)):
         return whole
     middle = (corners[:, :2] + corners[:, 2:]) / 2
     start = np.clip(middle - sides / 2, 0, np.array(video_size) - sides)
-    crops = np.rint(_at(seconds, centres, np.hstack([start, sides]))).astype(int)
+    crops = np.rint(at_times(np.hstack([start, sides]), centres, seconds)).astype(int)
     crops[:, :2] = np.minimum(crops[:, :2], np.array(video_size) - crops[:, 2:])
     largest = tuple(crops[crops[:, 2].argmax()].tolist())
     return FollowingView(crops, View.of(video_size, largest, None, max_side, aspect).size)
@@ -293,11 +225,3 @@ def _steady_sides(needed: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.n
     # The mean of maxima over the same time is never below the value in its middle.
     share = uniform_filter1d(maximum_filter1d(share, size, mode="nearest"), size, mode="nearest")
     return np.asarray(share[:, None] * largest)
-
-
-def _at(
-    wanted: Float[np.ndarray, "m"], times: Float[np.ndarray, "n"], values: Float[np.ndarray, "n k"]
-) -> Float[np.ndarray, "m k"]:
-    """Values at other times, interpolated linearly; rows of NaN are ignored."""
-    known = np.isfinite(values).all(1)
-    return np.stack([np.interp(wanted, times[known], of[known]) for of in values.T], -1)

@@ -1,8 +1,4 @@
-"""Checks that joints are those of one person, in metres and in the axes of the camera.
-
-Without them, such errors would go unnoticed, because a weak-perspective camera can be fitted to a
-pose of any size, and to some poses in other axes.
-"""
+"""Checks that METRO_14 joints (NaN where unknown) are of one person, in m, and not mirrored."""
 
 from itertools import pairwise
 
@@ -16,14 +12,8 @@ from flowpose.video.frames_file import FramesHeader
 
 # Forearms, upper arms, shins and thighs. Unlike height, their length does not depend on posture.
 _LIMBS = METRO_14.pairs(
-    "r_wrist r_elbow",
-    "r_elbow r_shoulder",
-    "r_ankle r_knee",
-    "r_knee r_hip",
-    "l_wrist l_elbow",
-    "l_elbow l_shoulder",
-    "l_ankle l_knee",
-    "l_knee l_hip",
+    *("r_wrist r_elbow", "r_elbow r_shoulder", "r_ankle r_knee", "r_knee r_hip"),
+    *("l_wrist l_elbow", "l_elbow l_shoulder", "l_ankle l_knee", "l_knee l_hip"),
 )
 # Their mean length, m: 0.08 in a newborn, 0.35 in an adult, 0.5 in the tallest people. Estimates
 # may be off by some cm.
@@ -56,15 +46,7 @@ _STAYS_S = 0.2
 
 
 def check_size(joints: Float[np.ndarray, "T 14 3"], where: str) -> None:
-    """Check that the joints have the size of a person.
-
-    Args:
-        joints: METRO_14, m; NaN where unknown. If no limb is known, nothing is checked.
-        where: the file and the field that they come from.
-
-    Raises:
-        InputError: the message gives the length of the limbs, and the unit that it may be in.
-    """
+    """Raise an InputError unless the known limbs have the size of a person in m."""
     limbs = _limb_length(joints)
     if np.isnan(limbs):
         return
@@ -101,15 +83,10 @@ def check_shape(
     header: FramesHeader,
     where: str,
 ) -> None:
-    """Check that 3D joints in the camera's axes are not mirrored, and not in parts of the image.
+    """Raise an InputError if joints in the camera's axes are mirrored, or fractions of the image.
 
     Args:
-        joints: METRO_14, without a camera.
-        picture: the same joints, px of the frames; NaN where unknown.
-        where: the file and the field of the 3D joints.
-
-    Raises:
-        InputError: the knees bend backward, or the unit is the size of the image.
+        picture: the same joints, px of the frames.
     """
     forward, bent = _knees(joints)
     check(
@@ -119,48 +96,8 @@ def check_shape(
         "x right, y down and z forward, away from the camera, are needed, or other right-handed "
         "axes; or are left and right exchanged?",
     )
-    known = np.isfinite(picture).all(-1, keepdims=True)
-    space, seen = _centred(joints, known), _centred(picture, known)
-    _check_not_parts(space[..., 1], seen[..., 1], _limb_length(joints), header, where)
-
-
-def _knees(joints: Float[np.ndarray, "T 14 3"]) -> tuple[float, float]:
-    """How far the knees are from the lines between hip and ankle, m, in all: forward, and at all.
-
-    Forward is where the person faces, according to the names of the left and right hips.
-    """
-    at = {joint: joints[:, i] for joint, i in METRO_14.index.items()}
-    up = at["neck"] - joints[:, HIPS].mean(1)
-    ahead = np.cross(up, at["r_hip"] - at["l_hip"])
-    ahead /= np.maximum(np.linalg.norm(ahead, axis=-1, keepdims=True), 1e-9)
-    forward = bent = 0.0
-    for side in "rl":
-        hip, knee, ankle = (at[f"{side}_{joint}"] for joint in ("hip", "knee", "ankle"))
-        leg = ankle - hip
-        along = ((knee - hip) * leg).sum(-1) / np.maximum((leg**2).sum(-1), 1e-9)
-        off = knee - hip - along[:, None] * leg
-        forward += float(np.nanmean((off * ahead).sum(-1))) / 2
-        bent += float(np.nanmean(np.linalg.norm(off, axis=-1))) / 2
-    return forward, bent
-
-
-def _centred(
-    points: Float[np.ndarray, "T 14 d"], known: Bool[np.ndarray, "T 14 1"]
-) -> Float[np.ndarray, "T 14 d"]:
-    """Points relative to the mean of the known ones in each frame; 0 for the others."""
-    points = np.where(known, points, 0).astype(np.float64)
-    mean = points.sum(1, keepdims=True) / np.maximum(known.sum(1, keepdims=True), 1)
-    return np.where(known, points - mean, 0)
-
-
-def _check_not_parts(
-    space: Float[np.ndarray, "T 14"],
-    seen: Float[np.ndarray, "T 14"],
-    limbs: float,
-    header: FramesHeader,
-    where: str,
-) -> None:
-    """Raise an InputError if the joints' unit is the size of the image."""
+    known, limbs = np.isfinite(picture).all(-1), _limb_length(joints)
+    space, seen = _centred(joints[..., 1], known), _centred(picture[..., 1], known)
     spread = (space**2).sum(1)
     shrunk = np.broadcast_to(header.view.scale, (len(space), 2))[:, 1]
     frames = spread > 0
@@ -180,23 +117,40 @@ def _check_not_parts(
         )
 
 
+def _knees(joints: Float[np.ndarray, "T 14 3"]) -> tuple[float, float]:
+    """How far the knees are from the lines between hip and ankle, m, in all: forward, and at all.
+
+    Forward is where the person faces, according to the names of the left and right hips.
+    """
+    up = joints[:, METRO_14.index["neck"]] - joints[:, HIPS].mean(1)
+    hips, knees, ankles = (
+        joints[:, [METRO_14.index[f"r_{joint}"], METRO_14.index[f"l_{joint}"]]]
+        for joint in ("hip", "knee", "ankle")
+    )
+    ahead = np.cross(up, hips[:, 0] - hips[:, 1])[:, None]
+    ahead /= np.maximum(np.linalg.norm(ahead, axis=-1, keepdims=True), 1e-9)
+    legs, thighs = ankles - hips, knees - hips
+    along = (thighs * legs).sum(-1) / np.maximum((legs**2).sum(-1), 1e-9)
+    off = thighs - along[..., None] * legs
+    return float(np.nanmean((off * ahead).sum(-1))), float(np.nanmean(np.linalg.norm(off, axis=-1)))
+
+
+def _centred(
+    points: Float[np.ndarray, "T 14"], known: Bool[np.ndarray, "T 14"]
+) -> Float[np.ndarray, "T 14"]:
+    """Coordinates relative to the mean of the known ones in each frame; 0 for the others."""
+    points = np.where(known, points, 0).astype(np.float64)
+    mean = points.sum(1, keepdims=True) / np.maximum(known.sum(1, keepdims=True), 1)
+    return np.where(known, points - mean, 0)
+
+
 def check_one_person(
     picture: Float[np.ndarray, "T 14 2"],
     header: FramesHeader,
     estimates: Estimates,
     px_per_m: Float[np.ndarray, "T"] | None = None,
 ) -> None:
-    """Check that estimates do not change to another person or object.
-
-    Args:
-        picture: joints of the person in the frames used, px; NaN where unknown.
-        estimates: their source, for the message.
-        px_per_m: scale of the person; None: not known.
-
-    Raises:
-        InputError: they change. The message names the frames, and parts of the video with one
-            person.
-    """
+    """Raise an InputError if the joints (px) or their scale jump to another person or object."""
     known = np.flatnonzero(np.isfinite(picture[:, HIPS]).all((1, 2)))
     scale = np.ones(len(picture)) if px_per_m is None else px_per_m
     people = [known[rows] for rows in _people(picture[known], scale[known], header.time[known])]

@@ -1,4 +1,4 @@
-"""The pose of a person in a sequence, and its file."""
+"""The pose and the keypoints of a person in a sequence, and their files."""
 
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -15,8 +15,8 @@ from flowpose.pose.skeletons import (
     person_height,
 )
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
+from flowpose.storage.stage_files import add, create, opened, read
 from flowpose.video.frames_file import FramesHeader, add_header
 
 # The parts of the body in which left and right may be exchanged, and their joints.
@@ -28,44 +28,16 @@ PARTS = {
         ("arms", ("shoulder", "elbow", "wrist")),
     )
 }
-
-
-@dataclass(frozen=True)
-class Repairs:
-    """The errors that were found.
-
-    Attributes:
-        detections_exchanged: whether left and right were exchanged in the detections of each frame,
-            for each of PARTS.
-        pose_exchanged: the same for the 3D pose.
-        masked: detections that jumped to a wrong place; joints as after the exchange.
-    """
-
-    detections_exchanged: Bool[np.ndarray, "T 3"]
-    pose_exchanged: Bool[np.ndarray, "T 3"]
-    masked: Bool[np.ndarray, "T 14"]
-
-    @property
-    def repaired(self) -> Bool[np.ndarray, "T"]:
-        """Frames in which sides of the detections or of the pose were exchanged."""
-        return (self.detections_exchanged | self.pose_exchanged).any(1)
-
-    def summary(self) -> list[str]:
-        """A line for each kind of error, with its frames."""
-        lines = []
-        for what, exchanged in (
-            ("detections", self.detections_exchanged),
-            ("pose", self.pose_exchanged),
-        ):
-            for part, column in zip(PARTS, exchanged.T, strict=True):
-                if column.any():
-                    frames = np.flatnonzero(column).tolist()
-                    lines.append(f"{what}: left and right {part} exchanged in frames {frames}")
-        for joint, column in zip(METRO_14.joints, self.masked.T, strict=True):
-            if column.any():
-                frames = np.flatnonzero(column).tolist()
-                lines.append(f"detections: {joint} jumps in frames {frames}, and is ignored there")
-        return lines
+# The arrays of a pose in its file: shape in each frame, axes, unit and joints.
+_ARRAYS: dict[str, tuple[tuple[int | None, ...], str, str, tuple[str, ...]]] = {
+    "joints_3d": ((14, 3), "frame joint xyz", "m", METRO_14.joints),
+    "joints_2d": ((14, 2), "frame joint xy", "px", METRO_14.joints),
+    "seen_2d": ((14, 2), "frame joint xy", "px", METRO_14.joints),
+    "origin": ((3,), "frame xyz", "m", ()),
+    "scored_2d": ((15, 3), "frame joint x_y_score", "", METRO_AND_NOSE.joints),
+    "feet": ((4, 3), "frame joint xyz", "m", FEET),
+    "confidence": ((None,), "frame joint", "", WITH_FEET.joints),
+}
 
 
 @dataclass(frozen=True)
@@ -126,15 +98,69 @@ class Pose:
     def with_detections(
         self, detections: Float[np.ndarray, "T 14 2"], confidence: Float[np.ndarray, "T 14"]
     ) -> "Pose":
-        """The same pose with `seen_2d`.
-
-        With a confidence of 1, it is the detection; with 0, the joint of the pose; otherwise in
-        between.
-        """
+        """The same pose with `seen_2d`: from its joints at confidence 0 to the detections at 1."""
         away = np.where(
             (confidence > 0)[..., None], confidence[..., None] * (detections - self.joints_2d), 0
         )
         return replace(self, seen_2d=self.joints_2d + away)
+
+
+@dataclass(frozen=True)
+class Keypoints:
+    """METRO_14 joints detected in the image.
+
+    Attributes:
+        joints_2d: px of the frames; NaN where the detector has no such joint.
+        confidence: 0 to 1; 0 where nothing was detected.
+        feet: x, y and confidence of FEET; None: the detector has found none.
+    """
+
+    joints_2d: Float[np.ndarray, "T 14 2"]
+    confidence: Float[np.ndarray, "T 14"]
+    feet: Float[np.ndarray, "T 4 3"] | None = None
+
+    def known(self) -> Float[np.ndarray, "T 14 2"]:
+        """The joints that were detected, px; NaN for the others."""
+        return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
+
+    def weights(self) -> Float[np.ndarray, "T 14"]:
+        """1 for joints that were detected, else 0."""
+        found = (self.confidence > 0) & np.isfinite(self.joints_2d).all(-1)
+        return found.astype(np.float64)
+
+
+@dataclass(frozen=True)
+class Repairs:
+    """The errors that were found.
+
+    Attributes:
+        detections_exchanged: whether left and right were exchanged in the detections of each frame,
+            for each of PARTS.
+        pose_exchanged: the same for the 3D pose.
+        masked: detections that jumped to a wrong place; joints as after the exchange.
+    """
+
+    detections_exchanged: Bool[np.ndarray, "T 3"]
+    pose_exchanged: Bool[np.ndarray, "T 3"]
+    masked: Bool[np.ndarray, "T 14"]
+
+    @property
+    def repaired(self) -> Bool[np.ndarray, "T"]:
+        """Frames in which sides of the detections or of the pose were exchanged."""
+        return (self.detections_exchanged | self.pose_exchanged).any(1)
+
+    def summary(self) -> list[str]:
+        """A line for each kind of error, with its frames."""
+        lines = []
+        exchanges = {"detections": self.detections_exchanged, "pose": self.pose_exchanged}
+        for what, exchanged in exchanges.items():
+            for part, column in zip(PARTS, exchanged.T, strict=True):
+                if frames := np.flatnonzero(column).tolist():
+                    lines.append(f"{what}: left and right {part} exchanged in frames {frames}")
+        for joint, column in zip(METRO_14.joints, self.masked.T, strict=True):
+            if frames := np.flatnonzero(column).tolist():
+                lines.append(f"detections: {joint} jumps in frames {frames}, and is ignored there")
+        return lines
 
 
 @dataclass(frozen=True)
@@ -154,121 +180,74 @@ class Refined:
 def write_pose(
     path: Path | str, refined: Refined, provenance: Provenance, header: FramesHeader | None = None
 ) -> None:
-    """Write pose_k.h5.
-
-    Args:
-        header: the header of frames.h5, which may be deleted.
-    """
-    pose, repairs, joints = refined.pose, refined.repairs, METRO_14.joints
-    with stage_files.create(path, provenance) as h5:
-        for name, unit in (("joints_3d", "m"), ("joints_2d", "px"), ("seen_2d", "px")):
-            if (points := getattr(pose, name)) is not None:
-                axes = "frame joint xyz"[: 12 + points.shape[-1]]
-                stage_files.add(h5, name, points, axes=axes, unit=unit, joints=joints)
-        stage_files.add(h5, "origin", pose.origin, axes="frame xyz", unit="m")
-        stage_files.add(h5, "estimated", pose.estimated, axes="frame")
+    """Write pose_k.h5, with the header of frames.h5, which may be deleted."""
+    pose, repairs = refined.pose, refined.repairs
+    with create(path, provenance) as h5:
+        for name, (_, axes, unit, joints) in _ARRAYS.items():
+            if (array := getattr(pose, name)) is not None:
+                add(h5, name, array, axes=axes, unit=unit, joints=joints[: array.shape[1]])
+        add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs["of_crop"] = pose.of_crop
         h5.attrs["rough_depth"] = pose.rough_depth
         if pose.weak_camera is not None:
             parameters, crop = pose.weak_camera.parameters, pose.weak_camera.crop
-            stage_files.add(h5, "camera", parameters, axes="frame s_tx_ty", unit="1, m, m")
-            stage_files.add(h5, "crop", crop.as_array(), axes="frame scale_x_y", unit="1, px, px")
+            add(h5, "camera", parameters, axes="frame s_tx_ty", unit="1, m, m")
+            crops = np.column_stack([crop.scale, crop.start])
+            add(h5, "crop", crops, axes="frame scale_x_y", unit="1, px, px")
             h5["crop"].attrs["size_px"] = crop.size
-        if pose.scored_2d is not None:
-            names = METRO_AND_NOSE.joints
-            stage_files.add(
-                h5, "scored_2d", pose.scored_2d, axes="frame joint x_y_score", joints=names
-            )
-        if pose.feet is not None:
-            stage_files.add(h5, "feet", pose.feet, axes="frame joint xyz", unit="m", joints=FEET)
-        if pose.confidence is not None:
-            names = WITH_FEET.joints[: pose.confidence.shape[1]]
-            stage_files.add(h5, "confidence", pose.confidence, axes="frame joint", joints=names)
         if header is not None:
             add_header(h5, header)
         if refined.loss is not None:
-            stage_files.add(h5, "loss", refined.loss, axes="step")
+            add(h5, "loss", refined.loss, axes="step")
         if repairs is not None:
-            stage_files.add(h5, "repaired", repairs.repaired, axes="frame")
+            add(h5, "repaired", repairs.repaired, axes="frame")
             for name in ("detections_exchanged", "pose_exchanged"):
-                parts = "_".join(PARTS)
-                stage_files.add(h5, name, getattr(repairs, name), axes=f"frame {parts}")
-            stage_files.add(h5, "masked", repairs.masked, axes="frame joint", joints=joints)
+                add(h5, name, getattr(repairs, name), axes=f"frame {'_'.join(PARTS)}")
+            add(h5, "masked", repairs.masked, axes="frame joint", joints=METRO_14.joints)
 
 
 def read_pose(path: Path | str) -> Pose:
     """Read pose_k.h5."""
-    with stage_files.opened(path) as h5:
-        joints = stage_files.read(h5, "joints_3d", (None, 14, 3))
-        n, weak_camera = len(joints), None
+    with opened(path) as h5:
+        estimated, weak_camera = read(h5, "estimated", (None,)), None
+        n = len(estimated)
         if "camera" in h5:
-            size = int(h5["crop"].attrs["size_px"])
-            crop = Crop.from_array(stage_files.read(h5, "crop", (n, 3)), size)
-            weak_camera = WeakCamera(stage_files.read(h5, "camera", (n, 3)), crop)
+            crops = read(h5, "crop", (n, 3))
+            crop = Crop(crops[:, 0], crops[:, 1:], int(h5["crop"].attrs["size_px"]))
+            weak_camera = WeakCamera(read(h5, "camera", (n, 3)), crop)
+        names = {"joints_3d", "origin", "joints_2d"} | (_ARRAYS.keys() & set(h5))
         return Pose(
-            joints,
-            stage_files.read(h5, "origin", (n, 3)),
-            stage_files.read(h5, "joints_2d", (n, 14, 2)),
-            tuple(np.flatnonzero(~stage_files.read(h5, "estimated", (n,))).tolist()),
-            stage_files.read(h5, "seen_2d", (n, 14, 2)) if "seen_2d" in h5 else None,
-            bool(h5.attrs["of_crop"]),
-            bool(h5.attrs["rough_depth"]),
-            weak_camera,
-            stage_files.read(h5, "scored_2d", (n, 15, 3)) if "scored_2d" in h5 else None,
-            stage_files.read(h5, "feet", (n, 4, 3)) if "feet" in h5 else None,
-            stage_files.read(h5, "confidence", (n, None)) if "confidence" in h5 else None,
+            **{name: read(h5, name, (n, *_ARRAYS[name][0])) for name in sorted(names)},
+            missing=tuple(np.flatnonzero(~estimated).tolist()),
+            of_crop=bool(h5.attrs["of_crop"]),
+            rough_depth=bool(h5.attrs["rough_depth"]),
+            weak_camera=weak_camera,
         )
 
 
 def read_repairs(path: Path | str) -> Repairs | None:
     """The repairs in pose_k.h5; None: it has none."""
-    with stage_files.opened(path) as h5:
+    with opened(path) as h5:
         if "repaired" not in h5:
             return None
         names = ("detections_exchanged", "pose_exchanged", "masked")
-        return Repairs(*(stage_files.read(h5, name) for name in names))
-
-
-@dataclass(frozen=True)
-class Keypoints:
-    """METRO_14 joints detected in the image.
-
-    Attributes:
-        joints_2d: (T, 14, 2) px of the frames; NaN where the detector has no such joint.
-        confidence: (T, 14) 0 to 1; 0 where nothing was detected.
-        feet: (T, 4, 3) x, y and confidence of FEET; None: the detector has found none.
-    """
-
-    joints_2d: Float[np.ndarray, "T 14 2"]
-    confidence: Float[np.ndarray, "T 14"]
-    feet: Float[np.ndarray, "T 4 3"] | None = None
-
-    def known(self) -> Float[np.ndarray, "T 14 2"]:
-        """The joints that were detected, px; NaN for the others."""
-        return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
-
-    def weights(self) -> Float[np.ndarray, "T 14"]:
-        """1 for joints that were detected, else 0."""
-        found = (self.confidence > 0) & np.isfinite(self.joints_2d).all(-1)
-        return found.astype(np.float64)
+        return Repairs(*(read(h5, name) for name in names))
 
 
 def write_keypoints(path: Path | str, keypoints: Keypoints, provenance: Provenance) -> None:
     """Write keypoints.h5."""
     joints = METRO_14.joints
-    with stage_files.create(path, provenance) as h5:
-        stage_files.add(
-            h5, "joints_2d", keypoints.joints_2d, axes="frame joint xy", unit="px", joints=joints
-        )
-        stage_files.add(h5, "confidence", keypoints.confidence, axes="frame joint", joints=joints)
+    with create(path, provenance) as h5:
+        add(h5, "joints_2d", keypoints.joints_2d, axes="frame joint xy", unit="px", joints=joints)
+        add(h5, "confidence", keypoints.confidence, axes="frame joint", joints=joints)
         if keypoints.feet is not None:
             axes = "frame joint x_y_confidence"
-            stage_files.add(h5, "feet", keypoints.feet, axes=axes, unit="px, px, 1", joints=FEET)
+            add(h5, "feet", keypoints.feet, axes=axes, unit="px, px, 1", joints=FEET)
 
 
 def read_keypoints(path: Path | str) -> Keypoints:
     """Read keypoints.h5."""
-    with stage_files.opened(path) as h5:
-        joints_2d = stage_files.read(h5, "joints_2d", (None, 14, 2))
-        feet = stage_files.read(h5, "feet", (len(joints_2d), 4, 3)) if "feet" in h5 else None
-        return Keypoints(joints_2d, stage_files.read(h5, "confidence", joints_2d.shape[:2]), feet)
+    with opened(path) as h5:
+        joints_2d = read(h5, "joints_2d", (None, 14, 2))
+        feet = read(h5, "feet", (len(joints_2d), 4, 3)) if "feet" in h5 else None
+        return Keypoints(joints_2d, read(h5, "confidence", joints_2d.shape[:2]), feet)

@@ -1,4 +1,4 @@
-"""Skeletons, and the conversion between them."""
+"""Skeletons, the conversion between them, and their size in the image."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -16,7 +16,6 @@ class Skeleton:
     """An ordered list of joints. Joints with the same name are the same point of the body.
 
     Attributes:
-        joints: their names.
         middles: further joints that are half way between two of these.
     """
 
@@ -82,18 +81,10 @@ MEDIAPIPE_33 = Skeleton.of(
 )
 # The 13 bones along which the flow target is drawn, in drawing order (the last drawn wins).
 FLOW_BONES = METRO_14.pairs(
-    "r_ankle r_knee",
-    "r_knee r_hip",
-    "r_hip r_shoulder",
-    "l_ankle l_knee",
-    "l_knee l_hip",
-    "l_hip l_shoulder",
-    "neck r_shoulder",
-    "neck l_shoulder",
-    "l_shoulder l_elbow",
-    "l_elbow l_wrist",
-    "r_shoulder r_elbow",
-    "r_elbow r_wrist",
+    *("r_ankle r_knee", "r_knee r_hip", "r_hip r_shoulder"),
+    *("l_ankle l_knee", "l_knee l_hip", "l_hip l_shoulder"),
+    *("neck r_shoulder", "neck l_shoulder"),
+    *("l_shoulder l_elbow", "l_elbow l_wrist", "r_shoulder r_elbow", "r_elbow r_wrist"),
     "neck head",
 )
 # The 15 segments whose lengths the pose refinement keeps constant over time.
@@ -112,6 +103,8 @@ MIRRORED = tuple(
 HIPS = (METRO_14.index["r_hip"], METRO_14.index["l_hip"])
 # The middle of the ears is about this far above the neck, in lengths of the trunk.
 HEAD_ABOVE_NECK = 0.4
+# Height of a person's joints, from the ankles to the head, m.
+HEIGHT_M = 1.6
 
 
 def sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
@@ -130,20 +123,14 @@ def sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
 def skeleton_of(names: Sequence[str], where: str) -> Skeleton:
     """The skeleton of joints that a user or a tool has named, for example "l_hip" or "LeftHip".
 
-    Args:
-        where: the file and the field with the names, for messages.
-
     Raises:
         InputError: a joint exists twice, or none is in METRO_14.
     """
     joints = tuple(map(_our_name, names))
     check(len(set(joints)) == len(joints), where, f"a name exists twice: {', '.join(names)}")
     skeleton = Skeleton.with_middles("named", joints)
-    check(
-        any(sources(skeleton, METRO_14)),
-        where,
-        f"none of {', '.join(METRO_14.joints)} is among {', '.join(names)}",
-    )
+    wanted = ", ".join(METRO_14.joints)
+    check(any(sources(skeleton, METRO_14)), where, f"none of {wanted} is among {', '.join(names)}")
     return skeleton
 
 
@@ -158,7 +145,6 @@ def convert(
     points: Float[np.ndarray, "*batch joints_in dim"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out dim"]:
     """Points of one skeleton as points of another; NaN where the source has no such joint."""
-    points = np.asarray(points)
     out = np.full((*points.shape[:-2], len(target), points.shape[-1]), np.nan, points.dtype)
     for joint, parts in enumerate(sources(source, target)):
         if parts:
@@ -170,7 +156,6 @@ def convert_confidence(
     confidence: Float[np.ndarray, "*batch joints_in"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out"]:
     """Convert confidences; a middle has the lower one of both ends, and a missing joint 0."""
-    confidence = np.asarray(confidence)
     out = np.zeros((*confidence.shape[:-1], len(target)), confidence.dtype)
     for joint, parts in enumerate(sources(source, target)):
         if parts:
@@ -178,21 +163,11 @@ def convert_confidence(
     return out
 
 
-# People in the paper are about 500 px high; its weights and radii in px suit this size.
-PAPER_HEIGHT_PX = 500.0
-# Height of a person's joints, from the ankles to the head, m.
-HEIGHT_M = 1.6
-
-
 def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
     """The height of a person, px: the median over frames of the longer side of the joints' box.
 
     With the median, a person who sometimes stoops has the height of one who stands. Unknown joints
     (NaN) are ignored. The result is NaN if no joint is known, or all are at one point.
-
-    Example:
-        >>> person_height(np.array([[[10, 20], [40, 520], [np.nan, np.nan]]]))
-        500.0
     """
     known = [frame[np.isfinite(frame).all(-1)] for frame in joints]
     sides = [np.ptp(points, axis=0).max() for points in known if len(points)]

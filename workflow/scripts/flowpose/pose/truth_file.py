@@ -1,4 +1,4 @@
-"""The ground truth of the joints of a sequence, and its file."""
+"""The ground truth of a sequence's joints, from the labels of a data set, and its file."""
 
 import logging
 from dataclasses import dataclass
@@ -17,14 +17,41 @@ from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
 from flowpose.video.frames_file import FramesHeader
 
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class Labels:
+    """True positions of joints in every frame of a video, or at other times; NaN where unknown.
+
+    Attributes:
+        source: the file, for messages.
+        joints_3d: m, the camera's frame.
+        joints_2d: px of the video; (0, 0) also means unknown.
+        video_size: width and height of the labelled video, px; None: not known.
+        may_end_early: whether the last frames of the video may have no labels.
+        remarks: remarks for the log.
+        time: increasing, s after the first frame of the video; None: one row for every frame.
+    """
+
+    source: str
+    joints_3d: Float[np.ndarray, "F J 3"]
+    skeleton_3d: Skeleton
+    joints_2d: Float[np.ndarray, "F K 2"]
+    skeleton_2d: Skeleton
+    video_size: tuple[int, int] | None = None
+    may_end_early: bool = False
+    remarks: tuple[str, ...] = ()
+    time: Float[np.ndarray, "F"] | None = None
+
 
 @dataclass(frozen=True)
 class Truth:
     """True positions of the joints; NaN where unknown.
 
     Attributes:
-        joints_3d: (T, 14, 3) METRO_14 joints, m, camera frame.
-        joints_2d: (T, K, 2) joints of any skeleton, px of the frames.
+        joints_3d: METRO_14 joints, m, camera frame.
+        joints_2d: joints of any skeleton, px of the frames.
         names_2d: names of these K joints.
         time: time of each frame, s after the first of the video.
     """
@@ -36,11 +63,7 @@ class Truth:
 
     def metro_joints_2d(self) -> Float[np.ndarray, "T 14 2"]:
         """The 2D joints in the order of METRO_14, px; NaN where there is no such joint."""
-        joints = np.full((len(self.joints_2d), len(METRO_14), 2), np.nan)
-        for joint, name in enumerate(METRO_14.joints):
-            if name in self.names_2d:
-                joints[:, joint] = self.joints_2d[:, self.names_2d.index(name)]
-        return joints
+        return convert(self.joints_2d.astype(float), Skeleton("truth", self.names_2d), METRO_14)
 
 
 def write_truth(path: Path | str, truth: Truth, provenance: Provenance) -> None:
@@ -66,48 +89,30 @@ def read_truth(path: Path | str) -> Truth:
         return Truth(joints_3d, joints_2d, names, stage_files.read(h5, "time", (len(joints_3d),)))
 
 
-_log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True)
-class Labels:
-    """True positions of joints in every frame of a video, or at other times; NaN where unknown.
-
-    Attributes:
-        source: the file, for messages.
-        joints_3d: (F, J, 3) m, the camera's frame.
-        skeleton_3d: the J joints.
-        joints_2d: (F, K, 2) px of the video; (0, 0) also means unknown.
-        skeleton_2d: the K joints.
-        video_size: width and height of the labelled video, px; None: not known.
-        may_end_early: whether the last frames of the video may have no labels.
-        remarks: remarks for the log.
-        time: (F,) increasing, s after the first frame of the video; None: one row for every frame.
-    """
-
-    source: str
-    joints_3d: Float[np.ndarray, "F J 3"]
-    skeleton_3d: Skeleton
-    joints_2d: Float[np.ndarray, "F K 2"]
-    skeleton_2d: Skeleton
-    video_size: tuple[int, int] | None = None
-    may_end_early: bool = False
-    remarks: tuple[str, ...] = ()
-    time: Float[np.ndarray, "F"] | None = None
-
-
 def assemble_truth(labels: Labels, header: FramesHeader) -> Truth:
     """The labels of the frames that are used; NaN in frames before the first and after the last.
 
     Raises:
-        InputError: the labels are of a video with another size or number of frames, or of other
-            times, or the person has an impossible size.
+        InputError: the labels are of another video, or the person has an impossible size.
     """
     if labels.time is None:
-        _check_frames(labels, header)
+        n, n_frames = len(labels.joints_3d), header.video.n_frames
+        check_rows(labels.source, n, n_frames, may_end_early=labels.may_end_early)
+        if 0 < n <= header.index[-1]:
+            _log.warning(
+                "%s: labels of %d frames, but the video has %d: only frames with labels are scored",
+                *(labels.source, n, n_frames),
+            )
         used = partial(_of_frames, index=header.index)
     else:
-        _check_times(labels.source, labels.time, header.time)
+        first, last = labels.time[[0, -1]]
+        check(
+            ((first <= header.time) & (header.time <= last)).any(),
+            labels.source,
+            f"labels from {first:.2f} to {last:.2f} s after the first frame of the video, but "
+            f"frames are used from {header.time[0]:.2f} to {header.time[-1]:.2f} s",
+            "is it of another video, or does the video start at another time?",
+        )
         used = partial(at_times, known=labels.time, wanted=header.time, beyond=np.nan)
     check(
         labels.video_size in (None, header.video.size),
@@ -118,36 +123,8 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> Truth:
     known_2d = np.where(is_found(labels.joints_2d)[..., None], labels.joints_2d, np.nan)
     joints_3d = convert(used(labels.joints_3d), labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
-    return Truth(
-        joints_3d,
-        header.view.to_frame(used(known_2d)),
-        labels.skeleton_2d.joints,
-        header.time,
-    )
-
-
-def _check_frames(labels: Labels, header: FramesHeader) -> None:
-    """Raise an InputError if there is not a row for every frame; warn if the last have none."""
-    n, n_frames = len(labels.joints_3d), header.video.n_frames
-    check_rows(labels.source, n, n_frames, may_end_early=labels.may_end_early)
-    if 0 < n <= header.index[-1]:
-        _log.warning(
-            "%s: labels of %d frames, but the video has %d: only frames with labels are scored",
-            *(labels.source, n, n_frames),
-        )
-
-
-def _check_times(
-    source: str, known: Float[np.ndarray, "F"], wanted: Float[np.ndarray, "T"]
-) -> None:
-    """Raise an InputError if no frame lies between the first and the last label."""
-    check(
-        bool(((known[0] <= wanted) & (wanted <= known[-1])).any()),
-        source,
-        f"labels from {known[0]:.2f} to {known[-1]:.2f} s after the first frame of the video, but "
-        f"frames are used from {wanted[0]:.2f} to {wanted[-1]:.2f} s",
-        "is it of another video, or does the video start at another time?",
-    )
+    joints_2d = header.view.to_frame(used(known_2d))
+    return Truth(joints_3d, joints_2d, labels.skeleton_2d.joints, header.time)
 
 
 def _of_frames(

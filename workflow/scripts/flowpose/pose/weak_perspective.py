@@ -8,7 +8,6 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
-from numpy.typing import DTypeLike
 
 CROP_SIZE = 224
 _NO_SPREAD = 1e-20
@@ -19,8 +18,8 @@ class Crop:
     """The person crop of each frame.
 
     Attributes:
-        scale: (T,) crop px per image px.
-        start: (T, 2) x, y of the crop's middle in the scaled image, px.
+        scale: crop px per image px.
+        start: x, y of the crop's middle in the scaled image, px.
         size: side of the crop that `start` refers to, px (METRO: 224).
     """
 
@@ -35,24 +34,10 @@ class Crop:
         middle = np.array([width / 2, height / 2]) * scale
         return cls(np.full(n_frames, scale), np.tile(middle, (n_frames, 1)))
 
-    def as_array(self) -> Float[np.ndarray, "T 3"]:
-        """Scale, start x and start y of each frame, as stored in a pose file."""
-        return np.column_stack([self.scale, self.start])
-
-    @classmethod
-    def from_array(cls, array: Float[np.ndarray, "T 3"], size: int) -> "Crop":
-        """The inverse of `as_array`."""
-        return cls(array[:, 0], array[:, 1:], size)
-
 
 @dataclass(frozen=True)
 class WeakCamera:
-    """Weak-perspective cameras of person crops, one for each frame.
-
-    Attributes:
-        parameters: s, tx, ty.
-        crop: the crops that they refer to.
-    """
+    """The parameters s, tx, ty of each frame, and the crops that they refer to."""
 
     parameters: Float[np.ndarray, "T 3"]
     crop: Crop
@@ -64,26 +49,16 @@ class WeakCamera:
 
 
 class WeakPerspective:
-    """Projects joints to image pixels, frame by frame with its own crop. docs/reference.md, 4.
-
-    pixel = ((s (X_xy + t) + 1) / 2 * 224 + start - size // 2) / scale, in this order.
-
-    Example:
-        >>> project = WeakPerspective(Crop.whole_image(n_frames=1, width=640, height=480))
-        >>> joints = np.float32([[[0, 0, 0], [0.5, 0, 0], [0.5, 0, 2]]])  # depth does not matter
-        >>> project(joints, np.float32([[1, 0, 0]])).round(3).tolist()
-        [[[320.0, 240.0], [480.0, 240.0], [480.0, 240.0]]]
+    """Projects joints to image px in float32, in the reference's order (docs/reference.md, 4).
 
     Attributes:
-        px_per_unit: image px per unit of s (X_xy + t), for each frame.
+        px_per_unit: (T, 1, 1) image px per unit of s (X_xy + t).
     """
 
-    px_per_unit: Float[np.ndarray, "T 1 1"]
-
-    def __init__(self, crop: Crop, dtype: DTypeLike = np.float32) -> None:
-        self._shift = crop.start.astype(dtype)[:, None]
+    def __init__(self, crop: Crop) -> None:
+        self._shift = crop.start.astype(np.float32)[:, None]
         self._half = crop.size // 2
-        self._inverse_scale = (1 / np.asarray(crop.scale, np.float64)).astype(dtype)[:, None, None]
+        self._inverse_scale = (1 / crop.scale.astype(float)).astype(np.float32)[:, None, None]
         self.px_per_unit = 0.5 * CROP_SIZE * self._inverse_scale
 
     def __call__(
@@ -101,19 +76,7 @@ def fit_weak_perspective(
     weights: Float[np.ndarray, "T J"],
     crop: Crop,
 ) -> Float[np.ndarray, "T 3"]:
-    """Fit the camera of each frame to joints and their pixels, by weighted least squares.
-
-    Returns:
-        (s, tx, ty) of each frame; NaN if fewer than two joints have a weight, or all are at one
-        point.
-
-    Example:
-        >>> crop, camera = Crop.whole_image(1, 640, 480), np.array([[0.8, 0.1, -0.2]])
-        >>> joints = np.random.default_rng(0).normal(size=(1, 14, 3))
-        >>> pixels = WeakPerspective(crop, np.float64)(joints, camera)
-        >>> fit_weak_perspective(joints, pixels, np.ones((1, 14)), crop).round(6).tolist()
-        [[0.8, 0.1, -0.2]]
-    """
+    """s, tx, ty of each frame, by weighted least squares; NaN without two distinct joints."""
     scale, start = crop.scale[:, None, None], crop.start[:, None]
     unit = (pixels * scale - start + crop.size // 2) / (CROP_SIZE / 2) - 1
     weight = np.where(np.isfinite(unit).all(-1), weights, 0.0)[..., None]

@@ -1,4 +1,4 @@
-"""Provenance of a file, in HDF5 files and in the records of jobs."""
+"""How results were made, and whether they or their inputs have changed since."""
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
@@ -76,11 +76,9 @@ def _moved_folders(before: Path, now: Path) -> tuple[str, str]:
 
 
 def problems(records: Iterable[Record]) -> dict[str, str]:
-    """Compare results with the records of the jobs that made them.
+    """The problem of each result that exists, or "".
 
-    Returns:
-        The problem of each result that exists, or "". Deleted inputs are no problem, unless they
-        were results whose own inputs have changed.
+    Deleted inputs are no problem, unless they were results whose own inputs have changed.
     """
     made = {path: record for record in records for path in record.outputs}
     digest = cache(sha256)

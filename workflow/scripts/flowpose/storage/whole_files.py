@@ -119,12 +119,7 @@ def check_zip(path: Path | str) -> None:
 
 @contextmanager
 def damage_named(path: Path | str) -> Iterator[None]:
-    """Replace errors while reading a damaged file by one that names the file.
-
-    Raises:
-        InputError: the file is damaged.
-        FlowposeError: the file cannot be read.
-    """
+    """Name the file in errors of reading: an InputError if damaged, else see `check_readable`."""
     try:
         yield
     except (OSError, RuntimeError, KeyError, ValueError, zipfile.BadZipFile) as error:
