@@ -50,8 +50,6 @@ rule all:
     input:
         rules.all_tables.output,
         rules.summary.output,
-        rules.joints_figure.output,
-        rules.by_action_figure.output if config["human36m"] else [],
         expand(rules.figure.output, sequence=SEQUENCES),
         expand(f"{RESULTS}/{{file}}", sequence=SEQUENCES, file=config["exports"]),
         rules.motions.output if "motion.csv" in config["exports"] else [],

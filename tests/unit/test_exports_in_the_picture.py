@@ -9,9 +9,12 @@ import pytest
 from test_pose_exports import INDEX, files
 
 from flowpose.datasets.flow_files import read_true_flow
-from flowpose.exports import flow_flo, flow_kitti, pose_coco, pose_openpose
 from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.exports.flow_folder import write_flow_folder
+from flowpose.exports.flow_formats import FORMATS, encode_kitti, write_flow_folder
+from flowpose.exports.pose_formats import (
+    write_coco,
+    write_openpose,
+)
 from flowpose.flow.field_file import open_flows, write_flows
 from flowpose.pose.estimates import in_video
 from flowpose.pose.skeletons import METRO_14, convert
@@ -28,7 +31,7 @@ def exported(tmp_path, walk, provenance):
 
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
-    pose_openpose.write(tmp_path / "openpose", exported)
+    write_openpose(tmp_path / "openpose", exported)
     found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video.n_frames)
     assert found.skeleton == BODY_25 and found.numbering == "video"
     # Nobody where the pose was interpolated.
@@ -45,7 +48,7 @@ def test_openpose_is_what_our_reader_reads(tmp_path, exported):
 
 
 def test_coco_has_an_annotation_a_frame(tmp_path, exported):
-    pose_coco.write(tmp_path / "pose.coco.json", exported)
+    write_coco(tmp_path / "pose.coco.json", exported)
     content = json.loads((tmp_path / "pose.coco.json").read_text())
     assert [image["id"] for image in content["images"]] == INDEX.tolist()
     assert {(image["width"], image["height"]) for image in content["images"]} == {(640, 480)}
@@ -74,7 +77,7 @@ def test_coco_has_an_annotation_a_frame(tmp_path, exported):
 def test_no_coco_annotation_has_the_number_0(tmp_path, exported):
     """COCO's evaluation takes that for none."""
     header = replace(exported.header, index=INDEX - 1)
-    pose_coco.write(tmp_path / "pose.coco.json", replace(exported, header=header))
+    write_coco(tmp_path / "pose.coco.json", replace(exported, header=header))
     content = json.loads((tmp_path / "pose.coco.json").read_text())
     ids = {annotation["id"] for annotation in content["annotations"]}
     assert content["images"][0]["id"] == 0 and len(ids) == 5 and min(ids) > 0
@@ -85,7 +88,7 @@ def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
     joints = exported.after.joints_2d
     joints[:2] = [-1, 700]
     joints[0, METRO_14.index["r_wrist"]] = [639.4, -0.4]
-    pose_coco.write(tmp_path / "pose.coco.json", exported)
+    write_coco(tmp_path / "pose.coco.json", exported)
     content = json.loads((tmp_path / "pose.coco.json").read_text())
     assert [a["image_id"] for a in content["annotations"]] == [1, 16, 21, 26]
     first = content["annotations"][0]
@@ -95,7 +98,7 @@ def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
     assert not np.delete(rows, wrist, 0).any()
     assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
 
-    pose_openpose.write(tmp_path / "openpose", exported)
+    write_openpose(tmp_path / "openpose", exported)
     found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video.n_frames)
     assert found.frames.tolist() == [1, 16, 21, 26]
     wrist = BODY_25.index["r_wrist"]
@@ -132,17 +135,17 @@ def read_kitti(path):
     return (np.stack([x, y], -1) - 2**15) / 64
 
 
-READERS = {flow_flo: lambda path: cv2.readOpticalFlow(str(path)), flow_kitti: read_kitti}
+READERS = {"flo": lambda path: cv2.readOpticalFlow(str(path)), "kitti": read_kitti}
 
 
-@pytest.mark.parametrize("writer", READERS, ids=lambda module: module.SUFFIX)
+@pytest.mark.parametrize("writer", READERS)
 def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, writer):
     reader, fields = flows
     folder = tmp_path / "flow"
     folder.mkdir()
     (folder / "of_another_run.flo").touch()
-    write_flow_folder(folder, reader, HEADER, writer.SUFFIX, writer.encode)
-    names = [f"000003_000009{writer.SUFFIX}", f"000009_000015{writer.SUFFIX}"]
+    write_flow_folder(folder, reader, HEADER, *FORMATS[writer])
+    names = [f"000003_000009{FORMATS[writer][0]}", f"000009_000015{FORMATS[writer][0]}"]
     assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == names
     for name, field in zip(names, fields, strict=True):
         np.testing.assert_array_equal(READERS[writer](folder / name), field)
@@ -169,7 +172,7 @@ def test_a_folder_is_known_by_the_names_and_contents_of_its_files(tmp_path):
 def test_kitti_marks_what_it_cannot_hold_as_unknown(tmp_path):
     flow = np.zeros((HEIGHT, WIDTH, 2), np.float32)
     flow[0, 0, 1], flow[0, 1, 0], flow[0, 2] = 512, -513, (-512, 511.98)
-    (tmp_path / "flow.png").write_bytes(flow_kitti.encode(flow))
+    (tmp_path / "flow.png").write_bytes(encode_kitti(flow))
     stored = cv2.imread(str(tmp_path / "flow.png"), cv2.IMREAD_UNCHANGED)
     assert stored.dtype == np.uint16 and np.argwhere(stored[..., 0] == 0).tolist() == [
         [0, 0],

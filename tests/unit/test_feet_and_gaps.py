@@ -8,7 +8,11 @@ from test_pose_bvh import read_back
 from video_files import decode
 from walker import JointFlow
 
-from flowpose.exports import pose_bvh, pose_csv, pose_trc
+from flowpose.exports.pose_bvh import write_bvh
+from flowpose.exports.pose_formats import (
+    write_csv,
+    write_trc,
+)
 from flowpose.method.refine import refine
 from flowpose.motion.measures import measure
 from flowpose.pictures.overlay import write_overlay
@@ -27,7 +31,7 @@ def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path
     markers = pose.markers("pose.trc")
     np.testing.assert_allclose(markers[:, 14:, 1], 0, atol=0.015)
     assert np.ptp(markers[:, AT["l_hip"], 1]) == pytest.approx(0.282, abs=0.002)
-    pose_bvh.write(tmp_path / "pose.bvh", pose)
+    write_bvh(tmp_path / "pose.bvh", pose)
     toe = read_back(tmp_path / "pose.bvh", len(time))["LeftToeBase"]
     np.testing.assert_allclose(toe, markers[:, AT["l_toe"]], atol=1e-4)
 
@@ -49,8 +53,8 @@ def test_feet_and_confidences_are_exchanged_back_with_their_legs():
 def test_legs_below_the_picture_have_no_angles_and_no_markers(tmp_path):
     joints, time = squats(2)
     pose = filmed(joints - joints[:, 2:4].mean(1, keepdims=True) + [0, 1.1, 0], time)
-    for name, module in (("csv", pose_csv), ("trc", pose_trc), ("bvh", pose_bvh)):
-        module.write(tmp_path / name, pose)
+    for name, write in (("csv", write_csv), ("trc", write_trc), ("bvh", write_bvh)):
+        write(tmp_path / name, pose)
     table = pd.read_csv(tmp_path / "csv").groupby("joint").mean()
     assert table["flexion_after_deg"].dropna().index.tolist() == ["l_elbow", "r_elbow"]
     assert table["confidence"][["l_hip", "l_knee", "l_toe"]].tolist() == [1, 0, 0]

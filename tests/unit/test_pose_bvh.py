@@ -9,9 +9,14 @@ import pytest
 from scipy.spatial.transform import Rotation
 from test_pose_exports import HEADER, files
 
-from flowpose.exports import pose_bvh
 from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.exports.rigid_body import BONES, fit_rigid_body, smallest_rotation
+from flowpose.exports.pose_bvh import (
+    BONES,
+    _without_jumps,
+    fit_rigid_body,
+    smallest_rotation,
+    write_bvh,
+)
 from flowpose.pose.skeletons import HIPS, METRO_14
 
 NODES = {bone.joint: bone.name for bone in BONES if bone.joint in METRO_14.index}
@@ -55,7 +60,7 @@ def read_back(path, n=26):
 def write(folder, joints, provenance):
     """Write pose.bvh; its path, and the joints that it should have."""
     path, pose = folder / "pose.bvh", read_exported_pose(*files(folder, joints, provenance))
-    pose_bvh.write(path, pose)
+    write_bvh(path, pose)
     return path, pose.on_ground(path)
 
 
@@ -66,7 +71,7 @@ def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
         read_exported_pose(*files(tmp_path, turned(body), provenance)),
     )
     pose = replace(pose, header=replace(HEADER, index=np.arange(6)))
-    pose_bvh.write(path, pose)
+    write_bvh(path, pose)
     places, expected = read_back(path, 6), pose.on_ground(path)
     for joint, node in NODES.items():
         of_joint = expected[:, METRO_14.index[joint]]
@@ -163,7 +168,7 @@ def test_programs_can_interpolate_each_angle_by_itself(rng):
         second = first * Rotation.from_rotvec(rng.normal(0, 0.02, 3))
         both = Rotation.concatenate([first, second])
         angles = both.as_euler("ZXY", degrees=True, suppress_warnings=True)
-        written = pose_bvh._without_jumps(angles)
+        written = _without_jumps(angles)
         same = Rotation.from_euler("ZXY", written, degrees=True)
         assert (same.inv() * both).magnitude().max() < 1e-6
         assert (

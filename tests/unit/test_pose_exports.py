@@ -9,8 +9,11 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from flowpose.exports import pose_csv, pose_npz
 from flowpose.exports.exported_pose import read_exported_pose
+from flowpose.exports.pose_formats import (
+    write_csv,
+    write_npz,
+)
 from flowpose.npz import read_npz
 from flowpose.pose.joint_angles import joint_angles
 from flowpose.pose.pose_file import Pose, Refined, write_pose
@@ -66,7 +69,7 @@ def test_a_view_gives_back_the_video_px():
 
 
 def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
-    pose_npz.write(tmp_path / "pose.npz", exported)
+    write_npz(tmp_path / "pose.npz", exported)
     found = read_npz(tmp_path / "pose.npz")
     assert tuple(found["joints"]) == METRO_14.joints and found["fps"] == pytest.approx(10)
     np.testing.assert_array_equal(found["frame"], INDEX)
@@ -91,7 +94,7 @@ def test_the_example_of_the_readme_prints_the_angle_of_the_knee(tmp_path, walk, 
         joints[:, METRO_14.index[f"l_{name}"]] = place
     path = tmp_path / "results" / "video" / "my" / "pose.npz"
     path.parent.mkdir(parents=True)
-    pose_npz.write(path, read_exported_pose(*files(tmp_path, joints, provenance, missing=())))
+    write_npz(path, read_exported_pose(*files(tmp_path, joints, provenance, missing=())))
     (code,) = re.findall(r"```python\n(.*?)```", README.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
@@ -100,7 +103,7 @@ def test_the_example_of_the_readme_prints_the_angle_of_the_knee(tmp_path, walk, 
 
 
 def test_csv_has_a_row_a_frame_and_joint(tmp_path, exported, walk):
-    pose_csv.write(tmp_path / "pose.csv", exported)
+    write_csv(tmp_path / "pose.csv", exported)
     table = pd.read_csv(tmp_path / "pose.csv")
     assert len(table) == 6 * 14
     assert table["joint"].tolist() == [*METRO_14.joints] * 6

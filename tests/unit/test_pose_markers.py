@@ -11,8 +11,12 @@ import pytest
 from test_pose_exports import HEADER, INDEX, files
 
 from flowpose.errors import InputError
-from flowpose.exports import pose_bvh, pose_c3d, pose_trc
 from flowpose.exports.exported_pose import read_exported_pose
+from flowpose.exports.pose_bvh import write_bvh
+from flowpose.exports.pose_formats import (
+    write_c3d,
+    write_trc,
+)
 from flowpose.pose.skeletons import HIPS, METRO_14
 
 ANKLE_Y = 0.85
@@ -41,7 +45,7 @@ def on_ground(joints):
 
 def test_trc_is_a_table_below_five_lines(tmp_path, exported, standing):
     path = tmp_path / "pose.trc"
-    pose_trc.write(path, exported)
+    write_trc(path, exported)
     head = [line.split("\t") for line in path.read_text().splitlines()[:6]]
     assert head[0] == ["PathFileType", "4", "(X/Y/Z)", "pose.trc"]
     said = dict(zip(head[1], head[2], strict=True))
@@ -59,7 +63,7 @@ def test_trc_is_a_table_below_five_lines(tmp_path, exported, standing):
 
 
 def test_c3d_is_what_another_library_reads(tmp_path, exported, standing):
-    pose_c3d.write(tmp_path / "pose.c3d", exported)
+    write_c3d(tmp_path / "pose.c3d", exported)
     found = ezc3d.c3d(str(tmp_path / "pose.c3d"))
     points = found["data"]["points"][:3].transpose(2, 1, 0)
     np.testing.assert_allclose(points[::5], 1000 * on_ground(standing), atol=1e-3)
@@ -74,7 +78,7 @@ def test_c3d_is_what_another_library_reads(tmp_path, exported, standing):
 def test_c3d_says_which_joints_are_not_known(tmp_path, exported):
     """By a residual of -1: of a NaN with another, some readers make a point at the origin."""
     exported.after.joints_3d[2, 7] = np.nan
-    pose_c3d.write(tmp_path / "pose.c3d", exported)
+    write_c3d(tmp_path / "pose.c3d", exported)
     data = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]
     with (tmp_path / "pose.c3d").open("rb") as stream, warnings.catch_warnings(action="ignore"):
         by_c3d = [points[:, 3].copy() for _, points, _ in c3d.Reader(stream).read_frames()]
@@ -86,10 +90,10 @@ def test_c3d_says_which_joints_are_not_known(tmp_path, exported):
 
 def test_frames_in_which_nobody_was_seen_have_no_markers(tmp_path, standing, provenance):
     exported = read_exported_pose(*files(tmp_path, standing, provenance, missing=(2,)))
-    pose_c3d.write(tmp_path / "pose.c3d", exported)
+    write_c3d(tmp_path / "pose.c3d", exported)
     residuals = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]["meta_points"]["residuals"][0].T
     assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]
-    pose_trc.write(tmp_path / "pose.trc", exported)
+    write_trc(tmp_path / "pose.trc", exported)
     row = (tmp_path / "pose.trc").read_text().splitlines()[16].split("\t")
     assert row[0] == "11" and row[2:] == [""] * 42
 
@@ -99,7 +103,7 @@ def test_c3d_has_the_motion_at_even_times(tmp_path, exported, standing):
     time, wrist = np.array([0, 0.1, 0.2, 0.3, 0.6, 1.0]), METRO_14.index["r_wrist"]
     exported.after.joints_3d[:, wrist, 1] = -time
     slow = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
-    pose_c3d.write(tmp_path / "pose.c3d", slow)
+    write_c3d(tmp_path / "pose.c3d", slow)
     found = ezc3d.c3d(str(tmp_path / "pose.c3d"))
     height = found["data"]["points"][1, wrist] / 1000
     assert found["parameters"]["POINT"]["RATE"]["value"][0] == pytest.approx(25)
@@ -109,31 +113,31 @@ def test_c3d_has_the_motion_at_even_times(tmp_path, exported, standing):
 def test_more_frames_than_every_reader_of_c3d_counts_are_refused(tmp_path, exported):
     header = dataclasses.replace(HEADER, index=np.append(INDEX[:-1], 2**16 - 1))
     with pytest.raises(InputError, match=r"pose\.c3d: 65535 frames, .* at most 65534 .*pose\.trc"):
-        pose_c3d.write(tmp_path / "pose.c3d", dataclasses.replace(exported, header=header))
+        write_c3d(tmp_path / "pose.c3d", dataclasses.replace(exported, header=header))
 
 
-@pytest.mark.parametrize("module", [pose_bvh, pose_trc, pose_c3d])
-def test_a_video_without_times_is_refused_where_a_rate_is_needed(tmp_path, exported, module):
+@pytest.mark.parametrize("write", [write_bvh, write_trc, write_c3d])
+def test_a_video_without_times_is_refused_where_a_rate_is_needed(tmp_path, exported, write):
     timeless = dataclasses.replace(HEADER, time=np.zeros(6))
     with pytest.raises(InputError, match=r"pose\.x: the video has no times .*pose\.csv"):
-        module.write(tmp_path / "pose.x", dataclasses.replace(exported, header=timeless))
+        write(tmp_path / "pose.x", dataclasses.replace(exported, header=timeless))
 
 
 @pytest.mark.parametrize(
-    ("module", "unknown", "named"),
+    ("write", "unknown", "named"),
     [
-        (pose_trc, slice(None), "r_hip, l_hip, r_ankle, l_ankle"),
-        (pose_c3d, [5, 6], "l_ankle"),
-        (pose_bvh, [5, 6], "l_ankle, r_wrist"),
+        (write_trc, slice(None), "r_hip, l_hip, r_ankle, l_ankle"),
+        (write_c3d, [5, 6], "l_ankle"),
+        (write_bvh, [5, 6], "l_ankle, r_wrist"),
     ],
 )
 def test_joints_that_a_format_needs_are_named_if_they_are_not_known(
-    tmp_path, exported, module, unknown, named
+    tmp_path, exported, write, unknown, named
 ):
     exported.after.joints_3d[:, unknown] = np.nan
     message = rf"pose\.x: the 3D positions of {named} are not known, but needed \(export pose\.csv"
     with pytest.raises(InputError, match=message):
-        module.write(tmp_path / "pose.x", exported)
+        write(tmp_path / "pose.x", exported)
 
 
 def test_trc_has_the_motion_at_the_times_that_it_says(tmp_path, exported):
@@ -141,6 +145,6 @@ def test_trc_has_the_motion_at_the_times_that_it_says(tmp_path, exported):
     time, wrist = HEADER.time + np.array([0, 0.013, 0, 0, 0, 0]), METRO_14.index["r_wrist"]
     exported.after.joints_3d[:, wrist, 1] = -time
     uneven = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
-    pose_trc.write(tmp_path / "pose.trc", uneven)
+    write_trc(tmp_path / "pose.trc", uneven)
     table = pd.read_csv(tmp_path / "pose.trc", sep="\t", skiprows=6, header=None)
     np.testing.assert_allclose(np.diff(table[3 + 3 * wrist]), np.diff(table[1]), atol=1e-5)

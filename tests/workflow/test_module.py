@@ -71,11 +71,11 @@ def test_results_are_current_in_a_module(finished, tmp_path):
     assert run.ok, run.text
     assert project.planned(target=truth) == {}
     # The report of the user's workflow must not have the introduction of flowpose.
-    run = project.snakemake("--report", "report.zip", target="results/toy/joints.png")
+    run = project.snakemake("--report", "report.zip", target="results/toy/summary.tex")
     assert run.ok, run.text
     with zipfile.ZipFile(folder / "report.zip") as archive:
         page = archive.read("report/report.html").decode()
-    assert "Mean error of each joint" in page
+    assert "Mean over the sequences" in page
 
 
 def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):

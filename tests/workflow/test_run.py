@@ -72,7 +72,7 @@ def test_every_stage_explains_itself(finished):
 
 def test_figures_and_report(project):
     picture = project.folder / "results" / "toy" / "Walking 1" / "figure.png"
-    names = ("figure", "joints", "angles", "errors", "losses")
+    names = ("figure", "angles", "errors")
     for name in names:
         assert picture.with_name(f"{name}.png").read_bytes().startswith(b"\x89PNG")
         assert picture.with_name(f"{name}.pdf").read_bytes().startswith(b"%PDF")
@@ -81,11 +81,11 @@ def test_figures_and_report(project):
     with zipfile.ZipFile(project.folder / "results" / "report.zip") as archive:
         inside = archive.namelist()
         page = archive.read("report/report.html").decode()
-    assert sum(name.endswith(".png") for name in inside) == 2 * len(names) + 1
+    assert sum(name.endswith(".png") for name in inside) == 2 * len(names)
     for words in ("flowpose on toy", "raft_small", "How to read it", "Walking 1", "error maps"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.
-    log = project.folder / "results" / "logs" / "toy" / "joints_figure.log"
+    log = picture.parent / "logs" / "figure.log"
     assert len(log.read_text().splitlines()) == 2
     tex = (project.folder / "results" / "toy" / "summary.tex").read_text()
     assert rf"\caption{{toy, flowpose {__version__}, 2 sequences" in tex

@@ -27,7 +27,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
     tables = {"table": 1, "all_tables": 1, "summary": 1}
-    pictures = {"moment": 2, "figure": 2, "joints_figure": 1, "all": 1}
+    pictures = {"moment": 2, "figure": 2, "all": 1}
     jobs = {"truth": 2, "pose_scores": 2, "flow_scores": 6, **tables, **pictures}
     assert run.jobs() == jobs
     table = pd.read_csv(project.folder / "results" / "table.csv")

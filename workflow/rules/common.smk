@@ -405,11 +405,6 @@ def true_flow_of(wildcards):
     return [path_of(wildcards, "true_flow.h5")] if known else []
 
 
-def pose_writer(wildcards):
-    """The module that exports a format of poses: pose_coco for coco.json."""
-    return f"pose_{wildcards.format.partition('.')[0]}"
-
-
 def has_height(wildcards):
     """A parameter function: whether the pose is scaled to the person's height."""
     return refinement(wildcards).get("height") is not None

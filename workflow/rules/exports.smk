@@ -15,10 +15,7 @@ rule pose_export:
     conda:
         ENVIRONMENT
     params:
-        writer=pose_writer,
-        code=lambda wildcards: code_digest(
-            "export_pose.py", f"flowpose.exports.{pose_writer(wildcards)}"
-        ),
+        code=code_digest("export_pose.py"),
     script:
         "../scripts/export_pose.py"
 
@@ -35,8 +32,7 @@ rule openpose_export:
     conda:
         ENVIRONMENT
     params:
-        writer="pose_openpose",
-        code=code_digest("export_pose.py", "flowpose.exports.pose_openpose"),
+        code=code_digest("export_pose.py"),
     script:
         "../scripts/export_pose.py"
 
@@ -56,9 +52,6 @@ rule flow_export:
     conda:
         ENVIRONMENT
     params:
-        writer="flow_{format}",
-        code=lambda wildcards: code_digest(
-            "export_flow.py", f"flowpose.exports.flow_{wildcards.format}"
-        ),
+        code=code_digest("export_flow.py"),
     script:
         "../scripts/export_flow.py"

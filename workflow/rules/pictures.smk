@@ -24,15 +24,13 @@ rule moment:
 # The pictures of a sequence, and what each shows.
 PICTURES = {
     "figure": "what changed",
-    "joints": "joints over time",
     "angles": "joint angles over time",
     "errors": "error maps",
-    "losses": "losses",
 }
 
 
 rule figure:
-    """What the method did to a sequence, in five pictures."""
+    """What the method did to a sequence, in three pictures."""
     input:
         truth=f"{RESULTS}/truth.h5",
         poses=first_and_last(pose_of),
@@ -58,57 +56,6 @@ rule figure:
         code=code_digest("draw_figure.py"),
     script:
         "../scripts/draw_figure.py"
-
-
-rule joints_figure:
-    """The errors of each joint, before and after, over all sequences."""
-    input:
-        poses=rules.table.input.poses,
-        flows=rules.table.input.flows,
-    output:
-        png=report(
-            f"{TABLES}/joints.png",
-            caption="../report/joint_bars.rst",
-            category="Data set",
-            labels={"shows": "errors by joint"},
-        ),
-        pdf=f"{TABLES}/joints.pdf",
-    log:
-        f"{FOLDER}/logs/{DATASET}/joints_figure.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        dataset=DATASET,
-        sequences=list(SEQUENCES),
-        earlier=EARLIER_SCORES,
-        code=code_digest("draw_joints.py"),
-    script:
-        "../scripts/draw_joints.py"
-
-
-rule by_action_figure:
-    """Human3.6M's table by action as a picture."""
-    input:
-        f"{TABLES}/by_action.csv",
-    output:
-        png=report(
-            f"{TABLES}/by_action.png",
-            caption="../report/by_action.rst",
-            category="Data set",
-            labels={"shows": "errors by action"},
-        ),
-        pdf=f"{TABLES}/by_action.pdf",
-    log:
-        f"{FOLDER}/logs/{DATASET}/by_action_figure.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        dataset=DATASET,
-        code=code_digest("draw_by_action.py"),
-    script:
-        "../scripts/draw_by_action.py"
 
 
 rule small_frames:

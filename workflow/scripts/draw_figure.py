@@ -8,8 +8,6 @@ from flowpose.exports.exported_pose import read_exported_pose
 from flowpose.pictures.angle_curves import draw_angle_curves
 from flowpose.pictures.drawing import name_pair
 from flowpose.pictures.error_maps import draw_error_maps
-from flowpose.pictures.joint_curves import draw_joint_curves
-from flowpose.pictures.loss_curves import draw_losses
 from flowpose.pictures.moment_file import read_moment
 from flowpose.pictures.sequence_figure import draw_figure
 from flowpose.pose.truth_file import read_truth
@@ -25,9 +23,7 @@ with job(snakemake):
     pose = read_exported_pose(snakemake.input.poses[0], snakemake.input.poses[-1])
     truth = read_truth(snakemake.input.truth).joints_3d
     draw_figure(moment, scores, pose.header, *files["figure"], title=title)
-    draw_joint_curves(scores, pose.header.time, *files["joints"], title=title)
     draw_angle_curves(pose, truth, *files["angles"], title=title, cycles=len(scores.flows) - 1)
-    draw_losses(moment.losses, *files["losses"], title=title)
     draw_error_maps(
         moment, *files["errors"], title=f"{title}: {name_pair(pose.header, moment.pair)}"
     )

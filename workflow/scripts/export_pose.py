@@ -1,11 +1,21 @@
 """Rule pose_export: the pose before and after the method in a format of other tools."""
 
-from importlib import import_module
+from pathlib import Path
 
 from jobs import job
+from flowpose.exports import pose_bvh, pose_formats
 from flowpose.exports.exported_pose import read_exported_pose
 
+WRITERS = {
+    "pose.npz": pose_formats.write_npz,
+    "pose.csv": pose_formats.write_csv,
+    "pose.bvh": pose_bvh.write_bvh,
+    "pose.trc": pose_formats.write_trc,
+    "pose.c3d": pose_formats.write_c3d,
+    "pose.coco.json": pose_formats.write_coco,
+    "openpose": pose_formats.write_openpose,
+}
+
 with job(snakemake):
-    pose = read_exported_pose(snakemake.input.before, snakemake.input.after)
-    # By name, so that a file depends only on the code of its own format.
-    import_module(f"flowpose.exports.{snakemake.params.writer}").write(snakemake.output[0], pose)
+    path = Path(snakemake.output[0])
+    WRITERS[path.name](path, read_exported_pose(snakemake.input.before, snakemake.input.after))

@@ -26,15 +26,10 @@ _HIPS_AND_ANKLES = ("r_hip", "l_hip", "r_ankle", "l_ankle")
 
 @dataclass(frozen=True)
 class PlacedPose:
-    """A pose in space and in the image of the video. Its joints are METRO_14, or WITH_FEET.
+    """A pose in space and in the image of the video. Its joints are METRO_14, or WITH_FEET."""
 
-    Attributes:
-        joints_3d: in front of the camera, m; x is right, y down, z forward.
-        joints_2d: the same joints, px of the video.
-    """
-
-    joints_3d: Float[np.ndarray, "T J 3"]
-    joints_2d: Float[np.ndarray, "T J 2"]
+    joints_3d: Float[np.ndarray, "T J 3"]  # m; x is right, y down, z away from the camera
+    joints_2d: Float[np.ndarray, "T J 2"]  # px of the video
 
     @classmethod
     def of(cls, pose: Pose, header: FramesHeader) -> "PlacedPose":
@@ -52,9 +47,6 @@ class ExportedPose:
     """The pose of a sequence before and after the method.
 
     Attributes:
-        header: the frames and the video.
-        before: the estimate.
-        after: the refined pose.
         estimated: false for frames without an estimate, in which the pose is interpolated.
         confidence: of the detector, 0 to 1; NaN for joints that it does not have. It is 0 outside
             of the image, and in frames without an estimate.
@@ -108,12 +100,8 @@ class ExportedPose:
     ) -> Float[np.ndarray, "F J 3"]:
         """The refined joints on the ground, m, y up, at `even_times`.
 
-        Args:
-            path: the file that is written, for messages.
-            needed: joints without which it cannot be written.
-
         Raises:
-            InputError: one of these is not known, or the frames have no times.
+            InputError: a joint that the file `path` needs is not known, or there are no times.
         """
         joints, time = self.after.joints_3d.astype(np.float64), self.header.time
         known = np.isfinite(joints)
@@ -129,15 +117,7 @@ class ExportedPose:
 
 
 def read_exported_pose(before: Path | str, after: Path | str) -> ExportedPose:
-    """Read the pose to export from two pose files.
-
-    Args:
-        before: pose_0.h5, which also has the frames' header.
-        after: the last pose_k.h5.
-
-    Raises:
-        InputError: a file is missing or damaged.
-    """
+    """Read pose_0.h5, which also has the frames' header, and the last pose_k.h5."""
     return exported_pose(read_pose(before), read_pose(after), read_header(before))
 
 
@@ -154,10 +134,8 @@ def in_the_picture(
     points: Float[np.ndarray, "T J 2"], header: FramesHeader
 ) -> Float[np.ndarray, "T J 2"]:
     """Points in px of the video; NaN outside of the image."""
-    inside = ((points >= -0.5) & (points <= np.array(header.video.size) - 0.5)).all(
-        -1, keepdims=True
-    )
-    return np.where(inside, points, np.nan)
+    inside = (points >= -0.5) & (points <= np.array(header.video.size) - 0.5)
+    return np.where(inside.all(-1, keepdims=True), points, np.nan)
 
 
 def video_rate(header: FramesHeader, path: Path | str) -> float:

@@ -18,7 +18,6 @@ from flowpose.pictures.drawing import (
     label_seconds,
     save,
 )
-from flowpose.pictures.joint_curves import name_of
 from flowpose.pictures.palette import COLOURS, after_cycles
 from flowpose.pose.joint_angles import angle_differences, joint_angles, without_jumps
 from flowpose.pose.skeletons import METRO_14
@@ -103,7 +102,7 @@ def draw_angle(axes: Axes, curves: Mapping[str, Float[np.ndarray, "T"]]) -> None
 
 def _title(angle: str, joint: str) -> str:
     """An angle for people, such as "right knee: flexion"."""
-    part = name_of(joint).replace("neck", "trunk")
+    part = joint.replace("l_", "left ").replace("r_", "right ").replace("neck", "trunk")
     angle = "dorsiflexion" if "ankle" in joint else angle
     condition = " (if the camera is level)" if angle.startswith("lean") else ""
     return f"{part}: {angle.replace('_', ' ')}{condition}"
