@@ -35,7 +35,7 @@ def flow_scores(epe):
     scores = {}
     for metric in FLOW_METRICS:
         values = known.get(metric.name, unknown)
-        scores[metric.name] = Scores(values, np.isfinite(values), metric.unit)
+        scores[metric.name] = Scores(values, np.isfinite(values))
     return scores
 
 
@@ -60,7 +60,7 @@ def content_of(folder, joints, true, provenance, *, missing=()) -> PageContent:
     epe = np.where(np.isfinite(np.diff(true_2d, axis=0)).all(-1), EPE, np.nan)
     flows = [flow_scores(epe), flow_scores(epe / 2)]
     for of in flows if np.isnan(epe).all() else ():
-        of["pose_flow_px"] = Scores(EPE, np.full(EPE.shape, True), "px")
+        of["pose_flow_px"] = Scores(EPE, np.full(EPE.shape, True))
     frames = [np.full((HEIGHT, WIDTH, 3), grey, np.uint8) for grey in GREYS]
     return PageContent(
         'walk <b>&"1"</b>',

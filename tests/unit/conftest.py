@@ -125,8 +125,8 @@ def score_files(tmp_path, provenance):
                 of_metric = mean.get(metric.name, np.nan) if isinstance(mean, dict) else mean
                 # A single value, or one for each frame.
                 values = np.where(valid, np.reshape(of_metric, (-1, 1)), 1e6)
-                scores = Scores(values, valid & np.isfinite(values), metric.unit)
-                add_scores(group, metric.name, scores, METRO_14.joints, axes=("frame", "joint"))
+                scores = Scores(values, valid & np.isfinite(values))
+                add_scores(group, metric, scores, METRO_14.joints, axes=("frame", "joint"))
 
         files = ScoreFiles(
             tmp_path / name / "pose_scores.h5",

@@ -5,20 +5,22 @@ import pandas as pd
 import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
+from scipy.stats import t
 
 from flowpose.errors import InputError
 from flowpose.evaluation.mean_tables import (
     MAIN_METRICS,
+    WITHOUT_TRUTH,
     VariantScores,
     collect_ablation,
     write_ablation,
 )
 from flowpose.evaluation.paper_table import latex_table
+from flowpose.evaluation.sequence_scores import BY_NAME
 from flowpose.pictures.ablation_figure import _draw_metric, read_ablation
 
-METRICS = {metric.name: metric for metric in MAIN_METRICS if not metric.instead_of}
+WITH_TRUTH = [metric.name for metric in MAIN_METRICS if metric.name not in WITHOUT_TRUTH]
 ENDS = ("_low", "_high", "_difference")
-WITHOUT_TRUTH = {metric.name: metric for metric in MAIN_METRICS if metric.instead_of}
 
 
 def of_cycle(files, cycle):
@@ -63,7 +65,7 @@ def test_means_are_over_sequences_and_differences_on_the_same_frames(variants):
     table = collect_ablation(found).set_index("variant")
     assert list(table.index) == ["as estimated", "with flow_1", "worse"]
     assert list(table["n_sequences"]) == [3] * 3 and list(table["n_frames"]) == [80] * 3
-    for name in METRICS:
+    for name in WITH_TRUTH:
         np.testing.assert_allclose(table[name], means, rtol=1e-12)
         assert (table[f"{name}_low"] < table[name]).all()
         assert (table[f"{name}_high"] > table[name]).all()
@@ -97,6 +99,16 @@ def test_a_difference_due_to_one_sequence_has_a_wide_interval(score_files):
     assert mean == pytest.approx(-3) and low < -3 and high > 0
 
 
+def test_the_interval_is_students_over_the_sequences_that_are_known(score_files, rng):
+    changes = rng.normal(7, 2, 6)
+    bounds = t.interval(0.95, 5, loc=changes.mean(), scale=changes.std(ddof=1) / np.sqrt(6))
+    assert difference(score_files, [*changes, np.nan]) == pytest.approx([changes.mean(), *bounds])
+
+
+def test_two_sequences_have_a_mean_but_no_interval(score_files):
+    np.testing.assert_array_equal(difference(score_files, [1, np.nan, 3]), [2, np.nan, np.nan])
+
+
 def test_without_any_truth_the_table_has_what_takes_none(score_files, tmp_path, rng):
     """Of bones there is one value a sequence: a mean, but no interval."""
     values = rng.normal(10, 1, 12)
@@ -116,7 +128,7 @@ def test_without_any_truth_the_table_has_what_takes_none(score_files, tmp_path, 
     }
     assert table.loc[1, "pose_flow_px_difference"] == pytest.approx(-2)
     paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
-    write_ablation(table, "mine", *paths)
+    write_ablation(table, "mine", paths)
     lines = paths[1].read_text().splitlines()
     rows = [[cell.strip() for cell in line.split("|")] for line in lines if "|" in line]
     bones = rows[0].index("Bone variation (mm)")
@@ -128,7 +140,7 @@ def test_without_any_truth_the_table_has_what_takes_none(score_files, tmp_path, 
     again = read_ablation(paths[0])
     assert np.isnan(again.loc[1, "bone_sd_mm_low"])
     axes = Figure().subplots()
-    _draw_metric(axes, again, WITHOUT_TRUTH["bone_sd_mm"], ["#000000"] * 2)
+    _draw_metric(axes, again, BY_NAME["bone_sd_mm"], ["#000000"] * 2)
     dots = [line for line in axes.lines if line.get_marker() == "o"]
     assert [dot.get_xdata()[0] for dot in dots] == [5, 3]
     assert to_hex(dots[1].get_markerfacecolor()) == "#ffffff"
@@ -146,7 +158,7 @@ def written(variants, tmp_path):
     found, means = variants
     paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
     table = collect_ablation(found)
-    write_ablation(table, "my_data", *paths)
+    write_ablation(table, "my_data", paths)
     return *paths, table, means
 
 
@@ -191,7 +203,7 @@ def test_the_picture_shows_means_intervals_and_what_differs(written):
     table.loc[1, "mpjpe_mm_difference_high"] = 0.5
     axes = Figure().subplots()
     colours = ["#000000", "#ff0000", "#00ff00"]
-    _draw_metric(axes, table, METRICS["mpjpe_mm"], colours)
+    _draw_metric(axes, table, BY_NAME["mpjpe_mm"], colours)
     dots = [line for line in axes.lines if line.get_marker() == "o"]
     assert [dot.get_xdata()[0] for dot in dots] == table["mpjpe_mm"].tolist()
     assert [dot.get_ydata()[0] for dot in dots] == [0, 1, 2]

@@ -5,10 +5,10 @@ import pytest
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.mean_tables import collect_by_action, write_by_action
 from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.sequence_scores import METRICS
+from flowpose.evaluation.sequence_scores import METRICS, REPLACES
 
 # All are known here: what stands in for others has no row.
-SHOWN = [metric for metric in METRICS if not metric.spare]
+SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]
 ACTIVITIES = {"walk": "Walking", "walk 1": "Walking", "sit": "Sitting", "fall": "Falling"}
 ORDER = ("Falling", "Sitting", "Standing", "Walking")
 
@@ -46,13 +46,13 @@ def test_an_activity_that_is_not_known_has_an_empty_cell(score_files, tmp_path):
     assert set(table["metric"]) == poses | flows - {"pose_flow_height_percent"}
     assert set(table["metric"][table["Walking"].isna()]) == poses
     paths = [tmp_path / f"by_action.{kind}" for kind in ("csv", "md", "tex")]
-    write_by_action(table, "h36m", *paths)
+    write_by_action(table, "h36m", paths)
     assert not any("nan" in path.read_text().lower() for path in paths)
 
 
 def test_files_have_headings_and_digits_of_the_metrics(table, tmp_path):
     csv, markdown, latex = (tmp_path / f"by_action.{kind}" for kind in ("csv", "md", "tex"))
-    write_by_action(table, "h36m", csv, markdown, latex)
+    write_by_action(table, "h36m", (csv, markdown, latex))
     pd.testing.assert_frame_equal(pd.read_csv(csv), table, check_dtype=False)
     lines = markdown.read_text().splitlines()
     rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]

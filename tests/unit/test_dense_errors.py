@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from flowpose.evaluation.flow_metrics import REGIONS, dense_errors, regions
+from flowpose.evaluation.flow_metrics import dense_scores, regions
 from flowpose.flow.true_flow_file import TrueField
 
 HEIGHT, WIDTH = 120, 90
@@ -21,12 +21,12 @@ def still(person, occluded=None):
 
 def errors_of(flows, fields):
     """The errors that are known, by name."""
-    return {name: s.mean() for name, s in dense_errors(flows, fields).items() if s.valid.all()}
+    return {name: s.mean() for name, s in dense_scores(flows, fields).items() if s.valid.all()}
 
 
 def test_the_border_is_two_percent_of_the_height_on_both_sides(person):
     found = regions(still(person, occluded=person))
-    assert list(found) == list(REGIONS)
+    assert list(found) == ["everywhere", "person", "background", "border", "matched", "unmatched"]
     border = found["border"]
     # Along a row and a column through the middle of the box.
     assert np.flatnonzero(border[60]).tolist() == [28, 29, 30, 31, 58, 59, 60, 61]
@@ -54,10 +54,10 @@ def test_each_region_has_the_mean_of_its_pixels(person):
     field.flow[:40] = np.nan
     errors = errors_of([flow], [field])
     share = person[40:].mean()
-    assert errors["person"] == 3 and errors["background"] == 1
-    assert errors["everywhere"] == pytest.approx(3 * share + 1 - share)
+    assert errors["epe_person_px"] == 3 and errors["epe_background_px"] == 1
+    assert errors["epe_everywhere_px"] == pytest.approx(3 * share + 1 - share)
     # 2 px on each side, but for the corners.
-    assert errors["border"] == pytest.approx(2, abs=0.05)
+    assert errors["epe_border_px"] == pytest.approx(2, abs=0.05)
 
 
 def test_pixels_count_equally_in_all_pairs(person):
@@ -69,15 +69,15 @@ def test_pixels_count_equally_in_all_pairs(person):
     flows = np.stack([np.full((HEIGHT, WIDTH, 2), (0, px), np.float32) for px in (1, 5, 99, 2)])
     fields = [still(person), still(smaller), unknown, still(np.zeros_like(person))]
     errors = errors_of(flows, fields)
-    assert errors["person"] == pytest.approx((3 * 1 + 1 * 5) / 4)
-    assert errors["everywhere"] == pytest.approx((1 + 5 + 2) / 3)
+    assert errors["epe_person_px"] == pytest.approx((3 * 1 + 1 * 5) / 4)
+    assert errors["epe_everywhere_px"] == pytest.approx((1 + 5 + 2) / 3)
 
 
 def test_matched_pixels_are_those_that_the_next_frame_shows(person):
     flow = np.where(person[..., None], np.float32([0, 3]), np.float32([1, 0]))
     errors = errors_of([flow], [still(None, occluded=person)])
-    assert errors["matched"] == 1 and errors["unmatched"] == 3
-    assert "person" not in errors
+    assert errors["epe_matched_px"] == 1 and errors["epe_unmatched_px"] == 3
+    assert "epe_person_px" not in errors
 
 
 def test_rates_of_small_errors_and_of_outliers():
@@ -85,16 +85,35 @@ def test_rates_of_small_errors_and_of_outliers():
     truth = np.full((1, 5, 2), (100, 0), np.float32)
     flow = truth + np.float32([0.5, 1, 2.9, 4, 6])[None, :, None] * np.float32([0, 1])
     errors = errors_of([flow], [TrueField(truth, None)])
-    rates = {name: errors[name] for name in ("below_1", "below_3", "below_5", "outliers")}
-    assert rates == {"below_1": 20, "below_3": 60, "below_5": 80, "outliers": 20}
+    rates = {
+        name: errors[name]
+        for name in (
+            "epe_below_1_percent",
+            "epe_below_3_percent",
+            "epe_below_5_percent",
+            "fl_percent",
+        )
+    }
+    assert rates == {
+        "epe_below_1_percent": 20,
+        "epe_below_3_percent": 60,
+        "epe_below_5_percent": 80,
+        "fl_percent": 20,
+    }
     slower = TrueField(truth - np.float32([50, 0]), None)
-    assert errors_of([flow - np.float32([50, 0])], [slower])["outliers"] == 40
+    assert errors_of([flow - np.float32([50, 0])], [slower])["fl_percent"] == 40
 
 
 def test_without_masks_only_all_pixels_are_measured(person):
     errors = errors_of(np.ones((1, HEIGHT, WIDTH, 2), np.float32), [still(None)])
-    assert errors["everywhere"] == pytest.approx(np.sqrt(2))
-    assert list(errors) == ["everywhere", "below_1", "below_3", "below_5", "outliers"]
+    assert errors["epe_everywhere_px"] == pytest.approx(np.sqrt(2))
+    assert list(errors) == [
+        "epe_everywhere_px",
+        "epe_below_1_percent",
+        "epe_below_3_percent",
+        "epe_below_5_percent",
+        "fl_percent",
+    ]
 
 
 def test_without_a_true_flow_nothing_is_known(person):

@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from flowpose.evaluation.flow_metrics import FLOW_METRICS, compare_flow
-from flowpose.evaluation.metric import PoseComparison, Scores, masked_mean
-from flowpose.evaluation.pose_metrics import POSE_METRICS
+from flowpose.evaluation.flow_metrics import FLOW_METRICS, dense_scores, joint_scores
+from flowpose.evaluation.metric import Scores, masked_mean
+from flowpose.evaluation.pose_metrics import POSE_METRICS, plausibility_scores, scores_2d, scores_3d
 from flowpose.evaluation.sequence_scores import METRICS
 from flowpose.flow.true_flow_file import TrueField
 
@@ -31,18 +31,13 @@ def glide(body):
 
 
 def pose_scores(metric, pose, pose_2d, true, true_2d, known):
-    compared = PoseComparison(
-        predicted=pose,
-        estimated=known,
-        true=true,
-        known=known,
-        predicted_2d=pose_2d,
-        true_2d=true_2d,
-        known_2d=known,
-        detections=true_2d,
-        time=np.arange(T) / FPS,
-    )
-    return metric.score(compared)
+    time = np.arange(T) / FPS
+    scores = scores_3d(pose, known, true, time) | scores_2d(pose_2d, true_2d, true_2d)
+    return (scores | plausibility_scores(pose, known, time))[metric.name]
+
+
+def flow_scores(metric, flows, joints, fields):
+    return (joint_scores(flows, joints, joints, None) | dense_scores(flows, fields))[metric.name]
 
 
 def true_field(known, height, width):
@@ -62,7 +57,7 @@ def scored(glide, joints_2d):
             return pose_scores(metric, glide, joints_2d, true, true_2d, known)
         flows = np.tile(np.float32([2, 1]), (T - 1, HEIGHT, WIDTH, 1))
         fields = [true_field(known[t : t + 2].any(1).all(), HEIGHT, WIDTH) for t in range(T - 1)]
-        return metric.score(compare_flow(flows, true_2d, true_2d, fields))
+        return flow_scores(metric, flows, true_2d, fields)
 
     return run
 
@@ -76,7 +71,6 @@ def test_a_perfect_estimate_has_the_best_value(metric, scored):
         values, valid = values[:, JOINTS[metric.name]], valid[:, JOINTS[metric.name]]
     assert valid.all() and len(values) == (T - metric.span + 1 if metric.span else 1)
     np.testing.assert_allclose(values, BEST[metric.better], atol=1e-9)
-    assert scores.unit == metric.unit
 
 
 @pytest.mark.parametrize("metric", [m for m in METRICS if m.span], ids=lambda metric: metric.name)
@@ -108,8 +102,7 @@ def test_a_wrong_estimate_has_a_worse_value(metric, walk, joints_2d, rng):
         # Off by more than any rate of errors allows.
         flows = np.full((T - 1, HEIGHT, WIDTH, 2), 10, np.float32)
         fields = [true_field(True, HEIGHT, WIDTH)] * (T - 1)
-        compared = compare_flow(flows, joints_2d, joints_2d, fields)
-        scores = metric.score(compared)
+        scores = flow_scores(metric, flows, joints_2d, fields)
     better = {"lower": -1, "higher": 1}[metric.better]
     assert better * scores.mean() < better * BEST[metric.better] - 0.5
 
@@ -128,8 +121,8 @@ def test_mean_is_over_valid_entries():
 
 def test_means_leave_out_what_is_not_valid():
     values = np.array([[1.0, 3], [np.nan, 8], [np.nan, np.nan]])
-    scores = Scores(values, np.isfinite(values), "px")
+    scores = Scores(values, np.isfinite(values))
     assert scores.mean() == 4
     np.testing.assert_array_equal(scores.frame_means(), [2, 8, np.nan])
-    of_frames = Scores(values[:, 0], np.isfinite(values[:, 0]), "px")
+    of_frames = Scores(values[:, 0], np.isfinite(values[:, 0]))
     np.testing.assert_array_equal(of_frames.frame_means(), [1, np.nan, np.nan])

@@ -6,17 +6,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
 
-from flowpose.evaluation.metric import PoseComparison, consecutive, root_relative
+from flowpose.evaluation.metric import consecutive, root_relative
 from flowpose.evaluation.pose_metrics import (
     POSE_METRICS,
-    TRUTHLESS_METRICS,
-    acceleration_errors,
     aligned_joint_errors,
-    correct_joints,
-    correct_shares,
     joint_errors,
-    motion_errors,
+    plausibility_scores,
     scaled_joint_errors,
+    scores_2d,
+    scores_3d,
 )
 from flowpose.pose.skeletons import METRO_14
 
@@ -159,13 +157,13 @@ def test_a_single_valid_joint_is_aligned_with_itself(body):
 
 def test_acceleration_error_of_a_constant_difference_in_velocity_is_zero(walk):
     drift = np.arange(6)[:, None, None] * np.random.default_rng(0).normal(size=(14, 3))
-    assert acceleration_errors(walk + drift, walk, np.arange(6.0)).max() < 1e-9
+    assert scored(walk + drift, walk)["accel_mm"].values.max() < 1e-9
 
 
 def test_acceleration_error_is_the_second_difference(walk):
     predicted = walk.copy()
     predicted[:, 13, 0] += 0.004 * np.arange(6) ** 2
-    errors = acceleration_errors(predicted, walk, np.arange(6.0))
+    errors = scored(predicted, walk)["accel_mm"].values
     assert errors.shape == (4, 14)
     np.testing.assert_allclose(errors[:, 13], 8)
     np.testing.assert_allclose(errors[:, :13], 0, atol=1e-9)
@@ -184,7 +182,9 @@ def test_a_joint_is_correct_up_to_150_mm_from_the_truth(distance, value):
     predicted[1, 13, 1] = distance
     expected = np.full((2, 14), 100.0)
     expected[1, 13] = value
-    np.testing.assert_array_equal(correct_joints(predicted + [1, 2, 3], true + 5), expected)
+    np.testing.assert_array_equal(
+        scored(predicted + [1, 2, 3], true + 5)["pck_150_percent"].values, expected
+    )
 
 
 @pytest.mark.parametrize(
@@ -194,7 +194,7 @@ def test_a_joint_is_correct_up_to_150_mm_from_the_truth(distance, value):
 def test_a_joint_is_correct_at_so_many_of_31_thresholds(distance, share):
     true, predicted = np.zeros((1, 14, 3)), np.zeros((1, 14, 3))
     predicted[0, 13, 2] = distance
-    shares = correct_shares(predicted, true)
+    shares = scored(predicted, true)["auc_150_percent"].values
     assert shares[0, 13] == pytest.approx(100 * share / 31)
     assert (shares[0, :13] == 100).all()
 
@@ -203,18 +203,20 @@ def test_auc_is_the_mean_of_pck_over_thresholds(walk, rng):
     predicted = walk + rng.normal(0, 0.05, walk.shape)
     errors = joint_errors(predicted, walk)
     pck = [100 * (errors <= threshold).mean() for threshold in range(0, 151, 5)]
-    assert correct_shares(predicted, walk).mean() == pytest.approx(np.mean(pck))
+    assert scored(predicted, walk)["auc_150_percent"].values.mean() == pytest.approx(np.mean(pck))
     assert 20 < np.mean(pck) < 80
 
 
 def test_the_motion_error_ignores_constant_offsets(rng):
     true = rng.uniform(0, 200, (6, 14, 2))
     predicted = true + rng.normal(0, 20, (14, 2))
-    assert motion_errors(predicted, true).max() < 1e-9
+    assert scores_2d(predicted, true, true)["motion_px"].values.max() < 1e-9
     predicted[3:, 5] += [3, -4]
     expected = np.zeros((5, 14))
     expected[2, 5] = 5
-    np.testing.assert_allclose(motion_errors(predicted, true), expected, atol=1e-9)
+    np.testing.assert_allclose(
+        scores_2d(predicted, true, true)["motion_px"].values, expected, atol=1e-9
+    )
 
 
 def scored(predicted, true, estimated=True, fps=10.0, time=None):
@@ -226,19 +228,14 @@ def scored(predicted, true, estimated=True, fps=10.0, time=None):
     if time is None:
         time = np.arange(n) / fps if fps else np.zeros(n)
     estimated = np.full((n, 14), True) & estimated
-    known = np.isfinite(true).all(-1) & estimated
-    compared = PoseComparison(
-        predicted=predicted,
-        estimated=estimated,
-        true=true,
-        known=known,
-        predicted_2d=predicted[..., :2],
-        true_2d=true[..., :2],
-        known_2d=known,
-        detections=true[..., :2],
-        time=time,
-    )
-    return {metric.name: metric.score(compared) for metric in POSE_METRICS}
+    scores = scores_3d(predicted, estimated, true, time)
+    scores |= scores_2d(predicted[..., :2], true[..., :2], true[..., :2])
+    return scores | plausibility_scores(predicted, estimated, time)
+
+
+def test_the_path_error_ignores_a_constant_offset(walk):
+    farther = walk[:2] + [[[0, 0, 3.0]], [[0, 0, 3.1]]]
+    np.testing.assert_allclose(scored(farther, walk[:2])["path_mm"].values, 50)
 
 
 def test_acceleration_in_m_s2_does_not_depend_on_the_frame_rate(walk):
@@ -287,7 +284,9 @@ def test_an_unknown_joint_counts_nowhere(walk, where):
     of_all = scored(predicted, true, np.isfinite(predicted).all(-1))
     for metric in POSE_METRICS:
         # What no truth takes is known without, and that of a bone is one of all frames.
-        if metric.span is None or (metric in TRUTHLESS_METRICS[1:] and where == "truth"):
+        if metric.span is None or (
+            metric.name in ("pose_accel_m_s2", "pose_jerk_m_s3") and where == "truth"
+        ):
             continue
         # The head has no flexion, and is not needed for that of others.
         if metric.name == "flexion_deg":

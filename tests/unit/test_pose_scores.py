@@ -4,8 +4,8 @@ from far_poses import far_pose
 
 from flowpose.errors import InputError
 from flowpose.evaluation.metric import read_scores
-from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.pose_scores import used_detections, write_pose_scores
+from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
+from flowpose.evaluation.pose_scores import read_marks, used_detections, write_pose_scores
 from flowpose.pose.pose_file import Keypoints, Repairs
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.pose.truth_file import Truth
@@ -51,7 +51,7 @@ def test_every_pose_has_all_scores(tmp_path, truth, written):
         assert stage_files.joint_names(h5["pose_0"], "mpjpe_mm") == METRO_14.joints
         assert stage_files.read(h5["pose_1"], "repaired").tolist() == [True] + [False] * 5
         assert stage_files.read(h5["pose_1"], "masked").tolist() == [False] * 2 + [True] * 4
-    assert second["accel_m_s2"].unit == "m/s²"
+        assert stage_files.text(h5["pose_1/accel_m_s2"], "unit") == "m/s²"
     np.testing.assert_allclose(
         second["accel_m_s2"].values, second["accel_mm"].values / 1000 * 10**2, atol=1e-9
     )
@@ -151,3 +151,15 @@ def test_detections_are_used_as_the_repair_left_them(rng):
     assert np.argwhere(np.isnan(used[..., 0])).tolist() == [[3, 7], [4, 2], [5, 3]]
     points[4, 2] = np.nan
     np.testing.assert_array_equal(used_detections(Keypoints(points, sure), None), points)
+
+
+def test_marks_are_those_of_the_file_and_of_frames(tmp_path, provenance):
+    """A mark of joints is one of their frame; what the file does not say, no frame has."""
+    joints = np.zeros((5, 14), bool)
+    joints[[1, 3], 4] = True
+    with stage_files.create(tmp_path / "pose_1.h5", provenance) as h5:
+        stage_files.add(h5, "repaired", joints, axes="frame joint")
+    marks = read_marks(tmp_path / "pose_1.h5", 5)
+    assert list(marks) == list(MARKS)
+    assert marks["repaired"].tolist() == [False, True, False, True, False]
+    assert not marks["masked"].any() and marks["masked"].shape == (5,)

@@ -78,12 +78,12 @@ def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
     def scored(*values, names=("epe_px", "pose_flow_px")):
         path = tmp_path / f"{values}.h5"
         values = np.array(values, float)[:, None]
-        known = Scores(values, np.isfinite(values), "px")
-        unknown = Scores(np.full_like(values, np.nan), np.zeros_like(values, bool), "px")
+        known = Scores(values, np.isfinite(values))
+        unknown = Scores(np.full_like(values, np.nan), np.zeros_like(values, bool))
         with stage_files.create(path, provenance) as h5:
             for metric in FLOW_METRICS:
                 scores = known if metric.name in names else unknown
-                add_scores(h5, metric.name, scores, ["Head"], axes=("pair", "joint"))
+                add_scores(h5, metric, scores, ["Head"], axes=("pair", "joint"))
         return path
 
     assert pair_to_show(scored(1, 5, np.nan, 3), scored(2, 1, np.nan, 2)) == 1

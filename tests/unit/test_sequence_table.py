@@ -6,12 +6,12 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.sequence_scores import METRICS, ScoreFiles
-from flowpose.evaluation.sequence_table import collect, documentation, join, write
+from flowpose.evaluation.sequence_scores import METRICS, REPLACES, ScoreFiles, read_sequence_scores
+from flowpose.evaluation.sequence_table import MEANINGS, collect, join, write
 
 COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
 # Of which there are columns where all is known: not those that stand in for others.
-SHOWN = [metric for metric in METRICS if not metric.spare]
+SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]
 COLUMNS = [*COUNTED, *(metric.name for metric in SHOWN)]
 ROOT = Path(__file__).parents[2]
 
@@ -46,7 +46,7 @@ def test_a_mean_leaves_out_sequences_without_a_metric(score_files):
 
 @pytest.mark.parametrize(
     ("pose", "flow", "known"),
-    [(np.nan, 3, [m.name for m in FLOW_METRICS if not m.spare]), (np.nan, np.nan, [])],
+    [(np.nan, 3, [m.name for m in FLOW_METRICS if m.name not in REPLACES]), (np.nan, np.nan, [])],
 )
 def test_a_metric_that_is_known_for_no_sequence_has_no_column(
     score_files, tmp_path, pose, flow, known
@@ -177,7 +177,21 @@ def test_markdown_has_titles_units_and_rounded_numbers(written):
 
 
 def test_the_documents_explain_the_columns():
-    rows = documentation()
+    rows = [f"| `{name}` | {meaning} |" for name, meaning in MEANINGS.items()]
     text = (ROOT / "docs" / "results.md").read_text()
     table = text.partition("| column | meaning |\n|---|---|\n")[2].partition("\n\n")[0]
     assert table.splitlines() == rows, "paste into docs/results.md:\n" + "\n".join(rows)
+
+
+def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(score_files):
+    scores = read_sequence_scores(score_files("walk", poses=[4, 2], flows=[9, 8, 7]))
+    cycles = [{name: scores.mean() for name, scores in cycle.items()} for cycle in scores.cycles()]
+    assert [list(cycle) for cycle in cycles] == [[metric.name for metric in METRICS]] * 3
+    assert [cycle["mpjpe_mm"] for cycle in cycles] == [4, 2, 2]
+    assert [cycle["epe_px"] for cycle in cycles] == [9, 8, 7]
+
+
+def test_more_than_ten_poses_are_in_their_order(score_files):
+    means = list(range(12))
+    scores = read_sequence_scores(score_files("walk", poses=means, flows=means))
+    assert [cycle["mpjpe_mm"].mean() for cycle in scores.cycles()] == means

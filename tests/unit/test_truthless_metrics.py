@@ -4,13 +4,11 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from flowpose.evaluation.metric import PoseComparison
 from flowpose.evaluation.pose_metrics import (
-    TRUTHLESS_METRICS,
     bone_deviations,
-    detection_distances,
+    plausibility_scores,
+    scores_2d,
     speeds_of_change,
-    varied_bones,
 )
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 
@@ -53,7 +51,7 @@ def test_uneven_frames_have_no_part_in_a_motion_that_is_a_polynomial(body, order
 def test_a_stiff_body_that_glides_or_turns_has_no_variation_of_bones(body, rng):
     turned = np.stack([body @ matrix for matrix in Rotation.random(50, rng=rng).as_matrix()])
     moved = turned + rng.normal(size=(50, 1, 3))
-    assert bone_deviations(moved, ALL).max() < 1e-9
+    assert bone_deviations(moved, ALL).values.max() < 1e-9
     glide = body + UNEVEN[:, None, None] * rng.normal(size=3)
     assert speeds_of_change(glide, UNEVEN, 2).max() < 1e-8
 
@@ -65,11 +63,11 @@ def test_the_variation_of_a_bone_is_its_standard_deviation(body):
     along = body[WRIST] - body[elbow]
     joints[::2, WRIST] += 0.02 * along / np.linalg.norm(along)
     expected = [10.0 if bone == (elbow, WRIST) else 0.0 for bone in LENGTH_BONES]
-    np.testing.assert_allclose(bone_deviations(joints, ALL), [expected], atol=1e-9)
+    np.testing.assert_allclose(bone_deviations(joints, ALL).values, [expected], atol=1e-9)
     estimated = ALL.copy()
     estimated[1::2, WRIST] = False
-    assert bone_deviations(joints, estimated).max() < 1e-9
-    assert varied_bones(estimated).all()
+    assert bone_deviations(joints, estimated).values.max() < 1e-9
+    assert bone_deviations(joints, estimated).valid.all()
 
 
 def test_a_bone_seen_in_one_frame_does_not_count(body):
@@ -77,33 +75,23 @@ def test_a_bone_seen_in_one_frame_does_not_count(body):
     estimated[1:, WRIST] = False
     estimated[:, METRO_14.index["head"]] = False
     without = [set(bone) & {WRIST, METRO_14.index["head"]} == set() for bone in LENGTH_BONES]
-    np.testing.assert_array_equal(varied_bones(estimated), [without])
-    deviations = bone_deviations(np.tile(body, (50, 1, 1)), estimated)
+    np.testing.assert_array_equal(
+        bone_deviations(np.tile(body, (50, 1, 1)), estimated).valid, [without]
+    )
+    deviations = bone_deviations(np.tile(body, (50, 1, 1)), estimated).values
     assert np.isnan(deviations).sum() == 1 and deviations.shape == (1, 15)
-
-
-def test_distance_from_detections_is_in_px(rng):
-    projected = rng.uniform(0, 200, (6, 14, 2)).astype(np.float32)
-    distances = detection_distances(projected, projected + [[3.0, 4.0]])
-    np.testing.assert_allclose(distances, 5, atol=1e-4)
 
 
 def scored(joints, *, estimated=None, detections=None, time=None):
     """The scores of every metric here, by name, without any truth."""
-    n, nowhere = len(joints), np.zeros((len(joints), 14), bool)
-    estimated = ~nowhere if estimated is None else estimated
-    compared = PoseComparison(
-        predicted=joints,
-        estimated=estimated,
-        true=np.full((n, 14, 3), np.nan),
-        known=nowhere,
-        predicted_2d=np.where(estimated[..., None], joints[..., :2], np.nan),
-        true_2d=np.full((n, 14, 2), np.nan),
-        known_2d=nowhere,
-        detections=np.full((n, 14, 2), np.nan) if detections is None else detections,
-        time=np.arange(n) / 10 if time is None else time,
+    n = len(joints)
+    estimated = ALL[:n] if estimated is None else estimated
+    unknown = np.full((n, 14, 2), np.nan)
+    projected = np.where(estimated[..., None], joints[..., :2], np.nan)
+    scores = scores_2d(projected, unknown, unknown if detections is None else detections)
+    return scores | plausibility_scores(
+        joints, estimated, np.arange(n) / 10 if time is None else time
     )
-    return {metric.name: metric.score(compared) for metric in TRUTHLESS_METRICS}
 
 
 def test_what_was_not_estimated_or_detected_counts_nowhere(walk):

@@ -8,7 +8,7 @@ import pandas as pd
 
 from flowpose.adaptation.composing import ComposedFlows
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
-from flowpose.evaluation.mean_tables import MAIN_METRICS
+from flowpose.evaluation.mean_tables import MAIN_METRICS, WITHOUT_TRUTH
 from flowpose.flow.field_file import open_flows
 from flowpose.pose.pose_file import read_pose
 from flowpose.refinement.smoothing import gaussian
@@ -83,9 +83,11 @@ def test_variants_are_compared(project):
     own = pd.read_csv(folder / "table.csv").set_index(["sequence", "cycle"]).loc["right"]
     assert list(table.index) == ["as estimated", "as configured", *ABLATION]
     # With ground truth, the table has no metrics that work without it.
-    assert not [of.name for of in MAIN_METRICS if of.instead_of and of.name in table]
+    assert not [name for name in WITHOUT_TRUTH if name in table]
     # The true flow is not known.
-    for metric in (of.name for of in MAIN_METRICS if not of.instead_of and of not in DENSE_METRICS):
+    for metric in (
+        of.name for of in MAIN_METRICS if of.name not in WITHOUT_TRUTH and of not in DENSE_METRICS
+    ):
         ours, before, after = (table[metric], own.loc[0, metric], own.loc[2, metric])
         np.testing.assert_allclose(ours["as estimated"], before, rtol=1e-5)
         np.testing.assert_allclose(ours["as configured"], after, rtol=1e-5)

@@ -13,7 +13,7 @@ import pandas as pd
 from toy import ROOT
 
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
-from flowpose.evaluation.sequence_scores import METRICS
+from flowpose.evaluation.sequence_scores import METRICS, REPLACES
 from flowpose.storage.stage_files import set_text, text
 from flowpose.version import __version__
 
@@ -31,7 +31,7 @@ STAGES = [
     "flow_scores_2",
 ]
 # All sequences of the project have 3D ground truth, and none has a true flow.
-NAMES = [m.name for m in METRICS if m not in DENSE_METRICS and not m.spare]
+NAMES = [m.name for m in METRICS if m not in DENSE_METRICS and m.name not in REPLACES]
 
 
 def test_table(finished):

@@ -17,5 +17,4 @@ with job(snakemake):
         for k in range(len(next(iter(scores.values())).flows))
     ]
     table = collect_ablation(cycles)
-    files = (output.csv, output.md, output.tex)
-    write_ablation(table, params.dataset, *files, title="Summary")
+    write_ablation(table, params.dataset, (output.csv, output.md, output.tex), title="Summary")

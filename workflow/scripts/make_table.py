@@ -13,20 +13,12 @@ with job(snakemake):
     scores = ScoreFiles.of_sequences(
         params.sequences, snakemake.input.poses, snakemake.input.flows, params.earlier
     )
-    table = collect(
-        params.dataset,
-        scores,
-        left_out=params.left_out,
-        recordings=params.recordings,
-    )
+    table = collect(params.dataset, scores, left_out=params.left_out, recordings=params.recordings)
     write(table, output.csv, output.md)
     # An earlier run that failed may have left partial tables.
     for partial in Path(output.csv).parent.glob("partial_table.*"):
         partial.unlink()
     if output.by_action:
         activities = {name: activity_of(action) for name, (_, action) in params.recordings.items()}
-        write_by_action(
-            collect_by_action(scores, activities, ACTIVITIES),
-            params.dataset,
-            *output.by_action,
-        )
+        by_action = collect_by_action(scores, activities, ACTIVITIES)
+        write_by_action(by_action, params.dataset, output.by_action)

@@ -1,10 +1,10 @@
 """Rule flow_scores: the errors of a cycle's flow."""
 
 from jobs import job
-from flowpose.evaluation.flow_metrics import FLOW_METRICS, write_flow_scores
+from flowpose.evaluation.flow_metrics import write_flow_scores
 from flowpose.pose.pose_file import read_pose
 from flowpose.pose.truth_file import read_truth
-from flowpose.reference.pixelwise_errors import METRICS_AS_REFERENCE
+from flowpose.reference.pixelwise_errors import errors_as_reference
 
 with job(snakemake) as provenance:
     write_flow_scores(
@@ -14,5 +14,5 @@ with job(snakemake) as provenance:
         read_pose(snakemake.input.pose),
         next(iter(snakemake.input.true_flow), None),
         provenance,
-        metrics=METRICS_AS_REFERENCE if snakemake.params.reference else FLOW_METRICS,
+        as_reference=errors_as_reference if snakemake.params.reference else None,
     )

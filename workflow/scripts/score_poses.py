@@ -1,8 +1,7 @@
 """Rule pose_scores: the errors of the poses of all cycles, and how plausible they are."""
 
 from jobs import job
-from flowpose.evaluation.pose_metrics import read_marks
-from flowpose.evaluation.pose_scores import used_detections, write_pose_scores
+from flowpose.evaluation.pose_scores import read_marks, used_detections, write_pose_scores
 from flowpose.pose.pose_file import read_keypoints, read_pose, read_repairs
 from flowpose.pose.truth_file import read_truth
 

@@ -14,5 +14,4 @@ with job(snakemake):
         for row in params.rows
     ]
     table = collect_ablation(variants)
-    files = (output.csv, output.md, output.tex)
-    write_ablation(table, params.dataset, *files)
+    write_ablation(table, params.dataset, (output.csv, output.md, output.tex))

@@ -1,16 +1,14 @@
-"""Functions for tables in Markdown and LaTeX.
-
-The LaTeX tables need the packages booktabs and graphicx.
-"""
+"""Tables in CSV, Markdown and LaTeX. The latter need the packages booktabs and graphicx."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
 
 from flowpose.evaluation.metric import Metric
-from flowpose.version import __version__
+from flowpose.storage.whole_files import replacing
 
 # LaTeX tables with more columns are scaled to the width of the page.
 _MOST_COLUMNS = 5
@@ -25,19 +23,39 @@ _SMALL = r"\footnotesize\setlength{\tabcolsep}{3pt}"
 
 @dataclass(frozen=True)
 class TextStyle:
-    """How Markdown or LaTeX writes numbers.
-
-    Attributes:
-        half_width: format of ± half the width of an interval.
-        bounds: format of the bounds of an interval.
-        bold: format of bold text.
-        minus: the minus sign.
-    """
+    """Formats of ± half the width of an interval, its bounds and bold text; and the minus sign."""
 
     half_width: str
     bounds: str
     bold: str
     minus: str
+
+    def means(self, rows: Sequence[Sequence[float] | np.ndarray], metric: Metric) -> list[str]:
+        """Cells for rows of a mean and its bounds. The best are bold, and NaN is left out."""
+        rounded = pd.Series([mean for mean, _, _ in rows]).round(metric.digits)
+        best = rounded.min() if metric.better == "lower" else rounded.max()
+        cells = []
+        for (mean, low, high), is_best in zip(rows, rounded == best, strict=True):
+            text = "" if np.isnan(mean) else self._number(mean, metric)
+            text = self.bold.format(text) if is_best else text
+            if not np.isnan(low):
+                text += self.half_width.format(self._number((high - low) / 2, metric))
+            cells.append(text)
+        return cells
+
+    def difference(self, row: Sequence[float], metric: Metric) -> str:
+        """The cell for a difference and its bounds. It is bold if the interval excludes 0."""
+        difference, low, high = row
+        if np.isnan(difference):
+            return ""
+        text, *bounds = (self._number(value, metric, "+") for value in row)
+        text = self.bold.format(text) if low > 0 or high < 0 else text
+        return text if np.isnan(low) else text + self.bounds.format(*bounds)
+
+    def _number(self, value: float, metric: Metric, sign: str = "") -> str:
+        # Adding 0 turns -0.0 into 0.0.
+        text = f"{round(value, metric.digits) + 0.0:{sign}.{metric.digits}f}"
+        return text.replace("-", self.minus)
 
 
 MARKDOWN = TextStyle(" ± {}", " [{}, {}]", "**{}**", "−")
@@ -46,56 +64,16 @@ LATEX = TextStyle(
 )
 
 
-def mean_cell(
-    numbers: Sequence[float], metric: Metric, style: TextStyle, *, bold: bool = False
-) -> str:
-    """The text of a mean ± half the width of its interval.
-
-    Args:
-        numbers: the mean and the bounds of its interval. If the mean is NaN, the text is empty; if
-            the bounds are NaN, there is only the mean.
-    """
-    mean, low, high = numbers
-    if pd.isna(mean):
-        return ""
-    text = _number(mean, metric, style)
-    text = style.bold.format(text) if bold else text
-    half = (high - low) / 2
-    return text if pd.isna(half) else text + style.half_width.format(_number(half, metric, style))
+def write_csv(table: pd.DataFrame, path: Path | str) -> None:
+    """Write a table as CSV, with six significant digits."""
+    with replacing(path) as temporary:
+        table.to_csv(temporary, index=False, float_format="%.6g")
 
 
-def difference_cell(numbers: Sequence[float], metric: Metric, style: TextStyle) -> str:
-    """The text of a difference and its interval. It is bold if the interval does not contain 0.
-
-    Args:
-        numbers: the difference and the bounds of its interval, see `mean_cell`.
-    """
-    difference, low, high = numbers
-    if pd.isna(difference):
-        return ""
-    text, *bounds = (_number(of, metric, style, "+") for of in (difference, low, high))
-    if not np.isfinite([low, high]).all():
-        return text
-    text = style.bold.format(text) if low > 0 or high < 0 else text
-    return text + style.bounds.format(*bounds)
-
-
-def _number(value: float, metric: Metric, style: TextStyle, sign: str = "") -> str:
-    # Adding 0 turns -0.0 into 0.0.
-    text = f"{round(value, metric.digits) + 0.0:{sign}.{metric.digits}f}"
-    return text.replace("-", style.minus)
-
-
-def are_best(values: pd.Series, metric: Metric) -> list[bool]:
-    """Which values are the best, after rounding to the decimals of the metric."""
-    written = values.round(metric.digits)
-    best = written.min() if metric.better == "lower" else written.max()
-    return [bool(value == best) for value in written]
-
-
-def caption_start(dataset: str) -> str:
-    """The start of a caption, with the data set and the version of flowpose."""
-    return f"{dataset}, flowpose {__version__}"
+def write_text(text: str, path: Path | str) -> None:
+    """Write a table in Markdown or LaTeX."""
+    with replacing(path) as temporary:
+        temporary.write_text(text)
 
 
 def markdown_table(cells: pd.DataFrame, n_names: int) -> str:
@@ -107,20 +85,17 @@ def markdown_table(cells: pd.DataFrame, n_names: int) -> str:
 
 
 def latex_table(cells: pd.DataFrame, names: Sequence[str], caption: str, label: str) -> str:
-    """A table in LaTeX, in the environment `table*`.
+    """A `table*` in LaTeX.
 
-    Args:
-        cells: the texts. Only the columns `names` are escaped; the others may contain LaTeX.
-        names: columns that are aligned left.
-        caption: plain text.
-        label: for \\ref.
+    The caption and the columns `names`, which are aligned left, are plain text. The other cells
+    may contain LaTeX.
     """
     styler = cells.style.hide(axis="index").format(escape="latex", subset=list(names))
     text = styler.format_index(escape="latex", axis="columns").to_latex(
         hrules=True,
         environment="table*",
         column_format="l" * len(names) + "r" * (cells.shape[1] - len(names)),
-        caption=_escaped(caption),
+        caption=caption.translate(_ESCAPES),
         label=label,
         position="t",
         position_float="centering",
@@ -132,7 +107,3 @@ def latex_table(cells: pd.DataFrame, names: Sequence[str], caption: str, label: 
         begin, end = f"{_FITTED}\n{begin}", f"{end}}}"
     text = text.replace(r"\begin{tabular}", f"{_SMALL}\n{begin}")
     return text.replace(r"\end{tabular}", end)
-
-
-def _escaped(text: str) -> str:
-    return text.translate(_ESCAPES)

@@ -4,11 +4,18 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Bool
 
 from flowpose.errors import check
-from flowpose.evaluation.metric import PoseComparison, add_scores, rooted
-from flowpose.evaluation.pose_metrics import POSE_METRICS
+from flowpose.evaluation.metric import add_scores, rooted
+from flowpose.evaluation.pose_metrics import (
+    MARKS,
+    POSE_METRICS,
+    Pixels,
+    plausibility_scores,
+    scores_2d,
+    scores_3d,
+)
 from flowpose.pose.pose_file import Keypoints, Pose, Repairs
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14, person_height
 from flowpose.pose.truth_file import Truth
@@ -20,17 +27,23 @@ from flowpose.storage.provenance import Provenance
 # factor, the ground truth is for images of another size.
 _OTHER_SIZE = 1.33
 _BONES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
+# The second axis of metrics that are not by joint.
+_POINTS = {"bone_sd_mm": (_BONES, "bone")}
 
 
-def used_detections(keypoints: Keypoints, repairs: Repairs | None) -> Float[np.ndarray, "T 14 2"]:
-    """The 2D keypoints that the refinement used, px.
+def read_marks(path: Path | str, n_frames: int) -> dict[str, Bool[np.ndarray, "T"]]:
+    """Which frames of pose_k.h5 have each of MARKS, for any of their joints."""
+    with stage_files.opened(path) as h5:
+        return {
+            mark: np.any(stage_files.read(h5, mark).reshape(n_frames, -1), axis=1)
+            if mark in h5
+            else np.zeros(n_frames, bool)
+            for mark in MARKS
+        }
 
-    Those that it ignored as outliers are NaN.
 
-    Args:
-        repairs: frames in which the refinement exchanged left and right, and outliers that it
-            ignored. None: there were none.
-    """
+def used_detections(keypoints: Keypoints, repairs: Repairs | None) -> Pixels:
+    """The 2D keypoints as the refinement used them: with sides corrected, and NaN for outliers."""
     counts = keypoints.weights() > 0
     detections = np.where(counts[..., None], keypoints.joints_2d.astype(np.float64), np.nan)
     if repairs is not None:
@@ -45,7 +58,7 @@ def write_pose_scores(
     poses: Sequence[Pose],
     marks: Sequence[Mapping[str, Bool[np.ndarray, "T"]]],
     truth: Truth,
-    detections: Float[np.ndarray, "T 14 2"],
+    detections: Pixels,
     provenance: Provenance,
 ) -> None:
     """Write pose_scores.h5, with a group of metrics for each pose.
@@ -56,8 +69,6 @@ def write_pose_scores(
     Args:
         poses: the first estimate, and the pose after each refinement.
         marks: frames that were corrected in each pose, see `read_marks`.
-        truth: ground truth. Joints where it is NaN have no errors.
-        detections: 2D keypoints that all poses are compared with, px; NaN is ignored.
 
     Raises:
         InputError: a pose has another number of frames than the ground truth, or lacks joints that
@@ -67,20 +78,14 @@ def write_pose_scores(
     estimated = np.isfinite(poses[0].joints_3d).all(-1) & there
     estimated_2d = np.isfinite(poses[0].joints_2d).all(-1) & there
     for k, pose in enumerate(poses):
-        check(
-            pose.joints_3d.shape == truth.joints_3d.shape,
-            path,
-            f"the pose of cycle {k} has the shape {pose.joints_3d.shape}, but the ground truth has "
-            f"{truth.joints_3d.shape}",
-        )
-        check(
-            bool(np.isfinite(pose.joints_2d[estimated_2d]).all()),
-            path,
-            f"the pose of cycle {k} lacks joints that the first estimate has",
-        )
+        which = f"the pose of cycle {k}"
+        shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
+        problem = f"{which} has the shape {shape}, but the ground truth has {true_shape}"
+        check(shape == true_shape, path, problem)
+        complete = np.isfinite(pose.joints_2d[estimated_2d]).all()
+        check(complete, path, f"{which} lacks joints that the first estimate has")
     known = np.isfinite(truth.joints_3d).all(-1) & estimated
     true_2d = truth.metro_joints_2d()
-    known_2d = np.isfinite(true_2d).all(-1) & estimated_2d
     _check_size(true_2d, detections)
     with stage_files.create(path, provenance) as h5:
         stage_files.add(h5, "scored", np.any(rooted(known), axis=1), axes="frame")
@@ -88,24 +93,17 @@ def write_pose_scores(
             group = h5.create_group(f"pose_{k}")
             for mark, frames in marks[k].items():
                 stage_files.add(group, mark, frames, axes="frame")
-            compared = PoseComparison(
-                predicted=pose.in_space,
-                estimated=estimated,
-                true=truth.joints_3d,
-                known=known,
-                predicted_2d=np.where(estimated_2d[..., None], pose.joints_2d, np.nan),
-                true_2d=true_2d,
-                known_2d=known_2d,
-                detections=detections,
-                time=truth.time,
-            )
+            projected = np.where(estimated_2d[..., None], pose.joints_2d, np.nan)
+            scores = scores_3d(pose.in_space, estimated, truth.joints_3d, truth.time)
+            scores |= scores_2d(projected, true_2d, detections)
+            scores |= plausibility_scores(pose.in_space, estimated, truth.time)
             for metric in POSE_METRICS:
-                names, point = (_BONES, "bone") if metric.of_bones else (METRO_14.joints, "joint")
+                names, point = _POINTS.get(metric.name, (METRO_14.joints, "joint"))
                 axes = "frame" if metric.span else "sequence", point
-                add_scores(group, metric.name, metric.score(compared), names, axes=axes)
+                add_scores(group, metric, scores[metric.name], names, axes)
 
 
-def _check_size(true: Float[np.ndarray, "T 14 2"], detected: Float[np.ndarray, "T 14 2"]) -> None:
+def _check_size(true: Pixels, detected: Pixels) -> None:
     """Raise an InputError if the ground truth is for images of another size than the video's."""
     both = np.isfinite(true + detected).all(-1, keepdims=True)
     ratio = person_height(np.where(both, true, np.nan)) / person_height(

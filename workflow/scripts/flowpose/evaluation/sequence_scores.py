@@ -1,4 +1,4 @@
-"""Reading the metrics of a sequence from its files, for tables and pictures."""
+"""What tables and pictures say about the metrics, and reading the scores of a sequence."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -13,33 +13,77 @@ from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
 from flowpose.storage import stage_files
 
 # In the order of the table's columns.
-METRICS: tuple[Metric, ...] = (*POSE_METRICS, *FLOW_METRICS)
+METRICS = (*POSE_METRICS, *FLOW_METRICS)
+BY_NAME = {metric.name: metric for metric in METRICS}
+# These texts are not part of the metrics, so that no scores are computed again if they change.
+SUMMARIES = {
+    "mpjpe_mm": "mean distance of the joints from the ground truth, relative to the hips",
+    "pa_mpjpe_mm": "MPJPE after the best rotation, translation and scale of each frame",
+    "n_mpjpe_mm": "MPJPE after the best scale of each frame",
+    "accel_mm": "mean error of the joints' acceleration",
+    "accel_m_s2": "the same in m/s², to compare videos with different frame rates",
+    "path_mm": "mean distance of the hips from their true path, if both paths have the same mean",
+    "pck_150_percent": "percentage of the joints within 150 mm of the ground truth, relative to "
+    "the hips",
+    "auc_150_percent": "mean of PCK at 0, 5, ..., 150 mm",
+    "flexion_deg": "mean error of the flexion of hips, knees and elbows",
+    "motion_px": "mean error of the joints' motion in the image: the EPE of a flow that moves as "
+    "the pose does",
+    "error_2d_px": "mean distance of the joints from the ground truth in the image",
+    "pck_2d_percent": "percentage of the joints within a tenth of the person's height from the "
+    "ground truth in the image",
+    "pose_detections_px": "mean distance of the joints from the 2D keypoints in the image",
+    "bone_sd_mm": "how much the lengths of bones vary over time: mean standard deviation",
+    "pose_accel_m_s2": "mean acceleration of the joints, relative to the hips",
+    "pose_jerk_m_s3": "mean jerk of the joints, the change of acceleration: how much the pose "
+    "trembles",
+    "epe_px": "mean end-point error of the flow at the joints of the ground truth",
+    "epe_height_percent": "the same in percent of the person's height, to compare frames of "
+    "different sizes",
+    "epe_person_px": "mean end-point error on the person, where the true flow is known",
+    "epe_border_px": "the same near the outline of the person, on both sides",
+    "epe_background_px": "the same outside the person",
+    "epe_everywhere_px": "the same for all pixels",
+    "epe_matched_px": "the same for the pixels that the next frame shows, too",
+    "epe_unmatched_px": "the same for the pixels that are hidden in the next frame, or outside it",
+    "epe_below_1_percent": "percentage of all pixels with an end-point error below 1 px",
+    "epe_below_3_percent": "percentage of all pixels with an end-point error below 3 px",
+    "epe_below_5_percent": "percentage of all pixels with an end-point error below 5 px",
+    "fl_percent": "percentage of all pixels with an end-point error above 3 px and above 5 % of "
+    "their motion",
+    "epe_reference": "the end-point error as in the authors' code: the flow is read at the nearest "
+    "pixel, joints on the same pixel count once, and the sum is divided by 32 joints",
+    "pose_flow_px": "mean distance between the joints' motion in the image and the flow there: how "
+    "well pose and flow agree",
+    "pose_flow_height_percent": "the same in percent of the person's height, to compare frames of "
+    "different sizes",
+}
+# Tables show these metrics only if the one that they replace is missing for some sequence.
+REPLACES = {
+    "error_2d_px": "mpjpe_mm",
+    "pck_2d_percent": "pck_150_percent",
+    "bone_sd_mm": "accel_mm",
+    "pose_accel_m_s2": "accel_mm",
+    "pose_jerk_m_s3": "accel_mm",
+    "pose_flow_height_percent": "epe_height_percent",
+}
+# For each panel of a picture, the metrics that it can show. It shows the first that has values.
+PICTURED = (
+    (BY_NAME["epe_px"], BY_NAME["pose_flow_px"]),
+    (BY_NAME["mpjpe_mm"], BY_NAME["error_2d_px"], BY_NAME["pose_detections_px"]),
+    (BY_NAME["accel_mm"], BY_NAME["pose_accel_m_s2"]),
+)
 
 
 def table_metrics(known: Mapping[str, Iterable[object]]) -> list[Metric]:
-    """The metrics that a table shows.
-
-    A metric needs a value for some sequence. Metrics with `spare` are shown only if the metric that
-    they replace is missing for some sequence.
-
-    Args:
-        known: for each metric, whether it has a value, for every sequence and cycle.
-    """
-    return [
-        metric
-        for metric in METRICS
-        if any(known[metric.name]) and not (metric.spare and all(known[metric.instead_of]))
-    ]
+    """The metrics that a table shows, given whether each is known in every sequence and cycle."""
+    needless = {name for name, replaced in REPLACES.items() if all(known[replaced])}
+    return [metric for metric in METRICS if any(known[metric.name]) and metric.name not in needless]
 
 
 @dataclass(frozen=True)
 class ScoreFiles:
-    """The files with the metrics of a sequence.
-
-    Attributes:
-        poses: path of pose_scores.h5.
-        flows: path of flow_scores_k.h5 for each cycle k.
-    """
+    """The pose_scores.h5 of a sequence, and its flow_scores_k.h5 for each cycle k."""
 
     poses: Path | str
     flows: Sequence[Path | str]
@@ -55,8 +99,6 @@ class ScoreFiles:
         """Assign the files of several sequences to their names.
 
         Args:
-            names: names of the sequences.
-            poses: pose_scores.h5 of each sequence.
             flows: flow_scores_k.h5 of all cycles of the first sequence, then of the second one,
                 and so on. All sequences have the same number of cycles.
             earlier: further sequences, each with its pose_scores.h5 and then its flow_scores_k.h5.
@@ -115,15 +157,3 @@ def read_sequence_scores(files: ScoreFiles) -> SequenceScores:
         with stage_files.opened(path) as h5:
             flows.append(read_scores(h5, FLOW_METRICS))
     return SequenceScores(scored, poses, marks, flows)
-
-
-_SHOWN: tuple[Metric, ...] = tuple(
-    metric for metric in (*FLOW_METRICS, *POSE_METRICS) if metric.pictured
-)
-# A tuple for each panel: a metric, then the metrics that replace it. Pictures show the first one
-# that has values.
-PICTURED = tuple(
-    (metric, *(other for other in _SHOWN if other.instead_of == metric.name))
-    for metric in _SHOWN
-    if not metric.instead_of
-)

@@ -7,16 +7,16 @@ from types import MappingProxyType
 import pandas as pd
 
 from flowpose.errors import check
-from flowpose.evaluation.metric import Metric
-from flowpose.evaluation.paper_table import markdown_table
+from flowpose.evaluation.paper_table import markdown_table, write_csv, write_text
 from flowpose.evaluation.pose_metrics import MARKS
 from flowpose.evaluation.sequence_scores import (
     METRICS,
+    SUMMARIES,
     ScoreFiles,
     read_sequence_scores,
     table_metrics,
 )
-from flowpose.storage.whole_files import damage_named, replacing
+from flowpose.storage.whole_files import damage_named
 
 # Columns with a number of frames, and what they count. The table leaves out _MARKED that are all 0.
 _MARKED = {f"n_{mark}": meaning for mark, meaning in MARKS.items()}
@@ -25,15 +25,15 @@ COUNTS = {
     "n_scored": "frames with a score for the 3D pose; the others lack ground truth or an estimate",
     **_MARKED,
 }
+MEANINGS = COUNTS | {
+    metric.name: SUMMARIES[metric.name]
+    + ("; higher is better" if metric.better == "higher" else "")
+    for metric in METRICS
+}
+_HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
-_COLUMNS = (
-    *("dataset", "sequence", "subject", "action", "cycle"),
-    *COUNTS,
-    *(metric.name for metric in METRICS),
-    "missing",
-)
+_COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *MEANINGS, "missing")
 _TEXTS = ("dataset", "sequence", "subject", "action", "missing")
-_MOVE_AWAY = "move it out of the results, or delete it"
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
     "and the last pose that was refined by then.",
@@ -50,26 +50,17 @@ def collect(
     """Compute the mean of each metric for every sequence and cycle, and the mean over sequences.
 
     Args:
-        dataset: name of the data set.
-        scores: the files of each sequence.
-        left_out: sequences that have no files, and the reason. It is written in the column
-            `missing` of their row.
+        left_out: sequences that have no files, and the reason, for the column `missing`.
         recordings: subject and action of each sequence, for data sets that have these.
-
-    Returns:
-        A row for each sequence and cycle, and for the mean over sequences in each cycle. There is a
-        column for each metric that `table_metrics` selects.
 
     Raises:
         InputError: there is no sequence.
     """
     check(bool(scores), dataset, "no sequences", "are the videos where the config says?")
     table = pd.DataFrame(
-        [
-            {"dataset": dataset, "sequence": name, "cycle": cycle, **means}
-            for name, files in scores.items()
-            for cycle, means in enumerate(_means(files))
-        ]
+        {"dataset": dataset, "sequence": name, "cycle": cycle, **means}
+        for name, files in scores.items()
+        for cycle, means in enumerate(_means(files))
     )
     shown = table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})
     unknown = [metric.name for metric in METRICS if metric not in shown]
@@ -116,12 +107,8 @@ def join(paths: Sequence[Path | str]) -> pd.DataFrame:
             # pandas would read a sequence named 007 as a number, and one named NA as missing.
             tables.append(pd.read_csv(path, converters=dict.fromkeys(_TEXTS, str)))
         lacking = [name for name in ("dataset", "sequence", "cycle") if name not in tables[-1]]
-        check(
-            not lacking,
-            path,
-            f"not a table of flowpose: it lacks the columns {', '.join(lacking)}",
-            _MOVE_AWAY,
-        )
+        problem = f"not a table of flowpose: it lacks the columns {', '.join(lacking)}"
+        check(not lacking, path, problem, "move it out of the results, or delete it")
     joined = pd.concat(tables, ignore_index=True)
     if "missing" in joined:
         joined["missing"] = joined["missing"].replace("", None)
@@ -133,46 +120,23 @@ def join(paths: Sequence[Path | str]) -> pd.DataFrame:
 def write(table: pd.DataFrame, csv: Path | str, markdown: Path | str) -> None:
     """Write a table as CSV and as Markdown. The latter has a section for each data set."""
     write_csv(table, csv)
-    metrics = [metric for metric in METRICS if metric.name in table]
     parts = [
         f"# {dataset}\n\n{_readable(rows)}\n"
         for dataset, rows in table.groupby("dataset", sort=False)
     ]
-    notes = [f"- {name}: {meaning}" for name, meaning in COUNTS.items() if name in table]
-    notes += [f"- {metric.heading}: {_meaning(metric)}" for metric in metrics]
-    with replacing(markdown) as temporary:
-        temporary.write_text("\n".join((*parts, *_ABOUT_CYCLES, "", *notes)) + "\n")
+    notes = [
+        f"- {_HEADINGS.get(name, name)}: {MEANINGS[name]}" for name in MEANINGS if name in table
+    ]
+    write_text("\n".join((*parts, *_ABOUT_CYCLES, "", *notes)) + "\n", markdown)
 
 
 def _readable(table: pd.DataFrame) -> str:
     """The rows of one data set in Markdown, without columns that are empty."""
     # The names of the sequences contain the subject and the action.
     table = table.drop(columns=["dataset", "subject", "action"], errors="ignore")
-    table = table.drop(columns=[name for name in table if table[name].isna().all()])
-    metrics = [metric for metric in METRICS if metric.name in table]
-    for metric in metrics:
-        table[metric.name] = [cell(value, metric) for value in table[metric.name]]
-    table = table.rename(columns={metric.name: metric.heading for metric in metrics})
-    table = table.astype(object).where(table.notna(), "")
-    return markdown_table(table, 1)
-
-
-def write_csv(table: pd.DataFrame, path: Path | str) -> None:
-    """Write a table as CSV, with six significant digits."""
-    with replacing(path) as temporary:
-        table.to_csv(temporary, index=False, float_format="%.6g")
-
-
-def cell(value: float, metric: Metric) -> str:
-    """The text of a value, with the decimals of its metric. NaN gives an empty text."""
-    return "" if pd.isna(value) else f"{value:.{metric.digits}f}"
-
-
-def documentation() -> list[str]:
-    """The table of columns in docs/results.md, as rows in Markdown."""
-    meanings = COUNTS | {metric.name: _meaning(metric) for metric in METRICS}
-    return [f"| `{name}` | {meaning} |" for name, meaning in meanings.items()]
-
-
-def _meaning(metric: Metric) -> str:
-    return metric.summary + ("; higher is better" if metric.better == "higher" else "")
+    table = table.dropna(axis="columns", how="all")
+    cells = table.astype(object)
+    for metric in METRICS:
+        if metric.name in table:
+            cells[metric.name] = [f"{value:.{metric.digits}f}" for value in table[metric.name]]
+    return markdown_table(cells.where(table.notna(), "").rename(columns=_HEADINGS), 1)

@@ -7,9 +7,9 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.metric import FlowMetric, Metric, Scores, consecutive, rooted
+from flowpose.evaluation.metric import Metric, Scores, consecutive, rooted
 from flowpose.evaluation.pose_metrics import POSE_METRICS, speeds_of_change
-from flowpose.evaluation.sequence_scores import SequenceScores
+from flowpose.evaluation.sequence_scores import SUMMARIES, SequenceScores
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth
@@ -62,8 +62,7 @@ def frame_curves(
 def _of_metric(metric: Metric, scores: SequenceScores, truth: Truth) -> Curves:
     """The curve of a metric before and after, and of the ground truth if it has this metric."""
     n, span = len(truth.time), metric.span or 1
-    at_truth = isinstance(metric, FlowMetric) and not metric.at_pose
-    joints = truth.names_2d if at_truth else METRO_14.joints
+    joints = truth.names_2d if metric.at_truth else METRO_14.joints
     first, *others = scores.history(metric)
     values = {"before": _in_frames(first, span, n, joints)}
     if others:
@@ -71,8 +70,8 @@ def _of_metric(metric: Metric, scores: SequenceScores, truth: Truth) -> Curves:
     if metric.name == _OWN_ACCELERATION:
         own = speeds_of_change(truth.joints_3d, truth.time, 2)
         known = consecutive(rooted(np.isfinite(truth.joints_3d).all(-1)), span)
-        values |= _if_known(Scores(own, known & np.isfinite(own), metric.unit), span, n)
-    return Curves(metric.title, metric.unit, metric.digits, metric.summary, values)
+        values |= _if_known(Scores(own, known & np.isfinite(own)), span, n)
+    return Curves(metric.title, metric.unit, metric.digits, SUMMARIES[metric.name], values)
 
 
 def _motion(poses: Sequence[Pose], truth: Truth, view: View | FollowingView) -> Curves:
@@ -95,7 +94,7 @@ def _distances(
 ) -> Scores:
     """Distances between joints in consecutive frames, px, without the motion of the view."""
     before = np.stack([view.in_next(t, places) for t, places in enumerate(joints[:-1])])
-    return Scores(np.linalg.norm(joints[1:] - before, axis=-1), consecutive(known, 2), "px")
+    return Scores(np.linalg.norm(joints[1:] - before, axis=-1), consecutive(known, 2))
 
 
 def _if_known(scores: Scores, span: int, n: int) -> dict[str, Float[np.ndarray, "T 15"]]:

@@ -1,12 +1,10 @@
 """The flow's end-point error as the authors' code counts it (docs/reference.md, 9)."""
 
-from dataclasses import replace
-
 import numpy as np
 from jaxtyping import Float
 
 from flowpose.errors import InputError
-from flowpose.evaluation.flow_metrics import FLOW_METRICS, pixelwise_errors
+from flowpose.evaluation.flow_metrics import pixelwise_errors
 from flowpose.evaluation.metric import Scores
 from flowpose.runtime.streams import Stream
 
@@ -32,11 +30,3 @@ def errors_as_reference(
             "reference cannot count such a joint (use mode: default)"
         )
     return pixelwise_errors(flows, np.where(pixels < 0, pixels + size, pixels), motion)
-
-
-METRICS_AS_REFERENCE = tuple(
-    replace(metric, score=lambda of: errors_as_reference(of.flows, of.joints))
-    if metric.name == "epe_reference"
-    else metric
-    for metric in FLOW_METRICS
-)
