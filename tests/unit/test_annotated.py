@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from flowpose.datasets.annotated import read_labels
+from flowpose.datasets.joint_labels import read_annotated
 from flowpose.errors import InputError
 
 F = 5
@@ -19,7 +19,7 @@ def read(tmp_path, rng):
     def run(**changes):
         kept = {name: value for name, value in (arrays | changes).items() if value is not None}
         np.savez(tmp_path / "marked.npz", **kept)
-        return arrays["joints_2d"], read_labels(tmp_path / "marked.npz")
+        return arrays["joints_2d"], read_annotated(tmp_path / "marked.npz")
 
     return run
 

@@ -6,15 +6,14 @@ from human36m_files import ACTIONS, GOLDEN, POSITIONS, save
 from test_pickled_npz import Command
 
 from flowpose.datasets.h36m_labels import (
+    H36M_17,
     H36M_32,
     coordinate_frame,
-    labelled,
     read_labels_2d,
     read_labels_3d,
-    write_labels_2d,
-    write_labels_3d,
 )
 from flowpose.datasets.h36m_names import CAMERAS
+from flowpose.datasets.h36m_raw import write_labels
 from flowpose.errors import InputError
 from flowpose.npz import read_pickled
 
@@ -23,8 +22,12 @@ CAMERA = CAMERAS[3]
 SEEN = GOLDEN["cam3d_32/S9/Walking/3"]
 
 
+def write(folder, positions, skeleton=H36M_17):
+    write_labels(folder / "3d.npz", folder / "2d.npz", positions, skeleton)
+
+
 def test_3d_labels_are_those_of_videopose3d(tmp_path):
-    write_labels_3d(tmp_path / "3d.npz", POSITIONS)
+    write(tmp_path, POSITIONS)
     written = np.load(tmp_path / "3d.npz", allow_pickle=True)["positions_3d"].item()
     assert list(written) == ["S9", "S11"] and sorted(written["S9"]) == sorted(ACTIONS)
     for subject, actions in written.items():
@@ -34,7 +37,7 @@ def test_3d_labels_are_those_of_videopose3d(tmp_path):
 
 
 def test_2d_labels_are_those_of_videopose3d(tmp_path):
-    write_labels_2d(tmp_path / "2d.npz", POSITIONS)
+    write(tmp_path, POSITIONS)
     file = np.load(tmp_path / "2d.npz", allow_pickle=True)
     assert file["metadata"].item() == {
         "num_joints": 17,
@@ -52,7 +55,7 @@ def test_2d_labels_are_those_of_videopose3d(tmp_path):
 
 
 def test_all_32_joints_are_projected_where_asked_for(tmp_path):
-    write_labels_2d(tmp_path / "2d.npz", POSITIONS, H36M_32)
+    write(tmp_path, POSITIONS, H36M_32)
     views = read_labels_2d(tmp_path / "2d.npz", "S9", "Walking")
     for i, camera in enumerate(CAMERAS):
         golden = GOLDEN[f"pos2d_32/S9/Walking/{i}"]
@@ -64,18 +67,19 @@ def test_a_failure_leaves_the_old_file(tmp_path, monkeypatch):
         stream.write(b"half")
         raise OSError("broken")
 
-    write_labels_3d(tmp_path / "3d.npz", POSITIONS)
+    write(tmp_path, POSITIONS)
     before = (tmp_path / "3d.npz").read_bytes()
     monkeypatch.setattr(np, "savez_compressed", fail_half_way)
     with pytest.raises(OSError, match="broken"):
-        write_labels_3d(tmp_path / "3d.npz", POSITIONS)
+        write(tmp_path, POSITIONS)
     assert (tmp_path / "3d.npz").read_bytes() == before
-    assert [path.name for path in tmp_path.iterdir()] == ["3d.npz"]
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["2d.npz", "3d.npz"]
 
 
-def test_the_action_without_labels_is_left_out():
+def test_the_action_without_labels_is_left_out(tmp_path):
     one = {"Directions": WALKING, "Walking": WALKING}
-    kept = labelled({"S9": one, "S11": one})
+    write(tmp_path, {"S9": one, "S11": one})
+    kept = read_pickled(tmp_path / "3d.npz", "positions_3d")
     assert {subject: sorted(actions) for subject, actions in kept.items()} == {
         "S9": ["Directions", "Walking"],
         "S11": ["Walking"],
@@ -185,7 +189,7 @@ def test_labels_that_run_something_are_refused_and_nothing_runs(tmp_path, place)
 
 
 def test_a_flipped_byte_is_noticed(tmp_path, rng):
-    write_labels_3d(tmp_path / "3d.npz", POSITIONS)
+    write(tmp_path, POSITIONS)
     content = (tmp_path / "3d.npz").read_bytes()
     for place in rng.integers(100, len(content) - 200, 40):
         damaged = bytearray(content)
@@ -196,7 +200,7 @@ def test_a_flipped_byte_is_noticed(tmp_path, rng):
 
 
 def test_a_truncated_file_is_named(tmp_path):
-    write_labels_3d(tmp_path / "3d.npz", POSITIONS)
+    write(tmp_path, POSITIONS)
     content = (tmp_path / "3d.npz").read_bytes()
     (tmp_path / "3d.npz").write_bytes(content[: len(content) // 2])
     with pytest.raises(InputError, match=r"3d.npz: not a readable npz file"):

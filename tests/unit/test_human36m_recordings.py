@@ -8,15 +8,10 @@ from human36m_files import GOLDEN, POSITIONS, save
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.datasets.h36m_cameras import camera_of
-from flowpose.datasets.h36m_labels import (
-    H36M_17,
-    H36M_32,
-    read_labels,
-    write_labels_2d,
-    write_labels_3d,
-)
+from flowpose.datasets.h36m_cameras import Camera
+from flowpose.datasets.h36m_labels import H36M_17, H36M_32, read_labels
 from flowpose.datasets.h36m_names import CAMERAS
+from flowpose.datasets.h36m_raw import write_labels
 from flowpose.errors import InputError
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import assemble_truth
@@ -34,8 +29,7 @@ BY_CAMERA = {f"Walking.{CAMERAS[3]}": SEEN}
 @pytest.fixture
 def files(tmp_path):
     """Both label files as VideoPose3D makes them."""
-    write_labels_3d(tmp_path / "3d.npz", POSITIONS)
-    write_labels_2d(tmp_path / "2d.npz", POSITIONS)
+    write_labels(tmp_path / "3d.npz", tmp_path / "2d.npz", POSITIONS, H36M_17)
     return tmp_path / "3d.npz", tmp_path / "2d.npz"
 
 
@@ -56,7 +50,7 @@ def test_world_labels_come_into_the_cameras_frame(files, camera):
     np.testing.assert_allclose(labels.joints_3d, golden, atol=3e-6)
     golden = GOLDEN[f"pos2d/S9/Walking/{index}"]
     np.testing.assert_allclose(labels.joints_2d, golden, atol=1e-3)
-    assert labels.skeleton_2d == H36M_17 and labels.video_size == camera_of("S9", camera).size
+    assert labels.skeleton_2d == H36M_17 and labels.video_size == Camera("S9", camera).size
     assert labels.remarks == ("the 3D labels are in world coordinates",)
 
 
@@ -76,7 +70,7 @@ def test_truth_has_the_frames_that_are_used_under_their_joints_names(files):
 
 
 def test_all_32_joints_keep_their_names(files):
-    write_labels_2d(files[1], POSITIONS, H36M_32)
+    write_labels(*files, POSITIONS, H36M_32)
     true = assemble_truth(read(files), header(0, 1))
     assert true.names_2d == H36M_32.joints
     golden = GOLDEN["pos2d_32/S9/Walking/3"][:2]

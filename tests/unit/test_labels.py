@@ -3,7 +3,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from flowpose.datasets import unlabelled
+from flowpose.datasets.joint_labels import read_no_labels
 from flowpose.errors import InputError
 from flowpose.pose.skeletons import METRO_14, Skeleton
 from flowpose.pose.truth_file import Labels, assemble_truth
@@ -64,6 +64,6 @@ def test_labels_in_mm_are_refused(labels):
 
 
 def test_without_labels_nothing_is_known():
-    true = assemble_truth(unlabelled.read_labels(), header(0, 50, 98, n_frames=99))
+    true = assemble_truth(read_no_labels(), header(0, 50, 98, n_frames=99))
     assert true.joints_3d.shape == (3, 14, 3) and true.joints_2d.shape == (3, 14, 2)
     assert np.isnan(true.joints_3d).all() and np.isnan(true.joints_2d).all()

@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from flowpose.datasets.multiview import read_labels
+from flowpose.datasets.joint_labels import read_multiview
 from flowpose.errors import InputError
 from flowpose.pose.skeletons import METRO_14
 
@@ -30,7 +30,7 @@ def read(arrays, tmp_path):
 
     def run(camera="cam01", **changes):
         np.savez(tmp_path / "multiview.npz", **arrays | changes)
-        return read_labels(tmp_path / "multiview.npz", camera)
+        return read_multiview(tmp_path / "multiview.npz", camera)
 
     return run
 

@@ -5,7 +5,7 @@ import json
 import numpy as np
 import pytest
 
-from flowpose.datasets.opencap import read_labels
+from flowpose.datasets.joint_labels import read_opencap
 from flowpose.errors import InputError
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import assemble_truth
@@ -49,7 +49,7 @@ def read(motion, tmp_path):
 
     def run():
         (tmp_path / "motion.json").write_text(json.dumps(motion))
-        return read_labels(tmp_path / "motion.json", tmp_path / "cameras.npz", "front")
+        return read_opencap(tmp_path / "motion.json", tmp_path / "cameras.npz", "front")
 
     return run
 

@@ -15,7 +15,6 @@ from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import ROOT, TABLE, Project, copy_sources
 
-from flowpose.datasets.h36m_labels import write_labels_3d
 from flowpose.datasets.h36m_names import canonical_action
 from flowpose.npz import read_pickled
 from flowpose.pose.lifting import WEIGHTS
@@ -145,7 +144,7 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     project = project.copy(tmp_path / "project")
     labels, weights = tmp_path / "labels.npz", project.folder / "data/h36m/lifter.npz"
     actions = read_pickled(project.folder / LABELS / "data_3d_h36m.npz", "positions_3d")["S9"]
-    write_labels_3d(labels, {f"S{n}": actions for n in (1, 5, 6, 7, 8, 9, 11)})
+    np.savez(labels, positions_3d={f"S{n}": actions for n in (1, 5, 6, 7, 8, 9, 11)})
     options = ["--human36m", labels, "--output", weights, "--steps", "100"]
     subprocess.run([sys.executable, ROOT / "training/train_lifter.py", *options], check=True)
     config = project.config

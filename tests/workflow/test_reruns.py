@@ -93,7 +93,7 @@ EDITS = [
         {"flow_finetuned": 4, "pose_refined": 2, **LATER_SCORES},
     ),
     (
-        "datasets/multiview.py",
+        "datasets/joint_labels.py",
         "_M_PER_MM = 1e-3",
         "_M_PER_MM = 2e-3",
         {"truth": 2, **ALL_SCORES},
@@ -136,7 +136,7 @@ def test_edits_that_change_no_result(project):
         ("pictures/part.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
         ("readers/keypoints.py", '"body_25"', '"body25"'),
-        ("datasets/unlabelled.py", '"no truth"', '"none"'),
+        ("datasets/h36m_labels.py", '"h36m_32"', '"h36m"'),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),

@@ -4,13 +4,8 @@ import logging
 import sys
 
 from jobs import job
-from flowpose.datasets.h36m_labels import (
-    SKELETONS,
-    labelled,
-    write_labels_2d,
-    write_labels_3d,
-)
-from flowpose.datasets.h36m_raw import ACTIONS_OF_A_SUBJECT, read_raw
+from flowpose.datasets.h36m_labels import SKELETONS
+from flowpose.datasets.h36m_raw import ACTIONS_OF_A_SUBJECT, read_raw, write_labels
 from flowpose.errors import InputError
 
 
@@ -30,7 +25,5 @@ with job(snakemake):
             "%s: %d of %d actions: %s",
             *(subject, len(actions), ACTIONS_OF_A_SUBJECT, ", ".join(sorted(actions))),
         )
-    positions = labelled(raw)
-    write_labels_3d(snakemake.output.labels_3d, positions)
     skeleton = SKELETONS[snakemake.params.joints_2d]
-    write_labels_2d(snakemake.output.labels_2d, positions, skeleton)
+    write_labels(snakemake.output.labels_3d, snakemake.output.labels_2d, raw, skeleton)

@@ -53,19 +53,19 @@ KEYPOINTS = {
     "npz": Format("flowpose.readers.poses", "read_npz_detections", _FILE),
 }
 TRUTHS = {
-    "multiview": Format("flowpose.datasets.multiview", "read_labels", _CAMERA),
+    "multiview": Format("flowpose.datasets.joint_labels", "read_multiview", _CAMERA),
     "human36m": Format(
         "flowpose.datasets.h36m_labels",
         "read_labels",
         {"file": "path", "file_2d": "path", "subject": "text", "action": "text", "camera": "text"},
     ),
     "opencap": Format(
-        "flowpose.datasets.opencap",
-        "read_labels",
+        "flowpose.datasets.joint_labels",
+        "read_opencap",
         {"file": "path", "calibration": "path", "camera": "text"},
     ),
-    "annotated": Format("flowpose.datasets.annotated", "read_labels", _FILE),
-    "none": Format("flowpose.datasets.unlabelled", "read_labels"),
+    "annotated": Format("flowpose.datasets.joint_labels", "read_annotated", _FILE),
+    "none": Format("flowpose.datasets.joint_labels", "read_no_labels"),
 }
 TRUE_FLOWS = {
     "files": Format(

@@ -1,1 +1,1 @@
-"""Reading ground truth, with a module for each format."""
+"""Reading ground truth: the joints and flows of data sets."""

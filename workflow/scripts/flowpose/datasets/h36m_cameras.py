@@ -5,18 +5,19 @@ that the results are identical.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 import numpy as np
 import torch
 from jaxtyping import Float, Float32, Num
 
 from flowpose.datasets.h36m_names import CAMERAS
-from flowpose.errors import InputError
+from flowpose.errors import check
 
 _MM_PER_M = 1000
 # The ratio of a point's coordinates to its depth is clipped: the distortion is valid only near 0.
 _WIDEST = 1.0
+# Multiplied with a unit quaternion, this gives its inverse.
+_CONJUGATE = np.array([1, -1, -1, -1], np.float32)
 
 # For each camera: width and height of the video, px; focal lengths and principal point, px; radial
 # distortion k1 k2 k3; tangential distortion p1 p2.
@@ -100,28 +101,26 @@ _EXTRINSICS = {
 SUBJECTS = tuple(_EXTRINSICS)
 
 
-@dataclass(frozen=True)
 class Camera:
-    """A calibrated camera. Coordinates are in m; in the camera's, x is right, y down, z forward.
+    """A camera during the recordings of a subject. Its x is right, y down, z forward.
 
-    Attributes:
-        name: its id.
-        size: width and height of its videos, px.
-        orientation: (4,) unit quaternion w x y z of the rotation from camera to world.
-        position: (3,) in the world, m.
-        focal, centre: (2,) in units of half the video's width; centre relative to the video's
-            middle.
-        radial, tangential: (3,) and (2,) distortion.
+    Raises:
+        InputError: there is no such camera, or no published calibration for the subject.
     """
 
-    name: str
-    size: tuple[int, int]
-    orientation: Float32[np.ndarray, "4"]
-    position: Float32[np.ndarray, "3"]
-    focal: Float32[np.ndarray, "2"]
-    centre: Float32[np.ndarray, "2"]
-    radial: Float32[np.ndarray, "3"]
-    tangential: Float32[np.ndarray, "2"]
+    def __init__(self, subject: str, name: str) -> None:
+        cameras, subjects = ", ".join(CAMERAS), ", ".join(SUBJECTS)
+        check(name in CAMERAS, f"camera {name}", f"expected one of Human3.6M's, {cameras}")
+        check(subject in SUBJECTS, f"subject {subject}", f"expected one of {subjects}")
+        (width, height), focal, centre, radial, tangential = _INTRINSICS[name]
+        extrinsics = _single(_EXTRINSICS[subject][CAMERAS.index(name)])
+        self.name, self.size = name, (width, height)
+        self.orientation, self.position = extrinsics[:4], extrinsics[4:] / _MM_PER_M
+        self.radial, self.tangential = _single(radial), _single(tangential)
+        # These are in units of half the video's width.
+        self._middle = np.array([1, height / width])
+        self.focal = _single(focal) / width * 2
+        self.centre = _single(_single(centre) / width * 2 - self._middle)
 
     def from_world(self, points: Float[np.ndarray, "*n 3"]) -> Float32[np.ndarray, "*n 3"]:
         """World points in camera coordinates, m."""
@@ -145,40 +144,6 @@ class Camera:
         distorted = x * (radial + tangential) + self.tangential * r2
         pixels = (self.focal * distorted + self.centre + self._middle) * self.size[0] / 2
         return pixels.astype(np.float32)
-
-    @property
-    def _middle(self) -> Float[np.ndarray, "2"]:
-        """The middle of the video in units of half its width."""
-        return np.array([1, self.size[1] / self.size[0]])
-
-
-# Multiplied with a unit quaternion, this gives its inverse.
-_CONJUGATE = np.array([1, -1, -1, -1], np.float32)
-
-
-def camera_of(subject: str, name: str) -> Camera:
-    """A camera, with its position during the recordings of a subject.
-
-    Raises:
-        InputError: there is no such subject or camera, or no published calibration.
-    """
-    if name not in CAMERAS:
-        raise InputError(f"camera {name}: expected one of Human3.6M's, {', '.join(CAMERAS)}")
-    if subject not in SUBJECTS:
-        raise InputError(f"subject {subject}: expected one of {', '.join(SUBJECTS)}")
-    size, focal, centre, radial, tangential = _INTRINSICS[name]
-    extrinsics = _single(_EXTRINSICS[subject][CAMERAS.index(name)])
-    width, height = size
-    return Camera(
-        name,
-        size,
-        orientation=extrinsics[:4],
-        position=extrinsics[4:] / _MM_PER_M,
-        focal=_single(focal) / width * 2,
-        centre=(_single(centre) / width * 2 - np.array([1, height / width])).astype(np.float32),
-        radial=_single(radial),
-        tangential=_single(tangential),
-    )
 
 
 def _single(values: Sequence[float] | Num[np.ndarray, "..."]) -> Float32[np.ndarray, "..."]:

@@ -9,21 +9,8 @@ CAMERAS = ("54138969", "55011271", "58860488", "60457274")
 
 # The 15 activities in published tables, with VideoPose3D's names.
 ACTIVITIES = (
-    "Directions",
-    "Discussion",
-    "Eating",
-    "Greeting",
-    "Phoning",
-    "Photo",
-    "Posing",
-    "Purchases",
-    "Sitting",
-    "SittingDown",
-    "Smoking",
-    "Waiting",
-    "WalkDog",
-    "Walking",
-    "WalkTogether",
+    *("Directions", "Discussion", "Eating", "Greeting", "Phoning", "Photo", "Posing", "Purchases"),
+    *("Sitting", "SittingDown", "Smoking", "Waiting", "WalkDog", "Walking", "WalkTogether"),
 )
 # Other names of activities in the files of some subjects.
 _OTHER_NAMES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
@@ -37,6 +24,11 @@ _SHIFTED = (
 UNLABELLED = {("S11", "Directions"): "its labels are left out, as one of its videos is damaged"}
 SHIFTED = {("S9", action): _SHIFTED for action in ("Greeting", "SittingDown 1", "Waiting 1")}
 
+# Folders with a subject's 3D positions, in the original data set and in the archive of Martinez et
+# al., and the types of these files.
+RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
+RAW_KINDS = (".cdf", ".cdf.mat", ".h5")
+
 
 def canonical_action(name: str) -> str:
     """An action's name as the labels have it: `"WalkingDog 1"` is `"WalkDog 1"`."""
@@ -46,11 +38,7 @@ def canonical_action(name: str) -> str:
 
 
 def activity_of(action: str) -> str:
-    """The activity that an action belongs to: `"Photo"` for `"TakingPhoto 1"`.
-
-    Raises:
-        InputError: there is no such activity.
-    """
+    """The activity of an action: `"Photo"` for `"TakingPhoto 1"`. InputError if there is none."""
     activity = canonical_action(action).split(" ", 1)[0]
     check(
         activity in ACTIVITIES,
@@ -61,12 +49,7 @@ def activity_of(action: str) -> str:
 
 
 def split_video_name(video: Path | str) -> tuple[str, str]:
-    """Action and camera of a video: `"S9/Videos/TakingPhoto 1.60457274.mp4"` gives
-    `("Photo 1", "60457274")`.
-
-    Raises:
-        InputError: the name is not that of a video of Human3.6M.
-    """
+    """Action and camera of a video like `TakingPhoto 1.60457274.mp4`; or an InputError."""
     action, _, camera = Path(video).stem.rpartition(".")
     check(
         camera in CAMERAS and bool(action),
@@ -75,9 +58,3 @@ def split_video_name(video: Path | str) -> tuple[str, str]:
         f"{', '.join(CAMERAS)}",
     )
     return canonical_action(action), camera
-
-
-# Folders with a subject's 3D positions, in the original data set and in the archive of Martinez et
-# al., and the types of these files.
-RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
-RAW_KINDS = (".cdf", ".cdf.mat", ".h5")

@@ -1,4 +1,4 @@
-"""Reading Human3.6M's original 3D positions, and conversions by others.
+"""Making VideoPose3D's label files from Human3.6M's 3D positions, or conversions by others.
 
 Each file has one action of a subject: x y z of 32 joints in every frame, mm, in world coordinates
 (docs/reference.md, 11).
@@ -8,20 +8,28 @@ import re
 import shutil
 import tarfile
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path, PurePosixPath
+from typing import Any
 
 import cdflib
 import numpy as np
 from jaxtyping import Float, Float32
 from scipy.io import loadmat
 
+from flowpose.datasets.h36m_cameras import Camera
 from flowpose.datasets.h36m_labels import H36M_32, coordinate_frame
-from flowpose.datasets.h36m_names import RAW_FOLDERS, RAW_KINDS, canonical_action
+from flowpose.datasets.h36m_names import (
+    CAMERAS,
+    RAW_FOLDERS,
+    RAW_KINDS,
+    UNLABELLED,
+    canonical_action,
+)
 from flowpose.errors import FlowposeError, InputError, check
-from flowpose.storage.whole_files import read_hdf5
+from flowpose.pose.skeletons import Skeleton
+from flowpose.storage.whole_files import read_hdf5, replacing
 
 # VideoPose3D requires exactly this number of actions of a subject. Here, fewer are allowed.
 ACTIONS_OF_A_SUBJECT = 30
@@ -32,10 +40,9 @@ _COLUMNS = 3 * len(H36M_32)
 _OTHER_POSES = {64: "positions in the image (D2_Positions)", 78: "joint angles (D3_Angles)"}
 # Bytes; recordings have a few MB.
 _LARGEST_MEMBER = 100 * 1024**2
-
 _NEEDED = "D3_Positions are needed, neither D2_Positions nor D3_Positions_mono nor angles"
 
-Reader = Callable[[Path, object], np.ndarray]
+# By the canonical name of the action: joints in world coordinates, m.
 Positions = dict[str, Float32[np.ndarray, "F 32 3"]]
 
 
@@ -46,7 +53,7 @@ def _refuse(error: InputError) -> None:
 def read_raw(
     path: Path | str, subject: str, on_bad_file: Callable[[InputError], None] = _refuse
 ) -> Positions:
-    """The 3D positions of a subject, by the canonical names of the actions; m, world coordinates.
+    """The 3D positions of a subject.
 
     Args:
         path: the folder of the subject, or its subfolder with files of type .cdf, .cdf.mat or .h5
@@ -60,35 +67,62 @@ def read_raw(
     path = Path(path)
     check(path.exists(), path, "no such file or folder", "see the config's human36m.raw")
     positions: Positions = {}
-    for name, read in _from_folder(path, subject) if path.is_dir() else _from_tar(path, subject):
+    files = _from_folder(path, subject) if path.is_dir() else _from_tar(path, subject)
+    for name, file, where in files:
         action = canonical_action(name)
         check(action not in positions, path, f"{action} exists twice")
         try:
-            positions[action] = read()
+            positions[action] = _read(name, file, where)
         except InputError as error:
             on_bad_file(error)
     return positions
 
 
-def _from_folder(folder: Path, subject: str) -> Iterator[tuple[str, Callable[[], np.ndarray]]]:
-    """For each file in a folder, its name and a function that reads the joints."""
+def write_labels(
+    path_3d: Path | str, path_2d: Path | str, subjects: Mapping[str, Positions], skeleton: Skeleton
+) -> None:
+    """Write both label files, without UNLABELLED. `skeleton` is that of the 2D labels."""
+    kept = [H36M_32.index[joint] for joint in skeleton.joints]
+    world, projected = {}, {}
+    for subject, actions in subjects.items():
+        cameras = [Camera(subject, name) for name in CAMERAS]
+        world[subject] = {
+            a: joints for a, joints in actions.items() if (subject, a) not in UNLABELLED
+        }
+        projected[subject] = {
+            action: [camera.project(camera.from_world(joints[:, kept])) for camera in cameras]
+            for action, joints in world[subject].items()
+        }
+    left = [i for i, name in enumerate(skeleton.joints) if name.startswith("l_")]
+    right = [i for i, name in enumerate(skeleton.joints) if name.startswith("r_")]
+    metadata = {"num_joints": len(skeleton), "keypoints_symmetry": [left, right]}
+    _save(path_3d, positions_3d=world)
+    _save(path_2d, positions_2d=projected, metadata=metadata)
+
+
+def _save(path: Path | str, **entries: Any) -> None:
+    with replacing(path) as temporary, temporary.open("wb") as stream:
+        np.savez_compressed(stream, **entries)
+
+
+def _from_folder(folder: Path, subject: str) -> Iterator[tuple[str, Path, str]]:
+    """For each file in a folder, the name of its action, its path, and its name in messages."""
     _check_subject(folder.resolve().name, subject, folder)
-    for kind, read in _READERS.items():
+    for kind in RAW_KINDS:
         for part in RAW_FOLDERS:
             files = sorted((folder / part).glob(f"*{kind}"))
             for file in files:
-                name = file.name.removesuffix(kind)
-                yield name, partial(_read, file, read, name, file)
+                yield file.name.removesuffix(kind), file, str(file)
             if files:
                 return
     raise InputError(
-        f"{folder}: no 3D positions: expected {', '.join('*' + kind for kind in _READERS)} in it, "
+        f"{folder}: no 3D positions: expected {', '.join('*' + kind for kind in RAW_KINDS)} in it, "
         f"in {RAW_FOLDERS[0]} or in {RAW_FOLDERS[1]}"
     )
 
 
-def _from_tar(path: Path, subject: str) -> Iterator[tuple[str, Callable[[], np.ndarray]]]:
-    """The same for an archive. Call each function at once: the next file replaces this one."""
+def _from_tar(path: Path, subject: str) -> Iterator[tuple[str, Path, str]]:
+    """The same for an archive. Read each file at once: the next file replaces this one."""
     count = 0
     with (
         _unreadable_named(path),
@@ -100,13 +134,19 @@ def _from_tar(path: Path, subject: str) -> Iterator[tuple[str, Callable[[], np.n
             if name.parent.name != "D3_Positions" or name.suffix != ".cdf":
                 continue
             where = f"{path}: {member.name}"
-            _check_member(member, name, where)
+            check(
+                member.isfile() and not name.is_absolute() and ".." not in name.parts,
+                where,
+                "refused: a link, or a path that leads out of the archive",
+                "download the archive from the data set's site",
+            )
+            check(member.size <= _LARGEST_MEMBER, where, f"refused: {member.size} bytes, too large")
             _check_subject(name.parts[0], subject, where)
             copy = Path(folder) / "pose.cdf"
             with archive.extractfile(member) as source, copy.open("wb") as target:  # type: ignore
                 shutil.copyfileobj(source, target)
             count += 1
-            yield name.stem, partial(_read, copy, _read_cdf, name.stem, where)
+            yield name.stem, copy, where
     check(
         count > 0,
         path,
@@ -115,27 +155,16 @@ def _from_tar(path: Path, subject: str) -> Iterator[tuple[str, Callable[[], np.n
     )
 
 
-def _check_member(member: tarfile.TarInfo, name: PurePosixPath, where: str) -> None:
-    """Raise an InputError for members that the data set's archives never have."""
-    check(
-        member.isfile() and not name.is_absolute() and ".." not in name.parts,
-        where,
-        "refused: a link, or a path that leads out of the archive",
-        "download the archive from the data set's site",
-    )
-    check(member.size <= _LARGEST_MEMBER, where, f"refused: {member.size} bytes, too large")
-
-
 def _check_subject(found: str, subject: str, where: object) -> None:
     """Raise an InputError if a folder is named after another subject, whose cameras differ."""
     other = re.fullmatch(r"S\d+", found) and found != subject
     check(not other, where, f"expected files of {subject}, these are of {found}")
 
 
-def _read(file: Path, read: Reader, name: str, where: object) -> Float32[np.ndarray, "F 32 3"]:
+def _read(name: str, file: Path, where: str) -> Float32[np.ndarray, "F 32 3"]:
     """Read and check the positions of a file, m."""
     with _unreadable_named(where):
-        values = np.asarray(read(file, where))
+        values = np.asarray(_read_columns(file, where))
     columns = values.shape[-1] if values.ndim else 0
     check(
         columns == _COLUMNS,
@@ -153,7 +182,17 @@ def _read(file: Path, read: Reader, name: str, where: object) -> Float32[np.ndar
     return joints
 
 
-def _read_cdf(file: Path, where: object) -> Float[np.ndarray, "*one F columns"]:
+def _read_columns(file: Path, where: str) -> Float[np.ndarray, "*one F columns"]:
+    """Read a CDF file, or its conversion by VideoPose3D (.mat) or by Martinez et al. (.h5)."""
+    if file.suffix == ".mat":
+        mat = loadmat(file)
+        check("data" in mat, where, "expected a variable data", "convert the .cdf again")
+        return mat["data"][0, 0]
+    if file.suffix == ".h5":
+        with read_hdf5(file) as h5:
+            found = ", ".join(h5)
+            check("3D_positions" in h5, where, f"expected a dataset 3D_positions, found {found}")
+            return h5["3D_positions"][()].T
     cdf = cdflib.CDF(file, validate=True)
     info = cdf.cdf_info()
     names = [name for name in (*info.zVariables, *info.rVariables) if name]
@@ -161,21 +200,6 @@ def _read_cdf(file: Path, where: object) -> Float[np.ndarray, "*one F columns"]:
         raise ValueError("it has no variables")
     check("Pose" in names, where, f"expected a variable Pose, found {', '.join(names)}", _NEEDED)
     return cdf["Pose"]
-
-
-def _read_mat(file: Path, where: object) -> Float[np.ndarray, "F columns"]:
-    """Read a CDF file as converted by VideoPose3D's MATLAB script."""
-    mat = loadmat(file)
-    check("data" in mat, where, "expected a variable data", "convert the .cdf again")
-    return mat["data"][0, 0]
-
-
-def _read_h5(file: Path, where: object) -> Float[np.ndarray, "F columns"]:
-    """Read a CDF file as converted by Martinez et al."""
-    with read_hdf5(file) as h5:
-        found = ", ".join(h5)
-        check("3D_positions" in h5, where, f"expected a dataset 3D_positions, found {found}")
-        return h5["3D_positions"][()].T
 
 
 @contextmanager
@@ -189,6 +213,3 @@ def _unreadable_named(where: object) -> Iterator[None]:
         raise InputError(
             f"{where}: cannot be read: {error!r} (truncated or damaged? download it again)"
         ) from error
-
-
-_READERS: dict[str, Reader] = dict(zip(RAW_KINDS, (_read_cdf, _read_mat, _read_h5), strict=True))

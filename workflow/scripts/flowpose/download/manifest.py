@@ -1,4 +1,4 @@
-"""Manifests: the files in a folder with their SHA-256, as `sha256sum --check` reads them."""
+"""Listing, checking and unpacking downloads. `sha256sum --check` can read the manifests."""
 
 import shutil
 import zipfile
@@ -29,22 +29,16 @@ def read_manifest(manifest: Path) -> dict[Path, str]:
 
 def check_folder(manifest: Path) -> None:
     """Raise a FlowposeError if a file of the manifest is missing or has changed."""
+    remedy = f"delete {manifest}, and run the same command again"
     for file, digest in read_manifest(manifest).items():
-        if not file.is_file() or sha256(file) != digest:
-            raise FlowposeError(
-                f"{file}: missing or changed since it was downloaded "
-                f"(delete {manifest}, and run the same command again)"
-            )
-
-
-_ARCHIVES = (".zip", ".whl")
+        intact = file.is_file() and sha256(file) == digest
+        check(intact, file, "missing or changed since it was downloaded", remedy)
 
 
 def take(manifest: Path, member: str, target: Path) -> list[Path]:
     """Copy a file, or all files in a folder, to the same path in a target folder.
 
     Args:
-        manifest: manifest of the download.
         member: path in the download, or in a zip archive of it; `.`: everything.
 
     Raises:
@@ -53,12 +47,12 @@ def take(manifest: Path, member: str, target: Path) -> list[Path]:
     copies = []
     for file in read_manifest(manifest):
         name = file.relative_to(manifest.parent)
-        if file.suffix in _ARCHIVES:
+        if file.suffix in (".zip", ".whl"):
             copies += _unzip(file, member, target)
         elif name.is_relative_to(member):
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             copies.append(Path(shutil.copyfile(file, target / name)))
-    check(bool(copies), manifest.parent, f"no file or folder {member} in this download")
+    check(copies, manifest.parent, f"no file or folder {member} in this download")
     return copies
 
 

@@ -47,11 +47,7 @@ def fetch(
     if file:
         return [_from_archives(folder / file, sha256, [{"url": url}, {"requirement": requirement}])]
     if gdrive:
-        address = "https://drive.google.com/uc?id={}"
-        return [
-            _retrieve(folder / of.path, address.format(of.id), None, _download_from_drive)
-            for of in _list_drive(gdrive)
-        ]
+        return _from_drive(folder, gdrive)
     if requirement:
         return [_retrieve(folder / f"{requirement}.whl", requirement, sha256, _download_package)]
     assert url is not None
@@ -111,15 +107,15 @@ def _download_package(requirement: str, path: str, _: object) -> None:
         wheel.replace(path)
 
 
-def _download_from_drive(url: str, path: str, _: object) -> None:
+def _download_drive(url: str, path: str, _: object) -> None:
     quiet = not sys.stderr.isatty()
     gdown.download(url, path, quiet=quiet, use_cookies=False, timeout=_TIMEOUT_S)
 
 
-def _list_drive(folder_id: str) -> list[Any]:
-    """The files in a folder of Google Drive and its subfolders, each with `id` and `path`."""
+def _from_drive(folder: Path, folder_id: str) -> list[Path]:
+    """Download the files in a folder of Google Drive and its subfolders."""
     try:
-        return gdown.download_folder(
+        files: list[Any] = gdown.download_folder(
             id=folder_id, skip_download=True, quiet=True, use_cookies=False, timeout=_TIMEOUT_S
         )
     except (gdown.exceptions.DownloadError, OSError) as error:
@@ -127,3 +123,5 @@ def _list_drive(folder_id: str) -> list[Any]:
         raise FlowposeError(
             f"{url}: {error} (check the network, and whether a browser shows the folder)"
         ) from error
+    address = "https://drive.google.com/uc?id="
+    return [_retrieve(folder / of.path, address + of.id, None, _download_drive) for of in files]

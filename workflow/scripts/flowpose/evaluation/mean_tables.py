@@ -87,7 +87,7 @@ def collect_ablation(variants: Sequence[VariantScores]) -> pd.DataFrame:
     shown = [name for name in _WITH_TRUTH if known[name]]
     shown = shown or [name for name in WITHOUT_TRUTH if known[name]]
     check(
-        bool(shown),
+        shown,
         "scores",
         f"no metric has a value for any variant of {', '.join(variants[0].files)}",
         "add 2D keypoints or ground truth for the frames that are used",

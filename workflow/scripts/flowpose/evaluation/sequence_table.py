@@ -56,7 +56,7 @@ def collect(
     Raises:
         InputError: there is no sequence.
     """
-    check(bool(scores), dataset, "no sequences", "are the videos where the config says?")
+    check(scores, dataset, "no sequences", "are the videos where the config says?")
     table = pd.DataFrame(
         {"dataset": dataset, "sequence": name, "cycle": cycle, **means}
         for name, files in scores.items()
