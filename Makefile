@@ -61,11 +61,11 @@ golden: .venv/workflow
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
-# Measure speed and memory. BASELINE=<commit> only compares the CPU time of the demo with that commit.
+# Compare speeds with the authors' code. BASELINE=<commit> only compares the CPU time of the demo with that commit.
 bench: .venv/workflow
 	$(BIN)/python benchmarks/bench.py --device $(DEVICE) --baseline "$(BASELINE)"
 
-# Check flowpose on a GPU, in about nine minutes. If interrupted, run it again: it continues.
+# Check flowpose on a GPU. DEVICE=cpu tries the checks without one.
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev
 	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)

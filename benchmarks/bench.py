@@ -24,11 +24,7 @@ ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
 from bench_baseline import baseline_rows  # noqa: E402
-from bench_files import file_rows  # noqa: E402
 from bench_flow import flow_rows  # noqa: E402
-from bench_long import long_rows  # noqa: E402
-from bench_paper_size import paper_size_rows  # noqa: E402
-from bench_workflow import workflow_rows  # noqa: E402
 from measure import in_turns, row  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
@@ -37,7 +33,6 @@ from flowpose.pose.pose_file import Keypoints, Pose  # noqa: E402
 from flowpose.pose.weak_perspective import Crop, WeakCamera  # noqa: E402
 from flowpose.reference.refine import refine  # noqa: E402
 
-LENGTHS = (50, 200, 500, 1000)
 SIDE = 256
 OUR_STEPS, THEIR_STEPS = 100, 2
 
@@ -84,26 +79,25 @@ def pose_step(n_frames: int) -> dict[str, object]:
     return row(f"pose step, {n_frames} frames", value, "ms", baseline)
 
 
-def all_rows(device: torch.device, commit: str) -> Iterator[dict[str, object]]:
-    if commit:
-        yield from baseline_rows(commit)
+def all_rows(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
+    if arguments.baseline:
+        yield from baseline_rows(arguments.baseline)
         return
     torch.set_num_threads(1)
-    yield from map(pose_step, LENGTHS)
+    yield from map(pose_step, arguments.frames)
     torch.set_num_threads(len(os.sched_getaffinity(0)))
-    yield from flow_rows(device)
-    yield from paper_size_rows(device)
-    yield from file_rows()
-    yield from workflow_rows()
-    yield from long_rows()
+    for side in arguments.sides:
+        yield from flow_rows(side, arguments.device)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     parser.add_argument("--baseline", default="", help="only compare with this commit")
+    parser.add_argument("--frames", type=int, nargs="+", default=[50, 1000], help="of the pose")
+    parser.add_argument("--sides", type=int, nargs="+", default=[256, 512], help="of the flow, px")
     arguments, rows = parser.parse_args(), []
-    for line in all_rows(arguments.device, arguments.baseline):
+    for line in all_rows(arguments):
         print(" ".join(f"{v:.4g}" if isinstance(v, float) else str(v) for v in line.values()))
         rows.append(line)
     table = pd.DataFrame(rows)

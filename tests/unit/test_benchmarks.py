@@ -6,17 +6,15 @@ from pathlib import Path
 
 import golden_check
 import numpy as np
-import pytest
 import torch
 from torchvision.models.optical_flow import raft_small
 
 ROOT = Path(__file__).parents[2]
 sys.path.insert(0, str(ROOT / "benchmarks"))
 
+import gpu_check  # noqa: E402
 import reference_flow  # noqa: E402
 from bench_flow import moving_frames  # noqa: E402
-from bench_paper_size import counted_step  # noqa: E402
-from counting import counted  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.adaptation.finetuning import Course  # noqa: E402
@@ -40,37 +38,19 @@ def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
     np.testing.assert_allclose(ours[0], theirs, rtol=1e-3)
 
 
-def test_operations_are_counted():
-    with counted() as counts:
-        left, right = torch.empty(200, 300), torch.empty(300, 400)
-        counts.reset()
-        product = left @ right
-        doubled = 2 * product.view(100, 800)
-        del product, doubled
-        torch.zeros(10)
-    assert counts.flops == 2 * 200 * 300 * 400
-    assert counts.operations == 3
-    read_and_written = (200 * 300 + 300 * 400 + 200 * 400) + 2 * 200 * 400 + 10
-    assert counts.traffic_bytes == 4 * read_and_written
-    assert counts.peak_bytes == 4 * 2 * 200 * 400
-    assert counts.live_bytes == 0
+def test_a_gpu_check_goes_on_after_an_error_and_fails(tmp_path, monkeypatch):
+    parts = {"one": lambda _: 1 / 0, "two": lambda _: [gpu_check.at_most("px", 1, 2)]}
+    monkeypatch.setattr(gpu_check, "PARTS", parts)
+    monkeypatch.setattr(gpu_check, "REPORT", tmp_path / "report.md")
+    monkeypatch.setattr(sys, "argv", ["gpu_check.py", "--device", "cpu"])
+    assert gpu_check.main() == 1
+    *_, one, two = gpu_check.REPORT.read_text().splitlines()
+    assert "ZeroDivisionError" in one and "not ok" in one
+    assert two == "| two | px: 1 (at most 2) | ok |"
 
 
-@pytest.fixture(scope="module")
-def of_the_papers_size():
-    return {how: counted_step(how) for how in ("reference", "exact", "fast")}
-
-
-def test_training_at_the_papers_size_fits_a_gpu(of_the_papers_size):
-    """One of 16 GB, and leaves room for cuDNN's buffers, by PyTorch's account."""
-    assert 5e9 < of_the_papers_size["exact"].peak_bytes < 8e9
-    assert of_the_papers_size["fast"].peak_bytes < 7e9
-
-
-def test_training_takes_half_the_arithmetic_and_traffic_of_the_references(of_the_papers_size):
-    counts = of_the_papers_size
-    assert counts["reference"].flops == pytest.approx(6540e9, rel=0.02)
-    assert counts["exact"].flops < 0.5 * counts["reference"].flops
-    assert counts["exact"].traffic_bytes < 0.4 * counts["reference"].traffic_bytes
-    assert counts["fast"].traffic_bytes < 0.25 * counts["reference"].traffic_bytes
-    assert counts["exact"].operations < 0.6 * counts["reference"].operations
+def test_a_gpu_check_needs_a_gpu(monkeypatch, capsys):
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    monkeypatch.setattr(sys, "argv", ["gpu_check.py"])
+    assert gpu_check.main() == 1
+    assert capsys.readouterr().out.startswith("gpu-check needs a GPU")
