@@ -12,7 +12,6 @@ ablation:
     <<: *smoothed
     pose: {smooth: savitzky_golay}
   "mode: reference": {mode: reference, flow: {model: raft_large}}
-  all of RAFT finetuned: {flow: {model: raft_large, adaptation: finetune_all}}
   flow composed only: {flow: {adaptation: fuse}}
 
   # To save time, the rows that change only the pose keep the first flow, and are compared with this first row.

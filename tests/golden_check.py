@@ -59,6 +59,7 @@ from flowpose.reference.refine import (
     bone_vectors,
     pack,
     sample_flow_as_reference,
+    smooth_l1,
     unpack,
 )
 from flowpose.runtime.devices import prepare
@@ -158,9 +159,15 @@ def check_pose(case: Case) -> Iterator[Row]:
     )
 
 
+def energy_terms(energy, variables: np.ndarray) -> dict[str, np.ndarray]:
+    """The unweighted terms of each frame, or of each pair of frames."""
+    residuals = energy.residuals(variables)
+    return {name: smooth_l1(of).reshape(len(of), -1).sum(1) for name, of in residuals.items()}
+
+
 def check_terms(energy, point, golden: np.ndarray, step: int) -> Iterator[Row]:
     """Compare the unweighted terms of the energy. Those between frames start at the second one."""
-    terms = energy.terms(energy.state(variables(point)))
+    terms = energy_terms(energy, variables(point))
     columns = {"camera": 0, "temporal": 2, "bones": 3, "flow": 4, "keypoints": 5, "prior": 6}
     for name, column in columns.items():
         ours = terms[name]
@@ -170,7 +177,7 @@ def check_terms(energy, point, golden: np.ndarray, step: int) -> Iterator[Row]:
 
 
 def gradient(energy, point) -> tuple[np.ndarray, np.ndarray]:
-    return unpack(energy.gradient(energy.state(variables(point))))
+    return unpack(energy(variables(point))[1])
 
 
 def variables(point) -> np.ndarray:

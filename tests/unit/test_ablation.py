@@ -53,7 +53,7 @@ def test_a_variant_is_the_config_with_keys_changed(given):
 def test_reference_mode_has_defaults_of_its_own(given):
     found = rows_of(given, {"paper": {"mode": "reference"}})["paper"][1]
     assert found["reference"]["weights"]["keypoints"] == 0.01 and found["cycles"] == 2
-    assert found["flow"]["adaptation"] == "finetune_all"
+    assert found["flow"]["adaptation"] == "finetune"
 
 
 def test_a_config_in_reference_mode_can_be_compared_with_flowposes_own(given):
@@ -67,10 +67,10 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(given):
     """config/ablation.yaml, which is added to any config."""
     path = Path(__file__).parents[2] / "config" / "ablation.yaml"
     rows = rows_of(given, yaml.safe_load(path.read_text())["ablation"])
-    assert len(rows) == 12
+    assert len(rows) == 11
     configs = [str({**config, "ablation": {}}) for name, (_, config) in rows.items()]
     # The config itself is two rows.
-    assert len(set(configs)) == 11
+    assert len(set(configs)) == 10
 
 
 @pytest.mark.parametrize(

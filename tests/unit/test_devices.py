@@ -1,9 +1,6 @@
 import multiprocessing
 import os
-import stat
-import tempfile
 import time
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -12,22 +9,19 @@ import torch
 from flowpose.errors import FlowposeError
 from flowpose.runtime.devices import (
     compute_device,
-    lease,
-    memory_shortage_explained,
     precision_on,
     prepare,
 )
 
 
 @pytest.fixture
-def two_gpus(monkeypatch, tmp_path):
+def two_gpus(monkeypatch):
     """Two GPUs, as far as PyTorch is asked."""
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "set_device", lambda index: None)
-    names = [SimpleNamespace(uuid="a"), SimpleNamespace(uuid="b")]
+    names = [SimpleNamespace(uuid=f"{os.getpid()}-{index}") for index in range(2)]
     monkeypatch.setattr(torch.cuda, "get_device_properties", names.__getitem__)
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
 def test_every_job_gets_a_gpu_of_its_own(two_gpus):
@@ -55,103 +49,26 @@ def test_a_gpu_that_is_asked_for_must_be_there(monkeypatch):
         pass
 
 
-def work(folder, devices, events):
-    with lease(devices, folder) as index:
-        events.put(("start", index, time.monotonic()))
-        time.sleep(0.3)
-        events.put(("end", index, time.monotonic()))
-
-
-def test_jobs_queue_for_devices(tmp_path):
-    """Three jobs: all are done, and never do two hold the same device."""
-    devices = ["a", "b"]
-    context = multiprocessing.get_context("fork")
-    events = context.Queue()
-    jobs = [context.Process(target=work, args=(tmp_path, devices, events)) for _ in range(3)]
-    for job in jobs:
-        job.start()
-    seen = sorted((events.get(timeout=30) for _ in range(6)), key=lambda event: event[2])
-    for job in jobs:
-        job.join(timeout=30)
-    assert {index for _, index, _ in seen} == set(range(len(devices)))
-    held = set()
-    for what, index, _ in seen:
-        assert (index in held) == (what == "end")
-        held ^= {index}
-
-
-def test_a_killed_job_gives_its_device_back(tmp_path):
-    context = multiprocessing.get_context("fork")
-    events = context.Queue()
-    job = context.Process(target=hold_for_ever, args=(tmp_path, events))
-    job.start()
-    assert events.get(timeout=30) == 0
-    job.kill()
-    job.join(timeout=30)
-    with lease(["a"], tmp_path) as index:
-        assert index == 0
-
-
-def hold_for_ever(folder, events):
-    with lease(["a"], folder) as index:
-        events.put(index)
+def hold_both(held):
+    with compute_device("cuda"), compute_device("cuda"):
+        held.set()
         time.sleep(600)
 
 
-def test_leases_lie_in_a_folder_that_only_their_user_can_use(two_gpus, monkeypatch):
-    monkeypatch.setattr(os, "umask", os.umask(0))
-    with compute_device("auto"):
-        (folder,) = Path(tempfile.gettempdir()).iterdir()
-        assert stat.S_IMODE(folder.stat().st_mode) == 0o700
-        assert str(os.getuid()) in folder.name
+def test_a_job_waits_until_a_killed_job_gives_its_gpu_back(two_gpus, monkeypatch):
+    context = multiprocessing.get_context("fork")
+    held = context.Event()
+    job = context.Process(target=hold_both, args=(held,), daemon=True)
+    job.start()
+    assert held.wait(30)
+    monkeypatch.setattr(time, "sleep", lambda _: job.kill() or job.join())
+    with compute_device("cuda") as device:
+        assert device == torch.device("cuda", 0) and not job.is_alive()
 
 
-def test_a_lease_changes_nothing_in_a_file_that_is_there(tmp_path):
-    (tmp_path / "a").write_text("kept")
-    with lease(["a"], tmp_path):
-        assert (tmp_path / "a").read_text() == "kept"
-
-
-def linked(folder, monkeypatch):
-    (folder.parent / "elsewhere").mkdir(mode=0o700)
-    folder.symlink_to(folder.parent / "elsewhere")
-
-
-def open_to_a_group(folder, monkeypatch):
-    folder.mkdir()
-    folder.chmod(0o770)
-
-
-def of_somebody_else(folder, monkeypatch):
-    folder.mkdir(mode=0o700)
-    monkeypatch.setattr(os, "getuid", lambda: folder.stat().st_uid + 1)
-
-
-def no_folder(folder, monkeypatch):
-    folder.touch(mode=0o700)
-
-
-@pytest.mark.parametrize("prepared", [linked, open_to_a_group, of_somebody_else, no_folder])
-def test_a_folder_that_others_may_have_prepared_is_refused(tmp_path, monkeypatch, prepared):
-    folder = tmp_path / "leases"
-    prepared(folder, monkeypatch)
-    message = f"{folder}: flowpose reserves GPUs here, so"
-    with pytest.raises(FlowposeError, match=message), lease(["a"], folder):
-        pass
-    assert not list(tmp_path.rglob("a"))
-
-
-def test_a_lease_that_is_a_link_is_not_followed(tmp_path):
-    (tmp_path / "leases").mkdir(mode=0o700)
-    (tmp_path / "leases" / "a").symlink_to(tmp_path / "made")
-    with pytest.raises(OSError, match="symbolic link"), lease(["a"], tmp_path / "leases"):
-        pass
-    assert not (tmp_path / "made").exists()
-
-
-def test_the_error_for_a_small_gpu_says_what_to_do():
+def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
     message = r"memory is too small: Tried to allocate 9 GiB \(lower frames.width"
-    with pytest.raises(FlowposeError, match=message), memory_shortage_explained():
+    with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 
 

@@ -7,9 +7,12 @@ import torch
 from torch.optim.optimizer import register_optimizer_step_pre_hook
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.adaptation import finetuning
-from flowpose.adaptation.finetuning import ALL, Course, finetune_all, finetune_read_out
-from flowpose.raft.inference import estimate_flows, last_updates, read_out
+from flowpose.adaptation.finetuning import Course
+from flowpose.method import adapt
+from flowpose.method.adapt import LEARNING_RATE, finetune_read_out
+from flowpose.method.estimate_flow import estimate_flow
+from flowpose.raft.inference import map_pairs, read_out, run_updates
+from flowpose.raft.padding import padded
 
 SIDE = 128
 ZEROS = np.zeros((2, SIDE, SIDE, 2), np.float32)
@@ -30,7 +33,7 @@ def model(device):
 
 
 def estimate(model, frames):
-    return np.stack(list(estimate_flows(model, frames, updates=1)))
+    return np.stack(list(estimate_flow(model, frames, updates=1)[0]))
 
 
 @pytest.fixture
@@ -44,33 +47,23 @@ def with_batch_norm(device):
 def learning(monkeypatch):
     """Sets how finetuning learns."""
 
-    def learn(rate, knee=finetuning.KNEE_PX):
-        for name, value in (("ALL", rate), ("READ_OUT", rate), ("KNEE_PX", knee)):
-            monkeypatch.setattr(finetuning, name, value)
+    def learn(rate, knee=adapt.KNEE_PX):
+        for name, value in (("LEARNING_RATE", rate), ("KNEE_PX", knee)):
+            monkeypatch.setattr(adapt, name, value)
 
     return learn
 
 
-def finetuned_all(model, frames, targets, course, **how):
-    """Losses, and the flow of all of RAFT."""
-    losses = finetune_all(model, frames, targets, course, updates=1, **how)
-    return losses, estimate_flows(model, frames, updates=1)
-
-
-def finetuned_read_out(model, frames, targets, course, **how):
-    """The same of the read-out, for the first update: from a flow of zeros."""
+def finetuned(model, frames, targets, course, **how):
+    """Losses and flows of the first update: from a flow of zeros."""
     return finetune_read_out(model, frames, ZEROS, targets, course, **how)
 
 
-WAYS = {"read_out": finetuned_read_out, "all": finetuned_all}
-
-
-@pytest.mark.parametrize(("way", "rate"), [("read_out", 1e-4), ("all", 2e-6)])
-def test_finetuned_flow_is_closer_to_the_target(model, frames, learning, way, rate):
-    learning(rate)
+def test_finetuned_flow_is_closer_to_the_target(model, frames, learning):
+    learning(1e-4)
     before = estimate(model, frames)
     targets = before + np.float32([0.3, -0.2])
-    losses, flows = WAYS[way](model, frames, targets, Course(3))
+    losses, flows = finetuned(model, frames, targets, Course(3))
     after = np.stack(list(flows))
     assert losses.shape == (3, 2)
     distance = np.abs(before - targets).mean(), np.abs(after - targets).mean()
@@ -78,23 +71,25 @@ def test_finetuned_flow_is_closer_to_the_target(model, frames, learning, way, ra
     assert (losses[2] < losses[0]).all()
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_without_a_pass_nothing_is_learned(model, frames, way):
+def test_without_a_pass_nothing_is_learned(model, frames):
     before = estimate(model, frames)
-    losses, flows = WAYS[way](model, frames, ZEROS, Course(0))
+    losses, flows = finetuned(model, frames, ZEROS, Course(0))
     assert losses.shape == (0, 2)
     np.testing.assert_allclose(np.stack(list(flows)), before, atol=1e-5)
 
 
-def test_the_read_out_starts_from_the_known_flow(model, frames):
+def test_the_read_out_starts_from_the_known_flow(model, frames, device):
     """Of 16 and -8 px: 2 and -1 cells. The frames are padded by two rows above and below."""
     frames = frames[:, :-4]
     known = np.full((2, SIDE - 4, SIDE, 2), np.float32([16, -8]))
     _, flows = finetune_read_out(model, frames, known, known, Course(0))
-    (last, _) = last_updates(model, frames, updates=1, start=known)
-    assert last.flow[0, :, 3, 4].tolist() == [2, -1]
+    start = padded(known[0], device)[None]
+    (hidden, flow), _ = map_pairs(
+        lambda _, *pair: run_updates(model, *pair, 1, "exact", start), model, frames, "exact"
+    )
+    assert flow[0, :, 3, 4].tolist() == [2, -1]
     with torch.no_grad():
-        expected = read_out(model, last)[0, :, 2:-2].permute(1, 2, 0).cpu()
+        expected = read_out(model, hidden, flow, "exact")[0, :, 2:-2].permute(1, 2, 0).cpu()
     np.testing.assert_allclose(next(flows), expected, atol=1e-5)
 
 
@@ -106,12 +101,11 @@ def test_the_read_out_is_all_that_changes(with_batch_norm, frames):
         assert torch.equal(value, before[name]) != read_out, name
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_loss_is_the_mean_smooth_l1_distance_before_the_step(model, frames, learning, way):
+def test_loss_is_the_mean_smooth_l1_distance_before_the_step(model, frames, learning):
     """Residuals of 3 px and of 0.25 px, a knee of 0.5 px: 3 - 0.25, and 0.25 squared over 1."""
     learning(1e-4, knee=0.5)
     targets = estimate(model, frames) + np.float32([3, 0.25])
-    losses, _ = WAYS[way](model, frames, targets, Course(1))
+    losses, _ = finetuned(model, frames, targets, Course(1))
     assert losses[0, 0] == pytest.approx((2.75 + 0.0625) / 2, rel=1e-3)
 
 
@@ -126,34 +120,16 @@ def test_only_one_thread_reads_ahead(model, frames, two_threads):
 
     for _ in range(2):  # those that compute are there after the first
         before = process.num_threads()
-        finetune_all(model, frames, ZEROS, Course(2, progress=count), updates=2)
+        finetuned(model, frames, ZEROS, Course(2, progress=count))
     assert max(counted) <= before + 1
 
 
-def test_every_parameter_takes_adams_first_step(model, frames):
-    """That is the learning rate, against the sign of the gradient, wherever there is one."""
-    before = {name: value.detach().clone() for name, value in model.named_parameters()}
-    targets = estimate(model, frames[:2]) + np.float32([0.3, -0.2])
-    finetune_all(model, frames[:2], targets, Course(1), updates=2)
-    for name, value in model.named_parameters():
-        step = (value.detach() - before[name]).abs()
-        assert 0 < step.max() <= 1.01 * ALL, name
-
-
-def test_batch_norm_does_not_learn(with_batch_norm, frames):
-    before = {name: value.clone() for name, value in with_batch_norm.named_buffers()}
-    finetune_all(with_batch_norm, frames[:2], ZEROS[:1], Course(1), updates=1)
-    for name, value in with_batch_norm.named_buffers():
-        assert torch.equal(value, before[name]), name
-
-
-@pytest.mark.parametrize("way", WAYS)
-def test_result_hardly_depends_on_the_precision(model, frames, learning, way):
+def test_result_hardly_depends_on_the_precision(model, frames, learning):
     learning(1e-6)
     targets = estimate(model, frames) + np.float32([0.3, -0.2])
     other = copy.deepcopy(model)
-    losses, _ = WAYS[way](model, frames, targets, Course(1))
-    changed, _ = WAYS[way](other, frames, targets, Course(1), precision="fast")
+    losses, _ = finetuned(model, frames, targets, Course(1))
+    changed, _ = finetuned(other, frames, targets, Course(1), precision="fast")
     np.testing.assert_allclose(changed, losses, rtol=0.1)
 
 
@@ -162,6 +138,6 @@ def test_the_learning_rate_falls_over_all_passes(model, frames):
     hook = register_optimizer_step_pre_hook(
         lambda adam, *_: rates.append(adam.param_groups[0]["lr"])
     )
-    finetune_all(model, frames, ZEROS, Course(2), updates=1)
+    finetuned(model, frames, ZEROS, Course(2))
     hook.remove()
-    np.testing.assert_allclose(rates, ALL * np.array([1, 0.75, 0.5, 0.25]))
+    np.testing.assert_allclose(rates, LEARNING_RATE * np.array([1, 0.75, 0.5, 0.25]))

@@ -13,12 +13,11 @@ from flowpose.adaptation.finetuning import (
     Course,
     PassesDone,
     PassesFile,
-    finetune_all,
-    finetune_read_out,
 )
+from flowpose.method.adapt import finetune_read_out
+from flowpose.method.estimate_flow import estimate_flow
 from flowpose.pose.pose_file import Pose
 from flowpose.raft.checkpoint import place_raft
-from flowpose.raft.inference import estimate_flows
 from flowpose.reference.adapt import adapt
 
 SIDE, N_FRAMES = 128, 3
@@ -47,8 +46,6 @@ def finetune(way, model, video, course, precision="exact"):
     frames, flows, pose = video
     if way == "reference":
         return adapt(model, frames, flows, pose, course, pairs=range(N_PAIRS), updates=1)[0]
-    if way == "all":
-        return finetune_all(model, frames, flows, course, updates=1, precision=precision)
     return finetune_read_out(model, frames, flows, flows, course, precision=precision)[0]
 
 
@@ -77,7 +74,7 @@ class Steps:
 
 @pytest.mark.parametrize(
     ("way", "precision"),
-    [("read_out", "exact"), ("read_out", "fast"), ("all", "exact"), ("reference", "exact")],
+    [("read_out", "exact"), ("read_out", "fast"), ("reference", "exact")],
 )
 def test_going_on_gives_what_no_interruption_gives(tmp_path, video, device, way, precision):
     """Interrupted in the second of three passes."""
@@ -87,7 +84,7 @@ def test_going_on_gives_what_no_interruption_gives(tmp_path, video, device, way,
     def run(steps, **how):
         model = network(device, "large", precision)
         losses = finetune(way, model, video, Course(3, progress=steps, **how), precision)
-        flow = estimate_flows(model, video[0], updates=1, precision=precision)
+        flow, _ = estimate_flow(model, video[0], updates=1, precision=precision)
         return model.state_dict(), losses, np.stack(list(flow))
 
     whole = run(Steps())
@@ -118,29 +115,21 @@ def kept(tmp_path):
     adam.step()
     file = PassesFile(tmp_path / "passes", BELONGS_TO)
     file.write(PassesDone({"weight": weight.detach()}, adam.state_dict(), torch.rand(2, 3)))
-    return tmp_path / "passes"
+    return file.path
 
 
 def test_passes_are_of_use_to_the_same_finetuning_only(kept, caplog):
-    assert PassesFile(kept, BELONGS_TO).read() is not None
+    assert PassesFile(kept.with_name("passes"), BELONGS_TO).read() is not None
     with caplog.at_level(logging.INFO):
         for other in ({**BELONGS_TO, "threads": 2}, {"threads": 1}, {}):
-            assert PassesFile(kept, other).read() is None
+            assert PassesFile(kept.with_name("passes"), other).read() is None
             assert "was made with other inputs, settings or code" in caplog.messages[-1]
-
-
-def test_a_finished_finetuning_leaves_nothing(kept):
-    file = PassesFile(kept, BELONGS_TO)
-    file.remove()
-    file.remove()
-    assert not list(kept.parent.iterdir())
-    assert file.read() is None
 
 
 def test_damage_is_never_gone_on_from(kept, caplog):
     """Truncated anywhere, or with any byte flipped: as it was, or not used, and the log says so."""
     whole = kept.read_bytes()
-    expected = PassesFile(kept, BELONGS_TO).read()
+    expected = PassesFile(kept.with_name("passes"), BELONGS_TO).read()
     rng = random.Random(0)
     damaged = [whole[: rng.randrange(len(whole))] for _ in range(20)]
     for place in [*rng.sample(range(len(whole)), 200), *range(len(whole) - 100, len(whole))]:
@@ -151,7 +140,7 @@ def test_damage_is_never_gone_on_from(kept, caplog):
     for content in damaged:
         kept.write_bytes(content)
         caplog.clear()
-        found = PassesFile(kept, BELONGS_TO).read()
+        found = PassesFile(kept.with_name("passes"), BELONGS_TO).read()
         if found is None:
             refused += 1
             assert str(kept) in caplog.messages[-1]
@@ -170,13 +159,13 @@ def test_code_in_the_file_is_not_run(kept, tmp_path, caplog):
             return (tmp_path.joinpath("made").touch, ())
 
     torch.save({"weights": Evil()}, kept)
-    assert PassesFile(kept, BELONGS_TO).read() is None
+    assert PassesFile(kept.with_name("passes"), BELONGS_TO).read() is None
     assert not (tmp_path / "made").exists()
 
 
 @pytest.mark.parametrize("error", [OSError(28, "No space left on device"), RuntimeError("write")])
 def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(kept, monkeypatch, caplog, error):
-    file = PassesFile(kept, BELONGS_TO)
+    file = PassesFile(kept.with_name("passes"), BELONGS_TO)
     done = file.read()
 
     def refuse(*_):

@@ -7,16 +7,11 @@ from torchvision.models.optical_flow import raft as torchvision_raft
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import InputError
-from flowpose.raft import inference, parallel
+from flowpose.method.estimate_flow import estimate_flow
+from flowpose.raft import inference
 from flowpose.raft.checkpoint import load_raft, save_raft, torchvision_key
-from flowpose.raft.inference import (
-    estimate_checked_flows,
-    estimate_flow,
-    estimate_flows,
-    last_updates,
-    read_out,
-)
-from flowpose.raft.padding import Padding, as_images
+from flowpose.raft.inference import Encoded, read_out, run_updates
+from flowpose.raft.padding import as_images
 from flowpose.reference import estimate_flow as as_reference
 from flowpose.reference.estimate_flow import estimate_flows_as_reference, torchvision_flow
 
@@ -144,6 +139,26 @@ def test_weights_that_are_not_finite_are_named(saved):
         load_raft(saved(state), "raft_small")
 
 
+def flow_of_pair(model, images, updates, precision="exact", start=None):
+    with torch.no_grad():
+        with inference._autocast(precision, images.device):
+            pair = [
+                Encoded(model.feature_encoder(of), model.context_encoder(of))
+                for of in images.split(1)
+            ]
+        state = run_updates(model, *pair, updates, precision, start)
+    return read_out(model, *state, precision)
+
+
+def checked_flows(model, frames, updates):
+    flows, misses = estimate_flow(model, frames, updates=updates)
+    return list(flows), misses
+
+
+def estimate_flows(model, frames, updates):
+    return checked_flows(model, frames, updates)[0]
+
+
 def random_images(height, width, device, seed=0):
     generator = torch.Generator().manual_seed(seed)
     return torch.rand(2, 3, height, width, generator=generator).to(device) * 2 - 1
@@ -154,7 +169,7 @@ def test_flow_is_that_of_torchvision(device, size):
     model = random_model(size, device)
     images = random_images(128, 136, device)
     with torch.no_grad():
-        flow = estimate_flow(model, images, updates=3)
+        flow = flow_of_pair(model, images, updates=3)
         expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
     assert flow.shape == (1, 2, 128, 136)
     assert expected.abs().max() > 0.1
@@ -165,7 +180,7 @@ def test_flow_is_that_of_torchvision(device, size):
 def in_float64(monkeypatch):
     """Lets torchvision's RAFT run in float64; it makes its coordinates in float32."""
     grid = torchvision_raft.make_coords_grid
-    for module in (torchvision_raft, inference, as_reference):
+    for module in (torchvision_raft, as_reference):
         monkeypatch.setattr(module, "make_coords_grid", lambda *size: grid(*size).double())
 
 
@@ -182,37 +197,21 @@ def assert_same_gradients(flow, other, parameters):
 
 
 @pytest.mark.parametrize("size", BUILDERS)
-@pytest.mark.parametrize(("updates", "estimate"), [(1, estimate_flow), (3, torchvision_flow)])
-def test_gradient_is_that_of_torchvision(in_float64, device, size, updates, estimate):
+def test_gradient_is_that_of_torchvision(in_float64, device, size):
     model = random_model(size, device).double()
     images = random_images(128, 136, device).double()
-    flow = estimate(model, images, updates=updates)
-    theirs = model(images[:1], images[1:], num_flow_updates=updates)[-1]
+    flow = torchvision_flow(model, images, updates=3)
+    theirs = model(images[:1], images[1:], num_flow_updates=3)[-1]
     assert_same_gradients(flow, theirs, list(model.parameters()))
-
-
-def test_gradient_is_that_of_the_last_update(in_float64, device):
-    """That of the flow head is the reference's, as the last flow is; what led to it is given."""
-    model = random_model("raft_large", device).double()
-    images = random_images(128, 136, device).double()
-    ours, theirs = (
-        estimate(model, images, updates=3) for estimate in (estimate_flow, torchvision_flow)
-    )
-    torch.testing.assert_close(ours, theirs, rtol=0, atol=1e-6)
-    motion_encoder = list(model.update_block.motion_encoder.parameters())
-    head = list(model.update_block.flow_head.parameters())
-    ours, theirs = (gradients(flow, [*head, *motion_encoder]) for flow in (ours, theirs))
-    torch.testing.assert_close(ours[: len(head)], theirs[: len(head)], rtol=1e-6, atol=1e-12)
-    assert not torch.allclose(ours[len(head)], theirs[len(head)], rtol=1e-2)
 
 
 def test_fast_precision_is_near_exact(device):
     model = random_model("raft_large", device)
     images = random_images(128, 136, device)
-    parameters = list(model.update_block.parameters())
+    parameters = list(model.update_block.flow_head.parameters())
     flow, gradient = {}, {}
     for precision in ("exact", "fast"):
-        flow[precision] = estimate_flow(model, images, updates=2, precision=precision)
+        flow[precision] = flow_of_pair(model, images, updates=2, precision=precision)
         gradient[precision] = torch.cat(
             [part.flatten() for part in gradients(flow[precision], parameters)]
         )
@@ -231,7 +230,6 @@ def test_frames_are_padded_on_both_sides_and_the_flow_is_cropped(rng, device, he
     model = random_model("raft_small", device)
     frames = rng.integers(0, 255, (2, height, width, 3), np.uint8)
     left, right, above, below = pad
-    assert Padding.of(height, width) == Padding(*pad)
     padded = np.pad(frames, ((0, 0), (above, below), (left, right), (0, 0)), mode="edge")
     assert not padded.shape[1] % 8
     assert not padded.shape[2] % 8
@@ -285,38 +283,42 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
     # Nor has cuDNN's way to sample a grid a fake.
     with FakeTensorMode(), torch.backends.cudnn.flags(enabled=False):
         with torch.device("cuda"):
-            model, images = raft_large().eval(), torch.empty(3, 3, 128, 136)
-        flow = estimate_flow(model, images, updates=2, precision=precision)
+            model, images = raft_large().eval(), torch.empty(2, 3, 128, 136)
+        flow = flow_of_pair(model, images, updates=2, precision=precision)
     assert flow.device.type == "cuda"
-    assert flow.shape == (2, 2, 128, 136)
+    assert flow.shape == (1, 2, 128, 136)
 
 
 def test_a_checked_flow_comes_with_the_miss_of_the_flow_back(frames, device):
     """As NumPy and OpenCV have it, of a flow back that is estimated by itself."""
     model = random_model("raft_small", device)
-    flow, next_flow = estimate_flows(model, frames, updates=2)
-    checked = list(estimate_checked_flows(model, frames, updates=2))
-    for (found, miss), expected in zip(checked, (flow, next_flow), strict=True):
-        np.testing.assert_array_equal(found, expected)
-        assert miss.shape == (16, 16)
-    (last,) = last_updates(model, frames[1::-1], updates=2, start=[-flow])
-    back = read_out(model, last)[0].detach().cpu().permute(1, 2, 0).numpy()
+    (flow, _), misses = checked_flows(model, frames, updates=2)
+    assert np.shape(misses) == (2, 16, 16)
+    images = as_images(torch.as_tensor(frames[[1, 0]]).permute(0, 3, 1, 2)).to(device)
+    start = torch.as_tensor(-flow).permute(2, 0, 1)[None].to(device)
+    back = (
+        flow_of_pair(model, images, updates=2, start=start)[0]
+        .detach()
+        .cpu()
+        .permute(1, 2, 0)
+        .numpy()
+    )
     y, x = np.mgrid[:128, :128].astype(np.float32)
     ends = x + flow[..., 0], y + flow[..., 1]
     back = cv2.remap(back, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     expected = np.linalg.norm(flow + back, axis=-1).reshape(16, 8, 16, 8).mean((1, 3))
     # OpenCV rounds the places between pixels to 1/32.
-    np.testing.assert_allclose(checked[0][1], expected, rtol=0.02, atol=0.02)
+    np.testing.assert_allclose(misses[0], expected, rtol=0.02, atol=0.02)
 
 
 @pytest.mark.usefixtures("two_threads")
 def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(frames, monkeypatch):
     """Frames of more px in all threads than allowed are computed one after the other."""
     model = random_model("raft_large", "cpu")
-    monkeypatch.setattr(parallel, "_MOST_PX", 0)
-    expected = list(estimate_checked_flows(model, frames, updates=4))
-    monkeypatch.setattr(parallel, "_MOST_PX", 2 * 128 * 128)
-    found = list(estimate_checked_flows(model, frames, updates=4))
+    monkeypatch.setattr(inference, "_MOST_PX", 0)
+    expected = checked_flows(model, frames, updates=4)
+    monkeypatch.setattr(inference, "_MOST_PX", 2 * 128 * 128)
+    found = checked_flows(model, frames, updates=4)
     for fields, others in zip(found, expected, strict=True):
         for field, other in zip(fields, others, strict=True):
             np.testing.assert_allclose(field, other, atol=1e-4)
@@ -328,7 +330,7 @@ def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, same_tim
     """Large ones would need too much memory. Afterwards, threads and model are as before."""
     model = random_model("raft_small", "cpu")
     before = [len(vars(module)) for module in model.modules()]
-    with parallel.parallel_map(model, side**2, "exact") as mapped:
+    with inference.parallel_map(model, side**2, "exact") as mapped:
         assert (mapped is not map) == same_time
         assert torch.get_num_threads() == (1 if same_time else 2)
     assert torch.get_num_threads() == 2

@@ -6,6 +6,7 @@ from functools import partial
 import numpy as np
 import pytest
 import torch
+from golden_check import energy_terms
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
@@ -131,14 +132,14 @@ def test_each_term_is_weighted_and_averaged_over_all_frames(problem, moved):
     for name in NOTHING:
         energy = ReferenceEnergy(*problem, PoseWeights(**NOTHING | {name: 7}))
         expected = [frame[name].item() for frame in naive if name in frame]
-        terms = energy.terms(energy.state(moved))
+        terms = energy_terms(energy, moved)
         np.testing.assert_allclose(terms[name], expected, rtol=1e-4, err_msg=name)
         assert energy(moved)[0] == pytest.approx(7 * sum(expected) / T, rel=1e-5)
 
 
 def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, moved):
     energy = ReferenceEnergy(*problem, PoseWeights())
-    terms = energy.terms(energy.state(moved))
+    terms = energy_terms(energy, moved)
     assert {name for name, term in terms.items() if term.dtype == np.float64} == {"keypoints"}
     assert energy(moved)[1].dtype == np.float32
 

@@ -3,40 +3,7 @@ import time
 
 import pytest
 
-from flowpose.runtime.streams import read_ahead, worked_behind
-
-
-def test_items_are_read_in_order_one_ahead():
-    read = []
-
-    def reader(t):
-        read.append(t)
-        return 10 * t
-
-    ahead = read_ahead(reader, [3, 1, 1, 2])
-    assert next(ahead) == 30
-    assert list(ahead) == [10, 10, 20]
-    assert read == [3, 1, 1, 2]
-    assert list(read_ahead(reader, [])) == []
-
-
-def test_next_item_is_read_while_one_is_worked_on():
-    second = threading.Event()
-
-    def reader(t):
-        if t:
-            second.set()
-        return t
-
-    assert next(read_ahead(reader, [0, 1])) == 0
-    assert second.wait(timeout=10)
-
-
-def test_an_error_of_reading_comes_where_the_item_would():
-    ahead = read_ahead(lambda t: 1 / t, [1, 0])
-    assert next(ahead) == 1
-    with pytest.raises(ZeroDivisionError):
-        next(ahead)
+from flowpose.runtime.streams import worked_behind
 
 
 @pytest.mark.parametrize("threads", [1, 3])

@@ -32,12 +32,12 @@ def test_the_rows_that_come_with_the_workflow(project):
     """config/ablation.yaml can be added to any config."""
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
     planned = project.planned(target="ablation")
-    # Only the variant in `mode: reference` needs its own frames and estimates. It and the one that
-    # finetunes all of RAFT use the large RAFT, which the toy does not.
-    own = {"frames": 2, "truth": 2, "estimates": 2, "flow_initial": 4}
+    # Only the variant in `mode: reference` needs its own frames and estimates. It uses the large
+    # RAFT, which the toy does not.
+    own = {"frames": 2, "truth": 2, "estimates": 2, "flow_initial": 2}
     assert {rule: planned[rule] for rule in own} == own
-    assert planned["flow_finetuned"] == 8 and planned["flow_composed"] == 4
-    assert planned["pose_scores"] == 20
+    assert planned["flow_finetuned"] == 4 and planned["flow_composed"] == 4
+    assert planned["pose_scores"] == 18
 
 
 def test_variants_are_compared(project):

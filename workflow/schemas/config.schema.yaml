@@ -225,9 +225,9 @@ properties:
         default: auto
         description: auto, exact or fast
       adaptation:
-        enum: [finetune, finetune_all, fuse, none]
+        enum: [finetune, fuse, none]
         default: finetune
-        description: finetune, finetune_all, fuse or none
+        description: finetune, fuse or none
   pose:
     type: object
     additionalProperties: false

@@ -13,7 +13,6 @@ from flowpose.video.frames_file import open_frames
 with job(snakemake) as provenance:
     inputs, params, flow = snakemake.input, snakemake.params, dict(snakemake.params.flow)
     where = {"device": snakemake.config["device"], "threads": snakemake.threads}
-    how = {key: flow[key] for key in ("updates", "adaptation")}
     with (
         running_raft(inputs.weights, flow["model"], precision=flow["precision"], **where) as raft,
         open_frames(inputs.frames) as frames,
@@ -26,7 +25,7 @@ with job(snakemake) as provenance:
                 f"{flows.precision}, on another device (set flow.precision to use one for all)",
             )
         belongs_to = {**asdict(provenance), "precision": raft.precision, "device": raft.device}
-        passes_file = PassesFile.beside(snakemake.output.flow, belongs_to)
+        passes_file = PassesFile(snakemake.output.flow, belongs_to)
         if start := passes_file.read():
             done = f"after pass {len(start.losses)} of {flow['passes']}"
             warn(snakemake, f"continues {done}, where it was interrupted")
@@ -41,7 +40,7 @@ with job(snakemake) as provenance:
             pairs=pairs,
             precision=raft.precision,
             output=snakemake.output.flow,
-            **how,
+            updates=flow["updates"],
         )
         write_flows(
             snakemake.output.flow,
@@ -54,4 +53,4 @@ with job(snakemake) as provenance:
             loss=loss,
         )
         save_raft(raft.model, snakemake.output.weights)
-        passes_file.remove()
+        passes_file.path.unlink(missing_ok=True)

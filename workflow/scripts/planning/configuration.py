@@ -58,7 +58,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
     if not problems and filled["flow"]["model"] == FAST:
         if filled["mode"] == "reference":
             problems.append((("flow", "model"), "must be RAFT's with mode: reference"))
-        elif "finetune" in filled["flow"]["adaptation"]:
+        elif filled["flow"]["adaptation"] == "finetune":
             said = "only RAFT can be finetuned; set it to fuse or none, or set flow.model"
             problems.append((("flow", "adaptation"), said))
     if problems:
@@ -67,7 +67,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
         raise InputError("\n".join(sorted(lines)))
     if filled["mode"] == "reference":
         # The authors' code has no alternatives to these.
-        filled["flow"] |= {"precision": "exact", "adaptation": "finetune_all"}
+        filled["flow"] |= {"precision": "exact", "adaptation": "finetune"}
     # Snakemake also removes the ./ of targets such as ./results/table.csv.
     filled["results"] = os.path.normpath(filled["results"])
     folder = f"{filled['results']}/{filled['dataset']}"

@@ -67,41 +67,29 @@ def write_flows(
     loss: Float[np.ndarray, "passes {shape[0]}"] | None = None,
     misses: Sequence[Float[np.ndarray, "r c"]] = (),
 ) -> None:
-    """Write flow_k.h5.
+    """Write flow_k.h5 while the flows (px) are computed. `FlowReader` explains what is stored.
 
     Args:
-        flows: one field for each pair of frames, px.
         shape: number of fields, and their height and width.
         lossless: store float32. Otherwise fields are rounded to multiples of 1/128 px, or coarser
             if they have values above 255 px.
-        precision: precision of RAFT, `exact` or `fast`.
-        device: device that computed them.
-        loss: loss of each pair in each pass of the finetuning, px.
-        misses: forward-backward errors of each pair, px, as the mean over equal cells. The list
-            may be filled while the flows are written.
+        misses: may be filled while the flows are written.
 
     Raises:
         InputError: a field has values that are not finite.
     """
     with stage_files.create(path, provenance) as h5:
+        dtype, axes = "float32" if lossless else "int16", "pair row column xy"
         dataset = stage_files.add_stream(
-            h5,
-            "flow",
-            (*shape, 2),
-            "float32" if lossless else "int16",
-            axes="pair row column xy",
-            unit="flow_unit px",
+            h5, "flow", (*shape, 2), dtype, axes=axes, unit="flow_unit px"
         )
         units = np.ones(shape[0])
 
         def packed(pair: tuple[int, Float[np.ndarray, "H W 2"]]) -> bytes:
             t, flow = pair
-            check(
-                bool(np.isfinite(flow).all()),
-                path,
-                f"the flow of pair {t} is not finite",
-                "the finetuning diverged: set flow.adaptation to fuse",
-            )
+            finite = bool(np.isfinite(flow).all())
+            advice = "the finetuning diverged: set flow.adaptation to fuse"
+            check(finite, path, f"the flow of pair {t} is not finite", advice)
             if not lossless:
                 units[t] = _unit(flow)
                 flow = np.rint(flow / units[t])
@@ -139,12 +127,7 @@ def _unit(flow: Float[np.ndarray, "H W 2"]) -> float:
 
 
 def pairs_of(window: str | None, n_pairs: int) -> range:
-    """The pairs of frames of a window.
-
-    Args:
-        window: for example `.2_of_9`; None: all of the video.
-        n_pairs: of the video.
-    """
+    """The pairs of frames of a window such as `.2_of_9`; None is all of the video."""
     if window is None:
         return range(n_pairs)
     number, count = map(int, window.strip(".").split("_of_"))
@@ -162,23 +145,12 @@ def blended(
     """The values of each pair of frames, from the windows that contain it.
 
     The weight of a window falls linearly toward its ends. Equal values are not changed.
-
-    Args:
-        windows: a value for each pair of a window.
-        pairs: of each window.
     """
     for t in range(pairs[-1].stop):
-        values, weights = zip(
-            *(
-                (window[t - its.start], min(t - its.start + 1, its.stop - t))
-                for window, its in zip(windows, pairs, strict=True)
-                if t in its
-            ),
-            strict=True,
-        )
-        first = values[0]
-        changes = (
-            np.float32(weight / sum(weights)) * (value - first)
-            for value, weight in zip(values[1:], weights[1:], strict=True)
-        )
-        yield sum(changes, start=first)
+        inside = [(window, its) for window, its in zip(windows, pairs, strict=True) if t in its]
+        weights = [min(t - its.start + 1, its.stop - t) for _, its in inside]
+        first, *others = (window[t - its.start] for window, its in inside)
+        mean = first
+        for value, weight in zip(others, weights[1:], strict=True):
+            mean = mean + np.float32(weight / sum(weights)) * (value - first)
+        yield mean

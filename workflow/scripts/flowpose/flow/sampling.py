@@ -16,9 +16,6 @@ class FlowPatches:
     For 1,000 fields of 1000 x 1000 px and 14 joints, this takes 300 MB instead of 8 GB. If a pixel
     outside a square is needed, the field is read again, and its squares move there. Outside the
     image, the flow at the border is repeated.
-
-    Attributes:
-        size: width and height of the fields, px.
     """
 
     def __init__(
@@ -27,21 +24,9 @@ class FlowPatches:
         points: Float[np.ndarray, "pairs J 2"],
         margin: int | None = None,
     ) -> None:
-        """Read the fields one after the other.
-
-        Args:
-            flows: one field for each pair of frames.
-            points: x, y of the squares' centres; (0, 0) is used for values that are not finite.
-            margin: half the side of a square, px; by default 1/40 of the image's longer side.
-
-        Raises:
-            InputError: the numbers of fields and of rows in `points` differ.
-        """
-        check(
-            len(flows) == len(points),
-            "flow",
-            f"{len(flows)} fields for {len(points)} pairs of frames",
-        )
+        """Read squares that reach `margin` px from the points; (0, 0) stands for NaN."""
+        counts = f"{len(flows)} fields for {len(points)} pairs of frames"
+        check(len(flows) == len(points), "flow", counts)
         height, width = flows[0].shape[:2]
         self.size = width, height
         self._flows = flows
@@ -60,7 +45,8 @@ class FlowPatches:
     ) -> tuple[Float[np.ndarray, "pairs J 2"], ...]:
         """Flow at pixels (x, y), (x + 1, y), (x, y + 1), (x + 1, y + 1) of each field."""
         local_x, local_y = x - self._origin[..., 0], y - self._origin[..., 1]
-        beyond = self._beyond(local_x) | self._beyond(local_y)
+        last = self._side - 2
+        beyond = (np.minimum(local_x, local_y) < 0) | (np.maximum(local_x, local_y) > last)
         if beyond.any():
             for t in np.flatnonzero(beyond.any(1)).tolist():
                 self._read(t, np.stack([x[t], y[t]], -1))
@@ -70,10 +56,6 @@ class FlowPatches:
         return tuple(
             pixels.take(index + offset, axis=0) for offset in (0, 1, self._side, self._side + 1)
         )
-
-    def _beyond(self, local: Int[np.ndarray, "pairs J"]) -> Bool[np.ndarray, "pairs J"]:
-        """Whether a pixel or the next one is outside its square."""
-        return (local < 0) | (local > self._side - 2)
 
     def _read(self, t: int, centres: Int[np.ndarray, "J 2"]) -> None:
         self._origin[t] = centres - self._margin
@@ -88,15 +70,9 @@ class FlowPatches:
 def sample_flow(
     flow: FlowPatches, points: Float[np.ndarray, "T J 2"]
 ) -> tuple[Float[np.ndarray, "T J 2"], Bool[np.ndarray, "T J"]]:
-    """The flow at points, and which points are inside the image.
+    """The bilinear flow at points (x, y), and which are between the outermost pixel centres.
 
-    Args:
-        flow: one field for each row of `points`, px.
-        points: x, y in px; pixel centres are at whole numbers.
-
-    Returns:
-        The flow (outside the image that of the border; 0 for points that are not finite), and a
-        mask of the points between the outermost pixel centres.
+    Pixel centres are at whole numbers. Points that are not finite get a flow of 0.
     """
     limit = np.array(flow.size, points.dtype) - 1
     nearest = np.clip(np.nan_to_num(points), 0, limit)

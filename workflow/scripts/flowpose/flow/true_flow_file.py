@@ -36,13 +36,7 @@ def write_true_flow(
     provenance: Provenance,
     masks: Sequence[str],
 ) -> None:
-    """Write true_flow.h5.
-
-    Args:
-        fields: one for each pair of frames.
-        shape: number of fields, and their height and width.
-        masks: which masks they have, `person` and `occluded`.
-    """
+    """Write fields of a shape (pairs, height, width), with the masks that are named."""
     with stage_files.create(path, provenance) as h5:
         axes = "pair row column"
         stage_files.add_stream(h5, "flow", (*shape, 2), "float32", axes=f"{axes} xy", unit="px")

@@ -2,18 +2,26 @@
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Literal
 
 import numpy as np
+import torch
 from jaxtyping import Float, UInt8
+from torch import Tensor
+from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.adaptation.composing import ComposedFlows
-from flowpose.adaptation.finetuning import Course, finetune_all, finetune_read_out
+from flowpose.adaptation.finetuning import Course, spooled, train
 from flowpose.pose.pose_file import Pose
-from flowpose.raft.inference import estimate_flows
+from flowpose.raft.inference import Encoded, map_pairs, read_out, run_updates
+from flowpose.raft.padding import as_array, padded, unpadded, upload
 from flowpose.runtime.devices import Precision
 from flowpose.runtime.streams import Part, Stream
+
+# Of Adam's first step. It falls linearly to nearly 0 at the last.
+LEARNING_RATE = 1e-3
+# The smooth L1 loss is quadratic up to this residual, then linear.
+KNEE_PX = 0.3
 
 
 def adapt(
@@ -26,7 +34,6 @@ def adapt(
     pairs: range,
     updates: int,
     precision: Precision = "exact",
-    adaptation: Literal["finetune", "finetune_all"] = "finetune",
     output: Path | str | None = None,
 ) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Float[np.ndarray, "H W 2"]]]:
     """Finetune RAFT toward the motion of a pose, and compose its flow with this motion.
@@ -34,12 +41,8 @@ def adapt(
     Args:
         model: RAFT, finetuned in place.
         frames: of the whole sequence, like `flow` and `pose`.
-        flow: from each frame to the next, px.
-        course: the length of the finetuning, its checkpoints and its progress.
         pairs: the pairs of frames whose flow is adapted.
-        updates: number of RAFT's recurrent updates.
-        precision: see `flowpose.raft.inference.estimate_flow`.
-        adaptation: what is finetuned: only RAFT's last layers, or all of it.
+        updates: only `flowpose.reference.adapt` uses it.
         output: the file of the new flows; temporary files are written to its folder.
 
     Returns:
@@ -47,12 +50,50 @@ def adapt(
     """
     shown = Part(frames, range(pairs.start, pairs.stop + 1))
     composed = ComposedFlows(flow, pose)
-    targets = Part(composed, pairs)
-    if adaptation == "finetune_all":
-        loss = finetune_all(model, shown, targets, course, updates=updates, precision=precision)
-        adapted = estimate_flows(model, shown, updates=updates, precision=precision)
-    else:
-        loss, adapted = finetune_read_out(
-            model, shown, Part(flow, pairs), targets, course, precision=precision, output=output
-        )
+    loss, adapted = finetune_read_out(
+        model, shown, Part(flow, pairs), Part(composed, pairs), course, precision, output
+    )
     return loss, (composed.compose(t, field) for t, field in zip(pairs, adapted, strict=True))
+
+
+def finetune_read_out(
+    model: RAFT,
+    frames: Stream[UInt8[np.ndarray, "H W 3"]],
+    flows: Stream[Float[np.ndarray, "H W 2"]],
+    targets: Stream[Float[np.ndarray, "H W 2"]],
+    course: Course,
+    precision: Precision = "exact",
+    output: Path | str | None = None,
+) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Float[np.ndarray, "H W 2"]]]:
+    """Finetune the flow head and the upsampling mask; returns the losses and the new flows, px.
+
+    The rest of RAFT runs only once for each pair, for one update that starts at the known flow. The
+    finetuned flow head is only valid for this update, not for an estimate that starts from 0.
+    """
+    device, size, n_pairs = next(model.parameters()).device, frames[0].shape[:2], len(targets)
+
+    def state_of(t: int, frame: Encoded, next_frame: Encoded) -> Float[np.ndarray, "1 n r c"]:
+        start = padded(flows[t], device)[None]
+        hidden, flow = run_updates(model, frame, next_frame, 1, precision, start)
+        return torch.cat([hidden.float(), flow], 1).cpu().numpy()
+
+    def flow_of(state: Float[Tensor, "1 n r c"]) -> Float[Tensor, "1 2 H W"]:
+        return unpadded(read_out(model, state[:, :-2], state[:, -2:], precision), size)
+
+    def loss_of(state: Float[Tensor, "1 n r c"], target: Float[Tensor, "H W 2"]) -> Tensor:
+        return smooth_l1_loss(flow_of(state), target.permute(2, 0, 1)[None], beta=KNEE_PX)
+
+    states = spooled(map_pairs(state_of, model, frames, precision), n_pairs, output)
+    targets = spooled((targets[t] for t in range(n_pairs)), n_pairs, output)
+    heads = torch.nn.ModuleList([model.update_block.flow_head, model.mask_predictor])
+    loss = train(
+        model,
+        torch.optim.Adam(heads.parameters(), fused=True),
+        course,
+        n_pairs,
+        read=lambda t: (upload(states[t], device), upload(targets[t], device)),
+        loss_of=loss_of,
+        learning_rate=lambda done: LEARNING_RATE * (1 - done),
+    )
+    finetuned = torch.no_grad()(flow_of)
+    return loss, (as_array(finetuned(upload(state, device))) for state in states)

@@ -2,13 +2,22 @@
 
 from collections.abc import Iterator
 
+import cv2
 import numpy as np
+import torch
 from jaxtyping import Float, UInt8
+from torch import Tensor
+from torch.nn.functional import grid_sample
 from torchvision.models.optical_flow import RAFT
+from torchvision.models.optical_flow._utils import make_coords_grid
 
-from flowpose.raft.inference import estimate_checked_flows
+from flowpose.raft.inference import Encoded, map_pairs, read_out, run_updates
+from flowpose.raft.padding import CELL_PX, as_array, unpadded
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Stream
+from flowpose.runtime.streams import Stream, worked_behind
+
+# The backward flow starts from the negative forward flow. More updates do not improve poses.
+_UPDATES_BACK = 2
 
 
 def estimate_flow(
@@ -20,22 +29,40 @@ def estimate_flow(
 ) -> tuple[Iterator[Float[np.ndarray, "H W 2"]], list[Float[np.ndarray, "r c"]]]:
     """Estimate the flow from each frame to the next, one at a time.
 
-    Args:
-        model: RAFT, on the device that computes.
-        updates: number of recurrent updates for each pair.
-        precision: see `flowpose.raft.inference.estimate_flow`.
-
     Returns:
         The flows, px; and a list that is filled with their forward-backward errors while they are
-        computed (px, as the mean over equal cells).
+        computed (px, as the mean over cells of 8 x 8 px).
     """
+    height, width = frames[0].shape[:2]
+    cells = max(width // CELL_PX, 1), max(height // CELL_PX, 1)
     misses: list[np.ndarray] = []
 
+    def flow_and_miss(_: int, frame: Encoded, next_frame: Encoded) -> Float[Tensor, "1 3 H W"]:
+        state = run_updates(model, frame, next_frame, updates, precision)
+        flow = read_out(model, *state, precision)
+        state = run_updates(model, next_frame, frame, _UPDATES_BACK, precision, start=-flow)
+        miss = _miss(flow, read_out(model, *state, precision))
+        return unpadded(torch.cat([flow, miss], 1), (height, width))
+
     def flows() -> Iterator[Float[np.ndarray, "H W 2"]]:
-        for flow, miss in estimate_checked_flows(
-            model, frames, updates=updates, precision=precision
-        ):
-            misses.append(miss)
-            yield flow
+        fields = map_pairs(flow_and_miss, model, frames, precision)
+        # Another thread waits for the copy from a GPU, which so always has the next pair to do.
+        for field in worked_behind(as_array, fields, threads=1):
+            misses.append(cv2.resize(field[..., 2], cells, interpolation=cv2.INTER_AREA))
+            yield field[..., :2]
 
     return flows(), misses
+
+
+def _miss(
+    flow: Float[Tensor, "1 2 h w"], back: Float[Tensor, "1 2 h w"]
+) -> Float[Tensor, "1 1 h w"]:
+    """The distance of each point from where it ends after the forward and the backward flow, px.
+
+    It is large where one of both flows is wrong, or the point is occluded in the other frame.
+    """
+    height, width = flow.shape[-2:]
+    ends = (make_coords_grid(1, height, width, flow.device) + flow).permute(0, 2, 3, 1)
+    grid = (2 * ends + 1) / torch.tensor([width, height], device=flow.device) - 1
+    back = grid_sample(back, grid, padding_mode="border", align_corners=False)
+    return (flow + back).norm(dim=1, keepdim=True)

@@ -3,24 +3,15 @@
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import torch
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.errors import InputError, check
-from flowpose.runtime.devices import (
-    Device,
-    Precision,
-    compute_device,
-    device_name,
-    memory_shortage_explained,
-    precision_on,
-    prepare,
-)
+from flowpose.runtime.devices import Device, Precision, compute_device, precision_on, prepare
 from flowpose.storage.whole_files import check_zip, replacing
 
 Size = Literal["raft_large", "raft_small"]
@@ -61,12 +52,7 @@ def torchvision_key(key: str) -> str | None:
 def load_raft(path: Path | str, size: Size) -> RAFT:
     """RAFT with the weights of a checkpoint of princeton-vl, torchvision or this project.
 
-    Args:
-        path: file written by `torch.save`; only tensors are read from it, no code is run.
-        size: the network of these weights.
-
-    Returns:
-        The network in float32 on the CPU, in evaluation mode.
+    It is in float32 on the CPU, in evaluation mode. Only tensors are read; no code is run.
 
     Raises:
         InputError: the file is missing, is not a RAFT checkpoint, is one of the other size, or
@@ -87,12 +73,9 @@ def load_raft(path: Path | str, size: Size) -> RAFT:
             f"{path}: not a RAFT checkpoint: {len(found.items() & expected.items())} of the "
             f"{len(expected)} tensors of {size} are there (set flow.weights to a file of RAFT)"
         )
-    check(
-        all(bool(torch.isfinite(value).all()) for value in state.values()),
-        path,
-        "weights that are not finite",
-        "the file is damaged or from a training that diverged",
-    )
+    finite = all(value.isfinite().all() for value in state.values())
+    cause = "the file is damaged or from a training that diverged"
+    check(finite, path, "weights that are not finite", cause)
     model.load_state_dict(state)
     return model.eval()
 
@@ -105,11 +88,9 @@ def place_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RA
 
 def save_raft(model: RAFT, path: Path | str) -> None:
     """Write a checkpoint that `load_raft` reads."""
+    state = {name: value.cpu().contiguous() for name, value in model.state_dict().items()}
     with replacing(path) as temporary:
-        torch.save(
-            {name: value.cpu().contiguous() for name, value in model.state_dict().items()},
-            temporary,
-        )
+        torch.save(state, temporary)
 
 
 def _read_state(path: Path) -> dict[str, Tensor]:
@@ -129,14 +110,8 @@ def _read_state(path: Path) -> dict[str, Tensor]:
     return raw
 
 
-@dataclass(frozen=True)
-class RunningRaft:
-    """RAFT, ready to run.
-
-    Attributes:
-        precision: in which it computes.
-        device: name of the device.
-    """
+class RunningRaft(NamedTuple):
+    """RAFT, with the precision in which it computes and the name of its device."""
 
     model: RAFT
     precision: Precision
@@ -152,14 +127,10 @@ def running_raft(
     precision: Precision | Literal["auto"] = "auto",
     threads: int = 1,
 ) -> Iterator[RunningRaft]:
-    """Load RAFT, and reserve a device for it.
-
-    Raises:
-        InputError: the file is no checkpoint of this RAFT.
-        FlowposeError: there is no such device, or its memory is too small.
-    """
-    with memory_shortage_explained(), compute_device(device) as used:
+    """Load RAFT, and reserve a device for it. See `load_raft` and `compute_device` for errors."""
+    with compute_device(device) as used:
         found = precision_on(used, precision)
         prepare(threads, fast=found == "fast")
         model = place_raft(load_raft(weights, size), used, precision=found)
-        yield RunningRaft(model, found, device_name(used))
+        name = torch.cuda.get_device_name(used) if used.type == "cuda" else used.type
+        yield RunningRaft(model, found, name)

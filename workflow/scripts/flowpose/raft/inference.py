@@ -1,249 +1,177 @@
-"""RAFT's optical flow with torchvision's modules. Only the last flow is upsampled."""
+"""RAFT's inference with torchvision's modules: faster than its own, and equal up to rounding."""
 
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from copy import copy
-from dataclasses import dataclass
+from functools import partial
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-import cv2
 import numpy as np
 import torch
 from jaxtyping import Float, UInt8
-from torch import Tensor
-from torch.nn.functional import avg_pool2d, grid_sample
+from torch import Tensor, nn
+from torch.nn.functional import avg_pool2d, conv2d
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import make_coords_grid, upsample_flow
+from torchvision.models.optical_flow.raft import ConvGRU
 
-from flowpose.raft.padding import PaddedFrames, as_images, downloaded, upload
-from flowpose.raft.parallel import parallel_map
-from flowpose.raft.recurrence import Updates
+from flowpose.raft.padding import CELL_PX, as_images, padded
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Made, Stream, read_ahead
+from flowpose.runtime.streams import Made, Stream, worked_behind
 
-# RAFT computes at 1/8 of the resolution, in cells of 8 x 8 px.
-_CELL = 8
-# Updates of the backward flow, which starts from the negative forward flow. With more, poses do not
-# get better.
-_UPDATES_BACK = 2
-
-
-@dataclass(frozen=True)
-class LastUpdate:
-    """The input of RAFT's last layers (`read_out`). A cell has 8 x 8 px.
-
-    Attributes:
-        hidden: the hidden state after the last update.
-        flow: the flow before it, cells.
-    """
-
-    hidden: Float[Tensor, "b k r c"]
-    flow: Float[Tensor, "b 2 r c"]
+# Each pair needs memory. If all would have more px together, they are computed one after the other.
+_MOST_PX = 768_000
+# Kernel and stride of the convolutions that Winograd's algorithm makes faster.
+_FITTING = ((3, 3), (1, 1))
 
 
-def read_out(
-    model: RAFT, last: LastUpdate, *, precision: Precision = "exact"
-) -> Float[Tensor, "b 2 h w"]:
-    """Apply the last update and upsample the flow, px."""
-    with in_precision(precision, last.flow.device):
-        flow = last.flow + model.update_block.flow_head(last.hidden)
-        mask = None if model.mask_predictor is None else model.mask_predictor(last.hidden)
-    return upsample_flow(flow, up_mask=None if mask is None else mask.to(flow.dtype))
-
-
-def estimate_flow(
-    model: RAFT,
-    images: Float[Tensor, "n 3 h w"],
-    *,
-    updates: int,
-    precision: Precision = "exact",
-) -> Float[Tensor, "n-1 2 h w"]:
-    """Flow from each image to the next, differentiable in the model's parameters.
-
-    The gradient is that of the last update; the flow before it is treated as constant.
-
-    Args:
-        images: RGB from -1 to 1, padded (see `flowpose.raft.padding`).
-        updates: number of recurrent updates; the paper uses 20.
-        precision: `fast` computes the networks in bfloat16, but not correlations and flow.
-
-    Returns:
-        Displacements x, y in px.
-    """
-    with in_precision(precision, images.device):
-        features = model.feature_encoder(images)
-        context = model.context_encoder(images[:-1])
-    last = _last_update(
-        model, features[:-1], context, features[1:], updates=updates, precision=precision
-    )
-    return read_out(model, last, precision=precision)
-
-
-def last_updates(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    *,
-    updates: int,
-    precision: Precision = "exact",
-    start: Stream[Float[np.ndarray, "H W 2"]] | None = None,
-) -> Iterator[LastUpdate]:
-    """The input of `read_out` for the flow of each frame to the next, in order.
-
-    Args:
-        start: flows from which the updates start, px; zero if None.
-    """
-    padded = PaddedFrames(frames, next(model.parameters()).device)
-
-    def last_update(frame: _EncodedFrame, next_frame: _EncodedFrame, t: int) -> LastUpdate:
-        flow = None
-        if start is not None:
-            field = upload(padded.padding.add(start[t]), frame.features.device)
-            flow = field.permute(2, 0, 1)[None]
-        return _last_update(
-            model, *frame, next_frame.features, updates=updates, precision=precision, start=flow
-        )
-
-    return _of_each_pair(last_update, model, padded, precision)
-
-
-def estimate_flows(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    *,
-    updates: int,
-    precision: Precision = "exact",
-) -> Iterator[Float[np.ndarray, "H W 2"]]:
-    """Flow of each frame to the next, in px, one at a time.
-
-    Args:
-        precision: see `estimate_flow`.
-    """
-    padded = PaddedFrames(frames, next(model.parameters()).device)
-
-    def flow(frame: _EncodedFrame, next_frame: _EncodedFrame, _: int) -> Float[Tensor, "H W 2"]:
-        last = _last_update(
-            model, *frame, next_frame.features, updates=updates, precision=precision
-        )
-        return padded.padding.cut(read_out(model, last, precision=precision))[0].permute(1, 2, 0)
-
-    return downloaded(_of_each_pair(flow, model, padded, precision))
-
-
-def estimate_checked_flows(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    *,
-    updates: int,
-    precision: Precision = "exact",
-) -> Iterator[tuple[Float[np.ndarray, "H W 2"], Float[np.ndarray, "r c"]]]:
-    """Flow of each frame to the next, with its forward-backward error.
-
-    This error is large where one of both flows is wrong, or a point is occluded in the other frame.
-
-    Args:
-        precision: see `estimate_flow`.
-
-    Returns:
-        For each pair the flow, px, and the distance between a point and where it ends after the
-        forward and the backward flow, px, as the mean over cells of 8 x 8 px.
-    """
-    padded = PaddedFrames(frames, next(model.parameters()).device)
-
-    def checked(frame: _EncodedFrame, next_frame: _EncodedFrame, _: int) -> Float[Tensor, "H W 3"]:
-        how: dict[str, Any] = {"precision": precision}
-        last = _last_update(model, *frame, next_frame.features, updates=updates, **how)
-        flow = read_out(model, last, **how)
-        # From the negative forward flow, few updates are enough.
-        last = _last_update(
-            model, *next_frame, frame.features, updates=_UPDATES_BACK, **how, start=-flow
-        )
-        miss = (flow + _moved(read_out(model, last, **how), flow)).norm(dim=1, keepdim=True)
-        return padded.padding.cut(torch.cat([flow, miss], 1))[0].permute(1, 2, 0)
-
-    for field in downloaded(_of_each_pair(checked, model, padded, precision)):
-        height, width = field.shape[:2]
-        size = max(width // _CELL, 1), max(height // _CELL, 1)
-        miss = np.ascontiguousarray(field[..., 2])
-        yield field[..., :2], cv2.resize(miss, size, interpolation=cv2.INTER_AREA)
-
-
-def _moved(
-    field: Float[Tensor, "b 2 h w"], flow: Float[Tensor, "b 2 h w"]
-) -> Float[Tensor, "b 2 h w"]:
-    """Warp a field by a flow: its values at the points that the flow leads to, px."""
-    height, width = field.shape[-2:]
-    ends = make_coords_grid(len(flow), height, width, flow.device) + flow
-    size = torch.tensor([width, height], device=flow.device)
-    return grid_sample(
-        field,
-        (2 * ends.permute(0, 2, 3, 1) + 1) / size - 1,
-        padding_mode="border",
-        align_corners=False,
-    )
-
-
-class _EncodedFrame(NamedTuple):
+class Encoded(NamedTuple):
     """The output of RAFT's two encoders for a frame."""
 
     features: Float[Tensor, "1 c _ _"]
     context: Float[Tensor, "1 k _ _"]
 
 
-def _of_each_pair(
-    work: Callable[[_EncodedFrame, _EncodedFrame, int], Made],
+def map_pairs(
+    work: Callable[[int, Encoded, Encoded], Made],
     model: RAFT,
-    padded: PaddedFrames,
+    frames: Stream[UInt8[np.ndarray, "H W 3"]],
     precision: Precision,
 ) -> Iterator[Made]:
-    """Yield `work(frame, next_frame, t)` for each frame t but the last. Each is encoded once."""
+    """Yield `work(t, frame, next_frame)` for each frame t but the last. Each is encoded once."""
+    device = next(model.parameters()).device
 
     @torch.no_grad()
-    def encode(frame: UInt8[Tensor, "3 h w"]) -> _EncodedFrame:
+    def encode(frame: UInt8[Tensor, "3 h w"]) -> Encoded:
         image = as_images(frame[None])
-        with in_precision(precision, image.device):
-            return _EncodedFrame(model.feature_encoder(image), model.context_encoder(image))
+        with _autocast(precision, device):
+            return Encoded(model.feature_encoder(image), model.context_encoder(image))
 
-    images = read_ahead(padded.__getitem__, range(len(padded)))
-    with parallel_map(model, padded[0][0].numel(), precision) as mapped:
-        pairs = pairwise(mapped(encode, images))
-        numbered = ((*pair, t) for t, pair in enumerate(pairs))
-        yield from mapped(torch.no_grad()(lambda item: work(*item)), numbered)
+    images = worked_behind(lambda t: padded(frames[t], device), range(len(frames)), threads=1)
+    with parallel_map(model, padded(frames[0], device)[0].numel(), precision) as mapped:
+        pairs = ((t, *pair) for t, pair in enumerate(pairwise(mapped(encode, images))))
+        yield from mapped(torch.no_grad()(lambda pair: work(*pair)), pairs)
 
 
-def _last_update(
+def run_updates(
     model: RAFT,
-    features1: Float[Tensor, "b c r q"],
-    context: Float[Tensor, "b k r q"],
-    features2: Float[Tensor, "b c r q"],
-    *,
+    frame: Encoded,
+    next_frame: Encoded,
     updates: int,
     precision: Precision,
-    start: Float[Tensor, "b 2 h w"] | None = None,
-) -> LastUpdate:
-    """All updates of encoded pairs. Only the last one has a gradient."""
-    dtype, device, block = next(model.parameters()).dtype, features1.device, model.update_block
+    start: Float[Tensor, "1 2 h w"] | None = None,
+) -> tuple[Float[Tensor, "1 k r c"], Float[Tensor, "1 2 r c"]]:
+    """The hidden state after the last recurrent update, and the flow before it, in cells.
+
+    The updates begin with the flow `start` (px), or with 0.
+    """
+    block, device = model.update_block, frame.features.device
     # A copy, as it stores the correlations, and several pairs may be computed at the same time.
     correlation = copy(model.corr_block)
-    correlation.build_pyramid(features1.to(dtype), features2.to(dtype))
-    batch, _, rows, columns = features1.shape
-    origin = make_coords_grid(batch, rows, columns, device).to(dtype)
-    flow = torch.zeros_like(origin) if start is None else avg_pool2d(start, _CELL) / _CELL
-    with in_precision(precision, device):
-        hidden = context[:, : block.hidden_state_size].tanh()
-        update = Updates(block, context[:, block.hidden_state_size :].relu())
-        # No cache: weights that are cast without gradient must not be reused for the last update.
-        with torch.no_grad(), in_precision(precision, device, cache=False):
-            for _ in range(updates - 1):
-                seen = correlation.index_pyramid(centroids_coords=origin + flow)
-                hidden = update(hidden, seen, flow)
+    correlation.build_pyramid(frame.features.float(), next_frame.features.float())
+    origin = make_coords_grid(1, *frame.features.shape[2:], device)
+    flow = torch.zeros_like(origin) if start is None else avg_pool2d(start, CELL_PX) / CELL_PX
+    with _autocast(precision, device):
+        hidden = frame.context[:, : block.hidden_state_size].tanh()
+        context = frame.context[:, block.hidden_state_size :].relu()
+        units = [_GRU(unit, context) for unit in block.modules() if isinstance(unit, ConvGRU)]
+        for update in range(updates):
+            if update:
                 flow = flow + block.flow_head(hidden)
-        seen = correlation.index_pyramid(centroids_coords=origin + flow)
-        return LastUpdate(update(hidden, seen, flow), flow)
+            seen = correlation.index_pyramid(centroids_coords=origin + flow)
+            motion = block.motion_encoder(flow.to(hidden.dtype), seen.to(hidden.dtype))
+            for unit in units:
+                hidden = unit(hidden, motion)
+    return hidden, flow
 
 
-def in_precision(
-    precision: Precision, device: torch.device, *, cache: bool = True
-) -> torch.autocast:
-    """A context in which networks compute in a precision; parameters stay in float32."""
-    fast = {"exact": False, "fast": True}[precision]
-    return torch.autocast(device.type, torch.bfloat16, enabled=fast, cache_enabled=cache)
+def read_out(
+    model: RAFT,
+    hidden: Float[Tensor, "1 k r c"],
+    flow: Float[Tensor, "1 2 r c"],
+    precision: Precision,
+) -> Float[Tensor, "1 2 h w"]:
+    """RAFT's last layers, after `run_updates`: apply the last update and upsample the flow, px."""
+    with _autocast(precision, flow.device):
+        flow = flow + model.update_block.flow_head(hidden)
+        mask = None if model.mask_predictor is None else model.mask_predictor(hidden).float()
+    return upsample_flow(flow, up_mask=mask)
+
+
+def _autocast(precision: Precision, device: torch.device) -> torch.autocast:
+    return torch.autocast(device.type, torch.bfloat16, enabled=precision == "fast")
+
+
+class _GRU:
+    """A gated recurrent unit for one context; its two gates are one convolution."""
+
+    def __init__(self, unit: ConvGRU, context: Float[Tensor, "b c h w"]) -> None:
+        self._gates = _Convolution([unit.convz, unit.convr], context)
+        self._candidate = _Convolution([unit.convq], context)
+
+    def __call__(
+        self, hidden: Float[Tensor, "b k h w"], motion: Float[Tensor, "b m h w"]
+    ) -> Float[Tensor, "b k h w"]:
+        update, reset = self._gates(hidden, motion).sigmoid_().chunk(2, 1)
+        candidate = self._candidate(reset * hidden, motion).tanh_()
+        return torch.lerp(hidden, candidate, update)
+
+
+class _Convolution:
+    """Several convolutions of hidden state, context and motion as one.
+
+    They are linear, and the context is the same in every update. So its part is computed once.
+    """
+
+    def __init__(self, convolutions: list[nn.Conv2d], context: Float[Tensor, "b c h w"]) -> None:
+        weight = torch.cat([convolution.weight for convolution in convolutions])
+        bias = torch.cat([c.bias for c in convolutions if c.bias is not None])
+        self._padding = convolutions[0].padding
+        n_hidden = convolutions[0].out_channels
+        hidden, shared, motion = weight.tensor_split((n_hidden, n_hidden + context.shape[1]), 1)
+        self._weight = torch.cat([hidden, motion], 1).to(context.dtype)
+        self._of_context = conv2d(context, shared, bias, padding=self._padding)
+
+    def __call__(
+        self, hidden: Float[Tensor, "b k h w"], motion: Float[Tensor, "b m h w"]
+    ) -> Float[Tensor, "b out h w"]:
+        changing = torch.cat([hidden, motion], 1)
+        return conv2d(changing, self._weight, padding=self._padding).add_(self._of_context)
+
+
+@contextmanager
+def parallel_map(
+    model: RAFT, px_per_frame: int, precision: Precision
+) -> Iterator[Callable[..., Iterator[Any]]]:
+    """A `map` for inference with the model, which uses all threads of PyTorch within a `with`.
+
+    On a GPU, and for large frames, it is Python's own. Only one can be used at a time.
+
+    With a thread for each pair of frames, threads do not wait for each other. And PyTorch can use
+    NNPACK for 3x3 convolutions, which has Winograd's algorithm. It is slower with several threads
+    for a convolution, and lacks AVX-512. It changes the flow by up to 0.0005 px.
+    """
+    threads = torch.get_num_threads()
+    if next(model.parameters()).is_cuda or threads * px_per_frame > _MOST_PX:
+        yield map
+        return
+    convolutions: list[Any] = []
+    # `is_available` also initialises NNPACK.
+    winograd = torch.backends.cpu.get_cpu_capability() == "AVX2"
+    if winograd and precision == "exact" and torch.backends.nnpack.is_available():
+        convolutions = [
+            module
+            for module in model.modules()
+            if isinstance(module, nn.Conv2d) and (module.kernel_size, module.stride) == _FITTING
+        ]
+    try:
+        torch.set_num_threads(1)
+        for module in convolutions:
+            convolve = partial(torch._nnpack_spatial_convolution, padding=module.padding)
+            vars(module)["_conv_forward"] = convolve
+        yield partial(worked_behind, threads=threads)
+    finally:
+        torch.set_num_threads(threads)
+        for module in convolutions:
+            del module._conv_forward

@@ -6,35 +6,28 @@ from pathlib import Path
 import numpy as np
 import torch
 from jaxtyping import Float, Float32, Float64, UInt8
+from torch import Tensor
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.adaptation.finetuning import Course, PassesDone, spooled
+from flowpose.adaptation.finetuning import Course, spooled, train
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
-from flowpose.raft.padding import PaddedFrames, as_images, upload
+from flowpose.raft.padding import as_images, padded, unpadded, upload
 from flowpose.reference.estimate_flow import estimate_flows_as_reference, torchvision_flow
 from flowpose.runtime.devices import Precision
 from flowpose.runtime.streams import Stream
 
+_LEARNING_RATE = 1e-5
 POINTS_PER_BONE = 22
 RADIUS_PX = 15
 # Bones of 2D joints alone, in the order in which they are drawn.
 _BONES_2D = METRO_AND_NOSE.pairs(
-    "head nose",
-    "nose neck",
-    "neck l_shoulder",
-    "l_shoulder l_elbow",
-    "l_elbow l_wrist",
-    "neck r_shoulder",
-    "r_shoulder r_elbow",
-    "r_elbow r_wrist",
-    "l_shoulder l_hip",
-    "l_hip l_knee",
-    "l_knee l_ankle",
-    "r_shoulder r_hip",
-    "r_hip r_knee",
-    "r_knee r_ankle",
+    *("head nose", "nose neck"),
+    *("neck l_shoulder", "l_shoulder l_elbow", "l_elbow l_wrist"),
+    *("neck r_shoulder", "r_shoulder r_elbow", "r_elbow r_wrist"),
+    *("l_shoulder l_hip", "l_hip l_knee", "l_knee l_ankle"),
+    *("r_shoulder r_hip", "r_hip r_knee", "r_knee r_ankle"),
 )
 _RADIUS_2D_PX = 3
 # They are drawn only if the scores of both ends are higher.
@@ -72,14 +65,9 @@ def joints_target(
     joints: Float[np.ndarray, "15 3"],
     next_joints: Float[np.ndarray, "15 3"],
 ) -> Float32[np.ndarray, "H W 2"]:
-    """The flow with the motion of 2D joints over it, px.
+    """The flow with the motion of METRO_AND_NOSE joints (x, y in px, and score) over it.
 
     Points beyond the right or lower border are not drawn, see `with_blocks` for the others.
-
-    Args:
-        flow: from a frame to the next, px.
-        joints: x, y (px) and score of the METRO_AND_NOSE joints in that frame.
-        next_joints: the same in the next frame.
     """
     points, next_points = (
         skeleton_points(np.where(of[:, 2:] > _LEAST_SCORE, of[:, :2], np.nan), _BONES_2D)
@@ -99,15 +87,9 @@ def with_blocks(
     """The flow with blocks that move as points do, drawn as the reference does.
 
     A block reaches from `radius` px above and left of the rounded point to `radius - 1` px below
-    and right of it; later points overwrite earlier ones. Points with a zero coordinate are left
+    and right of it; later points overwrite earlier ones. Points with a 0 or a NaN are left
     out. A block that sticks out above or left is lost, or lies at the opposite border if all of it
     is outside: indices below 0 count from there.
-
-    Args:
-        flow: from a frame to the next, px.
-        points: px; NaN: not drawn.
-        next_points: the same points in the next frame.
-        radius: px.
     """
     ends = np.concatenate([points, next_points], axis=1)
     target = flow.astype(np.float64)
@@ -128,21 +110,15 @@ def adapt(
     pairs: range,
     updates: int,
     precision: Precision = "exact",
-    adaptation: str = "finetune_all",
     output: Path | str | None = None,
 ) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Float[np.ndarray, "H W 2"]]]:
     """Finetune all of RAFT toward its own flow with a skeleton's motion over it.
 
     That flow is estimated with BatchNorm in training mode (docs/reference.md, B9). The arguments
-    are those of `flowpose.method.adapt`.
-
-    Args:
-        model: finetuned in place. It has the weights from before the first pass, even if the
-            finetuning continues from a checkpoint.
-        flow: not used, because the model estimates it anew.
-        pairs: must be all.
+    are those of `flowpose.method.adapt`. `flow` is not used, and `pairs` must be all. The model
+    must have the weights from before the first pass, even if there is a checkpoint.
     """
-    assert (precision, adaptation, len(pairs)) == ("exact", "finetune_all", len(frames) - 1)
+    assert precision == "exact" and len(pairs) == len(frames) - 1
     estimated = estimate_flows_as_reference(model.train(), frames, updates=updates)
     flows = spooled(course.progress(estimated), len(frames) - 1, output)
 
@@ -163,35 +139,20 @@ def finetune_toward(
     *,
     updates: int,
 ) -> Float[np.ndarray, "{course.passes} {len(frames)-1}"]:
-    """Train with BatchNorm in training mode: one step of Adam for each pair, in each pass.
+    """Train with BatchNorm in training mode; returns the loss of each pair before its step, px."""
+    device, size = next(model.parameters()).device, frames[0].shape[:2]
 
-    Args:
-        target: the target flow from each frame to the next, px.
+    def read(t: int) -> tuple[Tensor, Tensor, Tensor]:
+        return padded(frames[t], device), padded(frames[t + 1], device), upload(target(t), device)
 
-    Returns:
-        The loss of every pair before its step, px.
-    """
-    padded = PaddedFrames(frames, next(model.parameters()).device)
-    n_pairs, losses = len(frames) - 1, []
+    def loss_of(frame: Tensor, next_frame: Tensor, wanted: Float[Tensor, "H W 2"]) -> Tensor:
+        flow = torchvision_flow(model, as_images(torch.stack([frame, next_frame])), updates=updates)
+        return smooth_l1_loss(unpadded(flow, size).to(wanted.dtype), wanted.permute(2, 0, 1)[None])
+
     # The fused version rounds differently.
-    adam = torch.optim.Adam(model.parameters(), lr=1e-5, fused=False)
-    if course.start:
-        model.load_state_dict(course.start.weights)
-        adam.load_state_dict(dict(course.start.adam))
-        losses = course.start.losses.flatten().tolist()
-    model.train()
-    for step in course.progress(range(len(losses), course.passes * n_pairs)):
-        t = step % n_pairs
-        images = as_images(torch.stack([padded[t], padded[t + 1]]))
-        flow = padded.padding.cut(torchvision_flow(model, images, updates=updates))
-        wanted = upload(target(t), flow.device).permute(2, 0, 1)[None]
-        loss = smooth_l1_loss(flow.to(wanted.dtype), wanted)
-        adam.zero_grad()
-        loss.backward()
-        adam.step()
-        losses.append(loss.item())
-        if course.save is not None and t == n_pairs - 1:
-            so_far = torch.tensor(losses, dtype=torch.float64).view(-1, n_pairs)
-            course.save(PassesDone(model.state_dict(), adam.state_dict(), so_far))
+    adam = torch.optim.Adam(model.parameters(), fused=False)
+    loss = train(
+        model.train(), adam, course, len(frames) - 1, read, loss_of, lambda _: _LEARNING_RATE
+    )
     model.eval()
-    return np.array(losses).reshape(course.passes, n_pairs)
+    return loss

@@ -9,7 +9,7 @@ from torch import Tensor
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import make_coords_grid, upsample_flow
 
-from flowpose.raft.padding import PaddedFrames, as_images
+from flowpose.raft.padding import as_array, as_images, padded, unpadded
 from flowpose.runtime.devices import Precision
 from flowpose.runtime.streams import Stream
 
@@ -29,7 +29,7 @@ def estimate_flow(
 def torchvision_flow(
     model: RAFT, images: Float[Tensor, "n 3 h w"], *, updates: int
 ) -> Float[Tensor, "n-1 2 h w"]:
-    """Like `raft.inference.estimate_flow`, in float32 and with the gradient of all updates.
+    """The flow from each padded image to the next, px, with the gradient of all updates.
 
     Finetuning amplifies rounding, so the order of operations matters. Unlike torchvision's own
     `forward`, it upsamples only the last update's flow.
@@ -58,9 +58,9 @@ def estimate_flows_as_reference(
     If the model is in training mode, BatchNorm updates its statistics, as in the reference before
     the finetuning (docs/reference.md, B9).
     """
-    padded = PaddedFrames(frames, next(model.parameters()).device)
+    device, size = next(model.parameters()).device, frames[0].shape[:2]
     for t in range(len(frames) - 1):
-        images = as_images(torch.stack([padded[t], padded[t + 1]]))
+        images = as_images(torch.stack([padded(frames[t], device), padded(frames[t + 1], device)]))
         with torch.no_grad():
             flow = torchvision_flow(model, images, updates=updates)
-        yield padded.padding.cut(flow)[0].permute(1, 2, 0).cpu().numpy()
+        yield as_array(unpadded(flow, size))

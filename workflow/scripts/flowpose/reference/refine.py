@@ -26,7 +26,7 @@ _TINY = 1e-12
 _N_JOINTS = 14 * 3
 # (15, 14): 1 where a bone starts, -1 where it ends. Joints times _TO_BONES are the bones.
 _ENDS = np.subtract(*np.eye(14)[np.array(LENGTH_BONES).T])
-_TO_BONES = np.kron(_ENDS.T, np.eye(3))
+_TO_BONES = np.kron(_ENDS.T, np.eye(3)).astype(np.float32)
 # Beta 1, beta 2 and epsilon of Adam.
 _DECAY, _SQUARE_DECAY, _EPSILON = 0.9, 0.999, 1e-8
 
@@ -44,14 +44,93 @@ class PoseWeights:
 
 
 @dataclass(frozen=True)
-class State:
-    """The variables, and what is computed from them: px, bones (m), and residuals of each term."""
+class AdamOptions:
+    """Options of the minimisation. The defaults are the paper's.
 
-    variables: Float[np.ndarray, "T 45"]
-    pixels: Float[np.ndarray, "T 14 2"]
-    bones: Float[np.ndarray, "T 15 3"]
-    lengths: Float[np.ndarray, "T 15"]
-    residuals: dict[str, Float[np.ndarray, "_ ..."]]
+    It stops early after `stop_patience` energies that are equal to `stop_decimals`; 0: never.
+    """
+
+    steps: int = 1500
+    learning_rate: float = 1e-3
+    stop_decimals: int = 4
+    stop_patience: int = 10
+
+
+def refine(
+    estimate: Pose,
+    keypoints: Keypoints,
+    flow: Stream[Float[np.ndarray, "H W 2"]],
+    camera: Camera,
+    time: Float[np.ndarray, "T"],
+    *,
+    weights: Mapping[str, float],
+    misses: Float[np.ndarray, "T-1 r c"] | None = None,
+    progress: Callable[[Iterable], Iterable] = iter,
+    **options: Any,
+) -> Refined:
+    """Refine a pose with its weak-perspective camera, or 2D joints if there is no pose.
+
+    The arguments are those of `flowpose.method.refine`, with `PoseWeights` and `AdamOptions`.
+    `time` and `misses` are not used, and the camera only places the refined pose in space.
+
+    Raises:
+        InputError: the energy is not finite, or a joint is where the lookup of the flow fails.
+    """
+    adam, weighted = AdamOptions(**options), PoseWeights(**weights)
+    if estimate.scored_2d is not None:
+        return _refine_joints_2d(estimate, flow, weighted, adam, progress)
+    weak = estimate.weak_camera or _fitted(estimate)
+    detected = keypoints.weights()
+    energy = ReferenceEnergy(
+        estimate.joints_3d, weak, keypoints.joints_2d, detected, flow, weighted
+    )
+    variables, loss = minimise(energy.start, energy, adam, progress)
+    joints, parameters = unpack(variables)
+    weak = replace(weak, parameters=parameters)
+    joints_2d = weak.project(joints)
+    origin = place(joints, joints_2d, np.ones(joints.shape[:2]), camera)
+    refined = replace(
+        estimate, joints_3d=joints, origin=origin, joints_2d=joints_2d, weak_camera=weak
+    )
+    return Refined(refined.with_detections(keypoints.joints_2d, detected), loss=loss)
+
+
+def _fitted(pose: Pose) -> WeakCamera:
+    """Weak-perspective cameras for estimators that have none."""
+    n = len(pose.joints_3d)
+    # Px of these crops are those of the frames.
+    crop = Crop(np.ones(n), np.zeros((n, 2)))
+    weights = np.ones(pose.joints_3d.shape[:2])
+    parameters = fit_weak_perspective(pose.joints_3d, pose.joints_2d, weights, crop)
+    return WeakCamera(parameters.astype(np.float32), crop)
+
+
+def minimise(
+    start: Float[np.ndarray, "T *n"],
+    energy: Callable[[Float[np.ndarray, "T *n"]], tuple[float, Float[np.ndarray, "T *n"]]],
+    options: AdamOptions,
+    progress: Callable[[Iterable], Iterable] = iter,
+) -> tuple[Float[np.ndarray, "T *n"], Float[np.ndarray, "steps"]]:
+    """The variables after Adam's last step (Kingma and Ba 2015), and the energy before each."""
+    variables = start.copy()
+    mean, square = np.zeros_like(variables), np.zeros_like(variables)
+    values: list[float] = []
+    equal, previous = 0, ""
+    for step in progress(range(1, options.steps + 1)):
+        value, gradient = energy(variables)
+        advice = "lower reference.learning_rate or reference.weights"
+        check(math.isfinite(value), "pose", f"the energy is not finite at step {step}", advice)
+        values.append(value)
+        mean += (1 - _DECAY) * (gradient - mean)
+        square += (1 - _SQUARE_DECAY) * (gradient * gradient - square)
+        scale = options.learning_rate / (1 - _DECAY**step)
+        root = np.sqrt(square) / math.sqrt(1 - _SQUARE_DECAY**step)
+        variables = variables - scale * mean / (root + _EPSILON)
+        rounded = f"{value:.{options.stop_decimals}f}"
+        equal, previous = (equal + 1 if rounded == previous else 0), rounded
+        if options.stop_patience and equal == options.stop_patience:
+            break
+    return variables, np.array(values)
 
 
 class ReferenceEnergy:
@@ -74,14 +153,7 @@ class ReferenceEnergy:
         flow: Stream[Float[np.ndarray, "H W 2"]],
         weights: PoseWeights,
     ) -> None:
-        """Prepare the constants. Detections stay in float64, everything else is in float32.
-
-        Args:
-            joints: the estimate, m, which is the start and the prior.
-            keypoints: 2D detections, px.
-            keypoint_weights: 1, or 0 where there is no detection.
-            flow: from each frame to the next, px.
-        """
+        """The joints (m) are the start and the prior. Only keypoints (px) are in float64."""
         self.start = pack(joints, camera.parameters)
         self.weights = vars(weights)
         self._project = WeakPerspective(camera.crop)
@@ -89,55 +161,34 @@ class ReferenceEnergy:
         self._keypoints = self._factors * np.nan_to_num(keypoints.astype(np.float64))
         self._flow = FlowPatches(flow, camera.project(joints)[:-1])
 
-    def state(self, variables: Float[np.ndarray, "T 45"]) -> State:
-        """The residuals, and all that the gradient needs."""
+    def residuals(self, variables: Float[np.ndarray, "T 45"]) -> dict[str, np.ndarray]:
+        """The argument of h in each term."""
         joints, camera = unpack(variables)
-        pixels = self._project(joints, camera)
-        bones = bone_vectors(joints)
-        lengths = bone_lengths(bones)
-        motion = np.diff(variables, axis=0)
-        flow = sample_flow_as_reference(self._flow, pixels[:-1])
-        residuals = {
+        pixels, motion = self._project(joints, camera), np.diff(variables, axis=0)
+        return {
             "keypoints": self._factors * pixels - self._keypoints,
             "prior": (variables - self.start)[:, :_N_JOINTS],
             "temporal": motion[:, :_N_JOINTS],
             "camera": motion[:, _N_JOINTS:],
-            "bones": np.diff(lengths, axis=0),
-            "flow": np.diff(pixels, axis=0) - flow,
-        }
-        return State(variables, pixels, bones, lengths, residuals)
-
-    def terms(self, state: State) -> dict[str, Float[np.ndarray, "_"]]:
-        """Unweighted terms; those between frames have fewer values."""
-        return {
-            name: smooth_l1(residual).reshape(len(residual), math.prod(residual.shape[1:])).sum(1)
-            for name, residual in state.residuals.items()
+            "bones": np.diff(bone_lengths(bone_vectors(joints)), axis=0),
+            "flow": np.diff(pixels, axis=0) - sample_flow_as_reference(self._flow, pixels[:-1]),
         }
 
     def __call__(
         self, variables: Float[np.ndarray, "T 45"]
     ) -> tuple[float, Float[np.ndarray, "T 45"]]:
         """The energy of these variables, and its gradient with the flow treated as constant."""
-        state = self.state(variables)
-        total = sum(
-            self.weights[name] * float(smooth_l1(residual).sum())
-            for name, residual in state.residuals.items()
-        )
-        return total / len(variables), self.gradient(state)
-
-    def gradient(self, state: State) -> Float[np.ndarray, "T 45"]:
-        """The derivative of the energy by each variable."""
-        force = {
-            name: self.weights[name] * np.clip(residual, -1, 1)
-            for name, residual in state.residuals.items()
-        }
-        gradient = np.zeros_like(state.variables)
+        terms, force = [], {}
+        for name, residual in self.residuals(variables).items():
+            terms.append(self.weights[name] * float(smooth_l1(residual).sum()))
+            force[name] = self.weights[name] * np.clip(residual, -1, 1)
+        gradient = np.zeros_like(variables)
         gradient[:, :_N_JOINTS] += force["prior"]
         _add_difference(gradient, np.concatenate([force["temporal"], force["camera"]], axis=1))
 
         on_pixels = (self._factors * force["keypoints"]).astype(gradient.dtype)
         _add_difference(on_pixels, force["flow"])
-        joints, camera = unpack(state.variables)
+        joints, camera = unpack(variables)
         by_joints, by_camera = unpack(gradient)
         on_unit = self._project.px_per_unit * on_pixels
         on_shifted = camera[:, None, :1] * on_unit
@@ -145,13 +196,12 @@ class ReferenceEnergy:
         by_camera[:, 1:] += np.einsum("tja->ta", on_shifted)
         by_camera[:, 0] += np.einsum("tja,tja->t", on_unit, joints[..., :2] + camera[:, None, 1:])
 
-        on_lengths = np.zeros_like(state.lengths)
+        bones = bone_vectors(joints)
+        on_lengths = np.zeros_like(bones[..., 0])
         _add_difference(on_lengths, force["bones"])
-        on_bones = state.bones * (on_lengths / np.maximum(state.lengths, _TINY))[..., None]
-        gradient[:, :_N_JOINTS] += on_bones.reshape(len(on_bones), -1) @ _TO_BONES.T.astype(
-            gradient.dtype
-        )
-        return gradient / len(gradient)
+        on_bones = bones * (on_lengths / np.maximum(bone_lengths(bones), _TINY))[..., None]
+        gradient[:, :_N_JOINTS] += on_bones.reshape(len(bones), -1) @ _TO_BONES.T
+        return sum(terms) / len(variables), gradient / len(variables)
 
 
 def sample_flow_as_reference(
@@ -205,7 +255,7 @@ def unpack(
 
 def bone_vectors(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 15 3"]:
     """Each of LENGTH_BONES, m, with _DISTANCE_EPS added to each component."""
-    flat = joints.reshape(-1, _N_JOINTS) @ _TO_BONES.astype(joints.dtype)
+    flat = joints.reshape(-1, _N_JOINTS) @ _TO_BONES
     return flat.reshape(-1, len(LENGTH_BONES), 3) + joints.dtype.type(_DISTANCE_EPS)
 
 
@@ -228,131 +278,10 @@ def smooth_l1(residual: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
     return clipped * (residual - clipped / 2)
 
 
-def check_finite(energy: float, step: int) -> None:
-    """Raise an InputError if the energy is not finite."""
-    check(
-        math.isfinite(energy),
-        "pose",
-        f"the energy is not finite at step {step}",
-        "lower reference.learning_rate or reference.weights",
-    )
-
-
 def _add_difference(total: Float[np.ndarray, "T *n"], force: Float[np.ndarray, "T-1 *n"]) -> None:
     """Chain rule: add a derivative by differences between frames to that by frames."""
     total[1:] += force
     total[:-1] -= force
-
-
-@dataclass(frozen=True)
-class AdamOptions:
-    """Options of the minimisation. The defaults are the paper's.
-
-    Attributes:
-        steps: maximum number of steps.
-        learning_rate: for joints (m) and cameras.
-        stop_decimals: decimals to which energies are rounded before they are compared.
-        stop_patience: stop after this number of equal energies in a row; 0: never.
-    """
-
-    steps: int = 1500
-    learning_rate: float = 1e-3
-    stop_decimals: int = 4
-    stop_patience: int = 10
-
-
-def minimise(
-    start: Float[np.ndarray, "T *n"],
-    energy: Callable[[Float[np.ndarray, "T *n"]], tuple[float, Float[np.ndarray, "T *n"]]],
-    options: AdamOptions,
-    progress: Callable[[Iterable], Iterable] = iter,
-) -> tuple[Float[np.ndarray, "T *n"], Float[np.ndarray, "steps"]]:
-    """Minimise an energy until its rounded value stops changing.
-
-    Args:
-        start: the variables before the first step.
-        energy: returns the energy of variables, and its gradient.
-        progress: wraps the steps to show progress.
-
-    Returns:
-        The variables after the last step, and the energy before each.
-
-    Raises:
-        InputError: the energy is not finite.
-    """
-    variables = start.copy()
-    mean, square = np.zeros_like(variables), np.zeros_like(variables)
-    values: list[float] = []
-    equal, previous = 0, ""
-    for step in progress(range(1, options.steps + 1)):
-        value, gradient = energy(variables)
-        check_finite(value, step)
-        values.append(value)
-        mean += (1 - _DECAY) * (gradient - mean)
-        square += (1 - _SQUARE_DECAY) * (gradient * gradient - square)
-        scale = options.learning_rate / (1 - _DECAY**step)
-        root = np.sqrt(square) / math.sqrt(1 - _SQUARE_DECAY**step)
-        variables = variables - scale * mean / (root + _EPSILON)
-        rounded = f"{values[-1]:.{options.stop_decimals}f}"
-        equal, previous = (equal + 1 if rounded == previous else 0), rounded
-        if options.stop_patience and equal == options.stop_patience:
-            break
-    return variables, np.array(values)
-
-
-def refine(
-    estimate: Pose,
-    keypoints: Keypoints,
-    flow: Stream[Float[np.ndarray, "H W 2"]],
-    camera: Camera,
-    time: Float[np.ndarray, "T"],
-    *,
-    weights: Mapping[str, float],
-    misses: Float[np.ndarray, "T-1 r c"] | None = None,
-    progress: Callable[[Iterable], Iterable] = iter,
-    **options: Any,
-) -> Refined:
-    """Refine a pose with its weak-perspective camera, or 2D joints if there is no pose.
-
-    Args:
-        flow: from each frame to the next, px.
-        camera: only places the refined pose in space.
-        time: not used: the authors' energy does not depend on it.
-        weights: of the energy's terms, see `PoseWeights`.
-        misses: not used, as the flow is trusted everywhere.
-        progress: wraps the steps to show progress.
-        options: see `AdamOptions`.
-
-    Raises:
-        InputError: the energy is not finite, or a joint is where the lookup of the flow fails.
-    """
-    adam, weighted = AdamOptions(**options), PoseWeights(**weights)
-    if estimate.scored_2d is not None:
-        return _refine_joints_2d(estimate, flow, weighted, adam, progress)
-    weak = estimate.weak_camera or _fitted(estimate)
-    detected = keypoints.weights()
-    energy = ReferenceEnergy(
-        estimate.joints_3d, weak, keypoints.joints_2d, detected, flow, weighted
-    )
-    variables, loss = minimise(energy.start, energy, adam, progress)
-    joints, parameters = unpack(variables)
-    weak = replace(weak, parameters=parameters)
-    joints_2d = weak.project(joints)
-    origin = place(joints, joints_2d, np.ones(joints.shape[:2]), camera)
-    refined = replace(
-        estimate, joints_3d=joints, origin=origin, joints_2d=joints_2d, weak_camera=weak
-    )
-    return Refined(refined.with_detections(keypoints.joints_2d, detected), loss=loss)
-
-
-def _fitted(pose: Pose) -> WeakCamera:
-    """Weak-perspective cameras for estimators that have none."""
-    n = len(pose.joints_3d)
-    # Px of these crops are those of the frames.
-    crop = Crop(np.ones(n), np.zeros((n, 2)))
-    weights = np.ones(pose.joints_3d.shape[:2])
-    parameters = fit_weak_perspective(pose.joints_3d, pose.joints_2d, weights, crop)
-    return WeakCamera(parameters.astype(np.float32), crop)
 
 
 def _refine_joints_2d(
@@ -369,13 +298,8 @@ def _refine_joints_2d(
     assert initial.scored_2d is not None
     start, scores = np.split(initial.scored_2d.astype(np.float64), [2], axis=-1)
     seen = np.any(scores > 0, axis=(1, 2))
-    energy = partial(
-        joints_energy,
-        start=start,
-        both_seen=seen[:-1] & seen[1:],
-        flow=FlowPatches(flow, start[:-1]),
-        weights=weights,
-    )
+    both_seen, patches = seen[:-1] & seen[1:], FlowPatches(flow, start[:-1])
+    energy = partial(joints_energy, start=start, both_seen=both_seen, flow=patches, weights=weights)
     joints, loss = minimise(start, energy, options, progress)
     moved = np.where(scores > 0, joints - start, 0)[:, : len(METRO_14)]
     scored = np.dstack([joints, scores]).astype(np.float32)
@@ -394,11 +318,7 @@ def joints_energy(
     """The energy of 2D joints, px, and its gradient, which treats the flow as constant.
 
     The flow does not count at joints that are at (0, 0), or beyond the right or lower border.
-
-    Args:
-        start: the detections.
-        both_seen: the pairs of frames that both have detections. The flow counts only there.
-        weights: only `flow` and `prior` are used.
+    It counts only in pairs of frames that both have detections.
     """
     before = joints[:-1]
     counts = (before < flow.size).all(-1) & before.any(-1) & both_seen[:, None]
@@ -407,7 +327,5 @@ def joints_energy(
     off = np.where(counts[..., None], np.diff(joints, axis=0) - sampled, 0)
     energy = weights.prior * smooth_l1(away).sum() + weights.flow * smooth_l1(off).sum()
     gradient = weights.prior * np.clip(away, -1, 1)
-    force = weights.flow * np.clip(off, -1, 1)
-    gradient[1:] += force
-    gradient[:-1] -= force
+    _add_difference(gradient, weights.flow * np.clip(off, -1, 1))
     return float(energy) / len(joints), gradient / len(joints)

@@ -5,23 +5,15 @@ import sys
 from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, version
 
-# Package names by the name of the module.
-_PACKAGES = {
-    "torch": "torch",
-    "torchvision": "torchvision",
-    "numpy": "numpy",
-    "scipy": "scipy",
-    "cv2": "opencv-python-headless",
-    "av": "av",
-    "h5py": "h5py",
-    "PIL": "pillow",
-}
+_MODULES = ("torch", "torchvision", "numpy", "scipy", "cv2", "av", "h5py", "PIL")
+_PACKAGE_OF = {"cv2": "opencv-python-headless", "PIL": "pillow"}
 
 
 def loaded_software() -> dict[str, str]:
     """Versions of Python and of the packages that this process has imported."""
     found = {"python": platform.python_version()}
-    for module, package in _PACKAGES.items():
+    for module in _MODULES:
+        package = _PACKAGE_OF.get(module, module)
         if module in sys.modules:
             with suppress(PackageNotFoundError):
                 found[package] = version(package)

@@ -7,9 +7,7 @@ from dataclasses import dataclass
 from typing import Generic, Protocol, TypeVar, runtime_checkable
 
 Item = TypeVar("Item", covariant=True)
-Read = TypeVar("Read")
 Made = TypeVar("Made")
-Index = TypeVar("Index")
 
 
 @runtime_checkable
@@ -35,23 +33,6 @@ class Part(Generic[Item]):
 
     def __getitem__(self, t: int) -> Item:
         return self.stream[self.items[t]]
-
-
-def read_ahead(read: Callable[[Index], Read], order: Iterable[Index]) -> Iterator[Read]:
-    """Yield `read(index)` for each index. The next one is read in the background.
-
-    Errors of `read` are raised instead of yielding its result. `read` should not compute with
-    PyTorch on the CPU: in another thread, PyTorch starts more threads, and with more threads than
-    cores, OpenMP becomes slow.
-    """
-    coming: Future[Read] | None = None
-    with ThreadPoolExecutor(1) as reader:
-        for index in order:
-            ready, coming = coming, reader.submit(read, index)
-            if ready is not None:
-                yield ready.result()
-        if coming is not None:
-            yield coming.result()
 
 
 def worked_behind(
