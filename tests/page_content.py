@@ -9,8 +9,8 @@ from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores
 from flowpose.evaluation.pose_scores import write_pose_scores
 from flowpose.evaluation.sequence_scores import ScoreFiles, SequenceScores, read_sequence_scores
-from flowpose.pictures.sequence_page import PageContent
-from flowpose.pictures.small_frames import SmallFrames, encoded
+from flowpose.pictures.comparison_page import PageContent
+from flowpose.pictures.excerpts import encoded
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
@@ -64,7 +64,7 @@ def content_of(folder, joints, true, provenance, *, missing=()) -> PageContent:
     frames = [np.full((HEIGHT, WIDTH, 3), grey, np.uint8) for grey in GREYS]
     return PageContent(
         'walk <b>&"1"</b>',
-        SmallFrames((WIDTH, HEIGHT), [encoded(frame, WIDTH) for frame in frames]),
+        [encoded(frame, WIDTH) for frame in frames],
         FramesHeader(
             np.arange(N) * 5,
             TIME,

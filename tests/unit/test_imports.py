@@ -30,7 +30,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         *("flowpose.adaptation.composing", "flowpose.pictures.comparison"),
         *("flowpose.evaluation.pose_scores", "flowpose.evaluation.flow_metrics"),
         *("flowpose.evaluation.sequence_table", "flowpose.evaluation.mean_tables"),
-        *("flowpose.pictures.moment", "flowpose.pictures.sequence_page"),
+        *("flowpose.pictures.excerpts", "flowpose.pictures.comparison_page"),
     ]
     slow = {"torch", "scipy.signal", "scipy.stats"}
     code = f"import sys, {', '.join(modules)}; print({slow} & set(sys.modules))"

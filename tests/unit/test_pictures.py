@@ -1,15 +1,142 @@
-"""What pictures of joints, losses, errors and actions show, as numbers."""
+"""The numbers that figures show, and the excerpts from which pictures are drawn."""
 
+import cv2
 import numpy as np
+import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
 
+from flowpose.errors import InputError
+from flowpose.evaluation.flow_metrics import FLOW_METRICS
+from flowpose.evaluation.metric import Scores, add_scores
+from flowpose.evaluation.sequence_scores import PICTURED, read_sequence_scores
 from flowpose.flow.true_flow_file import TrueField
-from flowpose.pictures.angle_curves import draw_angle
-from flowpose.pictures.drawing import save, thinned
-from flowpose.pictures.error_maps import draw_error_maps, error_maps
-from flowpose.pictures.moment import Moment
+from flowpose.pictures.drawing import save
+from flowpose.pictures.excerpts import (
+    Moment,
+    encoded,
+    fitting_side,
+    pair_to_show,
+    read_moment,
+    read_small_frames,
+    write_moment,
+    write_small_frames,
+)
 from flowpose.pictures.palette import COLOURS
+from flowpose.pictures.sequence_figures import (
+    draw_angle,
+    draw_error_maps,
+    draw_scores,
+    group_means,
+)
+from flowpose.storage import stage_files
+
+
+@pytest.fixture
+def drawn(score_files):
+    """Draws the curves of poses and flows of these means; the panels."""
+
+    def run(poses, flows):
+        axes = Figure().subplots(1, len(PICTURED))
+        scores = read_sequence_scores(score_files("walk", poses=poses, flows=flows, n_frames=12))
+        for panel, metrics in zip(axes, PICTURED, strict=True):
+            draw_scores(panel, metrics, scores, np.arange(14) / 10, mark=3)
+        return {metrics[0].name: panel for metrics, panel in zip(PICTURED, axes, strict=True)}
+
+    return run
+
+
+def legend(panel):
+    return [text.get_text() for text in panel.get_legend().get_texts()]
+
+
+def test_a_metric_that_is_pictured_has_a_curve_a_pose_or_flow(drawn):
+    panels = drawn([40, 30], [4, 3, 2])
+    assert list(panels) == ["epe_px", "mpjpe_mm", "accel_mm"]
+    assert legend(panels["epe_px"]) == ["before: mean 4.000", "in between", "after: mean 2.000"]
+    assert legend(panels["mpjpe_mm"]) == ["before: mean 40.0", "after: mean 30.0"]
+    assert panels["accel_mm"].get_title(loc="center") == "Acceleration error"
+    assert panels["accel_mm"].get_ylabel() == "mean over joints (mm/frame²)"
+
+
+def test_a_pose_that_was_not_refined_is_the_one_before(drawn):
+    assert legend(drawn([40], [4, 3])["mpjpe_mm"]) == ["before: mean 40.0"]
+
+
+def test_a_value_of_three_frames_is_that_of_the_middle_one(drawn):
+    first = {name: panel.lines[0].get_xdata()[0] for name, panel in drawn([40], [4]).items()}
+    assert first == {"epe_px": 0, "mpjpe_mm": 0, "accel_mm": 0.1}
+
+
+def test_where_nothing_is_known_the_panel_says_so(drawn):
+    panels = drawn([np.nan, np.nan], [4, 3, 2])
+    for name in ("mpjpe_mm", "accel_mm"):
+        assert [text.get_text() for text in panels[name].texts] == ["not known"]
+        assert panels[name].get_legend() is None and not panels[name].lines
+    assert not panels["epe_px"].texts and len(legend(panels["epe_px"])) == 3
+
+
+@pytest.mark.parametrize(
+    ("in_picture", "expected"),
+    [
+        ({}, ["Pose from flow", "Pose from detections", "Acceleration"]),
+        ({"error_2d_px": 5, "epe_px": 4}, ["EPE", "2D error", "Acceleration"]),
+    ],
+)
+def test_where_an_error_is_not_known_the_panel_has_what_can_be_said_instead(
+    drawn, in_picture, expected
+):
+    known = {"pose_detections_px": 9, "pose_accel_m_s2": 2, "bone_sd_mm": 1, **in_picture}
+    panels = drawn([known, known], [{"pose_flow_px": 4, **in_picture}] * 2)
+    assert [panel.get_title(loc="center") for panel in panels.values()] == expected
+    assert legend(panels["epe_px"]) == ["before: mean 4.000", "after: mean 4.000"]
+    assert panels["accel_mm"].get_ylabel() == "mean over joints (m/s²)"
+
+
+def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
+    def scored(*values, names=("epe_px", "pose_flow_px")):
+        path = tmp_path / f"{values}.h5"
+        values = np.array(values, float)[:, None]
+        known = Scores(values, np.isfinite(values))
+        unknown = Scores(np.full_like(values, np.nan), np.zeros_like(values, bool))
+        with stage_files.create(path, provenance) as h5:
+            for metric in FLOW_METRICS:
+                scores = known if metric.name in names else unknown
+                add_scores(h5, metric, scores, ["Head"], axes=("pair", "joint"))
+        return path
+
+    assert pair_to_show(scored(1, 5, np.nan, 3), scored(2, 1, np.nan, 2)) == 1
+    assert pair_to_show(scored(np.nan, np.nan), scored(np.nan, np.nan)) == 0
+    # Without a truth, the one in which pose and flow came nearer to each other, or went apart.
+    agreement = [scored(*of, names=("pose_flow_px",)) for of in ((1, 2, 5), (1, 3, 3))]
+    assert pair_to_show(*agreement) == 2
+
+
+def test_a_moment_is_read_as_it_was_written(tmp_path, provenance):
+    rng = np.random.default_rng(0)
+    points = {who: rng.normal(size=(14, 2)) for who in ("truth", "before", "after")}
+    points["truth"][3] = np.nan
+    moment = Moment(
+        7,
+        rng.integers(0, 255, (6, 8, 3), dtype=np.uint8),
+        poses=points,
+        motions=points,
+        flows=tuple(rng.normal(size=(2, 6, 8, 2)).astype(np.float32)),
+        true_flow=TrueField(
+            rng.normal(size=(6, 8, 2)).astype(np.float32), rng.random((6, 8)) < 0.5
+        ),
+    )
+    write_moment(tmp_path / "moment.h5", moment, provenance)
+    read = read_moment(tmp_path / "moment.h5")
+    assert read.pair == 7
+    np.testing.assert_array_equal(read.picture, moment.picture)
+    np.testing.assert_array_equal(read.flows, moment.flows)
+    np.testing.assert_array_equal(read.true_flow.flow, moment.true_flow.flow)
+    np.testing.assert_array_equal(read.true_flow.person, moment.true_flow.person)
+    for kind in ("poses", "motions"):
+        assert set(getattr(read, kind)) == set(points)
+        for who in points:
+            np.testing.assert_array_equal(getattr(read, kind)[who], points[who])
 
 
 def test_an_angle_has_its_curves_and_mean_errors():
@@ -19,45 +146,47 @@ def test_an_angle_has_its_curves_and_mean_errors():
         "after": np.array([175.0, 10.0, 0.0]),
     }
     axes, untrue = Figure().subplots(1, 2)
-    draw_angle(axes, curves)
+    draw_angle(axes, np.arange(3), curves)
     assert [to_hex(line.get_color()).upper() for line in axes.lines] == [*map(COLOURS.get, curves)]
     np.testing.assert_array_equal(axes.lines[0].get_ydata(), curves["truth"])
     assert axes.get_title(loc="right") == "mean error 15.0° to 2.5°"
     del curves["truth"]
-    draw_angle(untrue, curves)
+    draw_angle(untrue, np.arange(3), curves)
     assert len(untrue.lines) == 2 and not untrue.get_title(loc="right")
 
 
 def test_a_long_curve_has_means_over_frames_that_are_known():
-    frames, values = np.arange(1, 1001), np.arange(1000.0)
+    frames, values = np.arange(1.0, 1001), np.arange(1000.0)
     values[[0, 1, 2]], values[4:8] = np.nan, np.nan
-    at, means = thinned(frames, values)
+    at, means = group_means(frames, 4), group_means(values, 4)
     assert len(at) == 250 and at[:3].tolist() == [2.5, 6.5, 10.5]
     np.testing.assert_array_equal(means[:3], [3, np.nan, 9.5])
-    same = thinned(frames[:250], values[:250])
-    np.testing.assert_array_equal(same[1], values[:250])
+    assert group_means(frames, 3)[-1] == 1000
+    np.testing.assert_array_equal(group_means(values, 1), values)
 
 
-def moment(true_flow):
+def moment_with(true_flow):
     flows = np.zeros((2, 4, 5, 2), np.float32)
     flows[0, ..., 0], flows[1, ..., 1] = 3, 4
     points = {"truth": np.zeros((14, 2))}
     return Moment(0, np.zeros((4, 5, 3), np.uint8), points, points, tuple(flows), true_flow)
 
 
-def test_error_maps_are_of_the_true_flow_or_else_of_the_change(tmp_path):
+def test_error_maps_are_of_the_true_flow_or_else_of_the_change(monkeypatch):
+    def maps_of(moment):
+        saved = []
+        monkeypatch.setattr("flowpose.pictures.drawing.save", saved.append)
+        draw_error_maps(moment, title="walk")
+        return [axes.images[0].get_array().filled(np.nan) for axes in saved[0].axes[1:]]
+
     true = np.zeros((4, 5, 2), np.float32)
     true[0, 0] = np.nan
     person = np.zeros((4, 5), bool)
     person[2] = True
-    known = moment(TrueField(true, person))
-    maps = error_maps(known)
-    for name, value in (("before", 3), ("after", 4), ("difference", 1)):
-        assert np.isnan(maps[name][0, 0]) and (maps[name].ravel()[1:] == value).all()
-    unknown = error_maps(moment(None))
-    assert list(unknown) == ["change"] and (unknown["change"] == 5).all()
-    draw_error_maps(known, tmp_path / "a.png", tmp_path / "a.pdf", title="walk")
-    assert (tmp_path / "a.png").read_bytes().startswith(b"\x89PNG")
+    for found, value in zip(maps_of(moment_with(TrueField(true, person))), (3, 4, 1), strict=True):
+        assert np.isnan(found[0, 0]) and (found.ravel()[1:] == value).all()
+    (change,) = maps_of(moment_with(None))
+    assert (change == 5).all()
 
 
 def test_the_same_picture_is_the_same_file(tmp_path):
@@ -67,3 +196,38 @@ def test_the_same_picture_is_the_same_file(tmp_path):
         save(figure, tmp_path / f"{name}.pdf", tmp_path / f"{name}.png")
     for kind in ("pdf", "png"):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
+
+
+def decoded(jpeg):
+    return cv2.cvtColor(
+        cv2.imdecode(np.frombuffer(jpeg, np.uint8), cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGB
+    )
+
+
+def test_all_frames_are_there_and_look_as_they_were(tmp_path, provenance):
+    colours = np.array([[200, 30, 30], [30, 200, 30], [30, 30, 200]], np.uint8)
+    frames = np.tile(colours[:, None, None], (1, 480, 800, 1))
+    with stage_files.create(tmp_path / "frames.h5", provenance) as h5:
+        stage_files.add(h5, "frames", frames, axes="frame row column rgb")
+    write_small_frames(tmp_path / "small.h5", tmp_path / "frames.h5", provenance)
+    small = read_small_frames(tmp_path / "small.h5")
+    for jpeg, colour in zip(small, colours, strict=True):
+        picture = decoded(jpeg)
+        assert picture.shape == (384, 640, 3)
+        assert np.abs(picture.astype(int) - colour).max() < 6
+
+
+def test_the_more_frames_the_smaller_they_are(rng):
+    frame = rng.integers(0, 255, (360, 640, 3), dtype=np.uint8)
+    sizes = {side: len(encoded(frame, side)) for side in (640, 400, 240, 160)}
+    for side, size in sizes.items():
+        assert fitting_side([frame] * 9, 9 * size) == side
+    assert fitting_side([frame] * 9, 9 * sizes[400] - 9) == 320
+    assert fitting_side([frame] * 9, 1) == 160
+
+
+def test_damage_is_named(tmp_path, provenance):
+    with stage_files.create(tmp_path / "small.h5", provenance):
+        pass
+    with pytest.raises(InputError, match=r"small\.h5: jpegs: no such dataset"):
+        read_small_frames(tmp_path / "small.h5")

@@ -70,11 +70,11 @@ def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_pat
         project.folder / "results" / "toy" / "right" / name
         for name in ("figure.png", "comparison.html")
     )
-    before, old = picture.read_bytes(), "const RATE = 10;"
+    before, old = picture.read_bytes(), "const FRAMES_IN_CHARTS = 200;"
     picture.unlink()
     assert old in page.read_text()
-    script = "workflow/scripts/flowpose/pictures/sequence_page.js"
-    project.edit(script, old, "const RATE = 20;")
+    script = "workflow/scripts/flowpose/pictures/comparison_page.html"
+    project.edit(script, old, "const FRAMES_IN_CHARTS = 300;")
     run = project.snakemake(target="all")
     assert run.ok and run.jobs() == {"figure": 1, "comparison_page": 1, "all": 1}, run.text
     assert picture.read_bytes() == before

@@ -1,14 +1,14 @@
-# Pictures of sequences and data sets. They read copies of a few frames and flows (`moment`,
+# Pictures of sequences. They read copies of a few frames and flows (`moment`,
 # `small_frames`), as frames.h5 and the flows may be deleted.
 rule moment:
-    """A pair of frames with its flows, and the losses of all cycles."""
+    """A pair of frames with its flows and poses."""
     input:
         frames=result("frames.h5"),
         truth=result("truth.h5"),
         true_flow=true_flow_of,
         flow_scores=first_and_last(flow_scores_of),
-        flows=in_cycles(flow_of),
-        poses=in_cycles(pose_of),
+        flows=first_and_last(flow_of),
+        poses=first_and_last(pose_of),
     output:
         f"{RESULTS}/moment.h5",
     log:

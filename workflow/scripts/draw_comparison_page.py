@@ -2,8 +2,8 @@
 
 from jobs import job
 from flowpose.evaluation.sequence_scores import ScoreFiles, read_sequence_scores
-from flowpose.pictures.sequence_page import PageContent, write_page
-from flowpose.pictures.small_frames import read_small_frames
+from flowpose.pictures.comparison_page import PageContent, write_comparison_page
+from flowpose.pictures.excerpts import read_small_frames
 from flowpose.pose.pose_file import read_pose
 from flowpose.pose.truth_file import read_truth
 from flowpose.video.frames_file import read_header
@@ -19,4 +19,4 @@ with job(snakemake):
         read_sequence_scores(ScoreFiles(inputs.pose_scores, inputs.flow_scores)),
         snakemake.params.cycles,
     )
-    write_page(snakemake.output[0], content)
+    write_comparison_page(snakemake.output[0], content)

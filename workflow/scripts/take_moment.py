@@ -1,8 +1,7 @@
 """Rule moment: the frames, poses and flows that the pictures of a sequence show."""
 
 from jobs import job
-from flowpose.pictures.moment import pair_to_show, take_moment
-from flowpose.pictures.moment_file import write_moment
+from flowpose.pictures.excerpts import pair_to_show, take_moment, write_moment
 from flowpose.pose.truth_file import read_truth
 
 with job(snakemake) as provenance:

@@ -2,20 +2,15 @@
 
 import base64
 import html
-import json
 from pathlib import Path
-from string import Template
 
 import numpy as np
 
 from flowpose.motion.measures import Motion
 from flowpose.motion.tables import rounded, sentences, tables
+from flowpose.pictures.page import listed, write_page
 from flowpose.pictures.palette import BLACK, SIDE_COLOURS
-from flowpose.storage.whole_files import replacing
-from flowpose.version import __version__
 
-# The template and the script of the page have the name of this module.
-_HERE = Path(__file__)
 # A larger video is not copied into the page, and has to stay beside it.
 _MOST_BYTES = 50_000_000
 
@@ -36,15 +31,15 @@ def write_motion_page(
         "time": motion.time.round(4).tolist(),
         "slowdown": slowdown,
         "panels": _panels(motion),
-        "repetitions": [
-            [of.start, np.fmax(of.end, motion.time[of.turn])] for of in motion.repetitions
-        ],
-        "steps": [[of.time, SIDE_COLOURS[of.side]] for walk in motion.walks for of in walk.steps],
+        "bands": [[of.start, np.fmax(of.end, motion.time[of.turn])] for of in motion.repetitions],
+        "marks": [[of.time, SIDE_COLOURS[of.side]] for walk in motion.walks for of in walk.steps],
     }
-    text = Template(_HERE.with_suffix(".html").read_text(encoding="utf-8")).substitute(
-        SIDE_COLOURS,
-        title=html.escape(title),
-        version=__version__,
+    write_page(
+        path,
+        Path(__file__).with_suffix(".html"),
+        title,
+        data,
+        **SIDE_COLOURS,
         video=video,
         sentences="".join(f"<li>{html.escape(line)}</li>" for line in sentences(motion)),
         tables="".join(
@@ -52,11 +47,7 @@ def write_motion_page(
             f"{rounded(table).to_html(index=False, border=0)}</div>"
             for name, table in tables(motion).items()
         ),
-        data=json.dumps(data, allow_nan=False, separators=(",", ":")),
-        script=_HERE.with_suffix(".js").read_text(encoding="utf-8"),
     )
-    with replacing(path) as temporary:
-        temporary.write_text(text, encoding="utf-8")
 
 
 def _panels(motion: Motion) -> dict[str, dict[str, list[float | None]]]:
@@ -66,6 +57,5 @@ def _panels(motion: Motion) -> dict[str, dict[str, list[float | None]]]:
         if np.isfinite(angle).any():
             side, _, rest = name.partition(" ")
             panel = panels.setdefault((rest if side in SIDE_COLOURS else name).capitalize(), {})
-            values = [None if np.isnan(value) else value for value in angle.round(1).tolist()]
-            panel[SIDE_COLOURS.get(side, BLACK)] = values
+            panel[SIDE_COLOURS.get(side, BLACK)] = listed(angle, 1)
     return panels

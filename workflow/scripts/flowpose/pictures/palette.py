@@ -1,23 +1,78 @@
-"""The colours of figures and their meaning.
+"""Colours and names in all pictures.
 
-They are from the palette of Okabe and Ito, for people with any colour vision.
+Lines have the palette of Okabe and Ito, for people with any colour vision. Flow has Middlebury's
+colour wheel (Baker et al., A Database and Evaluation Methodology for Optical Flow, IJCV 2011).
 """
+
+from collections.abc import Iterable
+from functools import cache
+
+import cv2
+import numpy as np
+from jaxtyping import Float, UInt8
 
 BLACK, GREEN, BLUE, SKY_BLUE = "#000000", "#009E73", "#0072B2", "#56B4E9"
 VERMILION, ORANGE, PURPLE = "#D55E00", "#E69F00", "#CC79A7"
-
-# In drawing order.
-COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
 SIDE_COLOURS = {"right": VERMILION, "left": BLUE}
-BETWEEN = SKY_BLUE
+# In drawing order. Lines that are drawn first are wider, so that they are visible below others.
+COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
+WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
+
+# The pure colours, and their positions on the wheel's 55 steps.
+_PURE = np.array([(1, 0, 0), (1, 1, 0), (0, 1, 0), (0, 1, 1), (0, 0, 1), (1, 0, 1), (1, 0, 0)])
+_STEPS = (0, 15, 21, 25, 36, 49, 55)
+# The wheel as a lookup image: px from the centre to the rim, and to the border.
+_RIM, _BORDER = 200, 240
+# Bins of the speeds of moving pixels, px, in steps of 2 %.
+_SPEEDS = np.geomspace(0.5, 1e4, 500)
 
 
-def rgb(colour: str) -> tuple[int, int, int]:
+def rgb(colour: str) -> tuple[int, ...]:
     """RGB of a colour, 0 to 255."""
-    red, green, blue = bytes.fromhex(colour[1:])
-    return red, green, blue
+    return tuple(bytes.fromhex(colour[1:]))
 
 
-def after_cycles(n: int) -> str:
-    """The name of the state after n cycles."""
-    return f"after {n} cycle" + ("s" if n > 1 else "")
+def label(who: str, cycles: int) -> str:
+    """The name of one of COLOURS in a legend."""
+    after = f"after {cycles} cycle" + ("s" if cycles > 1 else "")
+    return {"after": after, "pose": "pose's motion"}.get(who, who)
+
+
+def joint_name(joint: str) -> str:
+    """A joint in words, such as "left knee"."""
+    return joint.replace("l_", "left ").replace("r_", "right ")
+
+
+def wheel_colours(flow: Float[np.ndarray, "*n 2"]) -> UInt8[np.ndarray, "*n 3"]:
+    """RGB of flow relative to the rim: the hue is its direction, the saturation its speed."""
+    x, y = flow[..., 0], flow[..., 1]
+    speed = np.hypot(x, y)[..., None]
+    # Red is to the right. As in the original, the last step is not joined to the first.
+    step = (np.arctan2(-y, -x) / np.pi + 1) / 2 * (_STEPS[-1] - 1)
+    hue = np.stack([np.interp(step, _STEPS, channel) for channel in _PURE.T], -1)
+    # Motion beyond the rim is darker.
+    return np.round(255 * np.where(speed <= 1, 1 - speed * (1 - hue), 0.75 * hue)).astype(np.uint8)
+
+
+@cache
+def wheel(side: int, reach: float = 1) -> UInt8[np.ndarray, "side side 3"]:
+    """The colour wheel on white, up to `reach` times its rim."""
+    x, y = np.meshgrid(*2 * [np.linspace(-reach, reach, side)])
+    return wheel_colours(np.dstack([x, y]) * (np.hypot(x, y) <= reach)[..., None])
+
+
+def flow_colours(flow: Float[np.ndarray, "H W 2"], rim: float) -> UInt8[np.ndarray, "H W 3"]:
+    """Like `wheel_colours(flow / rim)`, but fast enough for a video."""
+    places = np.asarray(flow * (_RIM / rim), np.float32)
+    # Clipping x and y separately would change the direction.
+    places /= np.maximum(1, cv2.magnitude(*cv2.split(places)) / (_BORDER - 4))[..., None]
+    columns, rows = cv2.split(places + _BORDER)
+    return cv2.remap(wheel(2 * _BORDER + 1, _BORDER / _RIM), columns, rows, cv2.INTER_LINEAR)
+
+
+def rim_of(fields: Iterable[Float[np.ndarray, "H W 2"]]) -> float:
+    """A speed that 2 % of the moving pixels exceed, px. It reads one field at a time."""
+    counts = np.zeros(len(_SPEEDS), int)
+    for field in fields:
+        counts[1:] += np.histogram(np.hypot(*field[::4, ::4].T), _SPEEDS)[0]
+    return float(_SPEEDS[np.searchsorted(np.cumsum(counts), 0.98 * counts.sum())])

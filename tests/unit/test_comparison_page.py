@@ -1,12 +1,15 @@
-"""The curves of a sequence: which there are, of what joint, at which frame."""
+"""The curves and data of comparison.html. test_page_in_browser.py tests its script."""
 
+import json
+import re
 from dataclasses import replace
+from html.parser import HTMLParser
 
 import numpy as np
 import pytest
 from page_content import EPE, TIME, N, content_of, without_pose_after
 
-from flowpose.pictures.frame_curves import frame_curves
+from flowpose.pictures.comparison_page import frame_curves, page_data, write_comparison_page
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth
 from flowpose.video.frames_file import FollowingView, View
@@ -22,7 +25,7 @@ def curves(tmp_path, provenance):
 
     def run(joints, true, change=lambda content: content, view=STILL, **more):
         content = change(content_of(tmp_path, joints, true, provenance, **more))
-        found = frame_curves(content.scores, content.poses, content.truth, view)
+        found = frame_curves(replace(content, header=replace(content.header, view=view)))
         return {of.title: of for of in found}
 
     return run
@@ -61,7 +64,7 @@ def test_motion_and_acceleration_are_those_of_the_joints(curves, body):
     true[:, WRIST, 1] += 2 * TIME**2 / 2
     found = curves(joints, true)
     motion = found["Motion"].values
-    assert list(motion) == ["before", "after", "truth"]
+    assert list(motion) == ["truth", "before", "after"]
     np.testing.assert_allclose(motion["after"][:-1], 10, atol=1e-3)
     np.testing.assert_allclose(motion["truth"][:-1, HIP], 10, atol=1e-3)
     down = np.diff(2 * TIME**2 / 2) * 100
@@ -109,7 +112,7 @@ def test_a_frame_that_was_interpolated_has_no_values(curves, walk):
 def test_a_pose_that_was_not_refined_has_no_after(curves, walk):
     found = curves(walk, walk, without_pose_after)
     assert list(found["MPJPE"].values) == ["before"]
-    assert list(found["Motion"].values) == ["before", "truth"]
+    assert list(found["Motion"].values) == ["truth", "before"]
     assert list(found["EPE"].values) == ["before", "after"]
 
 
@@ -135,3 +138,73 @@ def test_joints_of_the_truth_are_found_by_name(curves, walk):
     np.testing.assert_allclose(epe[:, HIP], EPE[:, 2])
     np.testing.assert_allclose(epe[:, -1], EPE[:, :3].mean(1))
     assert np.isnan(np.delete(epe[:, :14], [WRIST, HIP], axis=1)).all()
+
+
+@pytest.fixture
+def content(tmp_path, walk, provenance):
+    return content_of(tmp_path, walk, walk + [0.5, 0, 1], provenance, missing=(5,))
+
+
+class Elements(HTMLParser):
+    """The title, and the content of every script."""
+
+    def __init__(self, text):
+        super().__init__()
+        self.tag, self.texts, self.attributes = "", {}, []
+        self.feed(text)
+
+    def handle_starttag(self, tag, attributes):
+        self.tag = tag
+        self.attributes += attributes
+
+    def handle_data(self, data):
+        self.texts.setdefault(self.tag, []).append(data)
+
+
+def test_the_page_is_whole_and_asks_for_nothing(tmp_path, content):
+    write_comparison_page(tmp_path / "page.html", content)
+    text = (tmp_path / "page.html").read_text()
+    page = Elements(text)
+    assert page.texts["title"][0] == page.texts["h1"][0] == 'walk <b>&"1"</b>'
+    scripts = [script for script in page.texts["script"] if script.strip()]
+    assert len(scripts) == 3
+    expected = json.loads(json.dumps(page_data(content)))
+    assert json.loads(scripts[0]) == expected
+    links = [value for name, value in page.attributes if name in ("src", "href")]
+    assert links == ["data:,"]
+    assert not re.search("https?:", text)
+
+
+def test_poses_are_in_space_from_the_middle_of_the_hips_and_in_the_picture(content, walk):
+    truth, before, after = page_data(content)["poses"]
+    hips = walk[:, [2, 3]].mean(1, keepdims=True)
+    for shown in (truth, after):
+        np.testing.assert_allclose(shown["space"], walk - hips, atol=1e-6)
+    for shown, pose in zip((before, after), content.poses, strict=True):
+        np.testing.assert_allclose(shown["picture"], pose.joints_2d, atol=1e-4)
+
+
+def test_frames_are_named_as_in_the_video_and_marked(content):
+    data = page_data(content)
+    assert data["captions"][3:] == [
+        "0.30 s, frame 15, repaired",
+        "0.40 s, frame 20",
+        "0.50 s, frame 25, interpolated",
+    ]
+    assert [time for time, _ in data["marks"]] == [0.3, 0.5]
+
+
+def test_a_video_without_times_has_none(content):
+    header = replace(content.header, time=np.zeros(N))
+    assert page_data(replace(content, header=header))["captions"][1] == "frame 5"
+
+
+def test_a_missing_truth_and_refined_pose_are_not_named(tmp_path, walk, provenance):
+    content = content_of(tmp_path, walk, np.full_like(walk, np.nan), provenance)
+    assert [pose["name"] for pose in page_data(without_pose_after(content))["poses"]] == ["before"]
+
+
+def test_a_truth_in_the_picture_only_is_one(content):
+    truth = replace(content.truth, joints_3d=np.full((N, 14, 3), np.nan))
+    shown = page_data(replace(content, truth=truth))["poses"][0]
+    assert set(np.ravel(shown["space"])) == {None} and np.isfinite(shown["picture"]).all()
