@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS, dense_scores, joint_scores
-from flowpose.evaluation.metric import Scores, masked_mean
+from flowpose.evaluation.metric import Scores
 from flowpose.evaluation.pose_metrics import POSE_METRICS, plausibility_scores, scores_2d, scores_3d
 from flowpose.evaluation.sequence_scores import METRICS
 from flowpose.flow.true_flow_file import TrueField
@@ -111,12 +111,6 @@ def test_names_and_headings_are_unique():
     assert (*POSE_METRICS, *FLOW_METRICS) == METRICS
     for key in ("name", "heading"):
         assert len({getattr(metric, key) for metric in METRICS}) == len(METRICS)
-
-
-def test_mean_is_over_valid_entries():
-    values = np.array([1.0, np.nan, 5.0])
-    assert masked_mean(values, np.array([True, False, True])) == 3
-    assert np.isnan(masked_mean(values, np.zeros(3, bool)))
 
 
 def test_means_leave_out_what_is_not_valid():

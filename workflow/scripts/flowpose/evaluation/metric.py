@@ -53,18 +53,13 @@ class Scores:
 
     def mean(self) -> float:
         """Mean of all valid values; NaN if there are none."""
-        return masked_mean(self.values, self.valid)
+        return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
     def frame_means(self) -> Float[np.ndarray, "n"]:
         """Mean of the valid values in each row; NaN for rows without any."""
         n = len(self.values)
         frames = zip(self.values.reshape(n, -1), self.valid.reshape(n, -1), strict=True)
-        return np.array([masked_mean(*frame) for frame in frames])
-
-
-def masked_mean(values: Float[np.ndarray, "..."], valid: Bool[np.ndarray, "..."]) -> float:
-    """Mean of the valid values; NaN if there are none."""
-    return float(values[valid].mean()) if valid.any() else float("nan")
+        return np.array([Scores(*frame).mean() for frame in frames])
 
 
 def add_scores(
