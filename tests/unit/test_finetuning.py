@@ -1,4 +1,5 @@
 import copy
+import time
 
 import numpy as np
 import psutil
@@ -114,6 +115,8 @@ def test_only_one_thread_reads_ahead(model, frames, two_threads):
     process, counted = psutil.Process(), []
 
     def count(steps):
+        # The threads that computed the hidden states need a moment to end.
+        time.sleep(0.5)
         for step in steps:
             counted.append(process.num_threads())
             yield step
