@@ -24,6 +24,7 @@ _DARKEST = 100
 class FakeMediaPipe(MediaPipe):
     def __init__(self, *_):
         self.name = "bright spots"
+        self.map = map
 
     def people(self, picture):
         """The circles of all people, the brightest first. Spots that are cut off are nobody."""

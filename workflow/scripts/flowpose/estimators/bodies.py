@@ -4,6 +4,7 @@ MediaPipe's own program tracks one person, and may jump to another one when they
 network sees each person in an image in which the people in front of them are painted over.
 """
 
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
@@ -22,6 +23,15 @@ _MARGIN, _SHRINKS = 1.25 * 0.9, 0.965
 _FIRST_LOOKS = 2
 # New people are searched for only at this interval, s, because this takes longer than tracking one.
 _DETECT_EVERY_S = 0.33
+# Parts of the image in which nothing else moves than known people are searched at this interval, s.
+_DETECT_STILL_S = 4
+# Something moves in a part if the grey of this share of its px has changed by more than this level.
+_MOVED_SHARE, _MOVED_LEVEL = 0.002, 25
+# The network also takes chairs, trees and shadows for people. In these false detections, the
+# lengths of the bones change all the time: on average by 10 % and more within 0.05 s. Those of
+# people change by up to 6 % (10 people and 15 false detections in 7 videos). Below 10 Hz, both may
+# change as much.
+_MOST_CHANGE, _WITHIN_S, _SLOW_HZ = 0.08, 0.05, 10
 # Two bodies are the same if the mean distance of their joints is below this, in radii.
 _SAME = 0.25
 # If fewer of the joints are visible, the network only guesses.
@@ -135,6 +145,9 @@ class Followers:
         """
         self._networks = networks
         self._detect_every = max(1, round(_DETECT_EVERY_S * rate))
+        self._detect_still = _DETECT_STILL_S * rate
+        # For each part of the image: in which frame it was last searched, and its background then.
+        self._searched: dict[tuple[int, int, int], tuple[int, np.ndarray]] = {}
         self._patience = _PATIENCE_S * rate
         # The weight of the last step in the average of a person's motion.
         self._news = 1 - np.exp(-1 / (_INERTIA_S * rate))
@@ -167,8 +180,8 @@ class Followers:
     def _is_cut(self, picture: UInt8[np.ndarray, "h w 3"]) -> bool:
         """Whether the scene has changed since the previous frame."""
         before = self._thumbnail
-        # Every fourth row and column is enough, and much faster.
-        some = np.ascontiguousarray(picture[::4, ::4])
+        # Some rows and columns are enough, and much faster.
+        some = cv2.resize(picture, (128, 128), interpolation=cv2.INTER_NEAREST)
         self._thumbnail = cv2.resize(some, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
         if before is None:
             return False
@@ -256,7 +269,7 @@ class Followers:
         hidden = np.zeros((SIDE, SIDE), np.uint8)
         for other in in_front:
             _paint(hidden, (other.outline - middle) @ back.T, other.radius / scale)
-        square[hidden > 0] = square.mean((0, 1))
+        _cover(square, hidden)
         networks = self._networks
         near = None if expected is None else (expected.joints_2d - middle) @ back.T
         found = networks.body(square) if rough else networks.body_in_two_looks(square, near)
@@ -293,36 +306,46 @@ class Followers:
         scale = 2 * PEOPLE_SIDE / max(height, width)
         size = (max(1, round(width * scale)), max(1, round(height * scale)))
         small = cv2.resize(picture, size, interpolation=cv2.INTER_AREA)
-        hidden = np.zeros(small.shape[:2], np.uint8)
+        hidden, around = np.zeros((2, *small.shape[:2]), np.uint8)
         for body in self._bodies.values():
             _paint(hidden, body.outline * scale, body.radius * scale)
-        small[hidden > 0] = small.mean((0, 1))
-        circles = []
-        for x, y, side in _tiles(*size):
+            _paint(around, body.outline * scale, 4 * body.radius * scale)
+        background = np.where(around, np.float32(np.nan), cv2.cvtColor(small, cv2.COLOR_RGB2GRAY))
+        _cover(small, hidden)
+        tiles = [tile for tile in _tiles(*size) if self._is_due(tile, background)]
+        self._searched |= dict.fromkeys(tiles, (self._n_pictures, background))
+
+        def circles_in(tile: tuple[int, int, int]) -> Float[np.ndarray, "n 2 2"]:
+            x, y, side = tile
             part = small[y : y + side, x : x + side]
-            tile: np.ndarray = np.zeros((side, side, 3), np.uint8)
-            tile[: part.shape[0], : part.shape[1]] = part
-            if side != PEOPLE_SIDE:
-                tile = cv2.resize(tile, (PEOPLE_SIDE, PEOPLE_SIDE), interpolation=cv2.INTER_AREA)
-            circles += [
-                (circle * side / PEOPLE_SIDE + [x, y]) / scale
-                for circle in self._networks.people(tile)
-            ]
-        return circles
+            part = np.pad(part, ((0, side - part.shape[0]), (0, side - part.shape[1]), (0, 0)))
+            part = cv2.resize(part, (PEOPLE_SIDE, PEOPLE_SIDE), interpolation=cv2.INTER_AREA)
+            return (self._networks.people(part) * side / PEOPLE_SIDE + [x, y]) / scale
+
+        return [circle for found in self._networks.map(circles_in, tiles) for circle in found]
+
+    def _is_due(self, tile: tuple[int, int, int], background: Float[np.ndarray, "h w"]) -> bool:
+        """Whether to search a part of the image, whose grey levels are NaN around known people."""
+        if tile not in self._searched or self._people.keys() - self._bodies.keys():
+            return True
+        (x, y, side), (frame, before) = tile, self._searched[tile]
+        moved = np.abs(background - before)[y : y + side, x : x + side] > _MOVED_LEVEL
+        return self._n_pictures - frame >= self._detect_still or bool(moved.mean() > _MOVED_SHARE)
 
 
 def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:
     """x, y and side of squares: one around the image, and overlapping ones of half that size."""
     columns, rows = (
-        np.linspace(0, max(0, side - PEOPLE_SIDE), max(1, 2 * -(-side // PEOPLE_SIDE) - 1)).astype(
-            int
-        )
-        for side in (width, height)
+        np.linspace(0, rest, 1 + math.ceil(2 * rest / PEOPLE_SIDE)).astype(int).tolist()
+        for rest in (max(0, side - PEOPLE_SIDE) for side in (width, height))
     )
-    return [
-        (0, 0, 2 * PEOPLE_SIDE),
-        *((int(x), int(y), PEOPLE_SIDE) for y in rows for x in columns),
-    ]
+    return [(0, 0, 2 * PEOPLE_SIDE), *((x, y, PEOPLE_SIDE) for y in rows for x in columns)]
+
+
+def _cover(picture: UInt8[np.ndarray, "h w 3"], mask: UInt8[np.ndarray, "h w"]) -> None:
+    """Give the px of a mask the mean colour of the image."""
+    if mask.any():
+        picture[mask > 0] = cv2.mean(picture)[:3]
 
 
 def _square(

@@ -4,13 +4,16 @@ What the networks expect and return is not documented. It follows from MediaPipe
 PoseDetectionCpu and PoseLandmarkByRoiCpu.
 """
 
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from queue import SimpleQueue
 
 import cv2
+import flatbuffers
 import numpy as np
 from ai_edge_litert.interpreter import Interpreter
+from ai_edge_litert.schema_py_generated import ModelT
 from jaxtyping import Float, UInt8
-from scipy.special import expit
 
 from flowpose.errors import check
 from flowpose.pose.skeletons import MEDIAPIPE_33
@@ -21,8 +24,8 @@ PEOPLE_SIDE, SIDE = 224, 256
 _GRIDS = ((8, 2), (16, 2), (32, 6))
 # Of two people whose boxes overlap by more than this part, one is dropped.
 _OVERLAP = 0.3
-# The number of outputs: people's boxes and scores; joints, presence, mask, heat maps, 3D joints.
-_OF_DETECTOR, _OF_LANDMARKS = (2254 * 12, 2254), (39 * 5, 1, SIDE**2, 64 * 64 * 39, 39 * 3)
+# The sizes of the outputs that are used: boxes and scores; joints, presence, heat maps, 3D joints.
+_OF_DETECTOR, _OF_LANDMARKS = (2254 * 12, 2254), (39 * 5, 1, 64 * 64 * 39, 39 * 3)
 # The joints are where their heat maps say, within this distance (cells) of the network's answer.
 _REACH = 3
 # Two looks at the same pose differ by less than this on average, px.
@@ -40,28 +43,55 @@ Found = tuple[Float[np.ndarray, "33 6"], Float[np.ndarray, "2 2"]]
 
 
 class _Network:
-    """A network in a file of TensorFlow Lite, for one image."""
+    """A network in a file of TensorFlow Lite, which several threads can call at the same time."""
 
     def __init__(self, file: Path | str, outputs: tuple[int, ...], threads: int) -> None:
         try:
-            self._interpreter = Interpreter(str(file), num_threads=threads)
-            self._interpreter.allocate_tensors()
+            details = Interpreter(str(file)).get_output_details()
         except (ValueError, RuntimeError) as error:
             check(False, file, f"not a network of TensorFlow Lite: {error}")
-        (self._input,) = self._interpreter.get_input_details()
-        self._outputs = self._interpreter.get_output_details()
-        found = tuple(int(np.prod(output["shape"])) for output in self._outputs)
+        found = {int(np.prod(output["shape"])): output["index"] for output in details}
         check(
-            found == outputs,
+            found.keys() >= set(outputs),
             file,
-            f"not this network of MediaPipe Pose: it has {found} outputs instead of {outputs}",
+            f"not this network of MediaPipe Pose: it has {(*found,)} outputs instead of {outputs}",
             "mediapipe_model can be pose_landmark_lite.tflite, ..._full.tflite or ..._heavy.tflite",
         )
+        self._outputs = [found[size] for size in outputs]
+        model = _only_for(self._outputs, Path(file).read_bytes())
+        # A copy for each thread is faster than one that is divided among the threads.
+        self._idle = SimpleQueue[Interpreter]()
+        for _ in range(threads):
+            interpreter = Interpreter(model_content=model, num_threads=1)
+            interpreter.allocate_tensors()
+            self._idle.put(interpreter)
+        self._input = interpreter.get_input_details()[0]["index"]
 
     def __call__(self, picture: Float[np.ndarray, "side side 3"]) -> list[np.ndarray]:
-        self._interpreter.set_tensor(self._input["index"], picture[None])
-        self._interpreter.invoke()
-        return [self._interpreter.get_tensor(output["index"])[0] for output in self._outputs]
+        interpreter = self._idle.get()
+        try:
+            interpreter.set_tensor(self._input, picture[None])
+            interpreter.invoke()
+            return [interpreter.get_tensor(output)[0] for output in self._outputs]
+        finally:
+            self._idle.put(interpreter)
+
+
+def _only_for(outputs: list[int], network: bytes) -> bytes:
+    """A network without the layers that these outputs do not need.
+
+    The network for landmarks spends 40 % of its time on a mask of the person, which is not used.
+    """
+    model = ModelT.InitFromPackedBuf(network, 0)
+    graph, needed, layers = model.subgraphs[0], set(outputs), []
+    for layer in reversed(graph.operators):
+        if needed.intersection(layer.outputs):
+            needed.update(layer.inputs)
+            layers.append(layer)
+    graph.operators, graph.outputs = layers[::-1], outputs
+    builder = flatbuffers.Builder(len(network))
+    builder.Finish(model.Pack(builder), b"TFL3")
+    return bytes(builder.Output())
 
 
 class MediaPipe:
@@ -69,6 +99,7 @@ class MediaPipe:
 
     Attributes:
         name: name, licence and model.
+        map: like Python's `map`, in as many threads as can use the networks.
     """
 
     def __init__(self, detector: Path | str, landmarks: Path | str, threads: int = 1) -> None:
@@ -82,7 +113,8 @@ class MediaPipe:
             InputError: a file is not this network.
         """
         self._detector = _Network(detector, _OF_DETECTOR, threads)
-        self._landmarks = _Network(landmarks, _OF_LANDMARKS, threads)
+        self._landmarks = _Network(landmarks, _OF_LANDMARKS, min(threads, 2))
+        self.map = ThreadPoolExecutor(threads).map
         self._cells = _cells()
         self.name = f"MediaPipe Pose (Apache 2.0), model {Path(landmarks).stem}"
 
@@ -93,20 +125,21 @@ class MediaPipe:
             For each, the middle of the hips and the point of the circle toward the head, px.
         """
         rows, scores = self._detector(picture / np.float32(127.5) - 1)
-        sizes = rows[:, 2:4]
-        boxes = np.column_stack([rows[:, :2] + self._cells - sizes / 2, sizes]).tolist()
         # A score above 0 is a probability above one half.
-        kept = np.array(cv2.dnn.NMSBoxes(boxes, scores[:, 0].tolist(), 0, _OVERLAP), int)
-        return rows[kept, 4:8].reshape(-1, 2, 2) + self._cells[kept, None]
+        likely = scores[:, 0] > 0
+        rows, cells = rows[likely], self._cells[likely]
+        boxes = np.column_stack([rows[:, :2] + cells - rows[:, 2:4] / 2, rows[:, 2:4]]).tolist()
+        kept = np.array(cv2.dnn.NMSBoxes(boxes, scores[likely, 0].tolist(), 0, _OVERLAP), int)
+        return rows[kept, 4:8].reshape(-1, 2, 2) + cells[kept, None]
 
     def body(self, picture: UInt8[np.ndarray, "256 256 3"]) -> Found | None:
         """The landmarks of the person whose circle fills an image; None: there is nobody."""
-        points, presence, _, heat, world = self._landmarks(picture / np.float32(255))
+        points, presence, heat, world = self._landmarks(picture / np.float32(255))
         if presence[0] < 0.5:
             return None
         points = points.reshape(39, 5)
         pixels = _refined(points[:35, :2], heat[..., :35])
-        rows = np.column_stack([pixels[:33], world.reshape(39, 3)[:33], expit(points[:33, 3])])
+        rows = np.column_stack([pixels[:33], world.reshape(39, 3)[:33], _sigmoid(points[:33, 3])])
         return rows, pixels[33:]
 
     def body_in_two_looks(
@@ -120,7 +153,7 @@ class MediaPipe:
         They may differ, because one has confused left and right or sees somebody else. Then the one
         counts that is nearer to the `expected` landmarks (px); without these, the first.
         """
-        plain, mirrored = self.body(picture), self.body(np.ascontiguousarray(picture[:, ::-1]))
+        plain, mirrored = self.map(self.body, [picture, cv2.flip(picture, 1)])
         if mirrored is None:
             return plain
         rows, circle = mirrored
@@ -141,6 +174,10 @@ class MediaPipe:
         return (plain[0] + rows) / 2, (plain[1] + circle) / 2
 
 
+def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:
+    return np.exp(-np.logaddexp(0, -x))
+
+
 def _cells() -> Float[np.ndarray, "2254 2"]:
     """The middle of the cell for each of the detector's guesses, px."""
     grids = []
@@ -159,9 +196,9 @@ def _refined(
     inside = ((cells >= 0) & (cells < side)).all(-1)
     near = np.arange(-_REACH, _REACH + 1)
     x, y = (np.clip(cell, 0, side - 1)[:, None] + near for cell in cells.T)
-    heat = np.pad(heat, ((_REACH, _REACH), (_REACH, _REACH), (0, 0)), constant_values=-np.inf)
-    points = np.arange(len(cells))[:, None, None]
-    weights = expit(heat[y[:, :, None] + _REACH, x[:, None] + _REACH, points])
+    rows, columns = y[:, :, None], x[:, None]
+    weights = _sigmoid(heat[rows % side, columns % side, np.arange(len(cells))[:, None, None]])
+    weights *= (rows % side == rows) & (columns % side == columns)
     total = weights.sum((1, 2))
     means = np.column_stack(
         [(weights.sum(1) * x).sum(1) / total, (weights.sum(2) * y).sum(1) / total]
