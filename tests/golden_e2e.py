@@ -38,7 +38,7 @@ from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.reference.adapt import finetune_toward
 from flowpose.reference.estimate_flow import estimate_flows_as_reference
 from flowpose.video.decoding import jpeg_round_trip
-from flowpose.video.selection import used_frames
+from flowpose.video.frame_extraction import used_frames
 
 UPDATES = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.

@@ -11,7 +11,7 @@ import pytest
 from video_files import B_FRAMES, add_sound, copy_stream, decode, turn, write_video
 
 from flowpose.errors import FlowposeError, InputError
-from flowpose.video.decoding import frame_times, info_of, jpeg_round_trip, open_video
+from flowpose.video.decoding import frame_times, jpeg_round_trip, open_video
 from flowpose.video.frame_extraction import extract_frames
 from flowpose.video.frames_file import open_frames, read_header
 
@@ -180,10 +180,9 @@ def test_slow_motion_has_the_frame_rate_that_is_given(tmp_path, times):
     path = write_video(tmp_path / "slow.mp4", moving(), "libx264", fps=30, times_ms=times)
     with open_video(path, fps=240) as video:
         index = [n for n, _ in video.pictures(WHOLE)]
-        assert info_of(video).fps == 240
+        assert video.info.fps == 240
     stored = np.arange(N) if times is None else np.array(times)
     np.testing.assert_allclose(video.times, stored / stored[-1] * (N - 1) / 240, atol=1e-4)
-    assert video.rate(index[:9]) == pytest.approx(8 / video.times[8])
 
 
 @pytest.mark.parametrize("codec", ["libx264", "mjpeg"])

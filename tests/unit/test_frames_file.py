@@ -10,9 +10,8 @@ from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.video.decoding import jpeg_round_trip
-from flowpose.video.frame_extraction import extract_frames
+from flowpose.video.frame_extraction import extract_frames, used_frames
 from flowpose.video.frames_file import FollowingView, VideoInfo, View, open_frames, read_header
-from flowpose.video.selection import used_frames
 
 WIDTH, HEIGHT, N_FRAMES, FPS = 64, 48, 14, 50
 USED = {"first": 1, "step": 5, "count": None, "crop": None, "width": None, "jpeg": False}

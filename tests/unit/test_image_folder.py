@@ -5,7 +5,7 @@ import pytest
 from PIL import Image
 
 from flowpose.errors import InputError
-from flowpose.video.decoding import info_of, open_video
+from flowpose.video.decoding import open_video
 from flowpose.video.frame_extraction import extract_frames
 from flowpose.video.frames_file import VideoInfo, open_frames, read_header
 
@@ -43,7 +43,7 @@ def test_pictures_are_frames_in_the_order_of_their_numbers(folder):
     np.testing.assert_array_equal(np.stack(list(frames.values())), [picture(n) for n in range(N)])
     np.testing.assert_array_equal(video.times, np.arange(N) / 12)
     stems = ("1", "2", "9", "010", "10", "shot 2 of 11", "shot 10 of 11")
-    assert info_of(video) == VideoInfo((WIDTH, HEIGHT), 12, N, pictures=stems)
+    assert video.info == VideoInfo((WIDTH, HEIGHT), 12, N, pictures=stems)
     assert list(decoded(folder, range(1, 5, 3))[1]) == [1, 4]
 
 

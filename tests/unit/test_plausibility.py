@@ -14,8 +14,8 @@ from flowpose.pose.estimates import Joints
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.pose.skeletons import METRO_14, MIRRORED
 from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
+from flowpose.video.frame_extraction import frames_by_time
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
-from flowpose.video.selection import frames_by_time
 
 DEMO = Path(__file__).parents[2] / "resources" / "demo" / "mediapipe.npz"
 SIZE, PX_PER_M = (640, 480), 150

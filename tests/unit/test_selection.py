@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from flowpose.video.selection import frames_by_time
+from flowpose.video.frame_extraction import frames_by_time
 
 ALL = {"first": 0, "step": 1, "count": None, "rate": None, "start": None, "end": None}
 # 30 frames a second for 3 s, then 10 for 2 s.

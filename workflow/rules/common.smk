@@ -320,6 +320,14 @@ def files_for_frames(wildcards):
     return files_of(*parts_for_frames(wildcards))(wildcards)
 
 
+def images_for_frames(wildcards):
+    """An input function: the images that the search for people has kept, if they are large enough."""
+    its, results = sequence(wildcards), RESULTS.format(**wildcards)
+    searched = f"{results}/people.h5" in paths_of(its, "pose", "keypoints")
+    small = its["crop"] == "person" and 0 < (its["frames"]["max_side"] or 0) <= 320
+    return [f"{results}/images.h5"] if searched and small else []
+
+
 def readers_for_frames(wildcards):
     """A parameter function: the readers of these parts."""
     return {part: reader_of(part)(wildcards) for part in parts_for_frames(wildcards)}

@@ -4,6 +4,7 @@ rule frames:
     input:
         video=video_of,
         estimates=files_for_frames,
+        images=images_for_frames,
     output:
         kept("frames", f"{RESULTS}/frames.h5"),
     log:
@@ -112,6 +113,7 @@ rule people:
         people=f"{RESULTS}/people.h5",
         table=f"{RESULTS}/people.tsv",
         picture=f"{RESULTS}/people.png",
+        images=kept("frames", f"{RESULTS}/images.h5"),
     log:
         f"{LOGS}/people.log",
     wildcard_constraints:

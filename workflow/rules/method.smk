@@ -24,6 +24,7 @@ rule flow_fast:
         sequence=of_variants(lambda config: config["flow"]["model"] == FAST),
     conda:
         ENVIRONMENT
+    threads: 4
     params:
         code=code_digest("estimate_fast_flow.py"),
     script:

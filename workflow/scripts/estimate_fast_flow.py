@@ -8,7 +8,9 @@ from flowpose.video.frames_file import open_frames
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     pairs = pairs_of(snakemake.wildcards.get("window"), len(frames) - 1)
-    flows, misses = estimate_fast_flow(Part(frames, range(pairs.start, pairs.stop + 1)))
+    flows, misses = estimate_fast_flow(
+        Part(frames, range(pairs.start, pairs.stop + 1)), snakemake.threads
+    )
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(pairs))(flows),

@@ -30,5 +30,6 @@ with job(snakemake) as provenance:
         part=part,
         fps=params.fps,
         jpeg=params.jpeg,
+        images=next(iter(snakemake.input.images), None),
         progress=progress(snakemake, "frame"),
     )

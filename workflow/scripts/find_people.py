@@ -4,25 +4,27 @@ from jobs import job, progress
 from flowpose.estimators.everybody import find_people
 from flowpose.estimators.instant_hmr import InstantHMR
 from flowpose.estimators.mediapipe_pose import MediaPipe
-from flowpose.pictures.people_picture import draw_people
+from flowpose.estimators.overview import draw_people, write_people_table
 from flowpose.pose.people_file import write_people
-from flowpose.pose.people_table import write_people_table
+from flowpose.storage import stage_files
+from flowpose.video.images_file import ImageWriter, open_images
 
 with job(snakemake) as provenance:
-    params, output = snakemake.params, snakemake.output
-    people = find_people(
-        params.video,
-        MediaPipe(snakemake.input.detector, snakemake.input.landmarks, snakemake.threads),
-        crop=params.crop,
-        frames=params.frames,
-        fps=params.fps,
-        stronger=InstantHMR(*snakemake.input.onnx, snakemake.threads)
-        if snakemake.input.onnx
-        else None,
-        progress=progress(snakemake, "frame"),
-    )
+    inputs, params, output = snakemake.input, snakemake.params, snakemake.output
+    with stage_files.create(output.images, provenance) as h5:
+        people = find_people(
+            params.video,
+            MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
+            crop=params.crop,
+            frames=params.frames,
+            fps=params.fps,
+            stronger=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
+            images=ImageWriter(h5),
+            progress=progress(snakemake, "frame"),
+        )
     write_people(output.people, people, provenance)
     write_people_table(
         output.table, people, output.people, video=params.video, crop=params.crop, fps=params.fps
     )
-    draw_people(output.picture, people, params.video, params.fps)
+    with open_images(output.images) as images:
+        draw_people(output.picture, people, images)

@@ -85,7 +85,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
 @cache
 def _schema() -> dict[str, Any]:
     """The schema, with the formats of estimates and ground truth."""
-    root = yaml.safe_load(_SCHEMA.read_text())
+    root = yaml.load(_SCHEMA.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     root["$defs"] |= {part: schema(part) for part in FORMATS}
     return root
 

@@ -6,7 +6,7 @@ network sees each person in an image in which the people in front of them are pa
 
 import math
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import cv2
 import numpy as np
@@ -31,7 +31,11 @@ _MOVED_SHARE, _MOVED_LEVEL = 0.002, 25
 # lengths of the bones change all the time: on average by 10 % and more within 0.05 s. Those of
 # people change by up to 6 % (10 people and 15 false detections in 7 videos). Below 10 Hz, both may
 # change as much.
-_MOST_CHANGE, _WITHIN_S, _SLOW_HZ = 0.08, 0.05, 10
+MOST_CHANGE, _WITHIN_S, _SLOW_HZ = 0.08, 0.05, 10
+# Most false detections are the remains of somebody who was painted over. So a person who appears
+# behind another is on trial for this time, s: they are dropped if they are lost, or if their bones
+# change by more than this.
+_TRIAL_S, _TRIAL_CHANGE = 0.5, 0.12
 # Two bodies are the same if the mean distance of their joints is below this, in radii.
 _SAME = 0.25
 # If fewer of the joints are visible, the network only guesses.
@@ -115,12 +119,14 @@ class Person:
         motion: motion of the middle of the hips, px per frame.
         unseen: number of frames since the person was last seen.
         behind: whether somebody in front of them hid a part of the body.
+        trial: the lengths of the bones in all frames so far, while the person is on trial.
     """
 
     body: Body
     motion: Float[np.ndarray, "2"]
     unseen: int = 0
     behind: bool = False
+    trial: list[np.ndarray] = field(default_factory=list)
 
     def expected(self) -> Body:
         """The body in the next frame, if its motion stays the same."""
@@ -143,7 +149,7 @@ class Followers:
         Args:
             rate: number of frames per second.
         """
-        self._networks = networks
+        self._networks, self._rate = networks, rate
         self._detect_every = max(1, round(_DETECT_EVERY_S * rate))
         self._detect_still = _DETECT_STILL_S * rate
         # For each part of the image: in which frame it was last searched, and its background then.
@@ -235,10 +241,17 @@ class Followers:
                 motion = before.motion + self._news * (step - before.motion)
             others = [seen for other, seen in self._bodies.items() if other != number]
             behind = body.partly_hidden and any(map(body.overlaps, others))
-            self._people[number] = Person(body, motion, behind=behind)
-        for number in self._people.keys() - self._bodies.keys():
-            self._people[number].unseen += 1
-            if self._people[number].unseen > self._patience:
+            person = self._people[number] = Person(body, motion, behind=behind)
+            if not before and behind:
+                person.trial = [body.bones]
+            elif before and 0 < len(before.trial) < _TRIAL_S * self._rate:
+                person.trial = [*before.trial, body.bones]
+        for number, person in list(self._people.items()):
+            person.unseen += number not in self._bodies
+            failed = person.trial and (
+                person.unseen or change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
+            )
+            if failed or person.unseen > self._patience:
                 del self._people[number]
 
     def _look(
@@ -330,7 +343,20 @@ class Followers:
             return True
         (x, y, side), (frame, before) = tile, self._searched[tile]
         moved = np.abs(background - before)[y : y + side, x : x + side] > _MOVED_LEVEL
-        return self._n_pictures - frame >= self._detect_still or bool(moved.mean() > _MOVED_SHARE)
+        interval = self._detect_still if self._bodies else self._detect_every
+        return self._n_pictures - frame >= interval or bool(moved.mean() > _MOVED_SHARE)
+
+
+def change_of(bones: Float[np.ndarray, "T 15"], rate: float) -> float:
+    """By which part the lengths of bones change within 0.05 s; 0 if the frames are too few to tell.
+
+    Args:
+        rate: number of frames per second.
+    """
+    apart = max(1, round(_WITHIN_S * rate))
+    if rate < _SLOW_HZ or len(bones) < apart + 2:
+        return 0.0
+    return float(np.abs(bones[apart:] - bones[:-apart]).sum() / bones[apart:].sum())
 
 
 def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:

@@ -1,9 +1,8 @@
 """Finding and tracking everybody in a video."""
 
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from functools import partial
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -12,28 +11,27 @@ import numpy as np
 from jaxtyping import Float, UInt8
 
 from flowpose.errors import check
-from flowpose.estimators.bodies import Body, Followers
+from flowpose.estimators.bodies import MOST_CHANGE, Body, Followers, change_of
 from flowpose.estimators.instant_hmr import InstantHMR
 from flowpose.estimators.mediapipe_pose import MediaPipe
 from flowpose.pose.people_file import People
 from flowpose.pose.skeletons import MEDIAPIPE_33, convert_confidence
 from flowpose.runtime.streams import worked_behind
 from flowpose.video.decoding import frame_times, open_video
-from flowpose.video.frame_extraction import check_used, check_view
+from flowpose.video.frame_extraction import check_used, check_view, frames_by_time
 from flowpose.video.frames_file import View
-from flowpose.video.selection import frames_by_time
+from flowpose.video.images_file import ImageWriter
 
 # People must be seen for a minimum time, s; in short videos, for a minimum part of the video.
 _SHORTEST_S, _SHORTEST_PART = 0.5, 0.5
-# The network also takes chairs, trees and shadows for people. In these false detections, the
-# lengths of the bones change all the time: on average by 10 % and more within 0.05 s. Those of
-# people change by up to 6 % (10 people and 15 false detections in 7 videos). Below 10 Hz, both may
-# change as much.
-_MOST_CHANGE, _WITHIN_S, _SLOW_HZ = 0.08, 0.05, 10
 # With fewer frames per second, people who move fast would be lost.
 _LEAST_HZ = 18
 # A person is this much larger than their landmarks, of which the eyes are the highest.
 _WHOLE = 1.1
+# In the images that are kept, everybody's landmarks span at least this many px, if the video has
+# them. With its margin, the crop around them then has more than the 320 px of config/video.yaml.
+_KEPT_PX = 280
+_ROW = [("frame", "i8"), ("number", "i8"), ("radius", "f4"), ("bones", "f4", 15)]
 
 _log = logging.getLogger(__name__)
 
@@ -46,6 +44,7 @@ def find_people(
     frames: Mapping[str, Any],
     fps: float | None = None,
     stronger: InstantHMR | None = None,
+    images: ImageWriter | None = None,
     progress: Callable[[Iterable], Iterable] = iter,
 ) -> People:
     """Find everybody in a video, and follow each.
@@ -55,9 +54,10 @@ def find_people(
     Args:
         video: a file, or a folder of images.
         crop: x, y, width, height of the part that is used, video px; None: the whole image.
-        frames: which frames are used (`selection.frames_by_time`), without `count`.
+        frames: which frames are used (`frames_by_time`), without `count`.
         fps: see `open_video`.
         stronger: finds the joints of the people whom MediaPipe follows; None: MediaPipe does.
+        images: gets the frames that are used.
         progress: wraps the frames as they are decoded.
 
     Raises:
@@ -68,50 +68,48 @@ def find_people(
     used = frames_by_time(times, count=None, **frames)
     check_used(video, len(times), len(used), used)
     searched = _searched(used, times)
-    shown = times[list(searched)]
+    rate, scale = _rate(times[searched]), 0.5
+    followers = Followers(networks, rate)
+    skeleton = stronger.skeleton if stronger else MEDIAPIPE_33
+    # A row for each body. As bytes, those of an hour take 100 MB.
+    row, rows = np.dtype([*_ROW, ("joints", "f4", (len(skeleton), 6))]), bytearray()
     _log.info(networks.name)
     with open_video(video, fps=fps) as source:
         view = View.of(source.size, crop, None, aspect=source.aspect)
         check_view(video, source.size, view)
+
+        def look(frame: tuple[int, np.ndarray]) -> tuple[int, np.ndarray, dict[int, Body]]:
+            return *frame, _bodies(followers, stronger, view.cut(frame[1]))
+
+        # The last frame may be damaged, and the decoder checks the video only at its end.
         decoded = zip_longest(source.pictures(searched), progress(searched))
-        pictures = (view.cut(found[1]) for found, _ in decoded if found)
-        look = partial(_bodies, Followers(networks, _rate(shown)), stronger)
-        seen = list(worked_behind(look, pictures, threads=1))
-    # The last frame may have been damaged.
-    times, searched = source.times, searched[: len(seen)]
-    order = _real_people(seen, shown[: len(seen)])
+        for index, picture, bodies in worked_behind(look, (of for of, _ in decoded if of), 1):
+            for number, body in bodies.items():
+                joints = np.c_[view.to_video(body.joints_2d), body.joints_3d, body.confidence]
+                rows += np.array((index, number, body.radius, body.bones, joints), row).tobytes()
+            if images and index in used:
+                scale = max((_scale_for(body, view) for body in bodies.values()), default=scale)
+                images.add(index, picture, scale)
+    if images:
+        images.finish(source.info, source.times)
+    found = _real_people(np.frombuffer(rows, row), source.times, searched, rate)
     check(
-        len(order) > 0,
+        len(found) > 0,
         video,
-        f"MediaPipe finds nobody in {len(seen)} frames, or only for a moment",
+        f"MediaPipe finds nobody in {len(searched)} frames, or only for a moment",
         "is a person visible from head to hips, and large enough? If so, use your own estimates, "
         "see docs/own-estimates.md",
     )
-    rows = [
-        (frame, order.index(number) + 1, body)
-        for frame, found in zip(searched, seen, strict=True)
-        for number, body in found.items()
-        if number in order
-    ]
-    frames_of_rows, numbers, bodies = zip(*rows, strict=True)
-    people = People(
-        np.array(frames_of_rows),
-        np.array(numbers),
-        view.to_video(np.stack([body.joints_2d for body in bodies])).astype(np.float32),
-        np.stack([body.joints_3d for body in bodies]).astype(np.float32),
-        np.stack([body.confidence for body in bodies]).astype(np.float32),
-        stronger.skeleton if stronger else MEDIAPIPE_33,
-        times,
-        source.size,
-        (stronger or networks).name,
+    joints, name = found["joints"], (stronger or networks).name
+    parts = joints[..., :2], joints[..., 2:5], joints[..., 5]
+    return People(
+        found["frame"], found["number"], *parts, skeleton, source.times, source.size, name
     )
-    for number in range(1, len(order) + 1):
-        known = people.of(number).frames
-        _log.info(
-            "%s: person %d is seen in %d of the %d frames searched from %d to %d",
-            *(video, number, len(known), np.ptp(known) // searched.step + 1, known[0], known[-1]),
-        )
-    return people
+
+
+def _scale_for(body: Body, view: View) -> float:
+    """The scale of an image in which the visible part of a body has `_KEPT_PX`."""
+    return _KEPT_PX / max(1, float(np.ptp(body.outline.clip(0, view.size), axis=0).max()))
 
 
 def _bodies(
@@ -142,23 +140,24 @@ def _rate(times: Float[np.ndarray, "n"]) -> float:
     return float((len(times) - 1) / (times[-1] - times[0]))
 
 
-def _real_people(seen: Sequence[Mapping[int, Body]], times: Float[np.ndarray, "n"]) -> list[int]:
-    """The numbers of all people but false detections, by size, which adds up over frames.
-
-    Args:
-        seen: the bodies in each frame, by the numbers that `Followers` gives them.
-        times: when these frames are shown, s.
-    """
-    rate = _rate(times)
-    apart = max(1, round(_WITHIN_S * rate))
-    shortest = min(_SHORTEST_S, _SHORTEST_PART * float(np.ptp(times)))
-    sizes = {}
-    for number in set().union(*seen):
-        shown = [time for time, bodies in zip(times, seen, strict=True) if number in bodies]
-        own = [bodies[number] for bodies in seen if number in bodies]
-        bones = np.stack([body.bones for body in own])
-        changes = np.abs(bones[apart:] - bones[:-apart])
-        is_false = rate >= _SLOW_HZ and changes.sum() >= _MOST_CHANGE * bones[apart:].sum()
-        if shown[-1] - shown[0] >= shortest and not is_false:
-            sizes[number] = sum(body.radius for body in own)
-    return sorted(sizes, key=lambda number: -sizes[number])
+def _real_people(
+    rows: np.ndarray, times: Float[np.ndarray, "F"], searched: range, rate: float
+) -> np.ndarray:
+    """The rows without false detections. People are numbered by size, which adds up over frames."""
+    shortest = min(_SHORTEST_S, _SHORTEST_PART * (len(searched) - 1) / rate)
+    tracks = [np.flatnonzero(rows["number"] == number) for number in np.unique(rows["number"])]
+    tracks = [
+        track
+        for track in tracks
+        if np.ptp(times[rows["frame"][track]]) >= shortest
+        and change_of(rows["bones"][track], rate) < MOST_CHANGE
+    ]
+    rows["number"] = 0
+    for number, track in enumerate(sorted(tracks, key=lambda of: -rows["radius"][of].sum()), 1):
+        rows["number"][track] = number
+        first, last = rows["frame"][track[[0, -1]]]
+        _log.info(
+            "person %d is seen in %d of the %d frames searched from %d to %d",
+            *(number, len(track), (last - first) // searched.step + 1, first, last),
+        )
+    return rows[rows["number"] > 0]

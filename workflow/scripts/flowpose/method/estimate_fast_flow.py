@@ -10,14 +10,14 @@ import cv2
 import numpy as np
 from jaxtyping import Float, UInt8
 
-from flowpose.runtime.streams import Stream
+from flowpose.runtime.streams import Stream, worked_behind
 
 # Forward-backward errors are means over cells of this size, px, like those of RAFT.
 _CELL = 8
 
 
 def estimate_fast_flow(
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
+    frames: Stream[UInt8[np.ndarray, "H W 3"]], threads: int = 1
 ) -> tuple[Iterator[Float[np.ndarray, "H W 2"]], list[Float[np.ndarray, "r c"]]]:
     """Estimate the flow from each frame to the next, one at a time.
 
@@ -25,19 +25,28 @@ def estimate_fast_flow(
         The flows, px; and a list that is filled with their forward-backward errors while they are
         computed (px, as the mean over equal cells).
     """
-    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     misses: list[np.ndarray] = []
 
     def flows() -> Iterator[Float[np.ndarray, "H W 2"]]:
         images = (cv2.cvtColor(frames[t], cv2.COLOR_RGB2GRAY) for t in range(len(frames)))
-        # From here, the search begins.
-        start = np.zeros((*frames[0].shape[:2], 2), np.float32)
-        for image, next_image in pairwise(images):
-            flow = search.calc(image, next_image, start.copy())
-            misses.append(_miss(flow, search.calc(next_image, image, start.copy())))
+        for flow, miss in worked_behind(_both_ways, pairwise(images), threads):
+            misses.append(miss)
             yield flow
 
     return flows(), misses
+
+
+def _both_ways(
+    pair: tuple[UInt8[np.ndarray, "H W"], UInt8[np.ndarray, "H W"]],
+) -> tuple[Float[np.ndarray, "H W 2"], Float[np.ndarray, "r c"]]:
+    """The flow from one image to the next, and its forward-backward error."""
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    # The search begins without motion.
+    forward, backward = (
+        search.calc(first, second, np.zeros((*first.shape, 2), np.float32))
+        for first, second in (pair, pair[::-1])
+    )
+    return forward, _miss(forward, backward)
 
 
 def _miss(
@@ -45,9 +54,9 @@ def _miss(
 ) -> Float[np.ndarray, "r c"]:
     """Distance between a point and where it ends after both flows, px, as the mean over cells."""
     height, width = forward.shape[:2]
-    columns, rows = np.meshgrid(np.arange(width), np.arange(height))
-    ends = (forward + np.stack([columns, rows], -1)).astype(np.float32)
-    back = cv2.remap(backward, ends, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    miss = np.linalg.norm(forward + back, axis=-1)
+    columns, rows = np.indices((height, width), np.float32, sparse=True)[::-1]
+    ends = forward[..., 0] + columns, forward[..., 1] + rows
+    back = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    miss = cv2.magnitude(*cv2.split(forward + back))
     size = max(width // _CELL, 1), max(height // _CELL, 1)
     return cv2.resize(miss, size, interpolation=cv2.INTER_AREA)

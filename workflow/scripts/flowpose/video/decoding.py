@@ -5,7 +5,7 @@ import logging
 import re
 import struct
 from collections import deque
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterator
 from contextlib import contextmanager, suppress
 from fractions import Fraction
 from itertools import chain
@@ -153,11 +153,13 @@ class Video:
         after = times[-1] + np.median(np.diff(times[first]))
         return np.interp(np.arange(len(times)), [*first, len(times)], [*times[first], after])
 
-    def rate(self, frames: Sequence[int]) -> float:
-        """Mean frame rate of these frames, given by ascending indices, Hz."""
+    @property
+    def info(self) -> VideoInfo:
+        """The properties of the video, after it has been decoded."""
         # Fractions are exact: the rate of 60 Hz is 60.0.
-        span = (self._times[frames[-1]] - self._times[frames[0]]) * self._unit
-        return float((len(frames) - 1) / span) if span else 0.0
+        n, span = len(self._times), (self._times[-1] - self._times[0]) * self._unit
+        fps = float((n - 1) / span) if span else 0.0
+        return VideoInfo(self.size, fps, n, self.aspect, focal_length=self.focal_length)
 
     def _time(self, frame: av.VideoFrame) -> int | None:
         """The time of a frame in units of the stream; None: not known.
@@ -336,8 +338,10 @@ def _upright(frame: av.VideoFrame, size: tuple[int, int] | None) -> UInt8[np.nda
     # A point x, y of the frame is shown at x', y' = x * to_x[0] + y * to_y[0], ...
     to_x, to_y = np.sign(np.frombuffer(bytes(matrix), np.int32).reshape(3, 3)[:2, :2])
     if frame.rotation % 180:
-        return rgb.swapaxes(0, 1)[:: to_x[1], :: to_y[0]]
-    return rgb[:: to_y[1], :: to_x[0]]
+        rgb, to_x, to_y = cv2.transpose(rgb), to_y, to_x
+    # NumPy's views would be copied by every function of OpenCV, which is slow.
+    rgb = cv2.flip(rgb, 0) if to_y[1] < 0 else rgb
+    return cv2.flip(rgb, 1) if to_x[0] < 0 else rgb
 
 
 def jpeg_round_trip(frame: UInt8[np.ndarray, "H W 3"]) -> UInt8[np.ndarray, "H W 3"]:
@@ -345,10 +349,3 @@ def jpeg_round_trip(frame: UInt8[np.ndarray, "H W 3"]) -> UInt8[np.ndarray, "H W
     stream = io.BytesIO()
     Image.fromarray(frame).save(stream, "JPEG", quality=75)
     return np.asarray(Image.open(stream))
-
-
-def info_of(video: Video | ImageFolder) -> VideoInfo:
-    """The properties of a video that has been decoded."""
-    n = len(video.times)
-    fps = video.rate(range(n))
-    return VideoInfo(video.size, fps, n, video.aspect, video.names, video.focal_length)

@@ -1,6 +1,7 @@
 """Decoding the frames of a video that a sequence uses, cropped and scaled."""
 
 import logging
+import sys
 from bisect import bisect_left
 from collections.abc import Callable, Iterable
 from pathlib import Path
@@ -11,9 +12,16 @@ from jaxtyping import Float
 from flowpose.errors import check
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
-from flowpose.video.decoding import frame_times, info_of, jpeg_round_trip, open_video
-from flowpose.video.frames_file import Box, FollowingView, FramesHeader, View, add_header
-from flowpose.video.selection import frames_by_time, used_frames
+from flowpose.video.decoding import frame_times, jpeg_round_trip, open_video
+from flowpose.video.frames_file import (
+    Box,
+    FollowingView,
+    FramesHeader,
+    View,
+    add_header,
+    read_header,
+)
+from flowpose.video.images_file import open_images
 
 # Computes a crop from the indices of the frames used, the times of all frames, the video's size and
 # pixel aspect ratio, and the names of its images if it is a folder.
@@ -24,6 +32,8 @@ CropFinder = Callable[
 _MIN_FRAMES = 3
 # Two of RAFT's cells, px.
 _MIN_SIDE = 16
+# Of the frames per second that are asked for, at least this part is used, if the video has them.
+_LEAST_PART = 0.8
 
 _log = logging.getLogger(__name__)
 
@@ -45,31 +55,29 @@ def extract_frames(
     max_side: int | None = None,
     fps: float | None = None,
     jpeg: bool,
+    images: Path | str | None = None,
     progress: Callable[[Iterable], Iterable] = iter,
 ) -> None:
     """Decode, crop and scale the frames that are used, and write frames.h5.
 
+    `frames_by_time` explains the arguments from `first` to `end`.
+
     Args:
         video: a file, or a folder of images.
-        first: index of the first frame used, counted from `start`.
-        step: use every `step`-th frame; None: use `rate`.
-        count: maximum number of frames used; None: no limit.
-        rate: approximate number of frames used per second (`selection.frames_by_time`).
-        start: time of the first frame that may be used, s after the video's first; None: no limit.
-        end: use only frames before this time, s after the first; None: no limit.
         part: use only these frames of the video; None: no limit.
         crop: x, y, width, height in video px, or a function that finds them; None: no crop.
         width: scale frames to this width, px; None: see `max_side`.
         max_side: scale frames down to this length of the longer side, px, if there is no `width`.
         fps: see `open_video`.
         jpeg: re-compress the frames of a file, as the reference does (docs/reference.md, B8).
+        images: images.h5 with the frames that are used; None: the video is decoded.
 
     Raises:
         InputError: the video is missing, truncated, too short or smaller than the crop.
     """
     used = used_frames(first, step or 1, count)
     if callable(crop) or any(value is not None for value in (rate, start, end, part)):
-        times = frame_times(video, provenance.threads, fps)
+        times = read_header(images).time if images else frame_times(video, provenance.threads, fps)
         span = {"rate": rate, "start": start, "end": end}
         used = frames_by_time(times, first=first, step=step, count=None, **span)
         if part is not None:
@@ -78,7 +86,7 @@ def extract_frames(
         check_used(video, len(times), len(used), used)
     with (
         stage_files.create(path, provenance) as h5,
-        open_video(video, provenance.threads, fps) as source,
+        open_images(images) if images else open_video(video, provenance.threads, fps) as source,
     ):
         found = (
             crop(used, times, source.size, source.aspect, source.names) if callable(crop) else crop
@@ -98,16 +106,58 @@ def extract_frames(
         frames = stage_files.add_stream(h5, "frames", shape, "uint8", axes="frame row column rgb")
         index: list[int] = []
         for n, picture in progress(source.pictures(used)):
-            frame = view.at(len(index)).cut(picture)
+            own = view.at(len(index))
+            frame = own.cut_copy(picture, source.size) if images else own.cut(picture)
             index.append(n)
             frames.resize(len(index), axis=0)
             frames[-1] = jpeg_round_trip(frame) if jpeg and not source.names else frame
-        info = info_of(source)
+        info = source.info
         check_used(video, info.n_frames, len(index), used)
         if isinstance(view, FollowingView):
             view = FollowingView(view.crops[: len(index)], view.size)
-        add_header(h5, FramesHeader(np.array(index), source.times[index], info, view))
-        h5.attrs["fps"] = source.rate(index)
+        header = FramesHeader(np.array(index), source.times[index], info, view)
+        add_header(h5, header)
+        h5.attrs["fps"] = round(header.fps, 9)
+
+
+def used_frames(first: int, step: int, count: int | None, n_frames: int = sys.maxsize) -> range:
+    """Indices of the frames that are used: every `step`-th from `first`, at most `count`."""
+    frames = range(first, n_frames, step)
+    return frames if count is None else frames[:count]
+
+
+def frames_by_time(
+    times: Float[np.ndarray, "F"],
+    *,
+    first: int,
+    step: int | None,
+    count: int | None,
+    rate: float | None,
+    start: float | None,
+    end: float | None,
+) -> range:
+    """Indices of the frames that are used, for a selection by time.
+
+    Args:
+        times: time of each frame, s, ascending.
+        first: index of the first frame used, counted from `start`.
+        step: use every `step`-th frame, if `rate` is None.
+        count: maximum number of frames; None: no limit.
+        rate: approximate number of frames used per second: the step is the frame rate between
+            `start` and `end` over `rate`, rounded, or less if too few frames would be left.
+        start: time of the first frame that may be used, s; None: no limit.
+        end: use only frames before this time, s; None: no limit.
+    """
+    begin = 0 if start is None else int(np.searchsorted(times, start))
+    stop = len(times) if end is None else int(np.searchsorted(times, end))
+    if rate is not None:
+        part = times[begin:stop]
+        span = float(part[-1] - part[0]) if len(part) else 0.0
+        found = (len(part) - 1) / span if span else 0.0
+        step = max(1, round(found / rate))
+        # Rather more than too few: of 15 frames a second, 10 are not 7.5.
+        step -= step > 1 and found / step < _LEAST_PART * rate
+    return used_frames(begin + first, step or 1, count, stop)
 
 
 def check_used(video: Path | str, n_frames: int, n_used: int, used: range) -> None:

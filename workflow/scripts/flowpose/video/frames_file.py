@@ -107,6 +107,24 @@ class View:
                 part = cv2.resize(part, size, interpolation=way)
         return part
 
+    def cut_copy(
+        self, picture: UInt8[np.ndarray, "h w 3"], video_size: tuple[int, int]
+    ) -> UInt8[np.ndarray, "H W 3"]:
+        """The same from a copy of the image in another size."""
+        small = np.divide(picture.shape[1::-1], video_size)
+        # Interpolating alone would skip px. So the frame is the mean of a finer one.
+        fine = max(1, round((small / self.scale).max()))
+        step = small / self.scale / fine
+        to_copy = np.column_stack([np.diag(step), small * self.crop[:2] + step / 2 - 0.5])
+        part = cv2.warpAffine(
+            picture,
+            to_copy,
+            [fine * side for side in self.size],
+            flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP,
+            borderMode=cv2.BORDER_REPLICATE,
+        )
+        return cv2.resize(part, self.size, interpolation=cv2.INTER_AREA)
+
     def nearest(self, field: Shaped[np.ndarray, "h w *c"]) -> Shaped[np.ndarray, "H W *c"]:
         """Crop and scale a field of video px by nearest neighbours, for example a true flow.
 

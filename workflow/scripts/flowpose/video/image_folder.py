@@ -1,7 +1,7 @@
 """A folder of images instead of a video."""
 
 import re
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterator
 from pathlib import Path
 
 import numpy as np
@@ -10,6 +10,7 @@ from PIL import ExifTags, Image, ImageOps
 
 from flowpose.errors import InputError, check
 from flowpose.storage.whole_files import check_readable
+from flowpose.video.frames_file import VideoInfo
 
 _FOCAL_LENGTH = ExifTags.Base.FocalLengthIn35mmFilm
 PICTURES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
@@ -67,10 +68,10 @@ class ImageFolder:
         """When each image is shown, s after the first."""
         return np.arange(len(self._files)) / self._fps
 
-    def rate(self, frames: Sequence[int]) -> float:
-        """Frame rate of these frames, given by ascending indices, Hz."""
-        span = frames[-1] - frames[0]
-        return (len(frames) - 1) / span * self._fps if span else 0.0
+    @property
+    def info(self) -> VideoInfo:
+        """The properties of the images as a video."""
+        return VideoInfo(self.size, self._fps, len(self.names), 1.0, self.names, self.focal_length)
 
 
 def is_picture(path: Path) -> bool:
