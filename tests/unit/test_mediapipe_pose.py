@@ -81,7 +81,7 @@ class Looks(MediaPipe):
     """Finds a person at a given x in each look; None: nobody."""
 
     def __init__(self, *places):
-        self._places = iter(places)
+        self._places, self.map = iter(places), map
 
     def body(self, picture):
         if (x := next(self._places)) is None:
