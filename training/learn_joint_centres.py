@@ -46,7 +46,7 @@ def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]
     header, truth = read_header(folder / "pose_0.h5"), read_truth(folder / "truth.h5").joints_3d
     with (
         open_flows(folder / "flow_0.h5") as flow,
-        patch("flowpose.method.refine.joint_centres", side_effect=correct) as used,
+        patch("flowpose.refinement.start.joint_centres", side_effect=correct) as used,
     ):
         given = estimate, keypoints, flow, Camera.of(header), header.time
         pose = refine(*given, misses=flow.misses, network=network).pose

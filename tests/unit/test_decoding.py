@@ -179,7 +179,7 @@ def test_slow_motion_has_the_frame_rate_that_is_given(tmp_path, times):
     """Its times are scaled, evenly spaced or not."""
     path = write_video(tmp_path / "slow.mp4", moving(), "libx264", fps=30, times_ms=times)
     with open_video(path, fps=240) as video:
-        index = [n for n, _ in video.pictures(WHOLE)]
+        assert len([*video.pictures(WHOLE)]) == N
         assert video.info.fps == 240
     stored = np.arange(N) if times is None else np.array(times)
     np.testing.assert_allclose(video.times, stored / stored[-1] * (N - 1) / 240, atol=1e-4)

@@ -9,9 +9,9 @@ from flowpose.evaluation.pose_scores import used_detections
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_repairs, write_pose
 from flowpose.pose.skeletons import METRO_14, person_height
-from flowpose.refinement.carrying import carry
 from flowpose.refinement.repair import find_errors
 from flowpose.refinement.sides import orders_of
+from flowpose.refinement.trust import carry
 from flowpose.storage import stage_files
 
 T, SIDE = 24, 96

@@ -11,17 +11,13 @@ from jaxtyping import Float
 from flowpose.errors import check
 from flowpose.pose.camera import Camera
 from flowpose.pose.feet import with_feet
-from flowpose.pose.joint_centres import joint_centres
-from flowpose.pose.lifted import lifted
-from flowpose.pose.lifting import WEIGHTS
-from flowpose.pose.placing import place, turned_toward
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import HIPS
 from flowpose.refinement.energy import Evidence
 from flowpose.refinement.minimising import minimise
 from flowpose.refinement.repair import find_errors, repaired
 from flowpose.refinement.smoothing import smoothed
-from flowpose.refinement.start import scale_to_height
+from flowpose.refinement.start import start_of
 from flowpose.refinement.trust import flow_at, resting, trust_in_flow
 from flowpose.runtime.streams import Stream
 
@@ -41,7 +37,7 @@ def refine(
     camera: Camera,
     time: Float[np.ndarray, "T"],
     *,
-    misses: Float[np.ndarray, "T-1 r c"] | None = None,
+    misses: Stream[Float[np.ndarray, "r c"]] | None = None,
     height: float | None = None,
     network: bool | Path | str = True,
     repair: bool = True,
@@ -96,7 +92,7 @@ def refine(
     detections, confidence = keypoints.known(), keypoints.confidence
     weights = np.where(confidence > 0, np.clip(confidence, _LEAST_CONFIDENCE, 1), 0)
     start = replace(estimate, joints_3d=joints, origin=estimate.origin + hips)
-    joints, origin = _start(start, detections, weights, camera, time, height, network)
+    joints, origin = start_of(start, detections, weights, camera, time, height, network)
     places = np.where(np.isfinite(detections), detections, camera.project(joints + origin[:, None]))
     moved = flow_at(places, flow)
     # Where a joint was not detected, somebody or something may be in front of it.
@@ -117,45 +113,3 @@ def refine(
         rough_depth=False,
     ).with_detections(detections, weights)
     return Refined(with_feet(refined, keypoints, camera, time), repairs, minimum.loss)
-
-
-def _start(
-    estimate: Pose,
-    detections: Float[np.ndarray, "T 14 2"],
-    weights: Float[np.ndarray, "T 14"],
-    camera: Camera,
-    time: Float[np.ndarray, "T"],
-    height: float | None,
-    network: bool | Path | str,
-) -> tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T 3"]]:
-    """The joints from which the refinement starts, relative to the hips, and the place of these, m.
-
-    The estimate is corrected if it is MediaPipe's, turned toward the person if its estimator has
-    seen only a crop, and scaled to the person's height.
-    """
-    joints, origin = estimate.joints_3d, estimate.origin
-    only_2d = estimate.scored_2d is not None
-    # With 2D joints alone, there is no pose without the network.
-    if estimate.rough_depth and (network or only_2d):
-        file = WEIGHTS if isinstance(network, bool) else network
-        joints = lifted(detections, weights, camera, time, None if only_2d else joints, file)
-    if estimate.of_crop:
-        origin = _placed(joints, detections, weights, camera, origin)
-        joints = turned_toward(joints, origin)
-    if estimate.rough_depth and not only_2d:
-        joints = joint_centres(joints)
-    if height is not None:
-        joints = joints * scale_to_height(joints, height)
-    return joints, _placed(joints, detections, weights, camera, origin)
-
-
-def _placed(
-    joints: Float[np.ndarray, "T 14 3"],
-    detections: Float[np.ndarray, "T 14 2"],
-    weights: Float[np.ndarray, "T 14"],
-    camera: Camera,
-    otherwise: Float[np.ndarray, "T 3"],
-) -> Float[np.ndarray, "T 3"]:
-    """Where the joints' origin is, m; where too few joints are detected, as before."""
-    origin = place(joints, detections, weights, camera)
-    return np.where(np.isfinite(origin).all(1, keepdims=True), origin, otherwise)

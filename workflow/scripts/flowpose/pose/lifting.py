@@ -4,7 +4,7 @@ The network learned from motion capture how people move. It sees how the joints 
 for 1.6 s, and the pose of another estimator if there is one. It works with NumPy alone.
 docs/lifter.md tells how exact it is, and how it was trained.
 
-All joints here are the first 12 of METRO_14: those without neck and head.
+It knows the first 12 joints of METRO_14. `lifted` adds neck and head.
 """
 
 from functools import cache
@@ -15,7 +15,8 @@ from jaxtyping import Float
 
 from flowpose.errors import check
 from flowpose.npz import read_npz
-from flowpose.pose.skeletons import LENGTH_BONES, MIRRORED
+from flowpose.pose.camera import Camera
+from flowpose.pose.skeletons import HEAD_ABOVE_NECK, HIPS, LENGTH_BONES, METRO_14, MIRRORED
 
 # The moments at which the network sees the joints, s from the frame whose pose it tells.
 MOMENTS_S = np.array([-0.8, -0.4, -0.2, -0.1, 0, 0.1, 0.2, 0.4, 0.8], np.float32)
@@ -25,7 +26,15 @@ AVERAGE_SIZE_M = 4.55
 _STARTS, _ENDS = np.array([bone for bone in LENGTH_BONES if max(bone) < len(MIRROR)]).T
 # The network gets depths in this unit, m. They are then as large as its other numbers.
 _DEPTH_UNIT_M = 0.25
+# The network gets this many frames at a time, which limits the memory.
+_BATCH = 2000
 WEIGHTS = Path(__file__).with_suffix(".npz")
+# The network does not know neck and head, the last two joints.
+_N = 12
+# If the network expects this error, m, MediaPipe's joint counts as much as its own. This is more
+# than MediaPipe's usual error, because the network has already used MediaPipe's depths.
+_ESTIMATE_M = 0.15
+_NECK, _SHOULDERS = METRO_14.index["neck"], [METRO_14.index[f"{side}_shoulder"] for side in "rl"]
 
 
 def lift(
@@ -58,20 +67,24 @@ def lift(
     found = np.isfinite(rays).all(-1)
     seen = np.where(found, confidence, 0).astype(np.float32)
     points, _ = in_pointing_camera(np.where(found[..., None], rays, 0).astype(np.float32), seen)
-    known = found.any(-1)
-    points, seen = _at_moments(time, time[known], points[known], seen[known])
-    depths, size = np.full(seen.shape, np.nan, np.float32), AVERAGE_SIZE_M
+    known, posed = found.any(-1), np.ones(len(time), bool)
+    depth, size = np.full((*seen.shape, 1), np.nan), AVERAGE_SIZE_M
     if estimate is not None:
-        known = np.isfinite(estimate).all((1, 2))
-        size = float(np.median(body_size(estimate[known])))
-        depth = estimate[known][..., 2:] * (AVERAGE_SIZE_M / size)
-        depths = _at_moments(time, time[known], depth, np.ones(depth.shape[:2]))[0][..., 0]
-    joints, error = _network(features(points, seen, depths), network)
-    mirrored = features(points[:, :, MIRROR] * [-1, 1], seen[:, :, MIRROR], depths[:, :, MIRROR])
-    joints_2, error_2 = _network(mirrored, network)
-    joints = (joints + joints_2[:, MIRROR] * [-1, 1, 1]) / 2
-    scale = size / AVERAGE_SIZE_M
-    return scale * joints, scale * (error + error_2[:, MIRROR]) / 2
+        posed = np.isfinite(estimate).all((1, 2))
+        size = float(np.median(body_size(estimate[posed])))
+        depth = estimate[posed][..., 2:] * (AVERAGE_SIZE_M / size)
+    joints, error = np.zeros(rays.shape), np.zeros(seen.shape)
+    for first in range(0, len(time), _BATCH):
+        part = slice(first, first + _BATCH)
+        xy, sure = _at_moments(time[part], time[known], points[known], seen[known])
+        z = _at_moments(time[part], time[posed], depth, np.ones(depth.shape[:2]))[0][..., 0]
+        # The mean of what the network sees in the joints and in their mirror image.
+        for order, side in ((list(range(_N)), 1), (MIRROR, -1)):
+            x = features(xy[:, :, order] * [side, 1], sure[:, :, order], z[:, :, order])
+            pose, expected = _network(x, network)
+            joints[part] += pose[:, order] * [side, 1, 1] / 2
+            error[part] += expected[:, order] / 2
+    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * error
 
 
 def body_size(joints: Float[np.ndarray, "*batch 12 3"]) -> Float[np.ndarray, "*batch"]:
@@ -182,4 +195,57 @@ def _normal(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
 
 
 def _gelu(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
-    return x / 2 * (1 + np.tanh(np.sqrt(2 / np.pi).astype(x.dtype) * (x + 0.044715 * x**3)))
+    return x / 2 * (1 + np.tanh(np.sqrt(2 / np.pi).astype(x.dtype) * (x + 0.044715 * x * x * x)))
+
+
+def lifted(
+    detections: Float[np.ndarray, "T 14 2"],
+    weights: Float[np.ndarray, "T 14"],
+    camera: Camera,
+    time: Float[np.ndarray, "T"],
+    estimate: Float[np.ndarray, "T 14 3"] | None = None,
+    network: Path | str = WEIGHTS,
+) -> Float[np.ndarray, "T 14 3"]:
+    """A person's pose by a network that has learned from motion capture how people move.
+
+    Args:
+        detections: px of the frames; NaN where there is none.
+        weights: of the detections, 0 to 1.
+        time: of each frame, s.
+        estimate: an estimate to correct, m, in the axes of a camera that points at the person.
+            Without one, the person gets the size of an average adult, and joints that were not
+            detected in some frames are interpolated.
+        network: the file with its weights.
+
+    Returns:
+        M, relative to the hips, in the axes of a camera that points at the person.
+    """
+    rays = np.pad(camera.rays(detections[:, :_N]), ((0, 0), (0, 0), (0, 1)), constant_values=1)
+    if estimate is None:
+        joints, _ = lift(*_without_gaps(rays, weights[:, :_N], time), time, None, network)
+    else:
+        known = estimate[:, :_N] - estimate[:, :_N].mean(1, keepdims=True)
+        joints, error = lift(rays, weights[:, :_N], time, estimate[:, :_N], network)
+        # Both poses count by how sure they are.
+        part = _ESTIMATE_M**2 / (_ESTIMATE_M**2 + error**2)
+        joints = known + part[..., None] * (joints - known)
+    joints = joints - joints[:, HIPS].mean(1, keepdims=True)
+    neck = joints[:, _SHOULDERS].mean(1)
+    head = HEAD_ABOVE_NECK * neck
+    if estimate is not None:
+        head = estimate[:, -1] - estimate[:, _NECK]
+    return np.concatenate([joints, neck[:, None], (neck + head)[:, None]], axis=1)
+
+
+def _without_gaps(
+    rays: Float[np.ndarray, "T 12 3"],
+    weights: Float[np.ndarray, "T 12"],
+    time: Float[np.ndarray, "T"],
+) -> tuple[Float[np.ndarray, "T 12 3"], Float[np.ndarray, "T 12"]]:
+    """Interpolate joints, and their weights, over frames in which they were not detected."""
+    values = np.dstack([rays, weights])
+    for joint in values.transpose(1, 2, 0):
+        known = np.isfinite(joint).all(0) & (joint[-1] > 0)
+        if known.any():
+            joint[:] = [np.interp(time, time[known], row[known]) for row in joint]
+    return values[..., :3], values[..., 3]

@@ -27,7 +27,7 @@ FLOW_M, FLOW_PART = 0.03, 0.2
 BEND_M, BEND_PART = 0.05, 0.3
 # The hips along x, y and z. Their distance follows from the person's size in the image, whose
 # errors last for many frames and look like motion.
-HIPS_BEND_M = np.array([0.1, 0.1, 0.01])
+HIPS_BEND_M = np.array([0.1, 0.1, 0.005])
 # The estimate's own changes of velocity cost nothing up to about 4 Hz. This is the width of the
 # filter, s. Otherwise, smoothing would lower the peaks of every step.
 _OWN_MOTION_S = 0.065

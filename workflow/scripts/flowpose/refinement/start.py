@@ -1,13 +1,83 @@
 """The estimate from which the refinement starts."""
 
+from pathlib import Path
+
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.pose.camera import Camera
+from flowpose.pose.joint_centres import joint_centres
+from flowpose.pose.lifting import WEIGHTS, lifted
+from flowpose.pose.placing import place, turned_toward
+from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import METRO_14
 
 # Thighs, shins and trunk (from the middle of the hips to the neck), as a part of the body height:
 # the mean of men and women (de Leva, J. Biomech. 1996).
 _PART_OF_HEIGHT = 0.768
+_LIMBS = ("hip", "knee", "ankle"), ("shoulder", "elbow", "wrist")
+
+
+def start_of(
+    estimate: Pose,
+    detections: Float[np.ndarray, "T 14 2"],
+    weights: Float[np.ndarray, "T 14"],
+    camera: Camera,
+    time: Float[np.ndarray, "T"],
+    height: float | None,
+    network: bool | Path | str,
+) -> tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T 3"]]:
+    """The joints from which the refinement starts, relative to the hips, and the place of these, m.
+
+    The estimate is corrected if it is MediaPipe's, turned toward the person if its estimator has
+    seen only a crop, and scaled to the person's height.
+    """
+    joints, origin = estimate.joints_3d, estimate.origin
+    only_2d = estimate.scored_2d is not None
+    # With 2D joints alone, there is no pose without the network.
+    if estimate.rough_depth and (network or only_2d):
+        file = WEIGHTS if isinstance(network, bool) else network
+        joints = lifted(detections, weights, camera, time, None if only_2d else joints, file)
+    if estimate.of_crop:
+        origin = _placed(joints, detections, weights, camera, origin)
+        joints = turned_toward(joints, origin)
+    if estimate.rough_depth and not only_2d:
+        joints = joint_centres(joints)
+    if estimate.rough_depth:
+        joints = with_constant_lengths(joints)
+    if height is not None:
+        joints = joints * scale_to_height(joints, height)
+    return joints, _placed(joints, detections, weights, camera, origin)
+
+
+def _placed(
+    joints: Float[np.ndarray, "T 14 3"],
+    detections: Float[np.ndarray, "T 14 2"],
+    weights: Float[np.ndarray, "T 14"],
+    camera: Camera,
+    otherwise: Float[np.ndarray, "T 3"],
+) -> Float[np.ndarray, "T 3"]:
+    """Where the joints' origin is, m; where too few joints are detected, as before."""
+    origin = place(joints, detections, weights, camera)
+    return np.where(np.isfinite(origin).all(1, keepdims=True), origin, otherwise)
+
+
+def with_constant_lengths(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 14 3"]:
+    """The same pose with constant lengths of the limbs, and widths of hips and shoulders.
+
+    Estimators make people smaller when they sit, which would look like a step toward the camera.
+    Each bone keeps its direction, and gets the median length of both sides.
+    """
+    rigid = joints.copy()
+    for limb in _LIMBS:
+        pairs = [[METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in limb]
+        old = new = joints[:, pairs[0]].mean(1, keepdims=True)
+        for pair in pairs:
+            bones = joints[:, pair] - old
+            lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), 1e-9)
+            old, new = joints[:, pair], new + bones * np.median(lengths) / lengths
+            rigid[:, pair] = new
+    return rigid
 
 
 def scale_to_height(joints: Float[np.ndarray, "T 14 3"], height: float) -> float:

@@ -1,10 +1,10 @@
 """Where optical flow can be trusted, and what it says about the joints."""
 
-import cv2
 import numpy as np
 from jaxtyping import Float
+from scipy.ndimage import map_coordinates
 
-from flowpose.flow.sampling import FlowPatches, sample_flow
+from flowpose.errors import check
 from flowpose.pose.camera import Camera
 from flowpose.refinement.energy import FEET
 from flowpose.runtime.streams import Stream
@@ -24,14 +24,22 @@ def flow_at(
         joints: px.
         flow: from each frame to the next, px.
     """
-    places = joints[:-1]
-    moved, inside = sample_flow(FlowPatches(flow, places, margin=1), places)
-    return np.where(inside[..., None], moved, np.nan)
+    check(len(flow) == len(joints) - 1, "flow", f"{len(flow)} fields for {len(joints)} frames")
+    return np.stack([_sampled(flow[t], places) for t, places in enumerate(joints[:-1])])
+
+
+def _sampled(
+    field: Float[np.ndarray, "H W 2"], points: Float[np.ndarray, "*n 2"]
+) -> Float[np.ndarray, "*n 2"]:
+    """The bilinear flow at points, px; NaN outside the outermost pixel centres."""
+    at = np.nan_to_num([points[..., 1], points[..., 0]], nan=-1)
+    parts = [map_coordinates(field[..., i], at, float, order=1, cval=np.nan) for i in (0, 1)]
+    return np.stack(parts, -1)
 
 
 def trust_in_flow(
     joints: Float[np.ndarray, "T 14 2"],
-    misses: Float[np.ndarray, "T-1 r c"],
+    misses: Stream[Float[np.ndarray, "r c"]],
     size: tuple[int, int],
     px_per_m: Float[np.ndarray, "T"],
 ) -> Float[np.ndarray, "T-1 14"]:
@@ -43,11 +51,11 @@ def trust_in_flow(
         size: height and width of the frames, px.
         px_per_m: scale of the person.
     """
-    cells = np.array(misses.shape[:0:-1]) / size[::-1]
+    cells = np.array(misses[0].shape[::-1]) / size[::-1]
     points = ((np.nan_to_num(joints[:-1]) + 0.5) * cells - 0.5).astype(np.float32)
     found = [
-        cv2.remap(miss, x[None], y[None], cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)[0]
-        for miss, (x, y) in zip(misses, points.transpose(0, 2, 1), strict=True)
+        map_coordinates(misses[t], at.T[::-1], order=1, mode="nearest")
+        for t, at in enumerate(points)
     ]
     miss_m = np.array(found) / px_per_m[:-1, None]
     return np.where(np.isfinite(joints[:-1]).all(-1), 1 / (1 + (miss_m / _HALF_M) ** 2), 0)
@@ -81,3 +89,29 @@ def resting(
     by_flow = flow_trust[:, FEET] * np.exp(-((speed(followed) / _STILL_M) ** 2))
     by_detection = np.exp(-((speed(rays[1:]) / _STILL_M) ** 2))
     return np.maximum(by_flow, by_detection)
+
+
+def carry(
+    flow: Stream[Float[np.ndarray, "H W 2"]], points: Float[np.ndarray, "T 14 2"], steps: int
+) -> Float[np.ndarray, "{steps} T 14 2"]:
+    """Follow each frame's points along the flow to the next frame, the one after it, and so on.
+
+    Each flow field is read once.
+
+    Args:
+        flow: from each frame to the next, px.
+        points: px; NaN where unknown.
+        steps: number of frames to follow them.
+
+    Returns:
+        px; NaN where the point is unknown, left the image, or the sequence ends.
+    """
+    n = len(points)
+    carried = np.full((steps, *points.shape), np.nan)
+    for t in range(n - 1):
+        starts = [t - step for step in range(min(steps, t + 1))]
+        now = np.stack([points[t], *(carried[t - s - 1, s] for s in starts[1:])])
+        moved = now + _sampled(flow[t], now)
+        for step, s in enumerate(starts):
+            carried[step, s] = moved[step]
+    return carried
