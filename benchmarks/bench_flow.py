@@ -38,8 +38,8 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 
 def estimated(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     prepare(torch.get_num_threads(), fast=precision == "fast")
-    flows, _ = estimate_flow(model, frames, updates=UPDATES, precision=precision)
-    return np.stack(list(flows))
+    flows = estimate_flow(model, frames, updates=UPDATES, precision=precision)
+    return np.stack([flow for flow, _ in flows])
 
 
 def finetuned(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:

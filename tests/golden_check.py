@@ -51,7 +51,7 @@ from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.raft.checkpoint import load_raft, torchvision_key
 from flowpose.readers.paper import DCPOSE_17
 from flowpose.reference.adapt import finetune_toward, skeleton_points
-from flowpose.reference.estimate_flow import estimate_flows_as_reference
+from flowpose.reference.estimate_flow import estimate_flow
 from flowpose.reference.refine import (
     PoseWeights,
     ReferenceEnergy,
@@ -190,15 +190,15 @@ def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> It
     frames = [case["image1"], case["image2"]]
     model = load_raft(weights, "raft_large").to(device)
     for updates in (n for n in (1, 5, 20) if f"eval_up_{n}" in case):
-        flow = next(estimate_flows_as_reference(model, frames, updates=updates))
+        flow = next(estimate_flow(model, frames, updates=updates))
         yield absolute(f"eval_up_{updates} (px)", flow, case[f"eval_up_{updates}"], RAFT_PX)
     other = load_raft(weights, "raft_large").to(device)
-    trained = next(estimate_flows_as_reference(other.train(), frames, updates=20))
+    trained = next(estimate_flow(other.train(), frames, updates=20))
     yield absolute("train_up_20 (px)", trained, case["train_up_20"], RAFT_PX)
     loss = finetune_toward(model, frames, lambda _: case["target"], Course(1), updates=20)
     yield relative("loss", loss[0, 0], case["loss"], LOSS_EARLY)
     yield from compare_parameters(model, case)
-    stepped = next(estimate_flows_as_reference(model, frames, updates=20))
+    stepped = next(estimate_flow(model, frames, updates=20))
     yield absolute("eval_up_20_after_step (px)", stepped, case["eval_up_20_after_step"], FLOW_PX[1])
 
 

@@ -36,7 +36,7 @@ from flowpose.pose.pose_file import Pose, Refined
 from flowpose.raft.checkpoint import load_raft
 from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.reference.adapt import finetune_toward
-from flowpose.reference.estimate_flow import estimate_flows_as_reference
+from flowpose.reference.estimate_flow import estimate_flow
 from flowpose.video.decoding import jpeg_round_trip
 from flowpose.video.frame_extraction import used_frames
 
@@ -130,7 +130,7 @@ class Run:
 
     def _flows(self, model, training: bool = False) -> np.ndarray:
         model.train(training)
-        return np.stack(list(estimate_flows_as_reference(model, self._frames, updates=UPDATES)))
+        return np.stack(list(estimate_flow(model, self._frames, updates=UPDATES)))
 
     def _refine(self, flow: np.ndarray) -> Refined:
         steps = int(self._case["pose_steps"])

@@ -24,14 +24,12 @@ def pictures():
 
 
 def test_flow_is_the_motion_and_errors_are_large_only_where_it_is_not():
-    flows, misses = estimate_fast_flow(pictures())
-    flow = next(flows)
-    assert len(misses) == 1 and misses[0].shape == (HEIGHT // 8, WIDTH // 8)
+    (flow, miss), _ = estimate_fast_flow(pictures(), threads=2)
+    assert miss.shape == (HEIGHT // 8, WIDTH // 8)
     rows, columns = SQUARE
     inside = flow[rows.start + 6 : rows.stop - 6, columns.start + 6 : columns.stop - 6]
     np.testing.assert_allclose(np.median(inside, (0, 1)), MOTION, atol=0.2)
     assert np.abs(np.median(flow[:16], (0, 1))).max() < 0.1
     # Cells inside the square, far from it, and where it covers the background in the next frame.
-    assert misses[0][7, 9] < 0.3 and misses[0][0].max() < 0.3
-    assert misses[0][5:9, 12].max() > 0.5
-    assert len([*flows]) == 1 and len(misses) == 2
+    assert miss[7, 9] < 0.3 and miss[0].max() < 0.3
+    assert miss[5:9, 12].max() > 0.5

@@ -34,7 +34,7 @@ def model(device):
 
 
 def estimate(model, frames):
-    return np.stack(list(estimate_flow(model, frames, updates=1)[0]))
+    return np.stack([flow for flow, _ in estimate_flow(model, frames, updates=1)])
 
 
 @pytest.fixture

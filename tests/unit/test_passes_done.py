@@ -84,7 +84,7 @@ def test_going_on_gives_what_no_interruption_gives(tmp_path, video, device, way,
     def run(steps, **how):
         model = network(device, "large", precision)
         losses = finetune(way, model, video, Course(3, progress=steps, **how), precision)
-        flow, _ = estimate_flow(model, video[0], updates=1, precision=precision)
+        flow, _ = zip(*estimate_flow(model, video[0], updates=1, precision=precision), strict=True)
         return model.state_dict(), losses, np.stack(list(flow))
 
     whole = run(Steps())

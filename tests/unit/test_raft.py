@@ -13,7 +13,8 @@ from flowpose.raft.checkpoint import load_raft, save_raft, torchvision_key
 from flowpose.raft.inference import Encoded, read_out, run_updates
 from flowpose.raft.padding import as_images
 from flowpose.reference import estimate_flow as as_reference
-from flowpose.reference.estimate_flow import estimate_flows_as_reference, torchvision_flow
+from flowpose.reference.estimate_flow import estimate_flow as reference_flow
+from flowpose.reference.estimate_flow import torchvision_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
@@ -151,7 +152,7 @@ def flow_of_pair(model, images, updates, precision="exact", start=None):
 
 
 def checked_flows(model, frames, updates):
-    flows, misses = estimate_flow(model, frames, updates=updates)
+    flows, misses = zip(*estimate_flow(model, frames, updates=updates), strict=True)
     return list(flows), misses
 
 
@@ -260,7 +261,7 @@ def test_flow_is_estimated_for_every_pair_in_order(frames, device):
 def test_the_reference_lets_batch_norm_learn_only_in_training(frames, device, training, batches):
     model = random_model("raft_large", device)
     plain = list(estimate_flows(model, frames, updates=1))
-    flows = list(estimate_flows_as_reference(model.train(training), frames, updates=1))
+    flows = list(reference_flow(model.train(training), frames, updates=1))
     assert np.allclose(flows, plain, atol=1e-4) != training
     seen = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
     assert seen == {batches}

@@ -17,7 +17,7 @@ from flowpose.pose.pose_file import Keypoints
 from flowpose.pose.skeletons import HIPS, METRO_14
 from flowpose.refinement import energy, minimising
 from flowpose.refinement.sides import orders_of
-from flowpose.refinement.start import scale_to_height
+from flowpose.refinement.start import scale_to_height, with_constant_lengths
 
 T = 20
 WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
@@ -458,6 +458,6 @@ def test_the_network_and_the_map_can_be_left_out_or_stay_near_a_right_pose(walk)
         joints = turned(degrees, 2)(walk.estimate().joints_3d)
         assert 0.01 < np.linalg.norm(joint_centres(joints) - joints, axis=-1).mean() < 0.05
     rough = walk.estimate(rough_depth=True)
-    mapped = walk.refined(walk.estimate(joint_centres)).pose
+    mapped = walk.refined(walk.estimate(lambda of: with_constant_lengths(joint_centres(of)))).pose
     assert distance(walk.refined(rough, network=False).pose, mapped) < 0.002
     assert distance(walk.refined(rough).pose, mapped) > 0.01

@@ -13,7 +13,7 @@ from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_14
 from flowpose.raft.padding import as_images
 from flowpose.reference.adapt import adapt, finetune_toward, reference_target
-from flowpose.reference.estimate_flow import estimate_flows_as_reference
+from flowpose.reference.estimate_flow import estimate_flow
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128
 HEAD = METRO_14.index["head"]
@@ -146,7 +146,7 @@ def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     not_used = np.zeros((1, SIDE, SIDE, 2), np.float32)
     pairs = range(1)
     losses, flows = adapt(model, frames[:2], not_used, pose, Course(2), pairs=pairs, updates=1)
-    (flow,) = estimate_flows_as_reference(other, frames[:2], updates=1)
+    (flow,) = estimate_flow(other, frames[:2], updates=1)
     distance = np.abs(reference_target(flow, *joints) - flow)
     expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()
     assert losses.shape == (2, 1)

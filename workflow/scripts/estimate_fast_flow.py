@@ -8,13 +8,10 @@ from flowpose.video.frames_file import open_frames
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     pairs = pairs_of(snakemake.wildcards.get("window"), len(frames) - 1)
-    flows, misses = estimate_fast_flow(
-        Part(frames, range(pairs.start, pairs.stop + 1)), snakemake.threads
-    )
+    flows = estimate_fast_flow(Part(frames, range(pairs.start, pairs.stop + 1)), snakemake.threads)
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(pairs))(flows),
         (len(pairs), *frames[0].shape[:2]),
         provenance,
-        misses=misses,
     )

@@ -16,7 +16,7 @@ with job(snakemake) as provenance:
         open_frames(inputs.frames) as frames,
     ):
         pairs = pairs_of(snakemake.wildcards.get("window"), len(frames) - 1)
-        flows, misses = import_module(params.module).estimate_flow(
+        flows = import_module(params.module).estimate_flow(
             raft.model,
             Part(frames, range(pairs.start, pairs.stop + 1)),
             updates=flow["updates"],
@@ -30,5 +30,4 @@ with job(snakemake) as provenance:
             lossless=params.lossless,
             precision=raft.precision,
             device=raft.device,
-            misses=misses,
         )

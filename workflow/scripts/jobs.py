@@ -26,6 +26,9 @@ from flowpose.storage.whole_files import sha256
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
 
+# OpenCV would use all cores, also those of other jobs. Our images are too small to gain from it.
+os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
+
 # Seconds between two lines of progress in a file.
 _LOG_INTERVAL = 15
 

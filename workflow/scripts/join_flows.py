@@ -13,9 +13,12 @@ with job(snakemake) as provenance, ExitStack() as files:
     n_pairs = len(read_header(snakemake.input.frames).index) - 1
     pairs = [pairs_of(window, n_pairs) for window in snakemake.params.windows]
     first = windows[0]
+    flows = blended(windows, pairs)
+    if first.misses is not None:
+        flows = zip(flows, blended([of.misses for of in windows], pairs), strict=True)
     write_flows(
         snakemake.output[0],
-        progress(snakemake, "pair", n_pairs)(blended(windows, pairs)),
+        progress(snakemake, "pair", n_pairs)(flows),
         (n_pairs, *first[0].shape[:2]),
         provenance,
         lossless=False,
@@ -27,5 +30,4 @@ with job(snakemake) as provenance, ExitStack() as files:
             if first.loss is None
             else np.stack([*blended([of.loss.T for of in windows], pairs)], axis=1)
         ),
-        misses=(() if first.misses is None else [*blended([of.misses for of in windows], pairs)]),
     )

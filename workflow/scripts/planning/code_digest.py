@@ -6,7 +6,9 @@ rules whose script was only touched.
 
 import ast
 import hashlib
-from collections.abc import Iterable, Iterator
+import json
+from collections.abc import Iterable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -52,8 +54,24 @@ def _closure(files: Iterable[Path]) -> set[Path]:
 
 @cache
 def _parse(path: Path) -> tuple[str, set[Path]]:
-    """A file's code without comments, docstrings and messages; and the files that it imports."""
-    tree, imports = ast.parse(path.read_bytes()), set()
+    """The digest of a file's code, and the files that it imports."""
+    source = path.read_bytes()
+    # Parsing all files would delay every run by half a second.
+    key = hashlib.sha256(source + Path(__file__).read_bytes()).hexdigest()
+    cached = SCRIPTS / "__pycache__" / f"{key}.json"
+    try:
+        digest, imports = json.loads(cached.read_text())
+    except (OSError, ValueError):
+        digest, imports = _digest_and_imports(source)
+        with suppress(OSError):
+            cached.parent.mkdir(exist_ok=True)
+            cached.write_text(json.dumps([digest, imports]))
+    return digest, {file for name in imports for file in _module_files(name)}
+
+
+def _digest_and_imports(source: bytes) -> tuple[str, list[str]]:
+    """The digest of code without its comments, docstrings and messages; and what it imports."""
+    tree, imports = ast.parse(source), []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             if ast.get_docstring(node, clean=False) is not None:
@@ -67,9 +85,8 @@ def _parse(path: Path) -> tuple[str, set[Path]]:
         elif isinstance(node, ast.Import | ast.ImportFrom):
             # All imports are absolute; ruff checks that.
             package = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""
-            for alias in node.names:
-                imports.update(_module_files(package + alias.name))
-    return _text(tree), imports
+            imports += [package + alias.name for alias in node.names]
+    return hashlib.sha256(_text(tree).encode()).hexdigest(), imports
 
 
 def _text(node: object) -> str:
@@ -89,11 +106,11 @@ def _text(node: object) -> str:
     return repr(node)
 
 
-def _module_files(name: str) -> Iterator[Path]:
+@cache
+def _module_files(name: str) -> list[Path]:
     """The module's file and the `__init__.py` of its packages, if they are in this folder."""
-    parts = name.split(".")
-    for n in range(1, len(parts) + 1):
-        path = SCRIPTS.joinpath(*parts[:n])
-        for file in (path.with_suffix(".py"), path / "__init__.py"):
-            if file.is_file():
-                yield file
+    if not name:
+        return []
+    path = SCRIPTS.joinpath(*name.split("."))
+    own = [file for file in (path.with_suffix(".py"), path / "__init__.py") if file.is_file()]
+    return _module_files(name.rpartition(".")[0]) + own

@@ -58,7 +58,9 @@ class _Network:
             "mediapipe_model can be pose_landmark_lite.tflite, ..._full.tflite or ..._heavy.tflite",
         )
         self._outputs = [found[size] for size in outputs]
-        model = _only_for(self._outputs, Path(file).read_bytes())
+        model = Path(file).read_bytes()
+        if len(found) > len(outputs):
+            model = _only_for(self._outputs, model)
         # A copy for each thread is faster than one that is divided among the threads.
         self._idle = SimpleQueue[Interpreter]()
         for _ in range(threads):

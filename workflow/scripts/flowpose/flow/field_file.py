@@ -1,16 +1,15 @@
 """flow_k.h5, read and written one field at a time, and its windows for a long video."""
 
-import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
 import h5py
 import numpy as np
-from jaxtyping import Float, Shaped
+from jaxtyping import Float
 
 from flowpose.errors import check
-from flowpose.runtime.streams import Stream, worked_behind
+from flowpose.runtime.streams import Stream
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
 from flowpose.storage.whole_files import damage_named
@@ -21,8 +20,25 @@ _INT16_MAX = np.iinfo(np.int16).max
 # Pairs of frames that a window shares with the next one.
 _OVERLAP = 10
 
+# A flow field, and its forward-backward error as the mean over equal cells; px.
+CheckedFlow = tuple[Float[np.ndarray, "H W 2"], Float[np.ndarray, "r c"]]
 
-class FlowReader:
+
+class _Fields:
+    """The fields of a dataset, read one at a time as float32."""
+
+    def __init__(self, dataset: h5py.Dataset) -> None:
+        self._dataset, self._file = dataset, dataset.file.filename
+
+    def __len__(self) -> int:
+        return len(self._dataset)
+
+    def __getitem__(self, t: int) -> Float[np.ndarray, "..."]:
+        with damage_named(self._file):
+            return self._dataset[t].astype(np.float32)
+
+
+class FlowReader(_Fields):
     """The fields of an open flow_k.h5, px, read one at a time.
 
     Attributes:
@@ -33,19 +49,15 @@ class FlowReader:
     """
 
     def __init__(self, h5: h5py.File) -> None:
+        super().__init__(h5["flow"])
         self.precision = stage_files.text(h5, "precision")
         self.device = stage_files.text(h5, "device")
-        self.misses = stage_files.read(h5, "miss").astype(np.float32) if "miss" in h5 else None
+        self.misses = _Fields(h5["miss"]) if "miss" in h5 else None
         self.loss = stage_files.read(h5, "loss") if "loss" in h5 else None
-        self._flow = h5["flow"]
-        self._unit = stage_files.read(h5, "flow_unit", (len(self._flow),))
-
-    def __len__(self) -> int:
-        return len(self._flow)
+        self._unit = stage_files.read(h5, "flow_unit", (len(self),))
 
     def __getitem__(self, t: int) -> Float[np.ndarray, "H W 2"]:
-        with damage_named(self._flow.file.filename):
-            return self._flow[t].astype(np.float32) * np.float32(self._unit[t])
+        return super().__getitem__(t) * np.float32(self._unit[t])
 
 
 @contextmanager
@@ -57,7 +69,7 @@ def open_flows(path: Path | str) -> Iterator[FlowReader]:
 
 def write_flows(
     path: Path | str,
-    flows: Iterable[Float[np.ndarray, "H W 2"]],
+    flows: Iterable[Float[np.ndarray, "H W 2"] | CheckedFlow],
     shape: tuple[int, int, int],
     provenance: Provenance,
     *,
@@ -65,7 +77,6 @@ def write_flows(
     precision: str = "exact",
     device: str = "cpu",
     loss: Float[np.ndarray, "passes {shape[0]}"] | None = None,
-    misses: Sequence[Float[np.ndarray, "r c"]] = (),
 ) -> None:
     """Write flow_k.h5 while the flows (px) are computed. `FlowReader` explains what is stored.
 
@@ -73,7 +84,6 @@ def write_flows(
         shape: number of fields, and their height and width.
         lossless: store float32. Otherwise fields are rounded to multiples of 1/128 px, or coarser
             if they have values above 255 px.
-        misses: may be filled while the flows are written.
 
     Raises:
         InputError: a field has values that are not finite.
@@ -84,38 +94,25 @@ def write_flows(
             h5, "flow", (*shape, 2), dtype, axes=axes, unit="flow_unit px"
         )
         units = np.ones(shape[0])
-
-        def packed(pair: tuple[int, Float[np.ndarray, "H W 2"]]) -> bytes:
-            t, flow = pair
+        for t, found in zip(range(shape[0]), flows, strict=True):
+            flow, miss = found if isinstance(found, tuple) else (found, None)
             finite = bool(np.isfinite(flow).all())
             advice = "the finetuning diverged: set flow.adaptation to fuse"
             check(finite, path, f"the flow of pair {t} is not finite", advice)
             if not lossless:
                 units[t] = _unit(flow)
-                flow = np.rint(flow / units[t])
-            return _chunk(np.ascontiguousarray(flow, dataset.dtype))
-
-        numbered = zip(range(shape[0]), flows, strict=True)
-        # In threads: compressing a field takes longer than computing it on a GPU.
-        for t, chunk in enumerate(worked_behind(packed, numbered, provenance.threads)):
-            dataset.id.write_direct_chunk((t, 0, 0, 0), chunk)
+                flow = np.rint(flow / float(units[t]))
+            stage_files.write_frame(dataset, t, flow)
+            if miss is not None:
+                if t == 0:
+                    cells, axes = (shape[0], *miss.shape), "pair row column"
+                    misses = stage_files.add_stream(h5, "miss", cells, "f2", axes=axes, unit="px")
+                misses[t] = miss.astype(np.float16)
         stage_files.add(h5, "flow_unit", units, axes="pair", unit="px")
         stage_files.set_text(h5, "precision", precision)
         stage_files.set_text(h5, "device", device)
         if loss is not None:
             stage_files.add(h5, "loss", loss, axes="pass pair", unit="px")
-        if misses:
-            values = np.stack(misses).astype(np.float16)
-            stage_files.add(h5, "miss", values, axes="pair row column", unit="px")
-
-
-def _chunk(values: Shaped[np.ndarray, "..."]) -> bytes:
-    """Compress an array like HDF5's filters, which use only one thread."""
-    # Imported here, so that jobs that only read flows start faster.
-    from numcodecs import Fletcher32, Shuffle
-
-    compressed = zlib.compress(Shuffle(values.itemsize).encode(values), stage_files.GZIP_LEVEL)
-    return bytes(Fletcher32().encode(compressed))
 
 
 def _unit(flow: Float[np.ndarray, "H W 2"]) -> float:

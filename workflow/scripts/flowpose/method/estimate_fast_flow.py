@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float, UInt8
 
+from flowpose.flow.field_file import CheckedFlow
 from flowpose.runtime.streams import Stream, worked_behind
 
 # Forward-backward errors are means over cells of this size, px, like those of RAFT.
@@ -18,29 +19,21 @@ _CELL = 8
 
 def estimate_fast_flow(
     frames: Stream[UInt8[np.ndarray, "H W 3"]], threads: int = 1
-) -> tuple[Iterator[Float[np.ndarray, "H W 2"]], list[Float[np.ndarray, "r c"]]]:
-    """Estimate the flow from each frame to the next, one at a time.
-
-    Returns:
-        The flows, px; and a list that is filled with their forward-backward errors while they are
-        computed (px, as the mean over equal cells).
-    """
-    misses: list[np.ndarray] = []
-
-    def flows() -> Iterator[Float[np.ndarray, "H W 2"]]:
-        images = (cv2.cvtColor(frames[t], cv2.COLOR_RGB2GRAY) for t in range(len(frames)))
-        for flow, miss in worked_behind(_both_ways, pairwise(images), threads):
-            misses.append(miss)
-            yield flow
-
-    return flows(), misses
+) -> Iterator[CheckedFlow]:
+    """Estimate the flow from each frame to the next, px, and its forward-backward error."""
+    images = (cv2.cvtColor(frames[t], cv2.COLOR_RGB2GRAY) for t in range(len(frames)))
+    return worked_behind(_both_ways, pairwise(images), threads)
 
 
 def _both_ways(
     pair: tuple[UInt8[np.ndarray, "H W"], UInt8[np.ndarray, "H W"]],
-) -> tuple[Float[np.ndarray, "H W 2"], Float[np.ndarray, "r c"]]:
+) -> CheckedFlow:
     """The flow from one image to the next, and its forward-backward error."""
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    # This halves the time, and the pose is as good.
+    search.setPatchStride(4)
+    search.setGradientDescentIterations(12)
+    search.setVariationalRefinementIterations(2)
     # The search begins without motion.
     forward, backward = (
         search.calc(first, second, np.zeros((*first.shape, 2), np.float32))

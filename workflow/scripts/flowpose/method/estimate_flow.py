@@ -11,6 +11,7 @@ from torch.nn.functional import grid_sample
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import make_coords_grid
 
+from flowpose.flow.field_file import CheckedFlow
 from flowpose.raft.inference import Encoded, map_pairs, read_out, run_updates
 from flowpose.raft.padding import CELL_PX, as_array, unpadded
 from flowpose.runtime.devices import Precision
@@ -26,16 +27,10 @@ def estimate_flow(
     *,
     updates: int,
     precision: Precision = "exact",
-) -> tuple[Iterator[Float[np.ndarray, "H W 2"]], list[Float[np.ndarray, "r c"]]]:
-    """Estimate the flow from each frame to the next, one at a time.
-
-    Returns:
-        The flows, px; and a list that is filled with their forward-backward errors while they are
-        computed (px, as the mean over cells of 8 x 8 px).
-    """
+) -> Iterator[CheckedFlow]:
+    """Estimate the flow from each frame to the next, px, and its forward-backward error."""
     height, width = frames[0].shape[:2]
     cells = max(width // CELL_PX, 1), max(height // CELL_PX, 1)
-    misses: list[np.ndarray] = []
 
     def flow_and_miss(_: int, frame: Encoded, next_frame: Encoded) -> Float[Tensor, "1 3 H W"]:
         state = run_updates(model, frame, next_frame, updates, precision)
@@ -44,14 +39,10 @@ def estimate_flow(
         miss = _miss(flow, read_out(model, *state, precision))
         return unpadded(torch.cat([flow, miss], 1), (height, width))
 
-    def flows() -> Iterator[Float[np.ndarray, "H W 2"]]:
-        fields = map_pairs(flow_and_miss, model, frames, precision)
-        # Another thread waits for the copy from a GPU, which so always has the next pair to do.
-        for field in worked_behind(as_array, fields, threads=1):
-            misses.append(cv2.resize(field[..., 2], cells, interpolation=cv2.INTER_AREA))
-            yield field[..., :2]
-
-    return flows(), misses
+    fields = map_pairs(flow_and_miss, model, frames, precision)
+    # Another thread waits for the copy from a GPU, which so always has the next pair to do.
+    for field in worked_behind(as_array, fields, threads=1):
+        yield field[..., :2], cv2.resize(field[..., 2], cells, interpolation=cv2.INTER_AREA)
 
 
 def _miss(

@@ -18,7 +18,9 @@ from flowpose.video.encoding import create_video, slowdown
 from flowpose.video.frames_file import View
 
 # The longer side, px. Slow motion has many times as many frames, so they are smaller.
-_LONGEST, _LONGEST_IF_SLOW = 1280, 640
+_LONGEST, _LONGEST_IF_SLOW = 960, 640
+# Frames are left out as long as this many are played per second.
+_LEAST_HZ = 24
 _FEET = (("ankle", "heel"), ("heel", "toe"), ("toe", "ankle"))
 _BONES = (
     HIPS,
@@ -43,7 +45,7 @@ def write_overlay(
     threads: int = 1,
     progress: Callable[[Iterable], Iterable] = iter,
 ) -> None:
-    """Write overlay.mp4, with all frames of the video from the first to the last that is used.
+    """Write overlay.mp4, from the first to the last frame that is used.
 
     It shows the joints of the refined pose that were seen.
 
@@ -60,16 +62,19 @@ def write_overlay(
     width, height = (
         side // 2 * 2 for side in View.of(info.size, None, None, longest, info.aspect).size
     )
-    frames = range(int(header.index[0]), int(header.index[-1]) + 1)
+    step = max(1, int(info.fps / slower / _LEAST_HZ))
+    frames = range(int(header.index[0]), int(header.index[-1]) + 1, step)
     time = np.interp(frames, header.index, header.time)
     joints = smoothly_at_times(pose.after.joints_2d, header.time, time)
     joints = (joints + 0.5) * [width, height] / info.size - 0.5
     seen = at_times(pose.seen.astype(float), header.time, time) >= 0.5
-    shown = slower * (np.append(time, time[-1] + 1 / info.fps) - time[0])
+    shown = slower * (np.append(time, time[-1] + step / info.fps) - time[0])
     remedy, t = "is it another video than the pose is of?", -1
     with (
         open_video(video, threads, fps) as source,
-        create_video(path, (width, height), info.fps / slower, title=title, threads=threads) as out,
+        create_video(
+            path, (width, height), len(frames) / shown[-1], title=title, threads=threads
+        ) as out,
     ):
         check(source.size == info.size, video, f"{source.size} px, expected {info.size}", remedy)
         pictures = islice(source.pictures(frames, (width, height)), len(frames))

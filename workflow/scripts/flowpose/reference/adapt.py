@@ -14,7 +14,7 @@ from flowpose.adaptation.finetuning import Course, spooled, train
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import as_images, padded, unpadded, upload
-from flowpose.reference.estimate_flow import estimate_flows_as_reference, torchvision_flow
+from flowpose.reference.estimate_flow import estimate_flow, torchvision_flow
 from flowpose.runtime.devices import Precision
 from flowpose.runtime.streams import Stream
 
@@ -119,7 +119,7 @@ def adapt(
     must have the weights from before the first pass, even if there is a checkpoint.
     """
     assert precision == "exact" and len(pairs) == len(frames) - 1
-    estimated = estimate_flows_as_reference(model.train(), frames, updates=updates)
+    estimated = estimate_flow(model.train(), frames, updates=updates)
     flows = spooled(course.progress(estimated), len(frames) - 1, output)
 
     def target(t: int) -> Float[np.ndarray, "H W 2"]:
@@ -128,7 +128,7 @@ def adapt(
         return reference_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
 
     loss = finetune_toward(model, frames, target, course, updates=updates)
-    return loss, estimate_flows_as_reference(model, frames, updates=updates)
+    return loss, estimate_flow(model, frames, updates=updates)
 
 
 def finetune_toward(

@@ -14,18 +14,6 @@ from flowpose.runtime.devices import Precision
 from flowpose.runtime.streams import Stream
 
 
-def estimate_flow(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    *,
-    updates: int,
-    precision: Precision = "exact",
-) -> tuple[Iterator[Float[np.ndarray, "H W 2"]], list[Float[np.ndarray, "r c"]]]:
-    """Like `flowpose.method.estimate_flow`, but without forward-backward errors."""
-    assert precision == "exact"
-    return estimate_flows_as_reference(model, frames, updates=updates), []
-
-
 def torchvision_flow(
     model: RAFT, images: Float[Tensor, "n 3 h w"], *, updates: int
 ) -> Float[Tensor, "n-1 2 h w"]:
@@ -50,14 +38,19 @@ def torchvision_flow(
     return upsample_flow(coords - origin, up_mask=mask)
 
 
-def estimate_flows_as_reference(
-    model: RAFT, frames: Stream[UInt8[np.ndarray, "H W 3"]], *, updates: int
+def estimate_flow(
+    model: RAFT,
+    frames: Stream[UInt8[np.ndarray, "H W 3"]],
+    *,
+    updates: int,
+    precision: Precision = "exact",
 ) -> Iterator[Float[np.ndarray, "H W 2"]]:
-    """Flow of each frame to the next, in px, one at a time.
+    """Flow of each frame to the next, in px, without forward-backward errors.
 
     If the model is in training mode, BatchNorm updates its statistics, as in the reference before
     the finetuning (docs/reference.md, B9).
     """
+    assert precision == "exact"
     device, size = next(model.parameters()).device, frames[0].shape[:2]
     for t in range(len(frames) - 1):
         images = as_images(torch.stack([padded(frames[t], device), padded(frames[t + 1], device)]))

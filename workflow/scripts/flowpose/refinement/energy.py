@@ -1,6 +1,7 @@
 """The energy of a person's pose in space, in metres. docs/method.md explains its terms."""
 
 from dataclasses import dataclass
+from functools import cached_property
 
 import numpy as np
 from jaxtyping import Float
@@ -22,7 +23,7 @@ TRUNK_M = 0.05
 # A foot that rests for half a second certainly stands, and must not drift away.
 REST_M, STAND_M, _STAND_S = 0.02, 0.004, 0.5
 # The flow's error grows with the motion.
-FLOW_M, FLOW_PART = 0.03, 0.2
+FLOW_M, FLOW_PART = 0.03, 0.5
 # Changes of velocity: those of a joint relative to the hips grow with its speed.
 BEND_M, BEND_PART = 0.05, 0.3
 # The hips along x, y and z. Their distance follows from the person's size in the image, whose
@@ -94,7 +95,7 @@ class State:
     bones: Float[np.ndarray, "T 15 3"]
     residuals: dict[str, Float[np.ndarray, "..."]]
 
-    @property
+    @cached_property
     def energy(self) -> float:
         """The sum of the smooth L1 loss of all residuals."""
         total = 0.0

@@ -15,6 +15,8 @@ _MOST_STEPS = 100
 # Stop after a step that lowers the energy by less than this fraction.
 _CONVERGED = 1e-5
 _FIRST_DAMPING, _LEAST_DAMPING, _MOST_DAMPING, _DAMPING_FACTOR = 1e-3, 1e-9, 1e6, 10.0
+# The equations overrate the curvature of the robust loss, so longer steps are often better.
+_STEP_LENGTHS = (1, 2, 4)
 # Long sequences are refined in windows of this many frames, which overlap and are blended there, so
 # that memory does not grow with their length.
 WINDOW, OVERLAP = 600, 60
@@ -101,11 +103,15 @@ def _lower_state(energy: PoseEnergy, state: State, damping: float) -> tuple[Stat
     while damping < _MOST_DAMPING:
         try:
             step, turn = equations.solve(damping)
-            candidate = energy.state(
-                state.variables + step, Rotation.from_rotvec(turn) * state.turn
+            candidates = (
+                energy.state(
+                    state.variables + k * step, Rotation.from_rotvec(k * turn) * state.turn
+                )
+                for k in _STEP_LENGTHS
             )
-            if candidate.energy < state.energy:
-                return candidate, max(damping / _DAMPING_FACTOR, _LEAST_DAMPING)
+            best = min(candidates, key=lambda candidate: candidate.energy)
+            if best.energy < state.energy:
+                return best, max(damping / _DAMPING_FACTOR, _LEAST_DAMPING)
         except LinAlgError:  # singular to rounding: damp more
             pass
         damping *= _DAMPING_FACTOR

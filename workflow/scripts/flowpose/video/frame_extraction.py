@@ -108,9 +108,9 @@ def extract_frames(
         for n, picture in progress(source.pictures(used)):
             own = view.at(len(index))
             frame = own.cut_copy(picture, source.size) if images else own.cut(picture)
+            frame = jpeg_round_trip(frame) if jpeg and not source.names else frame
+            stage_files.write_frame(frames, len(index), frame)
             index.append(n)
-            frames.resize(len(index), axis=0)
-            frames[-1] = jpeg_round_trip(frame) if jpeg and not source.names else frame
         info = source.info
         check_used(video, info.n_frames, len(index), used)
         if isinstance(view, FollowingView):
