@@ -29,8 +29,7 @@ rule frames:
         code=lambda wildcards: code_digest(
             "extract_frames.py",
             *(reader["module"] for reader in readers_for_frames(wildcards).values()),
-            *["flowpose.pose.person_crop"]
-            * (sequence(wildcards)["crop"] == "person"),
+            *["flowpose.pose.person_crop"] * (sequence(wildcards)["crop"] == "person"),
         ),
     script:
         "../scripts/extract_frames.py"
