@@ -21,8 +21,7 @@ import numpy as np
 from flow_of_strips import StripFlow
 from jaxtyping import Bool, Float
 
-from flowpose.pose.camera import Camera
-from flowpose.pose.placing import place
+from flowpose.pose.camera import Camera, place
 from flowpose.pose.pose_file import PARTS, Keypoints, Pose
 from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
 

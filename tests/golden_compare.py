@@ -7,13 +7,12 @@ import numpy as np
 import torch
 
 from flowpose.datasets.h36m_labels import H36M_32
-from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS
+from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS, errors_as_reference
 from flowpose.evaluation.pose_metrics import joint_errors
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.reference.adapt import reference_target
-from flowpose.reference.pixelwise_errors import errors_as_reference
 from flowpose.reference.refine import refine
 
 # Tolerances. tests/golden/README.md gives the reasons.

@@ -17,7 +17,7 @@ from flowpose.evaluation.mean_tables import (
 )
 from flowpose.evaluation.paper_table import latex_table
 from flowpose.evaluation.sequence_scores import BY_NAME
-from flowpose.pictures.ablation_figure import _draw_metric, read_ablation
+from flowpose.pictures.figures import _draw_metric, read_ablation
 
 WITH_TRUTH = [metric.name for metric in MAIN_METRICS if metric.name not in WITHOUT_TRUTH]
 ENDS = ("_low", "_high", "_difference")

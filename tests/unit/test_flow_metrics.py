@@ -15,7 +15,6 @@ from flowpose.flow.true_flow_file import TrueField, write_true_flow
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import METRO_14, person_height
 from flowpose.pose.truth_file import Truth
-from flowpose.reference.pixelwise_errors import errors_as_reference
 from flowpose.storage import stage_files
 
 T, HEIGHT, WIDTH = 6, 30, 40
@@ -152,7 +151,7 @@ def written(tmp_path, provenance):
         device="cpu",
     )
 
-    def run(truth, *, pose=STILL, true_flow=None, as_reference=None):
+    def run(truth, *, pose=STILL, true_flow=None, as_reference=False):
         path = tmp_path / "flow_scores_0.h5"
         write_flow_scores(path, flows, truth, pose, true_flow, provenance, as_reference)
         with stage_files.opened(path) as h5:
@@ -177,7 +176,7 @@ def test_the_reference_counts_joints_beyond_the_left_border(truth, written):
     truth.joints_2d[0, 4, 0] = -3
     per_pair = [
         written(truth, as_reference=counting)["epe_reference"].values[0]
-        for counting in (None, errors_as_reference)
+        for counting in (False, True)
     ]
     assert per_pair[1] > per_pair[0] + 0.1
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from flowpose.flow.steady import steady_flow
+from flowpose.flow.sampling import steady_flow
 from flowpose.pose.estimates import Detections
 from flowpose.pose.person_crop import person_crop, person_view
 from flowpose.pose.skeletons import Skeleton

@@ -37,7 +37,7 @@ def pose_scores(metric, pose, pose_2d, true, true_2d, known):
 
 
 def flow_scores(metric, flows, joints, fields):
-    return (joint_scores(flows, joints, joints, None) | dense_scores(flows, fields))[metric.name]
+    return (joint_scores(flows, joints, joints, False) | dense_scores(flows, fields))[metric.name]
 
 
 def true_field(known, height, width):

@@ -7,8 +7,7 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.estimators.overview import write_people_table
-from flowpose.pose.landmarks import Landmarks
-from flowpose.pose.people_file import People, read_people, write_people
+from flowpose.pose.people_file import Landmarks, People, read_people, write_people
 from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert
 from flowpose.readers.people import person_of, read_detections, read_joints
 from flowpose.video.frame_extraction import frames_by_time

@@ -11,7 +11,6 @@ from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores, add_scores
 from flowpose.evaluation.sequence_scores import PICTURED, read_sequence_scores
 from flowpose.flow.true_flow_file import TrueField
-from flowpose.pictures.drawing import save
 from flowpose.pictures.excerpts import (
     Moment,
     encoded,
@@ -22,13 +21,14 @@ from flowpose.pictures.excerpts import (
     write_moment,
     write_small_frames,
 )
-from flowpose.pictures.palette import COLOURS
-from flowpose.pictures.sequence_figures import (
+from flowpose.pictures.figures import (
     draw_angle,
     draw_error_maps,
     draw_scores,
     group_means,
+    save,
 )
+from flowpose.pictures.palette import COLOURS
 from flowpose.storage import stage_files
 
 
@@ -175,7 +175,7 @@ def moment_with(true_flow):
 def test_error_maps_are_of_the_true_flow_or_else_of_the_change(monkeypatch):
     def maps_of(moment):
         saved = []
-        monkeypatch.setattr("flowpose.pictures.drawing.save", saved.append)
+        monkeypatch.setattr("flowpose.pictures.figures.save", saved.append)
         draw_error_maps(moment, title="walk")
         return [axes.images[0].get_array().filled(np.nan) for axes in saved[0].axes[1:]]
 

@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.reference.pixelwise_errors import errors_as_reference
+from flowpose.evaluation.flow_metrics import errors_as_reference
 
 HEIGHT, WIDTH = 20, 30
 FLOW = np.zeros((HEIGHT, WIDTH, 2), np.float32)

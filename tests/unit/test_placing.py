@@ -6,8 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
 
-from flowpose.pose.camera import Camera
-from flowpose.pose.placing import place, turned_toward
+from flowpose.pose.camera import Camera, place, turned_toward
 
 FOCAL, MIDDLE = 800.0, np.array([959.5, 539.5])
 CAMERA = Camera(np.full((1, 2), FOCAL), MIDDLE[None])

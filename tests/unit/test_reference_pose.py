@@ -25,7 +25,7 @@ from flowpose.reference.refine import (
 
 T, HEIGHT, WIDTH = 5, 40, 60
 NOTHING = dict.fromkeys(vars(PoseWeights()), 0)
-# Where it places the refined pose in space is tested with `pose.placing`.
+# Where it places the refined pose in space is tested with `pose.camera`.
 CAMERA, TIME = Camera(np.full((T, 2), 50.0), np.full((T, 2), 25.0)), np.arange(T) / 10
 
 

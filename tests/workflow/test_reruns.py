@@ -133,7 +133,7 @@ def test_edits_that_change_no_result(project):
         ("refinement/energy.py", "BONE_M = 0.01", "BONE_M = 0.01  # 1 cm"),
         ("evaluation/pose_metrics.py", '"""Metrics that', '"""The metrics that'),
         # Code of pictures, on which the table does not depend.
-        ("pictures/sequence_figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
+        ("pictures/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
         ("readers/keypoints.py", '"body_25"', '"body25"'),
         ("datasets/h36m_labels.py", '"h36m_32"', '"h36m"'),
@@ -158,7 +158,7 @@ def test_edits_that_change_no_result(project):
 
 
 def test_plot_style(project):
-    project.edit(f"{LIBRARY}/pictures/sequence_figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
+    project.edit(f"{LIBRARY}/pictures/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
     assert project.planned(target="all") == {"all": 1, "figure": 2}
 
 

@@ -1,7 +1,7 @@
 """Rule ablation_figure: the table of an ablation as a picture."""
 
 from jobs import job
-from flowpose.pictures.ablation_figure import draw_ablation, read_ablation
+from flowpose.pictures.figures import draw_ablation, read_ablation
 
 with job(snakemake):
     draw_ablation(

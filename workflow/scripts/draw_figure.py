@@ -6,7 +6,7 @@ from jobs import job
 from flowpose.evaluation.sequence_scores import ScoreFiles, read_sequence_scores
 from flowpose.exports.exported_pose import read_exported_pose
 from flowpose.pictures.excerpts import read_moment
-from flowpose.pictures.sequence_figures import draw_angle_curves, draw_error_maps, draw_figure
+from flowpose.pictures.figures import draw_angle_curves, draw_error_maps, draw_figure
 from flowpose.pose.truth_file import read_truth
 
 with job(snakemake):

@@ -19,8 +19,7 @@ from tqdm import tqdm
 
 from flowpose.download.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.errors import FlowposeError, check
-from flowpose.runtime.software import loaded_software
-from flowpose.storage.provenance import Provenance, read_records, write_record
+from flowpose.storage.provenance import Provenance, loaded_software, read_records, write_record
 from flowpose.storage.whole_files import sha256
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.

@@ -4,7 +4,6 @@ from jobs import job
 from flowpose.evaluation.flow_metrics import write_flow_scores
 from flowpose.pose.pose_file import read_pose
 from flowpose.pose.truth_file import read_truth
-from flowpose.reference.pixelwise_errors import errors_as_reference
 
 with job(snakemake) as provenance:
     write_flow_scores(
@@ -14,5 +13,5 @@ with job(snakemake) as provenance:
         read_pose(snakemake.input.pose),
         next(iter(snakemake.input.true_flow), None),
         provenance,
-        as_reference=errors_as_reference if snakemake.params.reference else None,
+        as_reference=snakemake.params.reference,
     )

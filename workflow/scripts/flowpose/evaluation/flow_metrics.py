@@ -3,7 +3,6 @@
 Joints and pixels whose true motion is unknown are ignored.
 """
 
-from collections.abc import Callable
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -11,7 +10,7 @@ import cv2
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.errors import check
+from flowpose.errors import InputError, check
 from flowpose.evaluation.metric import Metric, Scores, add_scores
 from flowpose.flow.field_file import open_flows
 from flowpose.flow.sampling import FlowPatches, sample_flow
@@ -56,7 +55,6 @@ FLOW_METRICS = (
 # A flow field for each pair of frames, px; and joints in each frame, px, NaN where unknown.
 Flows = Stream[Float[np.ndarray, "H W 2"]]
 Pixels = Float[np.ndarray, "T K 2"]
-Counting = Callable[[Flows, Pixels], Scores]
 
 
 def write_flow_scores(
@@ -66,12 +64,12 @@ def write_flow_scores(
     pose: Pose,
     true_flow: Path | str | None,
     provenance: Provenance,
-    as_reference: Counting | None = None,
+    as_reference: bool = False,
 ) -> None:
     """Write flow_scores_k.h5, from flow_k.h5, the pose of cycle k, and true_flow.h5 if it exists.
 
     Args:
-        as_reference: computes `epe_reference` in place of `pixelwise_errors`.
+        as_reference: whether `errors_as_reference` computes `epe_reference`.
 
     Raises:
         InputError: a flow or the pose does not match the number of frames of the ground truth.
@@ -97,7 +95,7 @@ def write_flow_scores(
 
 
 def joint_scores(
-    flows: Flows, true: Pixels, pose: Float[np.ndarray, "T 14 2"], as_reference: Counting | None
+    flows: Flows, true: Pixels, pose: Float[np.ndarray, "T 14 2"], as_reference: bool
 ) -> dict[str, Scores]:
     """The metrics at the true joints, and at those of a projected pose."""
     # Joints of both in one call, so that each flow field is read only once.
@@ -105,7 +103,7 @@ def joint_scores(
     at_truth = Scores(errors.values[:, :n], errors.valid[:, :n])
     at_pose = Scores(errors.values[:, n:], errors.valid[:, n:])
     if as_reference:
-        pixelwise = as_reference(flows, true)
+        pixelwise = errors_as_reference(flows, true)
     else:
         pixelwise = pixelwise_errors(flows, true[:-1], np.diff(true, axis=0))
     return {
@@ -213,3 +211,26 @@ def _border(person: Bool[np.ndarray, "H W"]) -> Bool[np.ndarray, "H W"]:
         distance = cv2.distanceTransform(side.astype(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
         near |= side & (distance <= reach)
     return near
+
+
+def errors_as_reference(flows: Flows, joints: Pixels) -> Scores:
+    """Like `pixelwise_errors`, but negative coordinates count from the opposite border.
+
+    The authors' code does this (docs/reference.md, 9).
+
+    Raises:
+        InputError: a joint is right of the image or below it, or more than the image's size left of
+            it or above it.
+    """
+    height, width = flows[0].shape[:2]
+    size = np.array([width, height])
+    pixels, motion = np.round(joints[:-1]), np.diff(joints, axis=0)
+    outside = ((pixels < -size) | (pixels >= size)).any(-1) & np.isfinite(motion).all(-1)
+    if outside.any():
+        t, joint = np.argwhere(outside)[0]
+        column, row = pixels[t, joint].astype(int)
+        raise InputError(
+            f"truth: joint {joint} at ({column}, {row}) outside {width} x {height} px: the "
+            "reference cannot count such a joint (use mode: default)"
+        )
+    return pixelwise_errors(flows, np.where(pixels < 0, pixels + size, pixels), motion)

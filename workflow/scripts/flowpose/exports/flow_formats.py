@@ -9,7 +9,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.flow.field_file import FlowReader
-from flowpose.flow.steady import steady_flow
+from flowpose.flow.sampling import steady_flow
 from flowpose.storage.whole_files import replacing
 from flowpose.video.frames_file import FramesHeader
 

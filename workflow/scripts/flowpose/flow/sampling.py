@@ -1,10 +1,11 @@
-"""Sampling flow fields at points, with only the parts around the points in memory."""
+"""Sampling flow fields at points with little memory, and removing the motion of the view."""
 
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
 from flowpose.errors import check
 from flowpose.runtime.streams import Stream
+from flowpose.video.frames_file import FollowingView, View
 
 # Fraction of the image's longer side. During the refinement, most joints move less.
 _MARGIN = 1 / 40
@@ -83,3 +84,14 @@ def sample_flow(
     known = np.isfinite(points).all(-1, keepdims=True)
     inside = (points == nearest).all(-1)
     return np.where(known, top + (bottom - top) * down, 0), inside
+
+
+def steady_flow(
+    flow: Float[np.ndarray, "H W 2"], view: View | FollowingView, t: int
+) -> Float[np.ndarray, "H W 2"]:
+    """The flow of pair `t` without the motion of the view, px."""
+    if isinstance(view, View):
+        return flow
+    rows, columns = np.indices(flow.shape[:2], np.float32)
+    places = np.stack([columns, rows], -1)
+    return flow - (view.in_next(t, places) - places).astype(flow.dtype)

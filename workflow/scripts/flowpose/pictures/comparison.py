@@ -15,7 +15,7 @@ from PIL import Image, ImageDraw, ImageFont
 from flowpose.errors import check
 from flowpose.evaluation.metric import root_relative
 from flowpose.flow.field_file import open_flows
-from flowpose.flow.steady import steady_flow
+from flowpose.flow.sampling import steady_flow
 from flowpose.pictures.palette import (
     BLACK,
     COLOURS,

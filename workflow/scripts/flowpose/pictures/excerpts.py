@@ -12,8 +12,7 @@ from jaxtyping import Float, UInt8
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import read_scores
 from flowpose.flow.field_file import open_flows
-from flowpose.flow.sampling import FlowPatches, sample_flow
-from flowpose.flow.steady import steady_flow
+from flowpose.flow.sampling import FlowPatches, sample_flow, steady_flow
 from flowpose.flow.true_flow_file import TrueField, open_true_flow
 from flowpose.pose.pose_file import read_pose
 from flowpose.pose.skeletons import METRO_14

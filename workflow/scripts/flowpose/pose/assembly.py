@@ -9,12 +9,11 @@ from scipy.optimize import least_squares
 from scipy.spatial.transform import Rotation
 
 from flowpose.errors import check
-from flowpose.pose.camera import Camera
+from flowpose.pose.camera import Camera, place
 from flowpose.pose.estimates import Detections, Joints, in_pixels, in_video
 from flowpose.pose.feet import with_feet
 from flowpose.pose.gaps import interpolated
 from flowpose.pose.lifting import lifted
-from flowpose.pose.placing import place
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.selection import (

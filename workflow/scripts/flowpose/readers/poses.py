@@ -12,7 +12,7 @@ from jaxtyping import Float, Int
 from flowpose.errors import check, parsing
 from flowpose.npz import camera_index, field, names, read_joblib, read_npz
 from flowpose.pose.estimates import Detections, Joints, is_found
-from flowpose.pose.landmarks import Landmarks
+from flowpose.pose.people_file import Landmarks
 from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, skeleton_of
 
 # Of PHALP's 45 joints, 25 are OpenPose's; then those of METRO follow.

@@ -11,8 +11,7 @@ from jaxtyping import Bool, Float
 
 from flowpose.errors import InputError, check
 from flowpose.flow.sampling import FlowPatches
-from flowpose.pose.camera import Camera
-from flowpose.pose.placing import place
+from flowpose.pose.camera import Camera, place
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.pose.weak_perspective import Crop, WeakCamera, WeakPerspective, fit_weak_perspective

@@ -10,8 +10,7 @@ from itertools import product
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
-from flowpose.pose.camera import Camera
-from flowpose.pose.placing import place
+from flowpose.pose.camera import Camera, place
 from flowpose.pose.pose_file import PARTS
 from flowpose.pose.skeletons import HEIGHT_M, METRO_14, MIRRORED
 

@@ -5,10 +5,9 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.pose.camera import Camera
+from flowpose.pose.camera import Camera, place, turned_toward
 from flowpose.pose.joint_centres import joint_centres
 from flowpose.pose.lifting import WEIGHTS, lifted
-from flowpose.pose.placing import place, turned_toward
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import METRO_14
 

@@ -1,13 +1,19 @@
 """How results were made, and whether they or their inputs have changed since."""
 
 import json
+import platform
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from functools import cache
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from flowpose.storage.whole_files import replacing, sha256
+
+_MODULES = ("torch", "torchvision", "numpy", "scipy", "cv2", "av", "h5py", "PIL")
+_PACKAGE_OF = {"cv2": "opencv-python-headless", "PIL": "pillow"}
 
 
 @dataclass(frozen=True)
@@ -99,3 +105,14 @@ def problems(records: Iterable[Record]) -> dict[str, str]:
         for path, record in made.items()
         if Path(path).exists()
     }
+
+
+def loaded_software() -> dict[str, str]:
+    """Versions of Python and of the packages that this process has imported."""
+    found = {"python": platform.python_version()}
+    for module in _MODULES:
+        package = _PACKAGE_OF.get(module, module)
+        if module in sys.modules:
+            with suppress(PackageNotFoundError):
+                found[package] = version(package)
+    return found

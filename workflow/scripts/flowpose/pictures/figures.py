@@ -1,24 +1,33 @@
-"""The figures of a sequence before and after the method: overview, joint angles and error maps."""
+"""Matplotlib's figures: overview, joint angles and error maps of a sequence, and an ablation."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pandas as pd
 from jaxtyping import Float
+from matplotlib import rc_context
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 
+from flowpose.evaluation.mean_tables import DIFFERENCE, MAIN_METRICS
 from flowpose.evaluation.metric import Metric
 from flowpose.evaluation.sequence_scores import PICTURED, SequenceScores
 from flowpose.exports.exported_pose import ExportedPose
-from flowpose.pictures.drawing import drawing
 from flowpose.pictures.excerpts import Moment
 from flowpose.pictures.palette import (
+    BLACK,
+    BLUE,
     COLOURS,
+    GREEN,
+    PURPLE,
     SKY_BLUE,
+    VERMILION,
     WIDTHS,
     flow_colours,
     joint_name,
@@ -27,6 +36,7 @@ from flowpose.pictures.palette import (
 )
 from flowpose.pose.joint_angles import angle_differences, joint_angles, without_jumps
 from flowpose.pose.skeletons import FLOW_BONES, METRO_14
+from flowpose.storage.whole_files import damage_named, replacing
 
 # The side of the part of a frame that is shown, relative to the extent of the person.
 _MARGIN = 1.35
@@ -40,6 +50,43 @@ _LIMB_ANGLES = (
     *(("elevation", "shoulder"), ("flexion", "elbow"), ("flexion", "hip")),
     *(("adduction", "hip"), ("flexion", "knee"), ("flexion", "ankle")),
 )
+_STYLE: dict[Any, Any] = {
+    "font.size": 13,
+    "axes.titlesize": 14,
+    "axes.titlelocation": "left",
+    "axes.edgecolor": "0.5",
+    "axes.spines.top": False,
+    "axes.spines.right": False,
+    "legend.frameon": False,
+    "figure.constrained_layout.h_pad": 0.1,
+    "figure.constrained_layout.w_pad": 0.1,
+    # Text in a PDF stays text.
+    "pdf.fonttype": 42,
+}
+
+
+@contextmanager
+def drawing(
+    paths: Sequence[Path | str], title: str, inches: tuple[float, float]
+) -> Iterator[Figure]:
+    """A figure with 100 px per inch to draw on, which is saved at the end."""
+    with rc_context(_STYLE):
+        figure = Figure(inches, dpi=100, layout="constrained")
+        figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
+        yield figure
+        save(figure, *paths)
+
+
+def save(figure: Figure, *paths: Path | str) -> None:
+    """Write a figure to files, in the formats of their suffixes."""
+    for path in paths:
+        kind = Path(path).suffix[1:]
+        # Without a date, the same figure gives identical files.
+        metadata = {"CreationDate": None} if kind == "pdf" else None
+        with replacing(path) as temporary:
+            figure.savefig(temporary, format=kind, metadata=metadata)
+        # Keep the layout of the first file.
+        figure.set_layout_engine("none")
 
 
 def draw_figure(
@@ -251,3 +298,53 @@ def draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Float[np.ndarr
         if all(np.isfinite(of).any() for of in errors):
             means = " to ".join(f"{np.nanmean(of):.1f}°" for of in errors)
             axes.set_title(f"mean error {means}", loc="right", fontsize=12, color="0.3")
+
+
+def read_ablation(path: Path | str) -> pd.DataFrame:
+    """Read the table of an ablation (csv)."""
+    with damage_named(path):
+        # Names may look like numbers.
+        table = pd.read_csv(path, converters=dict.fromkeys(("variant", "compared_with"), str))
+    return table.fillna({"compared_with": ""})
+
+
+def draw_ablation(table: pd.DataFrame, *paths: Path | str, title: str) -> None:
+    """Draw the means of all variants with their intervals, in a panel for each metric."""
+    metrics = [metric for metric in MAIN_METRICS if metric.name in table]
+    title += ": means over sequences"
+    if any(table[f"{metric.name}_low"].notna().any() for metric in metrics):
+        title += ", 95 % intervals"
+    # Rows that are compared with the same row share a colour.
+    baselines = [name for name in table["compared_with"].unique() if name]
+    colour_of = dict(zip(baselines, cycle((VERMILION, BLUE, GREEN, PURPLE))))
+    colours = [colour_of.get(name, BLACK) for name in table["compared_with"]]
+    with drawing(paths, title, (4 + 3 * max(2, len(metrics)), 2.6 + 0.38 * len(table))) as figure:
+        panels = figure.subplots(1, max(1, len(metrics)), sharey=True, squeeze=False)[0]
+        panels[0].set_yticks(range(len(table)), table["variant"])
+        panels[0].set_ylim(len(table) - 0.5, -0.5)
+        for panel, metric in zip(panels, metrics, strict=False):
+            _draw_metric(panel, table, metric, colours)
+        figure.legend(
+            [Line2D([], [], color=of, linestyle=":", marker="o") for of in colour_of.values()],
+            [f"compared with: {name} (dotted)" for name in baselines],
+            title="Filled dots: the interval of its difference on the same frames excludes 0.",
+            loc="outside lower center",
+            ncols=2,
+        )
+
+
+def _draw_metric(axes: Axes, table: pd.DataFrame, metric: Metric, colours: Sequence[str]) -> None:
+    """Draw means with intervals, and the mean of the row with which each is compared."""
+    means = dict(zip(table["variant"], table[metric.name], strict=True))
+    for y, (colour, row) in enumerate(zip(colours, table.to_dict("records"), strict=True)):
+        if y % 2:
+            axes.axhspan(y - 0.5, y + 0.5, color="0.96", zorder=0, linewidth=0)
+        if (other := means.get(row["compared_with"])) is not None:
+            axes.vlines(other, y - 0.5, y + 0.5, colors=colour, linestyles=":")
+        axes.hlines(y, row[f"{metric.name}_low"], row[f"{metric.name}_high"], colors=colour)
+        low, high = (row.get(f"{metric.name}{end}", np.nan) for end in DIFFERENCE[1:])
+        face = colour if not row["compared_with"] or low > 0 or high < 0 else "white"
+        axes.plot(row[metric.name], y, "o", color=colour, markerfacecolor=face)
+    better = "" if metric.better == "lower" else "\nhigher is better"
+    axes.set(title=metric.title, xlabel=metric.unit + better)
+    axes.locator_params("x", nbins=4)
