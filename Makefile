@@ -11,7 +11,7 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table pose test test-slurm test-browser test-newest-python unit lint lint-python lint-workflow golden faults bench gpu-check lock
+.PHONY: table pose test test-slurm test-browser test-newest-python unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -69,6 +69,10 @@ bench: .venv/workflow
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev
 	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)
+
+# Write the keys of a config from the schema to config/README.md.
+docs: .venv/pose
+	$(BIN)/python docs/config_keys.py
 
 # Update the versions of all packages.
 lock: .venv/dev

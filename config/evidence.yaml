@@ -1,5 +1,5 @@
-# How well the method works on six clips of three people, with ground truth. The results are in
-# docs/method.md; this repeats them:
+# How well the method works on six clips of three people, with ground truth. This makes a
+# comparison like that in docs/method.md:
 #     snakemake --cores 2 ablation --configfile config/evidence.yaml config/ablation.yaml
 # "walk" and "stool" come from OpenCap's visualizer (Apache License 2.0). They show participants of a study: use
 # them to measure, and do not publish the videos or pictures of them.

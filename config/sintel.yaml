@@ -1,7 +1,7 @@
 # Errors of the flow at every pixel: the four scenes of MPI-Sintel with people that the paper uses.
 # Unzip MPI-Sintel-complete.zip (http://sintel.is.tue.mpg.de) in data/sintel, then
 #     snakemake --cores 2 --configfile config/sintel.yaml
-# config/README.md explains all keys, docs/metrics.md the errors. The paper refines 2D joints instead of a 3D pose:
+# config/README.md explains all keys, docs/results.md the errors. The paper refines 2D joints instead of a 3D pose:
 # see sintel_paper.yaml.
 dataset: sintel
 

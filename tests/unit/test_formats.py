@@ -6,7 +6,7 @@ from pathlib import Path
 
 from planning.formats import FORMATS
 
-README = Path(__file__).parents[2] / "config" / "README.md"
+PAGE = Path(__file__).parents[2] / "docs" / "own-estimates.md"
 ENTRIES = [(part, name, found) for part, of in FORMATS.items() for name, found in of.items()]
 
 
@@ -20,7 +20,8 @@ def test_a_reader_takes_the_keys_of_its_format():
 
 
 def test_the_documentation_has_every_format_with_its_keys():
-    text = README.read_text()
+    rows = PAGE.read_text().splitlines()
     for part, name, found in ENTRIES:
         keys = (f"`{key}`" + " (optional)" * (key in found.optional) for key in found.keys)
-        assert f"| `{part}` | `{name}` | {', '.join(keys)} |" in text
+        cells = f"| `{name}` | {', '.join(keys)} |"
+        assert any(f"`{part}`" in row.partition(cells)[0] for row in rows if cells in row), cells

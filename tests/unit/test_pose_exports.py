@@ -20,7 +20,7 @@ from flowpose.pose.pose_file import Pose, Refined, write_pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
-README = Path(__file__).parents[2] / "README.md"
+PAGE = Path(__file__).parents[2] / "docs" / "exports.md"
 INDEX = np.array([1, 6, 11, 16, 21, 26])
 # Half the size, in the part of the video from (40, 20) on.
 VIEW = View.of((640, 480), (40, 20, 400, 400), 200)
@@ -88,14 +88,14 @@ def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
         np.testing.assert_allclose(found[f"joints_2d_{when}"], seen)
 
 
-def test_the_example_of_the_readme_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
+def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
     joints = walk.copy()
     for name, place in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
         joints[:, METRO_14.index[f"l_{name}"]] = place
     path = tmp_path / "results" / "video" / "my" / "pose.npz"
     path.parent.mkdir(parents=True)
     write_npz(path, read_exported_pose(*files(tmp_path, joints, provenance, missing=())))
-    (code,) = re.findall(r"```python\n(.*?)```", README.read_text(), re.DOTALL)
+    (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
     )

@@ -1,3 +1,4 @@
+import re
 from pathlib import Path
 
 import numpy as np
@@ -177,10 +178,10 @@ def test_markdown_has_titles_units_and_rounded_numbers(written):
 
 
 def test_the_documents_explain_the_columns():
-    rows = [f"| `{name}` | {meaning} |" for name, meaning in MEANINGS.items()]
     text = (ROOT / "docs" / "results.md").read_text()
-    table = text.partition("| column | meaning |\n|---|---|\n")[2].partition("\n\n")[0]
-    assert table.splitlines() == rows, "paste into docs/results.md:\n" + "\n".join(rows)
+    section = text.partition("\n## Metrics\n")[2].partition("\n## ")[0]
+    first_cells = " ".join(re.findall(r"^\|(.*?)\|", section, re.MULTILINE))
+    assert sorted(re.findall(r"`(\w+)`", first_cells)) == sorted(MEANINGS)
 
 
 def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(score_files):

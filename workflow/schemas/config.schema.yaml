@@ -1,4 +1,5 @@
-# The schema of the config. config/README.md explains each key. Error messages show the `description`.
+# The schema of the config. Error messages show a key's `description`: the values that are allowed.
+# `make docs` writes its `meaning` and its default to config/README.md.
 # workflow/scripts/planning/configuration.py has the defaults that differ in `mode: reference`.
 $schema: https://json-schema.org/draft/2020-12/schema
 type: object
@@ -6,45 +7,56 @@ additionalProperties: false
 required: [dataset, flow]
 properties:
   dataset:
+    meaning: name of the data set; results are in `results/<dataset>/<sequence>/`
     type: string
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
     description: letters, digits, dashes, underscores and spaces
   results:
+    meaning: folder for all results
     type: string
     # Snakemake would read braces as wildcards.
     pattern: ^[^{}]*[^{}/]$
     default: results
     description: a folder, without braces and without a slash at its end
   mode:
+    meaning: "`reference` computes what [the authors' code](../docs/reference.md) computes, including its errors"
     enum: [default, reference]
     default: default
     description: default or reference
   cycles:
+    meaning: how often the pose is refined and the flow adapted; 2 in reference mode
     type: integer
     minimum: 1
     default: 1
     description: a whole number from 1
   windows:
+    meaning: >-
+      number of jobs for the flow of a long video; RAFT is finetuned for each. It must be 1 in reference mode
     type: integer
     minimum: 1
     default: 1
     description: a whole number from 1
   device:
+    meaning: "`cpu`, `cuda`, or `auto` for a GPU if there is one"
     enum: [auto, cpu, cuda]
     default: auto
     description: auto, cpu or cuda
   mediapipe_model:
+    meaning: MediaPipe's network for the joints. Its model "heavy" did not improve the refined poses
     $ref: "#/$defs/path"
     default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
   onnx_model:
+    meaning: "[a stronger network](../docs/own-estimates.md#from-a-stronger-network) for the joints"
     type: [string, "null"]
     default: null
     description: the path of an ONNX file in the form of InstantHMR's, or null
   allow_missing:
+    meaning: "`true` leaves out sequences whose files are missing"
     type: boolean
     default: false
     description: true or false
   ablation:
+    meaning: "[variants to compare](#ablation)"
     type: object
     default: {}
     properties: {}
@@ -56,6 +68,7 @@ properties:
       description: the keys that this variant changes, as in config/ablation.yaml
     description: the name of each variant, and the keys that it changes
   downloads:
+    meaning: "[files to download](#downloads)"
     type: object
     default: {}
     propertyNames:
@@ -73,69 +86,91 @@ properties:
     additionalProperties: false
     default: {}
     properties:
-      frames: {$ref: "#/$defs/switch", default: true}
-      flows: {$ref: "#/$defs/switch", default: true}
+      frames:
+        meaning: "`false` deletes `frames.h5` and `images.h5` when the run no longer needs them"
+        $ref: "#/$defs/switch"
+        default: true
+      flows:
+        meaning: the same for flows and finetuned weights
+        $ref: "#/$defs/switch"
+        default: true
   exports:
+    meaning: list of [further files](../docs/exports.md) for every sequence
     type: array
     default: []
     items:
       enum: [pose.npz, pose.csv, pose.bvh, pose.trc, pose.c3d, pose.coco.json, openpose, flow/flo, flow/kitti, motion.csv, page.html, overlay.mp4, comparison.html, comparison.mp4]
-    description: a list of the names in config/README.md
+    description: a list of the names in docs/exports.md
   human36m:
     type: [object, "null"]
     default: null
     additionalProperties: false
     properties:
       folder:
+        meaning: the videos of [Human3.6M](../README.md#human36m)
         $ref: "#/$defs/path"
         default: data/h36m
       labels_3d:
+        meaning: VideoPose3D's 3D labels
         $ref: "#/$defs/path"
         default: data/h36m/data_3d_h36m.npz
       labels_2d:
+        meaning: its 2D labels
         $ref: "#/$defs/path"
         default: data/h36m/data_2d_h36m_gt.npz
       raw:
+        meaning: to make both label files, the folder or `.tgz` of each subject's `D3_Positions`
         type: object
         default: {}
         properties: {}
         additionalProperties: {$ref: "#/$defs/path"}
         description: for each subject, the path of a folder or an archive
       joints_2d:
+        meaning: 17 or 32 joints in labels made from `raw`
         enum: [17, 32]
         default: 17
         description: 17 or 32
       metro:
+        meaning: folder of the poses; `null` uses our network
         type: [string, "null"]
         description: the path of a folder, or null
         default: metro_estimates_h36m
       dcpose:
+        meaning: folder of the keypoints
         $ref: "#/$defs/path"
         default: dcpose_estimates_h36m
       subjects:
+        meaning: subjects to use
         type: array
         minItems: 1
         default: [S9, S11]
         items: {enum: [S1, S5, S6, S7, S8, S9, S11]}
         description: a list of S1, S5, S6, S7, S8, S9, S11
       cameras:
+        meaning: cameras to use
         type: array
         minItems: 1
         default: ["60457274"]
         items: {enum: ["54138969", "55011271", "58860488", "60457274"]}
         description: "a list of \"54138969\", \"55011271\", \"58860488\", \"60457274\""
-      without_shifted: {$ref: "#/$defs/switch", default: false}
+      without_shifted:
+        meaning: "`true` leaves out three recordings of S9 whose labels are shifted"
+        $ref: "#/$defs/switch"
+        default: false
   # Before the check, `video`, `videos` and the path of a table in `sequences` are replaced by the
   # sequences that they stand for.
   video:
+    meaning: one video, or a folder of images. Set this, `videos`, `sequences` or `human36m`
     type: [string, "null"]
     default: null
     description: the path of a video, or of a folder of images
   videos:
+    meaning: a folder of videos
     type: [string, "null"]
     default: null
     description: the path of a folder of videos
   sequences:
+    meaning: the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table
     type: object
     default: {}
     description: the name and the files of each sequence, or the path of a table
@@ -148,6 +183,7 @@ properties:
       required: [video]
       properties:
         video:
+          meaning: a video, or a folder of numbered images
           $ref: "#/$defs/path"
         fps: {$ref: "#/$defs/fps"}
         focal_length: {$ref: "#/$defs/focal_length"}
@@ -167,6 +203,7 @@ properties:
             width: {$ref: "#/$defs/side"}
             max_side: {$ref: "#/$defs/side"}
         estimates:
+          meaning: "`pose` and `keypoints`, each in one of [these formats](../docs/own-estimates.md#formats)"
           type: object
           if:
             anyOf:
@@ -175,56 +212,113 @@ properties:
           then: {$ref: "#/$defs/estimates"}
           else: {$ref: "#/$defs/estimates_in_short"}
         truth:
+          meaning: ground truth of the joints
           $ref: "#/$defs/truth"
           default: {format: none}
-        true_flow: {$ref: "#/$defs/true_flow"}
-        subject: {$ref: "#/$defs/text"}
-        action: {$ref: "#/$defs/text"}
-  fps: {$ref: "#/$defs/fps", default: null}
-  focal_length: {$ref: "#/$defs/focal_length", default: null}
-  height: {$ref: "#/$defs/height", default: null}
-  crop: {$ref: "#/$defs/crop", default: null}
-  person: {$ref: "#/$defs/person", default: largest}
+        true_flow:
+          meaning: ground truth of the flow
+          $ref: "#/$defs/true_flow"
+        subject:
+          meaning: label for the table
+          $ref: "#/$defs/text"
+        action:
+          meaning: label for the table
+          $ref: "#/$defs/text"
+  fps:
+    meaning: frame rate of the recording, for images and slow motion; `frames` then refers to the corrected times
+    $ref: "#/$defs/fps"
+    default: null
+  focal_length:
+    meaning: >-
+      `1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file, or is 0.85 of
+      the image's longer side
+    $ref: "#/$defs/focal_length"
+    default: null
+  height:
+    meaning: the person's height in m, which scales joints, path and speed
+    $ref: "#/$defs/height"
+    default: null
+  crop:
+    meaning: "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the whole image"
+    $ref: "#/$defs/crop"
+    default: null
+  person:
+    meaning: "`largest`, or a number in `people.png`"
+    $ref: "#/$defs/person"
+    default: largest
   frames:
     type: object
     additionalProperties: false
     default: {}
     properties:
-      first: {$ref: "#/$defs/index", default: 1}
-      # If neither step nor rate is set, the step is 5.
-      step: {$ref: "#/$defs/step", default: null}
-      rate: {$ref: "#/$defs/rate", default: null}
-      count: {$ref: "#/$defs/count", default: null}
-      start: {$ref: "#/$defs/seconds", default: null}
-      end: {$ref: "#/$defs/seconds", default: null}
-      width: {$ref: "#/$defs/side", default: null}
-      max_side: {$ref: "#/$defs/side", default: null}
+      first:
+        meaning: the first frame used, counted from 0 at `start`
+        $ref: "#/$defs/index"
+        default: 1
+      step:
+        meaning: use every n-th frame; 5 unless `rate` is set
+        $ref: "#/$defs/step"
+        default: null
+      rate:
+        meaning: instead of `step`, use about this many frames per second
+        $ref: "#/$defs/rate"
+        default: null
+      count:
+        meaning: use at most this many frames
+        $ref: "#/$defs/count"
+        default: null
+      start:
+        meaning: start of the part to use, in seconds
+        $ref: "#/$defs/seconds"
+        default: null
+      end:
+        meaning: its end
+        $ref: "#/$defs/seconds"
+        default: null
+      width:
+        meaning: scale the crop to this width in px
+        $ref: "#/$defs/side"
+        default: null
+      max_side:
+        meaning: instead of `width`, scale it down until no side is longer
+        $ref: "#/$defs/side"
+        default: null
   flow:
     type: object
     additionalProperties: false
     required: [weights]
     properties:
       model:
+        meaning: >-
+          `raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster and serves the
+          pose nearly as well
         enum: [raft_large, raft_small, dis]
         default: raft_large
         description: raft_large, raft_small or dis
       weights:
+        meaning: checkpoint of RAFT, from its authors or torchvision
         $ref: "#/$defs/path"
       updates:
+        meaning: RAFT's updates for each pair of frames; 6 were as accurate in all clips tried
         type: integer
         minimum: 1
         default: 20
         description: a whole number from 1
       passes:
+        meaning: passes over the sequence in each finetuning; 8 in reference mode
         type: integer
         minimum: 1
         default: 5
         description: a whole number from 1
       precision:
+        meaning: "`exact` is float32, `fast` is bfloat16, and `auto` is `fast` where the hardware supports it"
         enum: [auto, exact, fast]
         default: auto
         description: auto, exact or fast
       adaptation:
+        meaning: >-
+          `fuse` composes the flow with the motion of the pose, `finetune` also trains RAFT, and `none` keeps
+          the flow
         enum: [finetune, fuse, none]
         default: finetune
         description: finetune, fuse or none
@@ -234,12 +328,20 @@ properties:
     default: {}
     properties:
       network:
+        meaning: whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file with other weights
         type: [boolean, string]
         default: true
         description: true, false, or the path of weights from training/train_lifter.py
-      repair: {$ref: "#/$defs/switch", default: true}
-      follow_flow: {$ref: "#/$defs/switch", default: true}
+      repair:
+        meaning: whether exchanged sides and jumps are repaired
+        $ref: "#/$defs/switch"
+        default: true
+      follow_flow:
+        meaning: "`false` uses the flow only for the repair and for resting feet"
+        $ref: "#/$defs/switch"
+        default: true
       smooth:
+        meaning: "`gaussian` or `savitzky_golay` only smooths the estimate, for comparison"
         enum: [gaussian, savitzky_golay, null]
         default: null
         description: gaussian, savitzky_golay or null
@@ -249,11 +351,13 @@ properties:
     additionalProperties: false
     properties:
       steps:
+        meaning: maximum number of Adam's steps for the pose, in reference mode
         type: integer
         minimum: 1
         default: 1500
         description: a whole number from 1
       learning_rate:
+        meaning: their learning rate
         type: number
         exclusiveMinimum: 0
         default: 1.0e-3
@@ -263,12 +367,30 @@ properties:
         additionalProperties: false
         default: {}
         properties:
-          prior: {$ref: "#/$defs/weight", default: 400}
-          temporal: {$ref: "#/$defs/weight", default: 300}
-          bones: {$ref: "#/$defs/weight", default: 10000}
-          camera: {$ref: "#/$defs/weight", default: 0.1}
-          keypoints: {$ref: "#/$defs/weight", default: 0.01}
-          flow: {$ref: "#/$defs/weight", default: 0.01}
+          prior:
+            meaning: weight of the estimate in [the paper's energy](../docs/reference.md#5-pose-optimisation)
+            $ref: "#/$defs/weight"
+            default: 400
+          temporal:
+            meaning: weight of the joints' motion
+            $ref: "#/$defs/weight"
+            default: 300
+          bones:
+            meaning: weight of changing bone lengths
+            $ref: "#/$defs/weight"
+            default: 10000
+          camera:
+            meaning: weight of the camera's motion
+            $ref: "#/$defs/weight"
+            default: 0.1
+          keypoints:
+            meaning: weight of the keypoints
+            $ref: "#/$defs/weight"
+            default: 0.01
+          flow:
+            meaning: weight of the flow
+            $ref: "#/$defs/weight"
+            default: 0.01
 # workflow/scripts/planning/formats.py adds pose, keypoints, truth and true_flow.
 $defs:
   estimates:
@@ -355,7 +477,6 @@ $defs:
     minimum: 1
     pattern: ^largest$
     description: largest, or a number from 1
-  # The frame rate of the recording. The times in a slow-motion video are scaled to it.
   fps:
     type: [number, "null"]
     exclusiveMinimum: 0
@@ -364,7 +485,6 @@ $defs:
     type: [string, "null"]
     pattern: ^(?=.*[1-9])[0-9]+(\.[0-9]+)? ?(px|mm)$
     description: "a length in px of the video, such as 1500 px; in mm as of 35 mm film, such as 26 mm; or null"
-  # Of the person, m.
   height:
     type: [number, "null"]
     minimum: 0.4

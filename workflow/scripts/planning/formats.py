@@ -1,7 +1,7 @@
 """The formats of estimates and ground truth: the keys of each, and the module that reads it.
 
-The schema and the rules use these; config/README.md describes them. CONTRIBUTING.md says how to add
-a format.
+The schema and the rules use these; docs/own-estimates.md describes them. CONTRIBUTING.md says how
+to add a format.
 """
 
 from collections.abc import Mapping

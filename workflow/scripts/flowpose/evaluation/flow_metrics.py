@@ -1,4 +1,4 @@
-"""Metrics of optical flow. docs/metrics.md defines each.
+"""Metrics of optical flow. docs/results.md defines each.
 
 Joints and pixels whose true motion is unknown are ignored.
 """

@@ -1,6 +1,6 @@
 """Metrics that compare a pose with the ground truth, or say how plausible it is without one.
 
-docs/metrics.md defines each. 3D joints are taken relative to the middle of the hips.
+docs/results.md defines each. 3D joints are taken relative to the middle of the hips.
 """
 
 import math
