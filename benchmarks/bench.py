@@ -30,7 +30,7 @@ from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.pose.camera import Camera  # noqa: E402
 from flowpose.pose.pose_file import Keypoints, Pose  # noqa: E402
-from flowpose.pose.weak_perspective import Crop, WeakCamera  # noqa: E402
+from flowpose.pose.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
 from flowpose.reference.refine import refine  # noqa: E402
 
 SIDE = 256
@@ -47,7 +47,7 @@ def moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
     t = np.arange(n_frames)[:, None, None]
     speed, phase = rng.uniform(0.05, 0.3, (14, 3)), rng.uniform(0, 2 * np.pi, (14, 3))
     true = rng.uniform(-0.5, 0.5, (14, 3)) + 0.08 * np.sin(speed * t + phase)
-    crop = Crop.whole_image(n_frames, SIDE, SIDE)
+    crop = Crop(np.full(n_frames, CROP_SIZE / SIDE), np.full((n_frames, 2), CROP_SIZE / 2))
     camera = WeakCamera(np.tile([0.8, 0, 0], (n_frames, 1)), crop)
     pixels = camera.project(true)
     flow = np.stack([flow_around(*pair, rng) for pair in itertools.pairwise(pixels)])

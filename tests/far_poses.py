@@ -3,6 +3,14 @@
 import numpy as np
 
 from flowpose.pose.pose_file import Pose
+from flowpose.pose.weak_perspective import CROP_SIZE, Crop
+
+
+def whole_image(n_frames, width, height):
+    """The crop whose longer side is the image's, the same for all frames."""
+    scale = CROP_SIZE / max(width, height)
+    middle = np.array([width / 2, height / 2]) * scale
+    return Crop(np.full(n_frames, scale), np.tile(middle, (n_frames, 1)))
 
 
 def far_pose(joints, px_per_m, middle, missing=()):

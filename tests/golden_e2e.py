@@ -1,5 +1,6 @@
 """Compare a whole run of two cycles with the authors' code, from files in their formats."""
 
+import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -38,7 +39,6 @@ from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.reference.adapt import finetune_toward
 from flowpose.reference.estimate_flow import estimate_flow
 from flowpose.video.decoding import jpeg_round_trip
-from flowpose.video.frame_extraction import used_frames
 
 UPDATES = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.
@@ -81,7 +81,7 @@ class Run:
         n = len(self._frames)
         detections = workspace / "dcpose_estimates_h36m" / subject / f"result_{video}.json"
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
-        header, pictures = decode(video_file, used_frames(FIRST, STEP, n))
+        header, pictures = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
         self._metro, self._keypoints = assemble_estimates(
             read_metro(estimates),
             read_dcpose(detections),

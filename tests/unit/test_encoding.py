@@ -11,9 +11,9 @@ COLOURS = [(213, 94, 0), (0, 114, 178), (255, 255, 255), (0, 0, 0), (130, 130, 1
 
 
 def write(path, times, pictures, fps=30000 / 1001):
-    with create_video(path, pictures[0].shape[1::-1], fps, title="walk") as video:
+    with create_video(path, pictures[0].shape[1::-1], fps, title="walk") as add:
         for picture, start, end in zip(pictures, times[:-1], times[1:], strict=True):
-            video.add(picture, start, end)
+            add(picture, start, end)
     return path
 
 

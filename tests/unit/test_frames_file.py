@@ -10,7 +10,7 @@ from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.video.decoding import jpeg_round_trip
-from flowpose.video.frame_extraction import extract_frames, used_frames
+from flowpose.video.frame_extraction import extract_frames
 from flowpose.video.frames_file import FollowingView, VideoInfo, View, open_frames, read_header
 
 WIDTH, HEIGHT, N_FRAMES, FPS = 64, 48, 14, 50
@@ -139,7 +139,7 @@ def test_frames_that_shrink_average_all_pixels(pictures):
 )
 def test_frames_used_are_every_nth_in_rgb(extract, pictures, first, step, count, index):
     frames, header = extract(first=first, step=step, count=count)
-    assert header.index.tolist() == index == list(used_frames(first, step, count, N_FRAMES))
+    assert header.index.tolist() == index
     np.testing.assert_array_equal(frames, pictures[index])
 
 

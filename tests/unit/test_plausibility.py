@@ -158,7 +158,7 @@ def test_somebody_else_is_noticed_and_the_parts_named_have_one_person(body, fps,
     parts = []
     for part in text.partition("longest parts: ")[2].split("; or "):
         keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", part)}
-        rest = {"first": 0, "step": 1, "count": None, "rate": None, "start": None, "end": None}
+        rest = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
         parts.append(frames_by_time(used.time, **rest | keys))
     n = len(picture)
     assert sorted(parts, key=min) == [range(first), range(first, second), range(second, n)]

@@ -6,6 +6,7 @@ from functools import partial
 import numpy as np
 import pytest
 import torch
+from far_poses import whole_image
 from golden_check import energy_terms
 from torch.nn.functional import smooth_l1_loss
 
@@ -146,7 +147,7 @@ def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, mov
 
 def standing_still(body, shift=(0, 0)):
     """A pose that does not move, and is detected `shift` px from where it is."""
-    camera = WeakCamera(np.tile([0.5, 0.01, 0.0], (T, 1)), Crop.whole_image(T, WIDTH, HEIGHT))
+    camera = WeakCamera(np.tile([0.5, 0.01, 0.0], (T, 1)), whole_image(T, WIDTH, HEIGHT))
     joints = np.tile(body, (T, 1, 1))
     pixels = camera.project(joints)
     pose = Pose(joints, np.zeros((T, 3)), pixels, weak_camera=camera)

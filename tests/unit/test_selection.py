@@ -5,7 +5,7 @@ import pytest
 
 from flowpose.video.frame_extraction import frames_by_time
 
-ALL = {"first": 0, "step": 1, "count": None, "rate": None, "start": None, "end": None}
+ALL = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
 # 30 frames a second for 3 s, then 10 for 2 s.
 SLOWING = np.concatenate([np.arange(90) / 30, 3 + np.arange(20) / 10])
 
@@ -22,9 +22,8 @@ def test_frames_from_a_time_on_and_before_another_are_used():
     assert used(start=9) == used(start=2, end=1) == []
 
 
-def test_first_step_and_count_are_of_the_part_that_is_used():
+def test_first_and_step_are_of_the_part_that_is_used():
     assert used(start=1, end=2, first=2, step=10) == [32, 42, 52]
-    assert used(start=1, step=7, count=3) == [30, 37, 44]
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ from flowpose.pose.pose_file import (
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth, read_truth, write_truth
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.storage.stage_files import text
+from flowpose.storage.stage_files import add_stream, create, opened, read, text, write_frame
 
 
 @pytest.fixture
@@ -129,3 +129,32 @@ def test_truth_comes_back_as_it_was_with_masks_of_what_is_known(tmp_path, proven
     with h5py.File(tmp_path / "truth.h5") as h5:
         assert np.argwhere(~h5["valid_joints_3d"][()]).tolist() == [[1, 2]]
         assert np.argwhere(~h5["valid_joints_2d"][()]).tolist() == [[3, 0]]
+
+
+@pytest.mark.parametrize("dtype", ["uint8", "int16", "float32"])
+@pytest.mark.parametrize("length", [None, 4])
+def test_frames_that_are_written_directly_can_be_read(tmp_path, provenance, rng, dtype, length):
+    """They are of another type, not contiguous, and not in order."""
+    path, values = tmp_path / "frames.h5", rng.uniform(0, 255, (3, 7, 5, 4)).T
+    with create(path, provenance) as h5:
+        frames = add_stream(h5, "frames", (length, 5, 7, 3), dtype, axes="frame row column rgb")
+        for t in (0, 3, 1, 2):
+            write_frame(frames, t, values[t])
+        with pytest.raises(ValueError, match=r"shape \(3, 7, 5\), expected \(5, 7, 3\)"):
+            write_frame(frames, 0, values[0].T)
+    for library in (h5py, pyfive):
+        with library.File(str(path)) as h5:
+            np.testing.assert_array_equal(h5["frames"][:], values.astype(dtype), strict=True)
+
+
+def test_frames_that_are_written_directly_have_a_checksum(tmp_path, provenance):
+    path = tmp_path / "frames.h5"
+    with create(path, provenance) as h5:
+        frames = add_stream(h5, "frames", (None, 9), "uint8", axes="frame column")
+        write_frame(frames, 0, np.arange(9))
+        chunk = frames.id.get_chunk_info(0)
+    content = bytearray(path.read_bytes())
+    content[chunk.byte_offset + chunk.size - 1] ^= 1
+    path.write_bytes(content)
+    with opened(path) as h5, pytest.raises(InputError, match=r"frames\.h5: damaged"):
+        read(h5, "frames")

@@ -54,7 +54,7 @@ def find_people(
     Args:
         video: a file, or a folder of images.
         crop: x, y, width, height of the part that is used, video px; None: the whole image.
-        frames: which frames are used (`frames_by_time`), without `count`.
+        frames: which frames are used (`frames_by_time`).
         fps: see `open_video`.
         stronger: finds the joints of the people whom MediaPipe follows; None: MediaPipe does.
         images: gets the frames that are used.
@@ -65,7 +65,7 @@ def find_people(
             or nobody is in them.
     """
     times = frame_times(video, fps=fps)
-    used = frames_by_time(times, count=None, **frames)
+    used = frames_by_time(times, **frames)
     check_used(video, len(times), len(used), used)
     searched = _searched(used, times)
     rate, scale = _rate(times[searched]), 0.5

@@ -112,7 +112,7 @@ def write_comparison(
         open_flows(flows[0]) as before,
         open_flows(flows[-1]) as after,
         open_video(video, threads, fps) as source,
-        create_video(path, canvas.size, info.fps / slower, title=title, threads=threads) as out,
+        create_video(path, canvas.size, info.fps / slower, title=title, threads=threads) as add,
     ):
         sizes = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
         check(source.size == info.size, video, sizes, remedy)
@@ -128,7 +128,7 @@ def write_comparison(
             canvas.write(canvas.head, f"{title}: {time[n]:.2f} s, frame {frame}")
             canvas.show_frame(image, scene, places[n])
             canvas.show_space(between(scene.joints_3d, places[n]), radius, time[n] - time[0])
-            out.add(canvas.pixels, played[n], played[n + 1])
+            add(canvas.pixels, played[n], played[n + 1])
         check(n + 1 == len(frames), video, f"it ends before frame {frames[-1]}", remedy)
 
 

@@ -17,9 +17,10 @@ from flowpose.flow.true_flow_file import TrueField, open_true_flow
 from flowpose.pose.pose_file import read_pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth
+from flowpose.runtime.streams import Stream
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
-from flowpose.video.frames_file import FrameReader, open_frames, read_header
+from flowpose.video.frames_file import open_frames, read_header
 
 # The longer sides that small frames can have, px, and the size that all together should have.
 _SIDES, _MAX_BYTES = (640, 480, 400, 320, 240, 200, 160), 20_000_000
@@ -139,7 +140,7 @@ def encoded(frame: UInt8[np.ndarray, "H W 3"], side: int) -> bytes:
     return cv2.imencode(".jpg", frame[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 70])[1].tobytes()
 
 
-def fitting_side(frames: FrameReader | Sequence[np.ndarray], max_bytes: int = _MAX_BYTES) -> int:
+def fitting_side(frames: Stream[np.ndarray], max_bytes: int = _MAX_BYTES) -> int:
     """The largest side with which all JPEGs are small enough, judged by eight; or the smallest."""
     tried = [frames[int(t)] for t in np.linspace(0, len(frames) - 1, 8)]
     for side in _SIDES:

@@ -74,12 +74,12 @@ def write_overlay(
         open_video(video, threads, fps) as source,
         create_video(
             path, (width, height), len(frames) / shown[-1], title=title, threads=threads
-        ) as out,
+        ) as add,
     ):
         check(source.size == info.size, video, f"{source.size} px, expected {info.size}", remedy)
         pictures = islice(source.pictures(frames, (width, height)), len(frames))
         for t, (_, picture) in enumerate(progress(pictures)):
-            out.add(_with_skeleton(picture, joints[t], seen[t]), shown[t], shown[t + 1])
+            add(_with_skeleton(picture, joints[t], seen[t]), shown[t], shown[t + 1])
         check(t + 1 == len(frames), video, f"it ends before frame {frames[-1]}", remedy)
 
 

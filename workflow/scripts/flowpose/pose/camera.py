@@ -87,14 +87,6 @@ def place(
 
     Returns:
         NaN in frames in which too few joints are known, or none is in front of the camera.
-
-    Example:
-        >>> camera = Camera(np.full((1, 2), 800.0), np.full((1, 2), 320.0))
-        >>> joints = np.random.default_rng(0).normal(size=(1, 14, 3))
-        >>> origin = np.array([[1, 0.5, 6]])
-        >>> pixels = camera.project(joints + origin)
-        >>> place(joints, pixels, np.ones((1, 14)), camera).round(6).tolist()
-        [[1.0, 0.5, 6.0]]
     """
     rays = camera.rays(pixels)
     known = np.isfinite(rays).all(-1) & np.isfinite(joints).all(-1)

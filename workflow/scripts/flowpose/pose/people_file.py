@@ -21,11 +21,9 @@ class Landmarks:
     """The landmarks of one person in all F frames of a video.
 
     Attributes:
-        joints_2d: (F, J, 2) video px, pixel centres at whole numbers; NaN where nothing was seen.
-        joints_3d: (F, J, 3) m, x right, y down, z forward, any origin; NaN in frames without a
-            person.
-        confidence: (F, J) 0 to 1; 0 where nothing was seen.
-        skeleton: the J joints.
+        joints_2d: video px, pixel centres at whole numbers; NaN where nothing was seen.
+        joints_3d: m, x right, y down, z forward, any origin; NaN in frames without a person.
+        confidence: 0 to 1; 0 where nothing was seen.
         image_size: width and height of the video, px; None: not known.
         from_mediapipe: whether MediaPipe has estimated them.
     """
@@ -93,10 +91,9 @@ class People:
         frames: number of the frame in the video, ascending.
         numbers: which person it is, from 1. People who are larger in the image, or visible for
             longer, have smaller numbers. People who leave and return get a new number.
-        joints_2d: (n, J, 2) video px, pixel centres at whole numbers.
-        joints_3d: (n, J, 3) m, from the middle of the hips; x right, y down, z forward.
-        confidence: (n, J) 0 to 1; 0 where somebody else is in front.
-        skeleton: the J joints.
+        joints_2d: video px, pixel centres at whole numbers.
+        joints_3d: m, from the middle of the hips; x right, y down, z forward.
+        confidence: 0 to 1; 0 where somebody else is in front.
         times: when each frame of the video is shown, s.
         image_size: width and height of the video, px.
         estimator: its name, version and licence.
@@ -152,11 +149,7 @@ def write_people(path: Path | str, people: People, provenance: Provenance) -> No
 
 
 def read_people(path: Path | str) -> People:
-    """Read people.h5.
-
-    Raises:
-        InputError: it is missing, damaged, or has another format.
-    """
+    """Read people.h5; raises an InputError if it is missing, damaged, or has another format."""
     with stage_files.opened(path) as h5:
         joints_2d = stage_files.read(h5, "joints_2d", (None, None, 2))
         n, n_joints, _ = joints_2d.shape

@@ -1,11 +1,10 @@
 """Selecting estimates of the frames that are used and of one person, however files number them."""
 
 import logging
-from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Float, Int
 
 from flowpose.errors import check
 from flowpose.pose.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_pixels, in_video
@@ -35,12 +34,10 @@ def check_video(estimates: Estimates, header: FramesHeader) -> None:
     size, used = estimates.image_size, len(header.index)
     last = int(estimates.frames.max(initial=-1)) + 1
     n = last if estimates.n_frames is None else estimates.n_frames
-    check(
-        size in (None, header.video.size),
-        estimates.source,
-        f"estimates of a video of {_by(size)}, but this one has {_by(header.video.size)}",
-        "are they of another video?",
-    )
+    if size is not None:
+        sizes = "{} x {} px, but this one has {} x {} px".format(*size, *header.video.size)
+        problem = f"estimates of a video of {sizes}"
+        check(size == header.video.size, estimates.source, problem, "are they of another video?")
     if estimates.numbering == "used":
         # Files with only the frames in which somebody was found may end early.
         fewest = 0 if estimates.n_frames is None else used - FRAMES_OFF
@@ -88,16 +85,14 @@ def joints_in_used_frames(
     n = len(header.index)
     increasing = bool((np.diff(joints.frames) > 0).all())
     check(increasing, joints.source, "the numbers of the frames do not increase")
-    places = np.array(_places(joints.frames, joints, header), int)
+    places = _places(joints.frames, joints, header)
     rows = np.flatnonzero(places >= 0)
     there = places[rows]
     points = convert(joints.points[rows], joints.skeleton, METRO_14)
-    if np.isnan(points[:, METRO_14.index["head"]]).all():
+    head, neck = (points[:, METRO_14.index[joint]] for joint in ("head", "neck"))
+    if np.isnan(head).all():
         _log.warning("%s: no head, it is placed above the neck", joints.source)
-        neck = points[:, METRO_14.index["neck"]]
-        points[:, METRO_14.index["head"]] = neck + HEAD_ABOVE_NECK * (
-            neck - points[:, HIPS].mean(1)
-        )
+        head[:] = neck + HEAD_ABOVE_NECK * (neck - points[:, HIPS].mean(1))
     found = np.isfinite(points).all(-1)
     # Joints that are missing in all frames are reported below.
     known = there[found[:, found.any(0)].all(1)].tolist()
@@ -140,41 +135,33 @@ def detections_of_one_person(
     points = convert(detections.points, detections.skeleton, skeleton)
     confidence = np.where(detections.found, detections.confidence, 0)
     confidence = convert_confidence(confidence, detections.skeleton, skeleton)
-    found = confidence > 0
-    n = len(header.index)
-    people: list[list[int]] = [[] for _ in range(n)]
+    found, n = confidence > 0, len(header.index)
     # The joints that the pose has, too.
-    body = points[:, : len(METRO_14)], found[:, : len(METRO_14)]
-    frames = _from_zero(detections, n, *body, near)
-    for row, place in enumerate(_places(frames, detections, header)):
-        if place >= 0 and found[row].any():
-            people[place].append(row)
-    seen = [place for place, rows in enumerate(people) if rows]
+    body = np.where(found[..., None], points, np.nan)[:, : len(METRO_14)]
+    places = _places(_from_zero(detections, n, body, near), detections, header)
+    rows = np.flatnonzero((places >= 0) & found.any(1))
+    if near is not None:
+        rows = rows[np.argsort(_distances(body[rows], near[places[rows]]), kind="stable")]
+    seen, nearest, n_people = np.unique(places[rows], return_index=True, return_counts=True)
     _check_part(detections, len(seen), n)
-    crowded = [int(header.index[place]) for place, rows in enumerate(people) if len(rows) > 1]
+    crowded = header.index[seen[n_people > 1]].tolist()
     check(
         near is not None or not crowded,
         detections.source,
         f"several people in frames {crowded[:3]}, and the pose does not show whose it is",
         "give detections of one person, or a pose estimate with a camera",
     )
-    rows = [
-        rows[0] if near is None else min(rows, key=_distance_from(near[place], *body))
-        for place, rows in enumerate(people)
-        if rows
-    ]
     joints_2d = np.full((n, len(skeleton), 2), np.nan, points.dtype)
-    joints_2d[seen] = points[rows]
+    joints_2d[seen] = points[rows[nearest]]
     sure = np.zeros((n, len(skeleton)), confidence.dtype)
-    sure[seen] = confidence[rows]
+    sure[seen] = confidence[rows[nearest]]
     return header.view.to_frame(joints_2d), sure
 
 
 def _from_zero(
     detections: Detections,
     n_used: int,
-    points: Float[np.ndarray, "n J 2"],
-    found: Bool[np.ndarray, "n J"],
+    points: Float[np.ndarray, "n 14 2"],
     near: Float[np.ndarray, "T 14 2"] | None,
 ) -> Int[np.ndarray, "n"]:
     """The numbers of the detections' frames from 0, as some detectors count from 1.
@@ -188,9 +175,9 @@ def _from_zero(
         return frames - 1 if frames.max() == n_used else frames
 
     def distance(frames: Int[np.ndarray, "n"]) -> float:
-        there = (frames < n_used) & found.any(1)
+        there = frames < n_used
         off = np.linalg.norm(points[there] - near[frames[there]], axis=-1)
-        return float(np.median(off[found[there]])) if there.any() else np.inf
+        return float(np.nanmedian(off)) if np.isfinite(off).any() else np.inf
 
     from_zero, from_one = distance(frames), distance(frames - 1)
     _log.info(
@@ -200,19 +187,12 @@ def _from_zero(
     return frames - 1 if from_one < from_zero else frames
 
 
-def _distance_from(
-    near: Float[np.ndarray, "14 2"],
-    points: Float[np.ndarray, "n 14 2"],
-    found: Bool[np.ndarray, "n 14"],
-) -> Callable[[int], float]:
-    """The distance of a row from a pose, px; missing joints count as far away."""
-    far = FARTHEST * float(person_size(near))
-
-    def distance(row: int) -> float:
-        distances = np.nan_to_num(np.linalg.norm(points[row] - near, axis=-1), nan=far)
-        return float(np.where(found[row], np.minimum(distances, far), far).mean())
-
-    return distance
+def _distances(
+    points: Float[np.ndarray, "n 14 2"], poses: Float[np.ndarray, "n 14 2"]
+) -> Float[np.ndarray, "n"]:
+    """The mean distance of joints from those of a pose, px; missing joints count as far away."""
+    far = FARTHEST * person_size(poses)[:, None]
+    return np.fmin(np.linalg.norm(points - poses, axis=-1), far).mean(1)
 
 
 def person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]:
@@ -221,13 +201,12 @@ def person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]
     return np.asarray(np.linalg.norm(extent, axis=-1))
 
 
-def _places(frames: Int[np.ndarray, "n"], estimates: Estimates, header: FramesHeader) -> list[int]:
+def _places(
+    frames: Int[np.ndarray, "n"], estimates: Estimates, header: FramesHeader
+) -> Int[np.ndarray, "n"]:
     """The position of each row's frame among the frames that are used; -1: not used."""
-    n = len(header.index)
-    if estimates.numbering == "used":
-        return [frame if 0 <= frame < n else -1 for frame in frames.tolist()]
-    places = {frame: place for place, frame in enumerate(header.index.tolist())}
-    return [places.get(frame, -1) for frame in frames.tolist()]
+    used = header.index if estimates.numbering == "video" else np.arange(len(header.index))
+    return np.where(np.isin(frames, used), np.searchsorted(used, frames), -1)
 
 
 def _check_part(estimates: Estimates, n_known: int, n_used: int) -> None:
@@ -239,7 +218,3 @@ def _check_part(estimates: Estimates, n_known: int, n_used: int) -> None:
         "are they of another sequence, or of other frames of it? If not, use the part in which the "
         "person is seen: frames.start and frames.end",
     )
-
-
-def _by(size: tuple[int, int] | None) -> str:
-    return f"{size[0]} x {size[1]} px" if size else "unknown size"

@@ -27,13 +27,6 @@ class Crop:
     start: Float[np.ndarray, "T 2"]
     size: int = CROP_SIZE
 
-    @classmethod
-    def whole_image(cls, n_frames: int, width: int, height: int) -> "Crop":
-        """The crop whose longer side is the image's, the same for all frames."""
-        scale = CROP_SIZE / max(width, height)
-        middle = np.array([width / 2, height / 2]) * scale
-        return cls(np.full(n_frames, scale), np.tile(middle, (n_frames, 1)))
-
 
 @dataclass(frozen=True)
 class WeakCamera:

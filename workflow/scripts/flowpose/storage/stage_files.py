@@ -44,6 +44,12 @@ def opened(path: Path | str) -> Iterator[h5py.File]:
     with damage_named(path):
         h5 = read_hdf5(path)
     with h5:
+        # HDF5 checks the description of an item only when it is read, so read all of them now.
+        with damage_named(path):
+            names = ["/"]
+            h5.visit(names.append)
+            for name in names:
+                list(h5[name].attrs)
         yield h5
 
 

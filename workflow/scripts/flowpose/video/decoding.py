@@ -47,7 +47,7 @@ class Video:
     names: tuple[str, ...] = ()
 
     def __init__(
-        self, path: Path | str, container: InputContainer, threads: int, fps: float | None = None
+        self, path: Path | str, container: InputContainer, threads: int, fps: float | None
     ) -> None:
         check(bool(container.streams.video), path, "a file without a video")
         self._path, self._container, self._fps = path, container, fps
@@ -74,13 +74,9 @@ class Video:
     def pictures(
         self, used: Container[int], size: tuple[int, int] | None = None
     ) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
-        """Decode the whole video, to notice if it is truncated.
+        """Index and RGB of the frames in `used`, scaled to a width and height if they are given.
 
-        Args:
-            size: scale the frames to this width and height, px, in a fast way.
-
-        Returns:
-            Index and RGB of the frames in `used`.
+        This decodes the whole video, to notice if it is truncated.
 
         Raises:
             InputError: the video is truncated or damaged, the size of its frames changes, or its
@@ -97,14 +93,9 @@ class Video:
             self._times.append(time)
             self._duration = frame.duration
             if index in used:
-                width, height = _turned((frame.width, frame.height), frame)
-                check(
-                    (width, height) == self.size,
-                    self._path,
-                    f"frame {index} is {width} x {height} px, the first {self.size[0]} x "
-                    f"{self.size[1]}",
-                    "cut the video where its size changes",
-                )
+                own = _turned((frame.width, frame.height), frame)
+                sizes = "frame {} is {} x {} px, the first {} x {}".format(index, *own, *self.size)
+                check(own == self.size, self._path, sizes, "cut the video where its size changes")
                 damaged += [index] if frame.is_corrupt else []
                 yield index, _upright(frame, size)
         if damaged:
@@ -204,23 +195,15 @@ class Video:
         lost = sum(self._times[0] < time < self._times[-1] for time in self._lost)
         check(not lost, self._path, f"{lost} frames cannot be decoded", remedy)
         promised = self._stream.frames - self._discarded
-        check(
-            n >= promised - _SLACK or self._lacks_only_skipped(),
-            self._path,
-            f"expected {promised} frames, only {n} can be decoded",
-            remedy,
-        )
+        problem = f"expected {promised} frames, only {n} can be decoded"
+        check(n >= promised - _SLACK or self._lacks_only_skipped(), self._path, problem, remedy)
         # Matroska and WebM have a duration, but no number of frames.
         end = self._promised_end()
         if not self._stream.frames and end is not None and n > 1:
             last = (self._times[-1] + self._duration) * self._unit
             longest = int(np.diff(self._times).max()) * self._unit
-            check(
-                last >= end - (_SLACK + 1) * longest,
-                self._path,
-                f"expected {float(end):.3f} s, only {float(last):.3f} s can be decoded",
-                remedy,
-            )
+            problem = f"expected {float(end):.3f} s, only {float(last):.3f} s can be decoded"
+            check(last >= end - (_SLACK + 1) * longest, self._path, problem, remedy)
 
     def _lacks_only_skipped(self) -> bool:
         """Whether a video is complete, although its container counts more frames than were decoded.

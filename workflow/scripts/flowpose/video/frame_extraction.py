@@ -60,70 +60,64 @@ def extract_frames(
 ) -> None:
     """Decode, crop and scale the frames that are used, and write frames.h5.
 
-    `frames_by_time` explains the arguments from `first` to `end`.
+    `frames_by_time` explains `first`, `step`, `rate`, `start` and `end`.
 
     Args:
         video: a file, or a folder of images.
+        count: maximum number of frames; None: no limit.
         part: use only these frames of the video; None: no limit.
         crop: x, y, width, height in video px, or a function that finds them; None: no crop.
         width: scale frames to this width, px; None: see `max_side`.
         max_side: scale frames down to this length of the longer side, px, if there is no `width`.
         fps: see `open_video`.
         jpeg: re-compress the frames of a file, as the reference does (docs/reference.md, B8).
-        images: images.h5 with the frames that are used; None: the video is decoded.
+        images: images.h5. If it has all frames that are used, the video is not decoded.
 
     Raises:
         InputError: the video is missing, truncated, too short or smaller than the crop.
     """
-    used = used_frames(first, step or 1, count)
-    if callable(crop) or any(value is not None for value in (rate, start, end, part)):
+    used = range(first, sys.maxsize, step or 1)[:count]
+    if images or callable(crop) or any(value is not None for value in (rate, start, end, part)):
         times = read_header(images).time if images else frame_times(video, provenance.threads, fps)
-        span = {"rate": rate, "start": start, "end": end}
-        used = frames_by_time(times, first=first, step=step, count=None, **span)
+        used = frames_by_time(times, first=first, step=step, rate=rate, start=start, end=end)
         if part is not None:
             used = used[bisect_left(used, part.start) : bisect_left(used, part.stop)]
         used = used[:count]
         check_used(video, len(times), len(used), used)
+    if images:
+        with open_images(images) as copies:
+            images = images if np.isin(used, copies.index).all() else None
     with (
         stage_files.create(path, provenance) as h5,
         open_images(images) if images else open_video(video, provenance.threads, fps) as source,
     ):
-        found = (
-            crop(used, times, source.size, source.aspect, source.names) if callable(crop) else crop
-        )
-        view = (
-            found
-            if isinstance(found, FollowingView)
-            else View.of(source.size, found, width, max_side, source.aspect)
-        )
-        check_view(video, source.size, view.at(0))
-        if source.aspect != 1:
+        size, aspect = source.size, source.aspect
+        box = crop(used, times, size, aspect, source.names) if callable(crop) else crop
+        if isinstance(box, FollowingView):
+            view: View | FollowingView = box
+        else:
+            view = View.of(size, box, width, max_side, aspect)
+        check_view(video, size, view.at(0))
+        if aspect != 1:
             _log.info(
                 "%s: px are shown %.4g times as wide as high; frames (%d x %d) have square px",
-                *(video, source.aspect, *view.size),
+                *(video, aspect, *view.size),
             )
         shape = (None, *view.size[::-1], 3)
         frames = stage_files.add_stream(h5, "frames", shape, "uint8", axes="frame row column rgb")
         index: list[int] = []
         for n, picture in progress(source.pictures(used)):
             own = view.at(len(index))
-            frame = own.cut_copy(picture, source.size) if images else own.cut(picture)
+            frame = own.cut_copy(picture, size) if images else own.cut(picture)
             frame = jpeg_round_trip(frame) if jpeg and not source.names else frame
             stage_files.write_frame(frames, len(index), frame)
             index.append(n)
-        info = source.info
-        check_used(video, info.n_frames, len(index), used)
+        check_used(video, source.info.n_frames, len(index), used)
         if isinstance(view, FollowingView):
             view = FollowingView(view.crops[: len(index)], view.size)
-        header = FramesHeader(np.array(index), source.times[index], info, view)
+        header = FramesHeader(np.array(index), source.times[index], source.info, view)
         add_header(h5, header)
         h5.attrs["fps"] = round(header.fps, 9)
-
-
-def used_frames(first: int, step: int, count: int | None, n_frames: int = sys.maxsize) -> range:
-    """Indices of the frames that are used: every `step`-th from `first`, at most `count`."""
-    frames = range(first, n_frames, step)
-    return frames if count is None else frames[:count]
 
 
 def frames_by_time(
@@ -131,7 +125,6 @@ def frames_by_time(
     *,
     first: int,
     step: int | None,
-    count: int | None,
     rate: float | None,
     start: float | None,
     end: float | None,
@@ -142,7 +135,6 @@ def frames_by_time(
         times: time of each frame, s, ascending.
         first: index of the first frame used, counted from `start`.
         step: use every `step`-th frame, if `rate` is None.
-        count: maximum number of frames; None: no limit.
         rate: approximate number of frames used per second: the step is the frame rate between
             `start` and `end` over `rate`, rounded, or less if too few frames would be left.
         start: time of the first frame that may be used, s; None: no limit.
@@ -157,7 +149,7 @@ def frames_by_time(
         step = max(1, round(found / rate))
         # Rather more than too few: of 15 frames a second, 10 are not 7.5.
         step -= step > 1 and found / step < _LEAST_PART * rate
-    return used_frames(begin + first, step or 1, count, stop)
+    return range(begin + first, stop, step or 1)
 
 
 def check_used(video: Path | str, n_frames: int, n_used: int, used: range) -> None:

@@ -64,9 +64,6 @@ class View:
         Without a width, crops with a longer side than `max_side` are scaled down to that. Frames
         have square px: a video with another pixel aspect ratio is stretched along the shorter side
         of its px. Sides are rounded to whole px, so both scales may differ slightly.
-
-        Args:
-            video_size: width and height, px.
         """
         crop = crop or (0, 0, *video_size)
         shown = (crop[2] * max(1, aspect), crop[3] * max(1, 1 / aspect))
@@ -178,8 +175,6 @@ class FramesHeader:
     Attributes:
         index: number of each frame in the video, from 0.
         time: time of each frame, s after the first of the video.
-        video: properties of the video.
-        view: crop and scale of the frames.
     """
 
     index: Int[np.ndarray, "T"]
@@ -232,26 +227,20 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
 def read_header(path: Path | str) -> FramesHeader:
     """The header of frames.h5, or of another file that has one (pose_0.h5)."""
     with stage_files.opened(path) as h5:
-        width, height = (int(side) for side in h5.attrs["video_size_px"])
+        size = tuple(h5.attrs["video_size_px"].tolist())
         fps, n, aspect = (h5.attrs[f"video_{name}"] for name in ("fps", "frames", "px_aspect"))
-        names = stage_files.read(h5, "pictures") if "pictures" in h5 else np.array([], bytes)
-        pictures = tuple(np.char.decode(names, "utf-8").tolist())
+        names = stage_files.read(h5, "pictures") if "pictures" in h5 else ()
+        pictures = tuple(name.decode() for name in names)
         focal = stage_files.text(h5, "focal_length") if "focal_length" in h5.attrs else None
-        return FramesHeader(
-            stage_files.read(h5, "index"),
-            stage_files.read(h5, "time"),
-            VideoInfo((width, height), float(fps), int(n), float(aspect), pictures, focal),
-            _read_view(h5),
-        )
+        video = VideoInfo(size, float(fps), int(n), float(aspect), pictures, focal)
+        index, time = stage_files.read(h5, "index"), stage_files.read(h5, "time")
+        return FramesHeader(index, time, video, _read_view(h5))
 
 
 def _read_view(h5: h5py.File) -> View | FollowingView:
     if "crop_px" in h5:
-        width, height = (int(side) for side in h5.attrs["size_px"])
-        return FollowingView(stage_files.read(h5, "crop_px"), (width, height))
-    x, y, width, height = (int(value) for value in h5.attrs["crop_px"])
-    scale_x, scale_y = (float(value) for value in h5.attrs["scale"])
-    return View((x, y, width, height), (scale_x, scale_y))
+        return FollowingView(stage_files.read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
+    return View(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))
 
 
 @contextmanager

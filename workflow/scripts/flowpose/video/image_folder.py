@@ -5,7 +5,7 @@ from collections.abc import Container, Iterator
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import Float, UInt8
+from jaxtyping import UInt8
 from PIL import ExifTags, Image, ImageOps
 
 from flowpose.errors import InputError, check
@@ -19,17 +19,12 @@ PICTURES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 class ImageFolder:
     """A folder with an image for each frame, in the order of the numbers in their names.
 
-    Attributes:
-        size: width and height of the images, px, after the rotation that their files specify.
-        aspect: pixel aspect ratio, always 1.
-        names: file names without suffix.
-        focal_length: such as "26 mm", if the first image says it.
+    It has the attributes of a `Video`. Its `names` are those of the files, without suffix.
     """
 
     aspect = 1.0
 
     def __init__(self, folder: Path | str, fps: float) -> None:
-        self._folder, self._fps = folder, fps
         files = [path for path in Path(folder).iterdir() if not path.name.startswith(".")]
         self._files = sorted((path for path in files if is_picture(path)), key=by_number)
         check(bool(self._files), folder, f"a folder without images ({', '.join(PICTURES)})")
@@ -38,6 +33,8 @@ class ImageFolder:
         with Image.open(self._files[0]) as first:
             film_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH)
         self.focal_length = f"{film_mm} mm" if film_mm else None
+        self.times = np.arange(len(self.names)) / fps
+        self.info = VideoInfo(self.size, fps, len(self.names), 1.0, self.names, self.focal_length)
 
     def pictures(
         self, used: Container[int], size: tuple[int, int] | None = None
@@ -58,20 +55,7 @@ class ImageFolder:
                 f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}",
                 "all images of a folder must be of one size",
             )
-            yield (
-                index,
-                picture if size is None else np.array(Image.fromarray(picture).resize(size)),
-            )
-
-    @property
-    def times(self) -> Float[np.ndarray, "F"]:
-        """When each image is shown, s after the first."""
-        return np.arange(len(self._files)) / self._fps
-
-    @property
-    def info(self) -> VideoInfo:
-        """The properties of the images as a video."""
-        return VideoInfo(self.size, self._fps, len(self.names), 1.0, self.names, self.focal_length)
+            yield index, np.array(Image.fromarray(picture).resize(size)) if size else picture
 
 
 def is_picture(path: Path) -> bool:
