@@ -1,5 +1,7 @@
 """Following people in pictures, with networks that take bright spots for people."""
 
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 from fake_mediapipe import FakeMediaPipe
@@ -63,6 +65,20 @@ def test_who_is_away_for_a_moment_is_the_same_and_who_stays_away_is_not(follow):
 def test_another_scene_has_other_people(follow):
     seen = follow([[(300, 240, NEAR)]] * 20, background=lambda n: 90 * (n >= 10))
     assert [list(people) for people in seen] == [[0]] * 10 + [[1]] * 10
+
+
+def test_only_parts_in_which_something_new_moves_are_searched_again():
+    networks = FakeMediaPipe()
+    networks.people = Mock(wraps=networks.people)
+    followers, searches = Followers(networks, rate=30), {}
+    for n in range(41):
+        picture = np.zeros((*SIZE, 3), np.uint8)
+        picture[232:248, 192 + n : 208 + n] = NEAR
+        picture[60:80, 560:580] = FAR * (n >= 25)
+        networks.people.reset_mock()
+        assert len(followers(picture)) == 1 + (n >= 30)
+        searches[n] = sum(len(call.args[0]) == 224 for call in networks.people.call_args_list)
+    assert {n: count for n, count in searches.items() if count} == {0: 7, 30: 1}
 
 
 def test_beside_the_image_the_network_sees_the_colours_of_its_border():

@@ -1,6 +1,7 @@
 """Finding people in a video, with networks that take bright spots for people."""
 
 from fractions import Fraction
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -47,7 +48,7 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     assert people.image_size == SIZE and people.times[-1] == pytest.approx(2.9)
     assert people.estimator == NETWORKS.name
     assert people.estimator in caplog.text
-    assert "person 2 is seen in 21 of the 21 frames searched from 9 to 29" in caplog.text
+    assert "person 2 is seen in 21 of the 21 frames from 9 to 29" in caplog.text
 
 
 def test_what_is_seen_for_a_moment_is_nobody(video):
@@ -81,8 +82,8 @@ def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), WALK, atol=1)
 
 
-@pytest.mark.parametrize(("rate", "searched"), [(10, range(3, 22, 3)), (30, range(3, 26, 2))])
-def test_frames_are_searched_that_are_used_and_more_if_they_are_few(video, caplog, rate, searched):
+@pytest.mark.parametrize(("rate", "searched"), [(10, range(3, 22, 6)), (30, range(3, 26, 2))])
+def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
     caplog.set_level("INFO")
     frames = {**ALL, "step": None, "rate": rate, "start": 0.05, "end": 0.44}
     people = find_people(video(WALK, fps=60), NETWORKS, crop=None, frames=frames)
@@ -91,7 +92,22 @@ def test_frames_are_searched_that_are_used_and_more_if_they_are_few(video, caplo
         people.joints_2d[:, 23:25].mean(1), np.take(WALK, searched, 0), atol=1
     )
     n, last = len(searched), searched[-1]
-    assert f"person 1 is seen in {n} of the {n} frames searched from 3 to {last}" in caplog.text
+    assert f"person 1 is seen in {n} of the {n} frames from 3 to {last}" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("px_per_frame", "rate", "n_searched"), [(3, 10, 28), (0, 10, 11), (0, 5, 10)]
+)
+def test_frames_in_between_are_searched_while_somebody_is_fast(
+    video, px_per_frame, rate, n_searched
+):
+    """The second frame shows the speed. Slow people are still searched ten times a second."""
+    networks = FakeMediaPipe()
+    networks.body_in_two_looks = Mock(wraps=networks.body_in_two_looks)
+    path = video([(100 + px_per_frame * n, 110) for n in range(30)], fps=30)
+    people = find_people(path, networks, crop=None, frames=ALL | {"rate": rate})
+    assert people.frames.tolist() == list(range(0, 30, 30 // rate))
+    assert networks.body_in_two_looks.call_count == n_searched
 
 
 def test_a_part_beyond_the_end_is_refused(video):

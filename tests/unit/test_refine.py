@@ -103,6 +103,14 @@ def test_the_height_scales_thighs_shins_and_trunk(body):
     assert scale_to_height(joints, 1.8) == pytest.approx(0.768 * 1.8 / 1.3)
 
 
+def test_limbs_that_shrink_for_a_while_get_their_length_back(body):
+    body[:, 2] = 0
+    body[[5, 4, 3, 9, 10, 11]] = body[[0, 1, 2, 8, 7, 6]] * [-1, 1, 1]
+    joints = np.tile(body, (5, 1, 1))
+    joints[:2, :6] *= 0.8
+    np.testing.assert_allclose(with_constant_lengths(joints), np.tile(body, (5, 1, 1)), atol=1e-12)
+
+
 def scaled(walk, factor, shift, size):
     """The same scene in other frames: px are multiplied, then moved."""
     camera = Camera(factor * walk.camera.focal, factor * walk.camera.centre + shift)

@@ -133,9 +133,9 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     # The man is nearer to the camera than the woman, so his feet are lower in the image.
     two = read_people(demo.folder / "results" / "demo" / "two" / "people.h5")
     man, woman = two.of(1), two.of(2)
-    # Of 100 frames at 60 Hz, every sixth is used, and every third is looked at.
-    assert set(two.frames) == set(range(0, 97, 3))
-    assert min(len(man.frames), len(woman.frames)) > 30
+    # Of 100 frames at 60 Hz, every sixth is used.
+    assert set(two.frames) == set(range(0, 97, 6))
+    assert min(len(man.frames), len(woman.frames)) > 15
     for end in (0, -1):
         man_feet, woman_feet = (who.joints_2d[end, 27:29, 1].max() for who in (man, woman))
         assert man_feet > woman_feet + 50

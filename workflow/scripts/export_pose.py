@@ -3,13 +3,21 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.exports import pose_bvh, pose_formats
+from flowpose.exports import pose_formats
 from flowpose.exports.exported_pose import read_exported_pose
+
+
+def write_bvh(*arguments) -> None:
+    """Write pose.bvh. The other formats should not wait for the import of SciPy."""
+    from flowpose.exports import pose_bvh
+
+    pose_bvh.write_bvh(*arguments)
+
 
 WRITERS = {
     "pose.npz": pose_formats.write_npz,
     "pose.csv": pose_formats.write_csv,
-    "pose.bvh": pose_bvh.write_bvh,
+    "pose.bvh": write_bvh,
     "pose.trc": pose_formats.write_trc,
     "pose.c3d": pose_formats.write_c3d,
     "pose.coco.json": pose_formats.write_coco,

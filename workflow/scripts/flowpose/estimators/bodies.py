@@ -49,6 +49,8 @@ _SMALLEST = 0.05
 _PATIENCE_S, _NEAR, _ALIKE = 1, 0.5, 1.4
 # A person's motion is a moving average with this time constant, s.
 _INERTIA_S = 0.15
+# A person is slow if their joints move by less than this on average, radii per second.
+_SLOW = 0.8
 # The mean difference of the colours of two scenes, 0 to 1.
 _CUT = 0.15
 # Width of painted limbs, and radius of painted heads, in radii of the person's circle.
@@ -117,20 +119,24 @@ class Person:
     Attributes:
         body: the body when it was last seen.
         motion: motion of the middle of the hips, px per frame.
-        unseen: number of frames since the person was last seen.
+        seen_at: the number of that frame.
+        slow: whether the person moved slowly then.
+        lost: whether the person was not found in the last frame that was searched.
         behind: whether somebody in front of them hid a part of the body.
         trial: the lengths of the bones in all frames so far, while the person is on trial.
     """
 
     body: Body
     motion: Float[np.ndarray, "2"]
-    unseen: int = 0
+    seen_at: int
+    slow: bool
+    lost: bool = False
     behind: bool = False
     trial: list[np.ndarray] = field(default_factory=list)
 
-    def expected(self) -> Body:
-        """The body in the next frame, if its motion stays the same."""
-        way = self.motion * (self.unseen + 1)
+    def expected(self, frame: int) -> Body:
+        """The body in a later frame, if its motion stays the same."""
+        way = self.motion * (frame - self.seen_at)
         body = self.body
         return replace(
             body,
@@ -155,11 +161,9 @@ class Followers:
         # For each part of the image: in which frame it was last searched, and its background then.
         self._searched: dict[tuple[int, int, int], tuple[int, np.ndarray]] = {}
         self._patience = _PATIENCE_S * rate
-        # The weight of the last step in the average of a person's motion.
-        self._news = 1 - np.exp(-1 / (_INERTIA_S * rate))
         self._people: dict[int, Person] = {}
         self._bodies: dict[int, Body] = {}
-        self._n_pictures = self._n_people = 0
+        self._n_pictures = self._n_people = self._next_search = 0
         self._thumbnail: Float[np.ndarray, "n"] | None = None
 
     def __call__(self, picture: UInt8[np.ndarray, "h w 3"]) -> dict[int, Body]:
@@ -167,21 +171,32 @@ class Followers:
         if self._is_cut(picture):
             self._people = {}
         self._bodies = {}
-        expected = {number: person.expected() for number, person in self._people.items()}
+        expected = {
+            number: person.expected(self._n_pictures) for number, person in self._people.items()
+        }
         for number, person in self._people.items():
-            if not person.unseen and not person.behind:
+            if not person.lost and not person.behind:
                 self._follow(number, expected, picture)
         for number in expected.keys() - self._bodies.keys():
             in_front = [seen for seen in self._bodies.values() if seen.overlaps(expected[number])]
             body = self._look(picture, expected[number].circle, in_front) if in_front else None
             if body and self._is_new(body) and body.overlaps(expected[number]):
                 self._bodies[number] = body
-        if not self._bodies or self._n_pictures % self._detect_every == 0:
+        if not self._bodies or self._n_pictures >= self._next_search:
+            self._next_search = self._n_pictures + self._detect_every
             for circle in self._new_circles(picture):
                 self._welcome(circle, expected, picture)
         self._remember()
         self._n_pictures += 1
         return self._bodies
+
+    def skip_if_slow(self) -> bool:
+        """Leave out the next frame, unless somebody could be lost. Returns whether it did."""
+        searched = min((of.seen_at for of in self._people.values()), default=self._n_pictures)
+        in_time = self._n_pictures + 1 - searched <= round(self._rate / _SLOW_HZ)
+        skips = in_time and all(of.slow and not of.lost for of in self._people.values())
+        self._n_pictures += skips
+        return skips
 
     def _is_cut(self, picture: UInt8[np.ndarray, "h w 3"]) -> bool:
         """Whether the scene has changed since the previous frame."""
@@ -235,23 +250,27 @@ class Followers:
         """Update the tracks for the next frame."""
         for number, body in self._bodies.items():
             before = self._people.get(number)
-            motion = np.zeros(2)
+            motion, slow = np.zeros(2), False
             if before:
-                step = (body.circle[0] - before.body.circle[0]) / (before.unseen + 1)
-                motion = before.motion + self._news * (step - before.motion)
+                frames = self._n_pictures - before.seen_at
+                step = (body.circle[0] - before.body.circle[0]) / frames
+                motion = step + np.exp(-frames / (_INERTIA_S * self._rate)) * (before.motion - step)
+                slow = body.distance(before.body) < _SLOW * body.radius * frames / self._rate
             others = [seen for other, seen in self._bodies.items() if other != number]
             behind = body.partly_hidden and any(map(body.overlaps, others))
-            person = self._people[number] = Person(body, motion, behind=behind)
+            person = self._people[number] = Person(
+                body, motion, self._n_pictures, slow, behind=behind
+            )
             if not before and behind:
                 person.trial = [body.bones]
             elif before and 0 < len(before.trial) < _TRIAL_S * self._rate:
                 person.trial = [*before.trial, body.bones]
         for number, person in list(self._people.items()):
-            person.unseen += number not in self._bodies
+            person.lost = number not in self._bodies
             failed = person.trial and (
-                person.unseen or change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
+                person.lost or change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
             )
-            if failed or person.unseen > self._patience:
+            if failed or self._n_pictures - person.seen_at > self._patience:
                 del self._people[number]
 
     def _look(

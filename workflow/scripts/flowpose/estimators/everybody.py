@@ -49,7 +49,8 @@ def find_people(
 ) -> People:
     """Find everybody in a video, and follow each.
 
-    This searches all frames that are used, and more if they are fewer than 18 per second.
+    This searches all frames that are used, and returns the people in them. While somebody moves
+    fast, it also searches frames in between, so that there are at least 18 per second.
 
     Args:
         video: a file, or a folder of images.
@@ -79,6 +80,8 @@ def find_people(
         check_view(video, source.size, view)
 
         def look(frame: tuple[int, np.ndarray]) -> tuple[int, np.ndarray, dict[int, Body]]:
+            if frame[0] not in used and followers.skip_if_slow():
+                return *frame, {}
             return *frame, _bodies(followers, stronger, view.cut(frame[1]))
 
         # The last frame may be damaged, and the decoder checks the video only at its end.
@@ -92,11 +95,11 @@ def find_people(
                 images.add(index, picture, scale)
     if images:
         images.finish(source.info, source.times)
-    found = _real_people(np.frombuffer(rows, row), source.times, searched, rate)
+    found = _real_people(np.frombuffer(rows, row), source.times, used, rate)
     check(
         len(found) > 0,
         video,
-        f"MediaPipe finds nobody in {len(searched)} frames, or only for a moment",
+        f"MediaPipe finds nobody in {len(used)} frames, or only for a moment",
         "is a person visible from head to hips, and large enough? If so, use your own estimates, "
         "see docs/own-estimates.md",
     )
@@ -141,15 +144,20 @@ def _rate(times: Float[np.ndarray, "n"]) -> float:
 
 
 def _real_people(
-    rows: np.ndarray, times: Float[np.ndarray, "F"], searched: range, rate: float
+    rows: np.ndarray, times: Float[np.ndarray, "F"], used: range, rate: float
 ) -> np.ndarray:
-    """The rows without false detections. People are numbered by size, which adds up over frames."""
-    shortest = min(_SHORTEST_S, _SHORTEST_PART * (len(searched) - 1) / rate)
+    """The rows of the frames that are used, without false detections.
+
+    People are numbered by their size, which adds up over frames.
+    """
+    shortest = min(_SHORTEST_S, _SHORTEST_PART * (used[-1] - used[0]) / _rate(times))
+    is_used = np.isin(rows["frame"], used)
     tracks = [np.flatnonzero(rows["number"] == number) for number in np.unique(rows["number"])]
     tracks = [
-        track
+        track[is_used[track]]
         for track in tracks
-        if np.ptp(times[rows["frame"][track]]) >= shortest
+        if is_used[track].any()
+        and np.ptp(times[rows["frame"][track]]) >= shortest
         and change_of(rows["bones"][track], rate) < MOST_CHANGE
     ]
     rows["number"] = 0
@@ -157,7 +165,7 @@ def _real_people(
         rows["number"][track] = number
         first, last = rows["frame"][track[[0, -1]]]
         _log.info(
-            "person %d is seen in %d of the %d frames searched from %d to %d",
-            *(number, len(track), (last - first) // searched.step + 1, first, last),
+            "person %d is seen in %d of the %d frames from %d to %d",
+            *(number, len(track), (last - first) // used.step + 1, first, last),
         )
     return rows[rows["number"] > 0]

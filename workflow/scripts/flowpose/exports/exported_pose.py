@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 from jaxtyping import Bool, Float
-from scipy.ndimage import median_filter
+from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.errors import check
 from flowpose.exports.ground import on_ground
@@ -71,10 +71,10 @@ class ExportedPose:
     @cached_property
     def seen(self) -> Bool[np.ndarray, "T J"]:
         """Which joints were seen. The others are guesses."""
-        frames = 2 * round(_AROUND_S * self.header.fps / 2) + 1
+        half = round(_AROUND_S * self.header.fps / 2)
         there = self.inside & self.estimated[:, None]
-        unsure = median_filter(there & (self.confidence < _SURE), (frames, 1))
-        return there & ~unsure
+        unsure = np.pad(there & (self.confidence < _SURE), ((half, half), (0, 0)), "symmetric")
+        return there & (sliding_window_view(unsure, 2 * half + 1, axis=0).sum(-1) <= half)
 
     def angles(self, placed: PlacedPose) -> dict[str, Float[np.ndarray, "T J"]]:
         """The `joint_angles` of `before` or `after`, degrees; NaN if they need a guessed joint."""

@@ -44,27 +44,19 @@ def write_npz(path: Path | str, pose: ExportedPose) -> None:
 
 def write_csv(path: Path | str, pose: ExportedPose) -> None:
     """Write pose.csv: a row for each frame and joint, with units in the column names."""
-    # Not at the top: this import is slow, and the other formats do not need it.
-    import pandas as pd
-
-    n_frames, n_joints = len(pose.header.index), len(pose.skeleton)
-    columns: dict[str, np.ndarray] = {
-        "frame": np.repeat(pose.header.index, n_joints),
-        "time_s": np.repeat(pose.header.time, n_joints),
-        "joint": np.tile(pose.skeleton.joints, n_frames),
-        "estimated": np.repeat(pose.estimated.astype(int), n_joints),
-        "confidence": pose.confidence.ravel(),
-        "seen": pose.seen.astype(int).ravel(),
-    }
+    columns = {"confidence": pose.confidence, "seen": pose.seen}
     for when, placed in (("before", pose.before), ("after", pose.after)):
-        for i, axis in enumerate("xyz"):
-            columns[f"{axis}_{when}_m"] = placed.joints_3d[..., i].ravel()
-        for i, axis in enumerate("xy"):
-            columns[f"{axis}_{when}_px"] = placed.joints_2d[..., i].ravel()
-        for name, angles in pose.angles(placed).items():
-            columns[f"{name}_{when}_deg"] = angles.ravel()
-    with replacing(path) as temporary:
-        pd.DataFrame(columns).to_csv(temporary, index=False, float_format="%.6f")
+        columns |= {f"{axis}_{when}_m": placed.joints_3d[..., i] for i, axis in enumerate("xyz")}
+        columns |= {f"{axis}_{when}_px": placed.joints_2d[..., i] for i, axis in enumerate("xy")}
+        columns |= {f"{name}_{when}_deg": of for name, of in pose.angles(placed).items()}
+    line = "%d,%.6f,%s,%d,%.6f,%d" + ",%.6f" * (len(columns) - 2) + "\n"
+    # Frame by frame, because an hour has two million rows.
+    with replacing(path) as temporary, temporary.open("w") as stream:
+        stream.write(",".join(["frame", "time_s", "joint", "estimated", *columns]) + "\n")
+        for t, frame in enumerate(zip(pose.header.index, pose.header.time, strict=True)):
+            rows = np.column_stack([values[t] for values in columns.values()]).tolist()
+            for joint, row in zip(pose.skeleton.joints, rows, strict=True):
+                stream.write((line % (*frame, joint, pose.estimated[t], *row)).replace("nan", ""))
 
 
 def write_trc(path: Path | str, pose: ExportedPose) -> None:

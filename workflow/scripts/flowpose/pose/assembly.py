@@ -4,8 +4,8 @@ import logging
 from dataclasses import replace
 
 import numpy as np
+import scipy
 from jaxtyping import Float
-from scipy.optimize import least_squares
 from scipy.spatial.transform import Rotation
 
 from flowpose.errors import check
@@ -89,13 +89,15 @@ def _from_3d(
     if picture is not None:
         seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
         sure = np.isfinite(seen).all(-1).astype(float)
-    if joints.camera is None:
+    # Estimators that see a crop always have the camera's axes.
+    if joints.camera is None and not joints.of_crop:
         turn = _turn_to_camera(points, seen, camera)
         if (angle := np.degrees(turn.magnitude())) >= _OTHER_AXES_DEG:
             _log.warning(
                 "%s: other axes than the camera's, turned by %.0f degrees", joints.source, angle
             )
             points = turn.apply(points.reshape(-1, 3)).reshape(points.shape)
+    if joints.camera is None:
         check_shape(points, seen, header, joints.source)
     origin = _placed(points, seen, sure, camera, header, f"{joints.source} and {detections.source}")
     # METRO's own projection is what the paper refines.
@@ -175,7 +177,7 @@ def _turn_to_camera(
     # The search starts from the best of all rotations that exchange or invert axes.
     start = min(Rotation.create_group("O"), key=lambda turn: float(np.abs(off(turn)).sum()))
     # The soft loss ignores single wrong frames. Its unit is the usual error of a joint.
-    found = least_squares(
+    found = scipy.optimize.least_squares(
         lambda vector: off(Rotation.from_rotvec(vector) * start),
         np.zeros(3),
         loss="soft_l1",

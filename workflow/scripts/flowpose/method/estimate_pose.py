@@ -1,0 +1,92 @@
+"""The first estimate of the pose in a video, for use without Snakemake."""
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+from zipfile import ZipFile
+
+import numpy as np
+import pooch
+from jaxtyping import UInt8
+from tqdm import tqdm
+
+from flowpose.download.sources import fetch
+from flowpose.errors import check
+from flowpose.estimators.everybody import find_people
+from flowpose.estimators.mediapipe_pose import MediaPipe
+from flowpose.pose.assembly import assemble_estimates
+from flowpose.pose.camera import Camera
+from flowpose.pose.person_crop import person_view
+from flowpose.pose.pose_file import Keypoints, Pose
+from flowpose.storage import stage_files
+from flowpose.storage.provenance import Provenance
+from flowpose.video.frame_extraction import extract_frames
+from flowpose.video.frames_file import FramesHeader, open_frames, read_header
+from flowpose.video.images_file import ImageWriter
+
+# The networks and the size of the frames (px) are those that the workflow uses for own videos.
+_PACKAGE = "mediapipe==0.10.21"
+_SHA256 = "956eb1ebc275c629e61b085b2cab89c3a5b9e93bad1bb107348d98dafb5a4bb5"
+_NETWORKS = "pose_detection/pose_detection.tflite", "pose_landmark/pose_landmark_full.tflite"
+_MAX_SIDE = 320
+
+
+def estimate_pose(
+    video: Path | str,
+    *,
+    person: int = 1,
+    rate: float = 30,
+    start: float | None = None,
+    end: float | None = None,
+    focal_length: str | None = None,
+) -> tuple[Pose, Keypoints, list[UInt8[np.ndarray, "H W 3"]], FramesHeader]:
+    """Find a person in a video with MediaPipe. The first call downloads its networks.
+
+    Args:
+        person: 1 is the largest, 2 the next, and so on.
+        rate: approximate number of frames that are used per second.
+        start: use only frames from this time on, s.
+        end: use only frames before this time, s.
+        focal_length: such as "26 mm" or "1500 px"; None: that of the file, or a usual one.
+
+    Returns:
+        The 3D pose, the 2D keypoints, the frames around the person, and their times and crop.
+        The frames of a minute take 300 MB of memory; use the workflow for long videos.
+
+    Raises:
+        InputError: the video is missing or damaged, or this person is not in it.
+    """
+    used: dict[str, Any] = {"first": 0, "step": None, "rate": rate, "start": start, "end": end}
+    provenance = Provenance("estimate_pose", used, threads=2, code="", inputs={})
+    with TemporaryDirectory() as folder:
+        images, file = Path(folder, "images.h5"), Path(folder, "frames.h5")
+        with stage_files.create(images, provenance) as h5:
+            networks, kept = _networks(folder), ImageWriter(h5)
+            people = find_people(
+                video, networks, crop=None, frames=used, images=kept, progress=tqdm
+            )
+        check(person in people.numbers, f"person: {person}", f"{video} has {people.numbers.max()}")
+        people = people.of(person)
+        landmarks = people.landmarks()
+        detections, joints = landmarks.detections(str(video)), landmarks.joints(str(video))
+        used |= {"count": None, "part": range(people.frames[0], people.frames[-1] + 1)}
+        used |= {"width": None, "max_side": _MAX_SIDE}
+        crop = partial(person_view, detections, max_side=_MAX_SIDE)
+        extract_frames(file, video, provenance, **used, crop=crop, jpeg=False, images=images)
+        with open_frames(file) as stored:
+            frames, header = [stored[t] for t in range(len(stored))], read_header(file)
+    if focal_length:
+        header = replace(header, video=replace(header.video, focal_length=focal_length))
+    return *assemble_estimates(joints, detections, header, Camera.of(header)), frames, header
+
+
+def _networks(folder: str) -> MediaPipe:
+    """MediaPipe's networks from the user's cache, unpacked into a folder."""
+    (package,) = fetch(pooch.os_cache("flowpose"), requirement=_PACKAGE, sha256=_SHA256)
+    with ZipFile(package) as archive:
+        detector, landmarks = (
+            archive.extract(f"mediapipe/modules/{of}", folder) for of in _NETWORKS
+        )
+    return MediaPipe(detector, landmarks, threads=2)
