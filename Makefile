@@ -11,7 +11,7 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table pose test test-slurm test-browser test-newest-python unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
+.PHONY: table pose test test-slurm test-browser test-pythons unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -31,9 +31,9 @@ test-slurm: .venv/dev
 test-browser: .venv/dev
 	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/unit/test_page_in_browser.py
 
-# An own video with the newest Python, which micromamba installs from conda-forge.
-test-newest-python: .venv/dev
-	FLOWPOSE_NEWEST_PYTHON=1 $(BIN)/python -m pytest tests/workflow/test_newest_python.py
+# An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
+test-pythons: .venv/dev
+	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
 
 # The tests of the library alone, which take a minute or two.
 unit: .venv/dev
@@ -61,9 +61,9 @@ golden: .venv/workflow
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
-# Compare speeds with the authors' code. BASELINE=<commit> only compares the CPU time of the demo with that commit.
+# Compare speeds with the authors' code. BASELINE=<commit> compares the demo, or VIDEO=<file>, with that commit.
 bench: .venv/workflow
-	$(BIN)/python benchmarks/bench.py --device $(DEVICE) --baseline "$(BASELINE)"
+	$(BIN)/python benchmarks/bench.py --device $(DEVICE) --baseline "$(BASELINE)" --video "$(VIDEO)"
 
 # Check flowpose on a GPU. DEVICE=cpu tries the checks without one.
 gpu-check: DEVICE = cuda

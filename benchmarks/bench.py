@@ -81,7 +81,7 @@ def pose_step(n_frames: int) -> dict[str, object]:
 
 def all_rows(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
     if arguments.baseline:
-        yield from baseline_rows(arguments.baseline)
+        yield from baseline_rows(arguments.baseline, arguments.video)
         return
     torch.set_num_threads(1)
     yield from map(pose_step, arguments.frames)
@@ -94,6 +94,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     parser.add_argument("--baseline", default="", help="only compare with this commit")
+    parser.add_argument("--video", default="", help="an own video for that comparison")
     parser.add_argument("--frames", type=int, nargs="+", default=[50, 1000], help="of the pose")
     parser.add_argument("--sides", type=int, nargs="+", default=[256, 512], help="of the flow, px")
     arguments, rows = parser.parse_args(), []

@@ -1,79 +1,89 @@
-"""Compare the CPU time of the working tree and another commit: `make bench BASELINE=<commit>`.
+"""Compare the working tree with another commit: `make bench BASELINE=<commit> [VIDEO=my.mp4]`.
 
-CPU time is the user and system time of a run with all its processes. Both versions run one view of
-the demo alternately, on one core, with the same downloads. The working tree includes uncommitted
-changes, but not untracked files.
+Both run in turns on two cores, with the same downloads; the table has the medians. They compute
+the own video, or else a few frames of the demo. CPU time is that of all processes of a run. The
+working tree includes uncommitted changes, but not untracked files.
 """
 
 import io
 import os
-import resource
+import re
 import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import numpy as np
 import torch
-import yaml
-from measure import row
+from measure import TURNS, row
 
 from flowpose.runtime.devices import precision_on
 
 ROOT = Path(__file__).parents[1]
-VIEW, N_FRAMES, TURNS = "cam01", 9, 1
-TABLE, FINETUNED = "results/demo/table.csv", f"results/demo/{VIEW}/flow_1.h5"
-# Without the instructions for bfloat16, oneDNN computes in float32.
+# Without the instructions for bfloat16, oneDNN computes in float32, as on most laptops.
 WITHOUT_BFLOAT16 = {"ONEDNN_MAX_CPU_ISA": "AVX512_CORE"}
+MEASURED = {"until the pose": "s", "CPU time of all": "s", "refinement": "s", "memory": "MB"}
 
 
-def baseline_rows(commit: str) -> Iterator[dict[str, object]]:
-    """CPU time of the whole workflow, and of the finetuning alone, for a few frames of a view."""
-    _processor_seconds(ROOT, ["fetch"], "exact")
-    changed = _git("stash", "create").decode().strip()
-    precisions = {"exact", precision_on(torch.device("cpu"), "auto")}
+def baseline_rows(commit: str, video: str) -> Iterator[dict[str, object]]:
+    """The rows for each precision of this machine. The baseline always has the first setting."""
+    settings = {"demo": ["frames={count: 9}", "exports=[pose.csv]"]}
+    if video:
+        own = f"video={Path(video).resolve()}"
+        settings = {f"{rate} Hz": [own, f"frames={{rate: {rate}}}"] for rate in (10, 30)}
     with tempfile.TemporaryDirectory() as name:
-        builds = [Path(name) / "this", Path(name) / "baseline"]
-        for folder, version in zip(builds, (changed or "HEAD", commit), strict=True):
-            _unpack(version, folder)
-        for precision in sorted(precisions):
-            times = [_times(folder, precision) for _ in range(TURNS) for folder in builds]
-            ours, theirs = (map(min, zip(*times[i::2], strict=True)) for i in range(2))
-            for what, value, other in zip(("demo", "finetuning"), ours, theirs, strict=True):
-                label = f"{what}, {N_FRAMES} frames, {precision}, beside {commit}"
-                yield row(label, value, "s", other)
+        this, baseline = Path(name, "this"), Path(name, "baseline")
+        _unpack(_git("stash", "create").decode().strip() or "HEAD", this)
+        _unpack(commit, baseline)
+        runs = [(this, config) for config in settings.values()]
+        runs.insert(0, (baseline, runs[0][1]))
+        for folder, config in runs[:2]:
+            # The first run downloads and compiles.
+            _measure(folder, config, "auto")
+        for precision in sorted({"exact", precision_on(torch.device("cpu"), "auto")}):
+            turns = [[_measure(*run, precision) for run in runs] for _ in range(TURNS)]
+            theirs, *ours = np.median(turns, axis=0)
+            for setting, values in zip(settings, ours, strict=True):
+                for what, value, other in zip(MEASURED, values, theirs, strict=True):
+                    yield row(f"{setting}, {precision}: {what}", value, MEASURED[what], other)
 
 
-def _times(folder: Path, precision: str) -> tuple[float, float]:
-    """CPU time of the whole workflow and of the finetuning, s. The latter excludes planning."""
-    shutil.rmtree(folder / "results", ignore_errors=True)
-    whole = _processor_seconds(folder, [TABLE], precision)
-    alone = [FINETUNED, "--force"]
-    planning = _processor_seconds(folder, [*alone, "--dry-run"], precision)
-    return whole, _processor_seconds(folder, alone, precision) - planning
-
-
-def _processor_seconds(folder: Path, arguments: list[str], precision: str) -> float:
-    changes = [f"frames={{count: {N_FRAMES}}}", f"flow={{precision: {precision}}}"]
-    command = [sys.executable, "-m", "snakemake", "--cores", "1", *arguments, "--quiet", "all"]
+def _measure(folder: Path, config: list[str], precision: str) -> list[float]:
+    """Run the whole workflow, and return what MEASURED names."""
+    results = folder / "results"
+    shutil.rmtree(results, ignore_errors=True)
+    command = [sys.executable, "-m", "snakemake", "--cores", "2", "--quiet", "all", "--config"]
+    command += [*config, f"flow={{precision: {precision}}}"]
     environment = os.environ | (WITHOUT_BFLOAT16 if precision == "exact" else {})
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run([*command, "--config", *changes], cwd=folder, env=environment, check=True)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    start, before = time.time(), _cpu_time()
+    subprocess.run(command, cwd=folder, env=environment, check=True)
+    ready = max(file.stat().st_mtime for file in results.rglob("pose.csv"))
+    took = {
+        log.stem: [*map(float, re.findall(r"took (\S+) s, (\d+) MB", log.read_text())[0])]
+        for log in sorted(results.rglob("*.log"))
+    }
+    return [
+        ready - start,
+        _cpu_time() - before,
+        took["pose_1"][0],
+        max(mb for _, mb in took.values()),
+    ]
+
+
+def _cpu_time() -> float:
+    return os.times().children_user + os.times().children_system
 
 
 def _unpack(commit: str, folder: Path) -> None:
-    """Unpack a commit, with a link to the downloads of this folder, and one view of the demo."""
+    """Unpack a commit, with a link to the downloads of this folder."""
     with tarfile.open(fileobj=io.BytesIO(_git("archive", commit))) as archive:
         archive.extractall(folder, filter="data")
+    (ROOT / "resources" / "downloads").mkdir(exist_ok=True)
     (folder / "resources" / "downloads").symlink_to(ROOT / "resources" / "downloads")
-    file = folder / "config" / "config.yaml"
-    config = yaml.safe_load(file.read_text())
-    config["sequences"] = {VIEW: config["sequences"][VIEW]}
-    file.write_text(yaml.safe_dump(config))
 
 
 def _git(*arguments: str) -> bytes:

@@ -1,0 +1,66 @@
+"""The installations with the oldest and the newest Python, on a machine without a C compiler."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import numpy as np
+import pytest
+from toy import ROOT
+
+CLIP = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
+
+pytestmark = pytest.mark.skipif(
+    "FLOWPOSE_PYTHONS" not in os.environ,
+    reason="left out, as it installs Pythons: make test-pythons",
+)
+
+
+def run(folder, *command):
+    environment = os.environ | {"CC": "false", "XDG_CACHE_HOME": str(folder.parent / "cache")}
+    return subprocess.check_output(command, cwd=folder, env=environment, text=True)
+
+
+@pytest.fixture(scope="module", params=["3.11", "3.14"])
+def clone(request, tmp_path_factory):
+    """A copy of the repository after `make pose` and the run of an own video."""
+    folder = tmp_path_factory.mktemp("python") / "flowpose"
+    ignored = shutil.ignore_patterns(".*", "__pycache__", "downloads", "results", "data")
+    shutil.copytree(ROOT, folder, ignore=ignored, symlinks=True)
+    options = ["--yes", "--quiet", "--prefix", folder.parent / "python", "--channel", "conda-forge"]
+    run(folder, "micromamba", "create", *options, f"python={request.param}")
+    run(folder, "make", "pose", "PYTHON=../python/bin/python")
+    assert not list(folder.glob(".venv/lib/*/site-packages/torch"))
+    run(folder, sys.executable, "-m", "snakemake", "--cores", "1", CLIP)
+    shutil.copy(folder / CLIP, folder / "my.mp4")
+    run(folder, ".venv/bin/snakemake", "--cores", "2", "--config", "video=my.mp4", "height=1.7")
+    yield folder
+    # PyTorch takes several GB.
+    shutil.rmtree(folder.parent)
+
+
+def test_the_library_alone_finds_the_same_as_the_workflow(clone):
+    """The Python code of the README and of the example, after `pip install .`."""
+    run(clone, "../python/bin/python", "-m", "pip", "install", ".")
+    readme, example = (
+        re.findall(r"```python\n(.*?)```", (clone / name).read_text(), re.DOTALL)
+        for name in ("README.md", "docs/example.md")
+    )
+    save = "import numpy; numpy.save('joints.npy', refined.pose.in_space)"
+    run(clone, "../python/bin/python", "-c", readme[-1] + save)
+    with np.load(clone / "results/video/my/pose.npz") as pose:
+        joints = pose["joints_3d_after"]
+    assert joints.shape == (50, 18, 3) and np.isfinite(joints).all()
+    # The workflow rounds the flow to store it.
+    np.testing.assert_allclose(np.load(clone / "joints.npy"), joints[:, :14], atol=0.001)
+
+    shutil.rmtree(clone / "docs/example")
+    run(clone, "../python/bin/python", "-c", "".join(example))
+    drawn, shown = (sorted(os.listdir(of / "docs/example")) for of in (clone, ROOT))  # noqa: PTH208
+    assert drawn == shown
+
+
+def test_the_unit_tests_pass(clone):
+    subprocess.run(["make", "unit"], cwd=clone, check=True)
