@@ -59,7 +59,7 @@ def estimate_pose(
         InputError: the video is missing or damaged, or this person is not in it.
     """
     used: dict[str, Any] = {"first": 0, "step": None, "rate": rate, "start": start, "end": end}
-    provenance = Provenance("estimate_pose", used, threads=2, code="", inputs={})
+    provenance = Provenance("estimate_pose", {}, threads=2, code="", inputs={})
     with TemporaryDirectory() as folder:
         images, file = Path(folder, "images.h5"), Path(folder, "frames.h5")
         with stage_files.create(images, provenance) as h5:
