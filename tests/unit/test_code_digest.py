@@ -140,7 +140,7 @@ def test_only_rules_that_use_a_module_depend_on_it():
     assert "decoding" not in flow | adapted
     # How results are written and passed on matters to all.
     assert {"stage_files", "streams"} <= flow & adapted & refined & paper
-    assert not {"errors", "version", "jobs"} & (flow | adapted | refined | paper)
+    assert not {"errors", "jobs"} & (flow | adapted | refined | paper)
 
 
 @pytest.mark.parametrize(

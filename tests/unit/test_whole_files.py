@@ -11,10 +11,10 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from hypothesis.extra import numpy as arrays
 
+from flowpose import __version__
 from flowpose.errors import FlowposeError, InputError
 from flowpose.storage import stage_files
 from flowpose.storage.whole_files import damage_named, replacing, sha256
-from flowpose.version import __version__
 
 
 def write(path, provenance, values, axes="frame row column xy"):

@@ -142,7 +142,7 @@ def test_edits_that_change_no_result(project):
         ("errors.py", ": {problem}", " has {problem}"),
         ("storage/whole_files.py", "the disk is full", "no space is left"),
         ("flow/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
-        ("version.py", '__version__ = "', '__version__ = "1'),
+        ("__init__.py", '__version__ = "', '__version__ = "1'),
         ("../jobs.py", "_LOG_INTERVAL = 15", "_LOG_INTERVAL = 16"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)

@@ -12,10 +12,10 @@ import numpy as np
 import pandas as pd
 from toy import ROOT
 
+from flowpose import __version__
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
 from flowpose.evaluation.sequence_scores import METRICS, REPLACES
 from flowpose.storage.stage_files import set_text, text
-from flowpose.version import __version__
 
 STAGES = [
     "frames",

@@ -15,7 +15,7 @@ from pathlib import Path
 SCRIPTS = Path(__file__).parents[1]
 # Ignored, as they change no result: they log and check. So is what only these import.
 UNCOUNTED = (
-    *("jobs.py", "flowpose/errors.py", "flowpose/version.py"),
+    *("jobs.py", "flowpose/errors.py", "flowpose/__init__.py"),
     *(f"flowpose/storage/{name}.py" for name in ("provenance", "whole_files")),
 )
 # Functions whose text arguments are messages, which are ignored as well.
@@ -45,7 +45,7 @@ def code_digest(script: str, *modules: str) -> str:
 def _closure(files: Iterable[Path]) -> set[Path]:
     """Files and, over any number of steps, what they import from this folder."""
     uncounted = {SCRIPTS / name for name in UNCOUNTED}
-    found, new = set[Path](), set(files)
+    found, new = set[Path](), set(files) - uncounted
     while new:
         found |= new
         new = {file for path in new for file in _parse(path)[1]} - found - uncounted

@@ -9,6 +9,7 @@ import pandas as pd
 from jaxtyping import Float
 from scipy.special import stdtrit
 
+from flowpose import __version__
 from flowpose.errors import check
 from flowpose.evaluation.metric import Scores
 from flowpose.evaluation.paper_table import (
@@ -26,7 +27,6 @@ from flowpose.evaluation.sequence_scores import (
     read_sequence_scores,
     table_metrics,
 )
-from flowpose.version import __version__
 
 # The metrics in the table of variants. It has those without ground truth only if no other is known.
 _WITH_TRUTH = (

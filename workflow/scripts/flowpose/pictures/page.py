@@ -8,8 +8,8 @@ from typing import Any
 
 import numpy as np
 
+from flowpose import __version__
 from flowpose.storage.whole_files import replacing
-from flowpose.version import __version__
 
 
 def write_page(path: Path | str, body: Path, title: str, data: Any, **parts: str) -> None:

@@ -14,10 +14,10 @@ from typing import Any
 import h5py
 import numpy as np
 
+from flowpose import __version__
 from flowpose.errors import check
 from flowpose.storage.provenance import Provenance
 from flowpose.storage.whole_files import FileForHdf5, damage_named, read_hdf5, replacing
-from flowpose.version import __version__
 
 _CHUNK_BYTES = 2**16
 
