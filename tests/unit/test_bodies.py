@@ -78,7 +78,8 @@ def test_only_parts_in_which_something_new_moves_are_searched_again():
         networks.people.reset_mock()
         assert len(followers(picture)) == 1 + (n >= 30)
         searches[n] = sum(len(call.args[0]) == 224 for call in networks.people.call_args_list)
-    assert {n: count for n, count in searches.items() if count} == {0: 7, 30: 1}
+    # After each new person, all seven parts are searched once more.
+    assert {n: count for n, count in searches.items() if count} == {0: 7, 10: 7, 30: 1, 40: 7}
 
 
 def test_beside_the_image_the_network_sees_the_colours_of_its_border():

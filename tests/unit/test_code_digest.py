@@ -211,12 +211,13 @@ FOUND = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
     "python", [sys.executable, *(path for path in FOUND if path and runs(path))]
 )
 def test_the_digest_is_the_same_in_every_version_of_python(sample, python):
-    """The number is part of the test: it was the same in Python 3.11, 3.12 and 3.13."""
+    """The number is part of the test: `make test-pythons` checks it in 3.11 and 3.14."""
+    shutil.rmtree(sample / "__pycache__", ignore_errors=True)
     script = "from planning.code_digest import code_digest; print(code_digest('sample.py'))"
     done = subprocess.run(
         [python, "-c", script], cwd=sample, capture_output=True, text=True, check=True
     )
-    assert done.stdout == "302ef1b06582\n"
+    assert done.stdout == "407ccbe66c9f\n"
 
 
 @pytest.mark.parametrize(

@@ -77,14 +77,14 @@ def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
     assert motion.unseen.startswith("The left leg is hidden 40 % of the time.")
 
 
-@pytest.mark.parametrize(("fps", "played"), [(60, 60), (240, 30)])
-def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, fps, played):
+@pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])
+def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, fps, n_frames):
     joints, confidence = puppet(np.tile([40, -30], (9, 1)), 0), np.ones(18)
     confidence[AT["l_ankle"]] = 0.1
     pose = filmed(joints, np.arange(9) / fps, confidence)
     write_overlay(tmp_path / "overlay.mp4", black_video(tmp_path, pose), pose, title="")
     header, pictures = decode(tmp_path / "overlay.mp4", range(99))
-    assert (len(pictures), header.video.size, header.video.fps) == (9, SIZE, played)
+    assert (len(pictures), header.video.size, header.video.fps) == (n_frames, SIZE, 30)
 
     def colour(*ends):
         x, y = pose.after.joints_2d[4, [AT[end] for end in ends]].mean(0).round().astype(int)

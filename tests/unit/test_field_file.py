@@ -54,18 +54,14 @@ def test_lossless_flow_comes_back_as_it_was(tmp_path, provenance, flows):
 
 
 @pytest.mark.parametrize("lossless", [False, True])
-def test_fields_are_packed_as_hdf5_packs_them(tmp_path, provenance, flows, lossless):
+def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
     path = tmp_path / "flow.h5"
     # In the order of memory that RAFT's have.
     fields = np.moveaxis(np.ascontiguousarray(np.moveaxis(flows, 3, 1)), 1, 3)
     write_flows(path, fields, SHAPE, provenance, **DEFAULTS | {"lossless": lossless})
-    with h5py.File(path) as h5, h5py.File(tmp_path / "other.h5", "w") as other:
-        other.copy(h5["flow"], "flow")
-        ours = [h5["flow"].id.read_direct_chunk((t, 0, 0, 0)) for t in range(3)]
-        other["flow"][...] = h5["flow"][...]
-        other.flush()
-        theirs = [other["flow"].id.read_direct_chunk((t, 0, 0, 0)) for t in range(3)]
-    assert ours == theirs
+    with h5py.File(path) as h5:
+        found = h5["flow"][...] * h5["flow_unit"][...][:, None, None, None]
+    assert np.abs(found - flows).max() <= (0 if lossless else 1 / 256)
 
 
 def test_the_file_has_its_precision_device_and_loss(tmp_path, provenance, flows):

@@ -65,11 +65,11 @@ def test_a_file_says_what_made_it(tmp_path, provenance):
         assert stage_files.text(h5["values"], "unit") == "px"
 
 
-def test_arrays_are_stored_a_frame_a_chunk_and_guarded(tmp_path, provenance):
-    write(tmp_path / "a.h5", provenance, np.zeros((2, 3, 4, 2)))
+def test_arrays_are_stored_in_chunks_of_64_kb_and_guarded(tmp_path, provenance):
+    write(tmp_path / "a.h5", provenance, np.zeros((1000, 3, 4, 2)))
     with h5py.File(tmp_path / "a.h5") as h5:
         dataset = h5["values"]
-        assert dataset.chunks == (1, 3, 4, 2)
+        assert dataset.chunks == (342, 3, 4, 2)
         assert (dataset.fletcher32, dataset.shuffle, dataset.compression) == (True, True, "gzip")
 
 

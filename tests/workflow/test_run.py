@@ -64,7 +64,7 @@ def test_every_stage_explains_itself(finished):
             for item in datasets:
                 assert len(text(item, "axes").split()) == item.ndim, item.name
                 assert item.fletcher32 and item.shuffle and item.compression == "gzip", item.name
-                assert item.ndim < 3 or item.chunks[0] == 1, item.name
+                assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
     with h5py.File(folder / "flow_1.h5") as h5:
         flow = json.loads(text(h5, "parameters"))["flow"]
     assert (flow["updates"], flow["passes"], flow["adaptation"]) == (2, 1, "finetune")

@@ -263,7 +263,10 @@ class Followers:
             )
             if not before and behind:
                 person.trial = [body.bones]
-            elif before and 0 < len(before.trial) < _TRIAL_S * self._rate:
+            elif not before:
+                # The detector often sees the next person only when this one is painted over.
+                self._searched = {}
+            elif 0 < len(before.trial) < _TRIAL_S * self._rate:
                 person.trial = [*before.trial, body.bones]
         for number, person in list(self._people.items()):
             person.lost = number not in self._bodies

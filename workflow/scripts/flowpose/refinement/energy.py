@@ -23,7 +23,7 @@ TRUNK_M = 0.05
 # A foot that rests for half a second certainly stands, and must not drift away.
 REST_M, STAND_M, _STAND_S = 0.02, 0.004, 0.5
 # The flow's error grows with the motion.
-FLOW_M, FLOW_PART = 0.03, 0.5
+FLOW_M, FLOW_PART = 0.03, 0.2
 # Changes of velocity: those of a joint relative to the hips grow with its speed.
 BEND_M, BEND_PART = 0.05, 0.3
 # The hips along x, y and z. Their distance follows from the person's size in the image, whose
