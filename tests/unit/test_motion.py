@@ -43,6 +43,14 @@ def test_steps_have_their_times_and_lengths(fps, treadmill):
     np.testing.assert_allclose(steps["length"], [np.nan] + [0.66] * 7, atol=0.02)
 
 
+def test_a_path_that_is_too_long_for_the_steps_does_not_change_the_speed():
+    """This happens if the focal length is wrong."""
+    joints, time = striding()
+    joints[..., 0] += 1.1 * 1.2 * time[:, None]
+    (walk,) = walks(joints * [1, -1, -1], time)
+    assert walk.speed == pytest.approx(1.2, rel=0.005) and not walk.ground_moves
+
+
 @pytest.mark.parametrize("clip", ["07_01", "07_04", "08_06", "09_01", "09_06"])
 def test_real_walks_and_runs_have_the_speed_of_their_hips_on_a_treadmill_too(clip):
     joints, time = captured(clip)

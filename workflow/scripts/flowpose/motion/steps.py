@@ -168,7 +168,8 @@ class _Legs:
             -self.heel[stands]
         )
         # From each landing to the next, and from each lift-off: how far ground and hips move, m.
-        slid = moves * ground * durations[..., None]
+        # A walker's standing foot always counts, because a wrong focal length makes it slide.
+        slid = (moves or not running) * ground * durations[..., None]
         hips = np.array([at_times(self.hips, self.time, times) for times in events])
         ways = np.diff(hips, axis=1) * [1, 0, 1] - slid
         heels = at_times(self.pair("heel"), self.time, lands)[np.arange(len(leads)), sides]
