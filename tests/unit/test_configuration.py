@@ -48,6 +48,11 @@ def test_the_papers_settings_for_sintel_are_an_addition():
         assert [estimates[part]["format"] for part in ("pose", "keypoints")] == ["none", "people"]
 
 
+def test_only_raft_needs_weights(config):
+    assert complete(config | {"flow": {"model": "dis", "adaptation": "fuse"}})
+    assert problems(config | {"flow": {}}) == ["flow.weights: this key must be set"]
+
+
 def test_reference_mode_has_the_papers_settings(config):
     full = complete(config | {"mode": "reference"})
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "flow": 0.01}

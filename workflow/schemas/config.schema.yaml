@@ -286,7 +286,8 @@ properties:
   flow:
     type: object
     additionalProperties: false
-    required: [weights]
+    if: {properties: {model: {const: dis}}}
+    else: {required: [weights]}
     properties:
       model:
         meaning: >-
