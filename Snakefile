@@ -1,6 +1,7 @@
 import atexit
 import inspect
 import sys
+import time
 from pathlib import Path
 
 from snakemake.utils import min_version
@@ -12,6 +13,9 @@ HOME = Path(inspect.getfile(inspect.currentframe())).resolve().parent
 IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
 sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 
+from planning.end_of_run import after_failure, after_success
+
+STARTED = time.time()
 # Whether videos, or a table of them, are given by --config.
 OWN_VIDEOS = bool({"video", "videos", "sequences"} & config.keys())
 
@@ -56,12 +60,15 @@ rule all:
         rules.ablation.input if config["ablation"] else [],
 
 
+# `workflow.dag` is internal to Snakemake, but only it knows which results are out of date.
 onsuccess:
     if Path(TABLES).exists():
+        message = after_success(dataset, workflow.dag.jobs)
         # At the exit, so that it comes after Snakemake's own last lines.
-        atexit.register(print, end_of_run(), file=sys.stderr)
+        atexit.register(print, message, file=sys.stderr)
 
 
 onerror:
     # Snakemake does not say why a job failed: its log does.
-    print(end_of_failed_run(), file=sys.stderr)
+    jobs = list(workflow.dag.needrun_jobs())
+    print(after_failure(dataset, jobs, STARTED, rules.table.input), file=sys.stderr)

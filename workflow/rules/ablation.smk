@@ -4,15 +4,13 @@ rule ablation_table:
     input:
         # All sequences of a row, then those of the next one. The first two rows have the same poses.
         poses=[
-            f"{TABLES}/{row.variant}/{name}/pose_scores.h5".replace("//", "/")
-            for row in ROWS[1:]
+            Path(TABLES, row.variant, name, "pose_scores.h5")
+            for row in dataset.ablation_rows[1:]
             for name in SEQUENCES
         ],
         flows=[
-            f"{TABLES}/{row.variant}/{name}/flow_scores_{row.cycle}.h5".replace(
-                "//", "/"
-            )
-            for row in ROWS
+            Path(TABLES, row.variant, name, f"flow_scores_{row.cycle}.h5")
+            for row in dataset.ablation_rows
             for name in SEQUENCES
         ],
     output:
@@ -34,7 +32,7 @@ rule ablation_table:
         sequences=list(SEQUENCES),
         rows=[
             {"name": row.name, "compared_with": row.compared_with, "cycle": row.cycle}
-            for row in ROWS
+            for row in dataset.ablation_rows
         ],
         code=code_digest("tabulate_ablation.py"),
     script:

@@ -2,16 +2,14 @@
 rule pose_export:
     """The pose before and after the method."""
     input:
-        before=result("pose_0.h5"),
-        after=last(pose_of),
+        unpack(pose_before_and_after),
     output:
         f"{RESULTS}/pose.{{format}}",
     log:
         f"{LOGS}/pose.{{format}}.log",
     wildcard_constraints:
         format=r"npz|csv|bvh|trc|c3d|coco\.json",
-    # Before the finetuning, because many users only need the pose.
-    priority: 1
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     params:
@@ -23,8 +21,7 @@ rule pose_export:
 rule openpose_export:
     """The pose after the method in the format of OpenPose, one file per frame."""
     input:
-        before=result("pose_0.h5"),
-        after=last(pose_of),
+        unpack(pose_before_and_after),
     output:
         directory(f"{RESULTS}/openpose"),
     log:
@@ -42,7 +39,7 @@ rule flow_export:
     input:
         # For the numbers of the frames: frames.h5 may be deleted.
         pose=result("pose_0.h5"),
-        flow=last(flow_of),
+        flow=lambda w: flows(w)[-1],
     output:
         directory(f"{RESULTS}/flow/{{format}}"),
     log:

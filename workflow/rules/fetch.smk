@@ -8,7 +8,7 @@ rule fetch_download:
     conda:
         ENVIRONMENT
     params:
-        download=lambda wildcards: config["downloads"][wildcards.package],
+        download=lambda w: config["downloads"][w.package],
         # No digest: new code must not download the files again.
         code="",
     script:
@@ -43,5 +43,5 @@ rule fetch:
             # Only if it is used.
             if package != "mediapipe"
         ],
-        named_downloads,
+        lambda w: dataset.downloads(),
     localrule: True

@@ -2,34 +2,31 @@
 rule frames:
     """Decode the frames that are used, cropped and scaled."""
     input:
-        video=video_of,
-        estimates=files_for_frames,
-        images=images_for_frames,
+        video=video,
+        estimates=estimates_for_frames,
+        images=lambda w: sequence(w).kept_images(),
     output:
         kept("frames", f"{RESULTS}/frames.h5"),
     log:
         f"{LOGS}/frames.log",
-    priority: 1
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     params:
-        video=lambda wildcards: sequence(wildcards)["video"],
-        frames=lambda wildcards: sequence(wildcards)["frames"],
-        crop=lambda wildcards: sequence(wildcards)["crop"],
-        fps=lambda wildcards: sequence(wildcards)["fps"],
-        readers=readers_for_frames,
-        only_with_person=is_found,
+        video=lambda w: sequence(w).entry["video"],
+        frames=lambda w: sequence(w).entry["frames"],
+        crop=lambda w: sequence(w).entry["crop"],
+        fps=lambda w: sequence(w).entry["fps"],
+        readers=lambda w: sequence(w).frame_readers(),
+        only_with_person=lambda w: sequence(w).is_found(),
         # True flow does not contain the motion of a crop.
-        follow=lambda wildcards: (
-            sequence(wildcards)["crop"] == "person"
-            and "true_flow" not in sequence(wildcards)
-        ),
+        follow=lambda w: crops_to_person(w) and not true_flow(w),
         jpeg=is_reference,
-        content=content_of(video_of, files_for_frames),
-        code=lambda wildcards: code_digest(
+        content=lambda w: content(video(w), estimates_for_frames(w)),
+        code=lambda w: code_digest(
             "extract_frames.py",
-            *(reader["module"] for reader in readers_for_frames(wildcards).values()),
-            *["flowpose.pose.person_crop"] * (sequence(wildcards)["crop"] == "person"),
+            *(reader["module"] for reader in sequence(w).frame_readers().values()),
+            *["flowpose.pose.person_crop"] * crops_to_person(w),
         ),
     script:
         "../scripts/extract_frames.py"
@@ -38,19 +35,21 @@ rule frames:
 rule truth:
     """The ground truth of the joints, in the frames that are used."""
     input:
-        files_of("truth"),
+        lambda w: sequence(w).files("truth"),
         frames=result("frames.h5"),
     output:
         f"{RESULTS}/truth.h5",
     log:
         f"{LOGS}/truth.log",
-    priority: 1
+    priority: TRUTH_PRIORITY
     conda:
         ENVIRONMENT
     params:
-        truth=reader_of("truth"),
-        content=content_of(files_of("truth")),
-        code=code_of("assemble_truth.py", "truth"),
+        truth=lambda w: sequence(w).reader("truth"),
+        content=lambda w: content(sequence(w).files("truth")),
+        code=lambda w: code_digest(
+            "assemble_truth.py", *sequence(w).reader_modules("truth")
+        ),
     script:
         "../scripts/assemble_truth.py"
 
@@ -58,7 +57,7 @@ rule truth:
 rule true_flow:
     """The true flow between the frames that are used, if the data set has it."""
     input:
-        files_of("true_flow"),
+        lambda w: sequence(w).files("true_flow"),
         frames=result("frames.h5"),
         # The person, unless there are masks.
         pose=result("pose_0.h5"),
@@ -67,13 +66,15 @@ rule true_flow:
         kept("flows", f"{RESULTS}/true_flow.h5"),
     log:
         f"{LOGS}/true_flow.log",
-    priority: 1
+    priority: TRUTH_PRIORITY
     conda:
         ENVIRONMENT
     params:
-        true_flow=reader_of("true_flow"),
-        content=content_of(files_of("true_flow")),
-        code=code_of("assemble_true_flow.py", "true_flow"),
+        true_flow=lambda w: sequence(w).reader("true_flow"),
+        content=lambda w: content(sequence(w).files("true_flow")),
+        code=lambda w: code_digest(
+            "assemble_true_flow.py", *sequence(w).reader_modules("true_flow")
+        ),
     script:
         "../scripts/assemble_true_flow.py"
 
@@ -81,22 +82,24 @@ rule true_flow:
 rule estimates:
     """The estimated pose and keypoints, in the frames that are used."""
     input:
-        files_of("pose", "keypoints"),
+        lambda w: sequence(w).files("pose", "keypoints"),
         frames=result("frames.h5"),
     output:
         pose=f"{RESULTS}/pose_0.h5",
         keypoints=f"{RESULTS}/keypoints.h5",
     log:
         f"{LOGS}/estimates.log",
-    priority: 1
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     params:
-        pose=reader_of("pose"),
-        keypoints=reader_of("keypoints"),
-        focal_length=lambda wildcards: sequence(wildcards)["focal_length"],
-        content=content_of(files_of("pose", "keypoints")),
-        code=code_of("assemble_estimates.py", "pose", "keypoints"),
+        pose=lambda w: sequence(w).reader("pose"),
+        keypoints=lambda w: sequence(w).reader("keypoints"),
+        focal_length=lambda w: sequence(w).entry["focal_length"],
+        content=lambda w: content(sequence(w).files("pose", "keypoints")),
+        code=lambda w: code_digest(
+            "assemble_estimates.py", *sequence(w).reader_modules("pose", "keypoints")
+        ),
     script:
         "../scripts/assemble_estimates.py"
 
@@ -104,7 +107,7 @@ rule estimates:
 rule people:
     """Everybody in the video, as MediaPipe Pose sees them, for sequences without estimates."""
     input:
-        video=video_of,
+        video=video,
         detector=DETECTOR,
         landmarks=mediapipe_model,
         onnx=onnx_model,
@@ -118,25 +121,21 @@ rule people:
     wildcard_constraints:
         # Estimates can be the people of an earlier run, whose sequence the config no longer has.
         sequence=any_of(SEQUENCES),
-    priority: 1
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     threads: 4
     params:
-        video=lambda wildcards: sequence(wildcards)["video"],
-        frames=lambda wildcards: {
+        video=lambda w: sequence(w).entry["video"],
+        frames=lambda w: {
             key: value
-            for key, value in sequence(wildcards)["frames"].items()
+            for key, value in sequence(w).entry["frames"].items()
             if key not in ("count", "width", "max_side")
         },
         # The crop around the person is computed from these people.
-        crop=lambda wildcards: (
-            None
-            if sequence(wildcards)["crop"] == "person"
-            else sequence(wildcards)["crop"]
-        ),
-        fps=lambda wildcards: sequence(wildcards)["fps"],
-        content=content_of(video_of, mediapipe_model, onnx_model),
+        crop=lambda w: None if crops_to_person(w) else sequence(w).entry["crop"],
+        fps=lambda w: sequence(w).entry["fps"],
+        content=lambda w: content(video(w), mediapipe_model(w), onnx_model(w)),
         code=code_digest("find_people.py"),
     script:
         "../scripts/find_people.py"
@@ -145,8 +144,9 @@ rule people:
 rule labels:
     """The labels of Human3.6M in the format of VideoPose3D, from the original files."""
     input:
-        lambda wildcards: [
-            given(path, LABELS) for path in raw_files(config["human36m"]["raw"])
+        lambda w: [
+            dataset.given(path, LABELS)
+            for path in raw_files(config["human36m"]["raw"])
         ],
     output:
         labels_3d=f"{LABELS}/data_3d_h36m.npz",
@@ -156,9 +156,9 @@ rule labels:
     conda:
         ENVIRONMENT
     params:
-        raw=lambda wildcards: config["human36m"]["raw"],
-        joints_2d=lambda wildcards: config["human36m"]["joints_2d"],
-        content=lambda wildcards: digest(raw_files(config["human36m"]["raw"])),
+        raw=lambda w: config["human36m"]["raw"],
+        joints_2d=lambda w: config["human36m"]["joints_2d"],
+        content=lambda w: digest(raw_files(config["human36m"]["raw"])),
         code=code_digest("make_labels.py"),
     script:
         "../scripts/make_labels.py"

@@ -21,7 +21,8 @@ rule flow_fast:
     log:
         f"{LOGS}/flow_0{WINDOW}.log",
     wildcard_constraints:
-        sequence=of_variants(lambda config: config["flow"]["model"] == FAST),
+        sequence=dataset.with_flow(lambda flow: flow["model"] == FAST),
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     threads: 4
@@ -35,29 +36,27 @@ rule flow_initial:
     """RAFT's flow before any finetuning."""
     input:
         frames=result("frames.h5"),
-        weights=weights_of,
+        weights=raft_weights,
     output:
         kept("flows", f"{RESULTS}/flow_0{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_0{WINDOW}.log",
     wildcard_constraints:
-        sequence=of_variants(lambda config: config["flow"]["model"] != FAST),
+        sequence=dataset.with_flow(lambda flow: flow["model"] != FAST),
     conda:
         ENVIRONMENT
     threads: 4
     resources:
         gpu=FLOW_GPUS,
-        mem_mb=lambda wildcards, input, attempt: (
-            attempt * flow_job_mb(input.frames, "none", gpu=FLOW_GPUS > 0)
-        ),
+        mem_mb=raft_mem_mb,
     params:
-        flow=lambda wildcards: {
-            key: settings(wildcards)["flow"][key] for key in OF_FIRST_FLOW
-        },
+        flow=lambda w: first_flow_settings(sequence(w).config),
         lossless=is_reference,
-        module=module_of("estimate_flow"),
-        content=content_of(weights_of),
-        code=code_of_step("estimate_flow.py", "estimate_flow"),
+        module=lambda w: sequence(w).module("estimate_flow"),
+        content=lambda w: content(raft_weights(w)),
+        code=lambda w: code_digest(
+            "estimate_flow.py", sequence(w).module("estimate_flow")
+        ),
     script:
         "../scripts/estimate_flow.py"
 
@@ -67,21 +66,22 @@ rule pose_refined:
     input:
         pose=result("pose_0.h5"),
         keypoints=result("keypoints.h5"),
-        network=network_of,
-        flow=in_cycle(flow_of, before=lambda config: config["mode"] != "reference"),
+        network=depth_network,
+        flow=lambda w: sequence(w).flow(int(w.cycle) - (0 if is_reference(w) else 1)),
     output:
         f"{RESULTS}/pose_{{cycle}}.h5",
     log:
         f"{LOGS}/pose_{{cycle}}.log",
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda wildcards, input, attempt: attempt * (1000 + input.size_mb // 2),
+        mem_mb=lambda w, input, attempt: attempt * (1000 + input.size_mb // 2),
     params:
         settings=refinement,
-        content=content_of(network_of),
-        module=module_of("refine"),
-        code=code_of_step("refine_pose.py", "refine"),
+        content=lambda w: content(depth_network(w)),
+        module=lambda w: sequence(w).module("refine"),
+        code=lambda w: code_digest("refine_pose.py", sequence(w).module("refine")),
     script:
         "../scripts/refine_pose.py"
 
@@ -89,14 +89,14 @@ rule pose_refined:
 rule flow_composed:
     """The flow of the cycle before, in which the person moves as the pose does."""
     input:
-        flow=in_cycle(flow_of, before=lambda config: 1),
-        pose=in_cycle(pose_of),
+        flow=lambda w: sequence(w).flow(int(w.cycle) - 1),
+        pose=lambda w: sequence(w).pose(int(w.cycle)),
     output:
         kept("flows", f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
     wildcard_constraints:
-        sequence=of_variants(lambda config: config["flow"]["adaptation"] == "fuse"),
+        sequence=dataset.with_flow(lambda flow: flow["adaptation"] == "fuse"),
     conda:
         ENVIRONMENT
     params:
@@ -109,15 +109,9 @@ rule flow_finetuned:
     """RAFT finetuned toward the motion of a pose, from the weights of the cycle before."""
     input:
         frames=result("frames.h5"),
-        weights=lambda wildcards: (
-            weights_of(wildcards)
-            if wildcards.cycle == "1"
-            else f"{RESULTS}/flow_{int(wildcards.cycle) - 1}{WINDOW}.pt".format(
-                **wildcards
-            )
-        ),
-        flow=in_cycle(flow_of, before=lambda config: 1),
-        pose=in_cycle(pose_of, before=lambda config: config["mode"] == "reference"),
+        weights=raft_weights,
+        flow=lambda w: sequence(w).flow(int(w.cycle) - 1),
+        pose=lambda w: sequence(w).pose(int(w.cycle) - (1 if is_reference(w) else 0)),
     output:
         kept(
             "flows",
@@ -126,21 +120,18 @@ rule flow_finetuned:
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
     wildcard_constraints:
-        sequence=of_variants(lambda config: config["flow"]["adaptation"] != "fuse"),
+        sequence=dataset.with_flow(lambda flow: flow["adaptation"] != "fuse"),
     conda:
         ENVIRONMENT
     threads: 4
     resources:
         gpu=FLOW_GPUS,
-        mem_mb=lambda wildcards, input, attempt: (
-            attempt
-            * flow_job_mb(input.frames, adaptation(wildcards), gpu=FLOW_GPUS > 0)
-        ),
+        mem_mb=raft_mem_mb,
     params:
-        flow=lambda wildcards: settings(wildcards)["flow"],
+        flow=lambda w: sequence(w).config["flow"],
         lossless=is_reference,
-        module=module_of("adapt"),
-        code=code_of_step("finetune_flow.py", "adapt"),
+        module=lambda w: sequence(w).module("adapt"),
+        code=lambda w: code_digest("finetune_flow.py", sequence(w).module("adapt")),
     script:
         "../scripts/finetune_flow.py"
 
@@ -151,17 +142,14 @@ if WINDOW:
         """The flow of all windows, blended where they overlap."""
         input:
             frames=result("frames.h5"),
-            windows=expand(
-                f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5",
-                window=WINDOWS,
-                allow_missing=True,
-            ),
+            windows=[f"{RESULTS}/flow_{{cycle}}{window}.h5" for window in WINDOWS],
         output:
             kept("flows", f"{RESULTS}/flow_{{cycle}}.h5"),
         log:
             f"{LOGS}/flow_{{cycle}}.log",
         wildcard_constraints:
             cycle=r"\d+",
+        priority: POSE_PRIORITY
         conda:
             ENVIRONMENT
         params:

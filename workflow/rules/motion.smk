@@ -2,14 +2,13 @@
 rule motion:
     """The ranges of motion, repetitions and steps of a sequence."""
     input:
-        before=result("pose_0.h5"),
-        after=last(pose_of),
+        unpack(pose_before_and_after),
     output:
         csv=f"{RESULTS}/motion.csv",
         md=f"{RESULTS}/motion.md",
     log:
         f"{LOGS}/motion.log",
-    priority: 1
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     params:
@@ -33,7 +32,7 @@ rule motions:
         ENVIRONMENT
     params:
         dataset=DATASET,
-        earlier=of_earlier_videos("motion.csv"),
+        earlier=dataset.of_earlier_videos("motion.csv"),
         code=code_digest("join_motions.py"),
     script:
         "../scripts/join_motions.py"
@@ -42,9 +41,8 @@ rule motions:
 rule overlay:
     """The video of a sequence with its refined pose."""
     input:
-        video=video_of,
-        before=result("pose_0.h5"),
-        after=last(pose_of),
+        unpack(pose_before_and_after),
+        video=video,
     output:
         f"{RESULTS}/overlay.mp4",
     log:
@@ -53,9 +51,9 @@ rule overlay:
         ENVIRONMENT
     threads: 4
     params:
-        video=lambda wildcards: sequence(wildcards)["video"],
-        fps=lambda wildcards: sequence(wildcards)["fps"],
-        content=content_of(video_of),
+        video=lambda w: sequence(w).entry["video"],
+        fps=lambda w: sequence(w).entry["fps"],
+        content=lambda w: content(video(w)),
         code=code_digest("draw_overlay.py"),
     script:
         "../scripts/draw_overlay.py"
@@ -64,8 +62,7 @@ rule overlay:
 rule page:
     """The overlay, the angles and the tables in a browser."""
     input:
-        before=result("pose_0.h5"),
-        after=last(pose_of),
+        unpack(pose_before_and_after),
         overlay=rules.overlay.output[0],
     output:
         report(

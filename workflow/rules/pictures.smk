@@ -5,10 +5,10 @@ rule moment:
     input:
         frames=result("frames.h5"),
         truth=result("truth.h5"),
-        true_flow=true_flow_of,
-        flow_scores=first_and_last(flow_scores_of),
-        flows=first_and_last(flow_of),
-        poses=first_and_last(pose_of),
+        true_flow=true_flow,
+        flow_scores=lambda w: first_and_last(flow_scores(w)),
+        flows=lambda w: first_and_last(flows(w)),
+        poses=lambda w: first_and_last(poses(w)),
     output:
         f"{RESULTS}/moment.h5",
     log:
@@ -33,10 +33,10 @@ rule figure:
     """What the method did to a sequence, in three pictures."""
     input:
         truth=f"{RESULTS}/truth.h5",
-        poses=first_and_last(pose_of),
+        poses=lambda w: first_and_last(poses(w)),
         moment=f"{RESULTS}/moment.h5",
         pose_scores=f"{RESULTS}/pose_scores.h5",
-        flow_scores=in_cycles(flow_scores_of),
+        flow_scores=flow_scores,
     output:
         [
             report(
@@ -79,9 +79,9 @@ rule comparison_page:
     input:
         frames=f"{RESULTS}/small_frames.h5",
         truth=result("truth.h5"),
-        poses=first_and_last(pose_of),
+        poses=lambda w: first_and_last(poses(w)),
         pose_scores=f"{RESULTS}/pose_scores.h5",
-        flow_scores=first_and_last(flow_scores_of),
+        flow_scores=lambda w: first_and_last(flow_scores(w)),
     output:
         report(
             f"{RESULTS}/comparison.html",
@@ -94,7 +94,7 @@ rule comparison_page:
     conda:
         ENVIRONMENT
     params:
-        cycles=lambda wildcards: settings(wildcards)["cycles"],
+        cycles=lambda w: sequence(w).config["cycles"],
         code=code_digest("draw_comparison_page.py"),
     script:
         "../scripts/draw_comparison_page.py"
@@ -103,10 +103,10 @@ rule comparison_page:
 rule comparison:
     """The video of a sequence with its poses and flows."""
     input:
-        video=video_of,
+        video=video,
         truth=result("truth.h5"),
-        poses=first_and_last(pose_of),
-        flows=first_and_last(flow_of),
+        poses=lambda w: first_and_last(poses(w)),
+        flows=lambda w: first_and_last(flows(w)),
     output:
         f"{RESULTS}/comparison.mp4",
     log:
@@ -115,10 +115,10 @@ rule comparison:
         ENVIRONMENT
     threads: 4
     params:
-        video=lambda wildcards: sequence(wildcards)["video"],
-        fps=lambda wildcards: sequence(wildcards)["fps"],
-        cycles=lambda wildcards: settings(wildcards)["cycles"],
-        content=content_of(video_of),
+        video=lambda w: sequence(w).entry["video"],
+        fps=lambda w: sequence(w).entry["fps"],
+        cycles=lambda w: sequence(w).config["cycles"],
+        content=lambda w: content(video(w)),
         code=code_digest("draw_comparison.py"),
     script:
         "../scripts/draw_comparison.py"

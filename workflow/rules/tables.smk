@@ -1,6 +1,6 @@
 # Errors of each frame and joint, and their means in tables.
-EARLIER_SCORES = of_earlier_videos(
-    "pose_scores.h5", *(flow_scores_of(config, k) for k in range(config["cycles"] + 1))
+EARLIER_SCORES = dataset.of_earlier_videos(
+    "pose_scores.h5", *(f"flow_scores_{k}.h5" for k in range(config["cycles"] + 1))
 )
 
 
@@ -8,7 +8,7 @@ rule pose_scores:
     """How far the poses of all cycles are from the ground truth and the detections."""
     input:
         truth=result("truth.h5"),
-        poses=in_cycles(pose_of),
+        poses=poses,
         keypoints=result("keypoints.h5"),
     output:
         f"{RESULTS}/pose_scores.h5",
@@ -27,9 +27,9 @@ rule flow_scores:
     """How far a cycle's flow is from the true motion, and from that of its pose."""
     input:
         truth=result("truth.h5"),
-        true_flow=true_flow_of,
-        pose=in_cycle(pose_of),
-        flow=in_cycle(flow_of),
+        true_flow=true_flow,
+        pose=lambda w: sequence(w).pose(int(w.cycle)),
+        flow=lambda w: sequence(w).flow(int(w.cycle)),
     output:
         f"{RESULTS}/flow_scores_{{cycle}}.h5",
     log:
@@ -81,7 +81,7 @@ rule table:
         dataset=DATASET,
         sequences=list(SEQUENCES),
         earlier=EARLIER_SCORES,
-        left_out=LEFT_OUT,
+        left_out=dataset.left_out,
         recordings={
             name: [item.get("subject", ""), item.get("action", "")]
             for name, item in SEQUENCES.items()
@@ -96,7 +96,7 @@ rule all_tables:
     """The tables of all data sets in the results, as one."""
     input:
         # Of other configs, too.
-        lambda wildcards: sorted(
+        lambda w: sorted(
             {f"{TABLES}/table.csv", *map(str, Path(FOLDER).glob("*/table.csv"))}
         ),
     output:

@@ -1,29 +1,46 @@
-"""The end of a failed run: the errors, and a table of the sequences that are complete."""
+"""The last lines of a run: where the results are, or why jobs failed."""
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
-from flowpose.evaluation.sequence_scores import ScoreFiles
-from flowpose.evaluation.sequence_table import collect, write
+from planning.dataset import Dataset
 
 # The last lines of the log of a job that was not killed; see `jobs.job`.
 _END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|took .* at most)\s*\Z", re.M | re.S)
 _KILLED = "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
 
 
-def explain(
-    jobs: Collection[Any], since: float, dataset: str, folder: str, scores: Mapping[str, ScoreFiles]
-) -> str:
+def after_success(dataset: Dataset, jobs: Collection[Any]) -> str:
+    """Where the results are. For a single video, also the first lines of its motion.md."""
+    lines = [f"Results: {dataset.folder} (what is what: docs/results.md)"]
+    if len(dataset.sequences) == 1:
+        folder = Path(dataset.folder, *dataset.sequences)
+    else:
+        folder = Path(dataset.folder)
+    # Other files may be out of date.
+    made = {str(path) for job in jobs for path in job.output}
+    if f"{folder}/motion.md" in made:
+        lines.insert(0, (folder / "motion.md").read_text(encoding="utf-8").split("\n\n")[1] + "\n")
+    if f"{folder}/page.html" in made:
+        lines.append(f"Open in a browser: {(folder / 'page.html').resolve().as_uri()}")
+    return "\n".join(["", *lines])
+
+
+def after_failure(dataset: Dataset, jobs: Collection[Any], since: float, table_input: Any) -> str:
     """Why jobs failed. If only some sequences are complete, a table of them is written and named.
 
     Args:
         jobs: Snakemake's jobs that are not finished; some may not have begun.
         since: the start of the run, as `time.time()`.
-        folder: results of the data set.
-        scores: the files that its table needs, for each sequence.
     """
+    # These take half a second to load, and every job reads the Snakefile.
+    from flowpose.evaluation.sequence_scores import ScoreFiles
+    from flowpose.evaluation.sequence_table import collect, write
+
+    folder, title = dataset.folder, dataset.config["dataset"]
+    scores = ScoreFiles.of_sequences(list(dataset.sequences), table_input.poses, table_input.flows)
     logs = sorted(log for job in jobs for log in job.log)
     errors = {log: error for log in logs if (error := _error(Path(log), since))}
     lines = [f"{log}: {error}" for log, error in errors.items()]
@@ -38,7 +55,7 @@ def explain(
             missing[name] = next(own, "not finished")
     if f"{folder}/table.csv" in outdated and complete and missing:
         table = f"{folder}/partial_table"
-        write(collect(dataset, complete, left_out=missing), f"{table}.csv", f"{table}.md")
+        write(collect(title, complete, left_out=missing), f"{table}.csv", f"{table}.md")
         lines.append(f"What is complete: {table}.csv")
     return "\n".join(lines)
 
