@@ -1,5 +1,6 @@
 """The log, progress bar, error messages and record of a rule's script."""
 
+import builtins
 import logging
 import os
 import platform
@@ -28,6 +29,14 @@ signal.signal(signal.SIGINT, signal.SIG_DFL)
 # OpenCV would use all cores, also those of other jobs. Our images are too small to gain from it.
 os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
 
+# Snakemake runs a copy of a script, which defines `snakemake`. The script itself gets it here.
+_SCRIPT = Path(sys.argv[0]).resolve()
+_STANDALONE = _SCRIPT.suffix == ".py" and _SCRIPT.parent == Path(__file__).resolve().parent
+if _STANDALONE:
+    from standalone import mock_snakemake
+
+    builtins.snakemake = mock_snakemake(_SCRIPT)
+
 # Seconds between two lines of progress in a file.
 _LOG_INTERVAL = 15
 
@@ -55,14 +64,20 @@ def job(snakemake) -> Iterator[Provenance]:
         logging.error("interrupted")
         sys.exit(130)
     except Exception as error:
+        if _STANDALONE:
+            # For the debugger.
+            raise
         message = str(error)
         if not isinstance(error, FlowposeError):
             logging.error(traceback.format_exc())
             message = f"{type(error).__name__}: {error} (traceback: {log})"
         logging.error("failed: %s: %s", title(snakemake), message)
         sys.exit(f"\n{title(snakemake)}: {message}\n")
-    logging.info("took %.1f s, %.0f MB of memory at most", time.monotonic() - start, _peak_mb())
-    lock.release()
+    else:
+        seconds = time.monotonic() - start
+        logging.info("took %.1f s, %.0f MB of memory at most", seconds, _peak_mb())
+    finally:
+        lock.release()
 
 
 def read_part(part: Mapping[str, Any]) -> Any:
@@ -71,7 +86,7 @@ def read_part(part: Mapping[str, Any]) -> Any:
     The module is imported by name, so that a job does not depend on the code of other formats.
 
     Args:
-        part: the `module`, its `function`, and the arguments (see `reader_of` in common.smk).
+        part: the `module`, its `function`, and the arguments (see `Sequence.reader`).
     """
     arguments = {key: value for key, value in part.items() if key not in ("module", "function")}
     return getattr(import_module(part["module"]), part["function"])(**arguments)
