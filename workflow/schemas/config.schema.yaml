@@ -297,7 +297,7 @@ properties:
         default: raft_large
         description: raft_large, raft_small or dis
       weights:
-        meaning: checkpoint of RAFT, from its authors or torchvision
+        meaning: checkpoint of RAFT, from its authors or torchvision; required unless the model is `dis`
         $ref: "#/$defs/path"
       updates:
         meaning: RAFT's updates for each pair of frames; 6 were as accurate in all clips tried
