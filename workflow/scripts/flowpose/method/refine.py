@@ -80,36 +80,43 @@ def refine(
         return trust_in_flow(places, misses, size, px_per_m)
 
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
-    joints, sure = estimate.joints_3d - hips[:, None], np.ones(estimate.joints_3d.shape[:2])
-    sure[list(estimate.missing)] = _DOUBTFUL
-    repairs = None
+    pose = replace(
+        estimate, joints_3d=estimate.joints_3d - hips[:, None], origin=estimate.origin + hips
+    )
+    sure, repairs = np.ones(pose.joints_3d.shape[:2]), None
+    sure[list(pose.missing)] = _DOUBTFUL
     if repair:
-        repairs = find_errors(joints, keypoints.known(), flow, trust(keypoints.known()), camera)
+        repairs = find_errors(
+            pose.joints_3d, keypoints.known(), flow, trust(keypoints.known()), camera
+        )
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
-        joints, keypoints = repaired(joints, keypoints, repairs)
+        joints, keypoints = repaired(pose.joints_3d, keypoints, repairs)
+        pose = replace(pose, joints_3d=joints)
         sure[repairs.masked | repairs.pose_exchanged.any(1, keepdims=True)] = _DOUBTFUL
 
     detections, confidence = keypoints.known(), keypoints.confidence
     weights = np.where(confidence > 0, np.clip(confidence, _LEAST_CONFIDENCE, 1), 0)
-    start = replace(estimate, joints_3d=joints, origin=estimate.origin + hips)
-    joints, origin = start_of(start, detections, weights, camera, time, height, network)
-    places = np.where(np.isfinite(detections), detections, camera.project(joints + origin[:, None]))
-    moved = flow_at(places, flow)
-    # Where a joint was not detected, somebody or something may be in front of it.
-    flow_trust = trust(places) * (np.isfinite(moved).all(-1) & (weights[:-1] * weights[1:] > 0))
-    rests = resting(places, moved, flow_trust, origin, camera, time)
-    evidence = Evidence(
-        time, detections, weights, np.nan_to_num(moved), follow_flow * flow_trust, rests
+    joints, origin = start_of(pose, detections, weights, camera, time, height, network)
+    pose = replace(
+        pose, joints_3d=np.asarray(joints, float), origin=origin, of_crop=False, rough_depth=False
     )
-    minimum = minimise(joints.astype(np.float64), origin, evidence, camera, sure, progress)
+
+    def evidence() -> Evidence:
+        places = np.where(np.isfinite(detections), detections, camera.project(pose.in_space))
+        moved = flow_at(places, flow)
+        # Where a joint was not detected, somebody or something may be in front of it.
+        trusted = trust(places) * (np.isfinite(moved).all(-1) & (weights[:-1] * weights[1:] > 0))
+        rests = resting(places, moved, trusted, origin, camera, time)
+        return Evidence(
+            time, detections, weights, np.nan_to_num(moved), follow_flow * trusted, rests
+        )
+
+    minimum = minimise(pose.joints_3d, origin, evidence(), camera, sure, progress)
+    joints, origin = minimum.joints, minimum.origin
     # Joints that were never detected stay unknown.
-    joints = np.where(np.isfinite(estimate.joints_3d), minimum.joints, np.nan)
-    refined = replace(
-        estimate,
-        joints_3d=joints,
-        origin=minimum.origin,
-        joints_2d=camera.project(joints + minimum.origin[:, None]),
-        of_crop=False,
-        rough_depth=False,
-    ).with_detections(detections, weights)
-    return Refined(with_feet(refined, keypoints, camera, time), repairs, minimum.loss)
+    joints[~np.isfinite(estimate.joints_3d)] = np.nan
+    pose = replace(
+        pose, joints_3d=joints, origin=origin, joints_2d=camera.project(joints + origin[:, None])
+    )
+    pose = with_feet(pose, keypoints, camera, time).with_detections(detections, weights)
+    return Refined(pose, repairs, minimum.loss)

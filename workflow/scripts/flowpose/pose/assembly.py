@@ -4,9 +4,7 @@ import logging
 from dataclasses import replace
 
 import numpy as np
-import scipy
 from jaxtyping import Float
-from scipy.spatial.transform import Rotation
 
 from flowpose.errors import check
 from flowpose.pose.camera import Camera, place
@@ -91,12 +89,7 @@ def _from_3d(
         sure = np.isfinite(seen).all(-1).astype(float)
     # Estimators that see a crop always have the camera's axes.
     if joints.camera is None and not joints.of_crop:
-        turn = _turn_to_camera(points, seen, camera)
-        if (angle := np.degrees(turn.magnitude())) >= _OTHER_AXES_DEG:
-            _log.warning(
-                "%s: other axes than the camera's, turned by %.0f degrees", joints.source, angle
-            )
-            points = turn.apply(points.reshape(-1, 3)).reshape(points.shape)
+        points = _in_camera_axes(points, seen, camera, joints.source)
     if joints.camera is None:
         check_shape(points, seen, header, joints.source)
     origin = _placed(points, seen, sure, camera, header, f"{joints.source} and {detections.source}")
@@ -157,12 +150,19 @@ def _keypoints(
     return Keypoints(points[:, :n], confidence[:, :n], feet)
 
 
-def _turn_to_camera(
-    joints: Float[np.ndarray, "T 14 3"], seen: Float[np.ndarray, "T 14 2"], camera: Camera
-) -> Rotation:
-    """The one rotation after which the camera sees the joints (m) where they were seen (px)."""
-    some = np.unique(np.linspace(0, len(joints) - 1, _MOST_FRAMES).astype(int))
-    joints, seen, camera = joints[some], seen[some], Camera(camera.focal[some], camera.centre[some])
+def _in_camera_axes(
+    points: Float[np.ndarray, "T 14 3"],
+    seen: Float[np.ndarray, "T 14 2"],
+    camera: Camera,
+    where: str,
+) -> Float[np.ndarray, "T 14 3"]:
+    """Turn joints (m) with other axes, so that the camera sees them where they were seen (px)."""
+    # Imported here, because this takes longer than all else for MediaPipe's poses.
+    from scipy.optimize import least_squares
+    from scipy.spatial.transform import Rotation
+
+    some = np.unique(np.linspace(0, len(points) - 1, _MOST_FRAMES).astype(int))
+    joints, seen, camera = points[some], seen[some], Camera(camera.focal[some], camera.centre[some])
     known = np.isfinite(seen).all(-1) & np.isfinite(joints).all(-1)
     rays = camera.rays(seen)
 
@@ -177,13 +177,17 @@ def _turn_to_camera(
     # The search starts from the best of all rotations that exchange or invert axes.
     start = min(Rotation.create_group("O"), key=lambda turn: float(np.abs(off(turn)).sum()))
     # The soft loss ignores single wrong frames. Its unit is the usual error of a joint.
-    found = scipy.optimize.least_squares(
+    found = least_squares(
         lambda vector: off(Rotation.from_rotvec(vector) * start),
         np.zeros(3),
         loss="soft_l1",
         f_scale=0.05 * float(np.nanstd(rays)),
     )
-    return Rotation.from_rotvec(found.x) * start
+    turn = Rotation.from_rotvec(found.x) * start
+    if (angle := np.degrees(turn.magnitude())) < _OTHER_AXES_DEG:
+        return points
+    _log.warning("%s: other axes than the camera's, turned by %.0f degrees", where, angle)
+    return turn.apply(points.reshape(-1, 3)).reshape(points.shape)
 
 
 def _placed(

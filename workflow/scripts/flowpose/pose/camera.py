@@ -91,13 +91,14 @@ def place(
     rays = camera.rays(pixels)
     known = np.isfinite(rays).all(-1) & np.isfinite(joints).all(-1)
     rays, joints = (np.where(known[..., None], points, 0) for points in (rays, joints))
-    rows = np.zeros((*known.shape, 2, 3))
-    rows[..., [0, 1], [0, 1]] = 1
-    rows[..., 2] = -rays
-    off = rays * joints[..., 2:] - joints[..., :2]
-    weighted = np.where(known, weights, 0)[..., None, None] * rows
-    matrix = np.einsum("tjdi,tjdk->tik", weighted, rows)
-    right = np.einsum("tjdi,tjd->ti", weighted, off)
+    weights, off = np.where(known, weights, 0.0), rays * joints[..., 2:] - joints[..., :2]
+    # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y).
+    matrix, right = np.zeros((len(joints), 3, 3)), np.zeros((len(joints), 3))
+    matrix[:, 0, 0] = matrix[:, 1, 1] = weights.sum(1, dtype=float)
+    matrix[:, 2, :2] = matrix[:, :2, 2] = -np.einsum("tj,tjd->td", weights, rays)
+    matrix[:, 2, 2] = np.einsum("tj,tjd,tjd->t", weights, rays, rays)
+    right[:, :2] = np.einsum("tj,tjd->td", weights, off)
+    right[:, 2] = -np.einsum("tj,tjd,tjd->t", weights, rays, off)
     sizes = np.linalg.eigvalsh(matrix)
     solvable = sizes[:, 0] > _SINGULAR * sizes[:, -1]
     origin = np.full((len(joints), 3), np.nan)

@@ -34,7 +34,7 @@ def with_feet(
     if keypoints.feet is not None:
         found = np.concatenate([found, keypoints.feet], axis=1)
         detections = np.where(found[..., 2:] > 0, found[..., :2], np.nan)
-        feet = fit_feet(pose.in_space.astype(np.float64), detections, camera, time)
+        feet = fit_feet(np.asarray(pose.in_space, float), detections, camera, time)
     exists = np.isfinite(found[..., 0]).any(0)
     return replace(pose, feet=feet, confidence=np.where(exists, found[..., 2].clip(0, 1), np.nan))
 

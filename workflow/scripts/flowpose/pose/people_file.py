@@ -18,7 +18,7 @@ _HIPS_OFF_M = 0.03
 
 @dataclass(frozen=True)
 class Landmarks:
-    """The landmarks of one person in all F frames of a video.
+    """The landmarks of one person in F frames of a video.
 
     Attributes:
         joints_2d: video px, pixel centres at whole numbers; NaN where nothing was seen.
@@ -26,6 +26,7 @@ class Landmarks:
         confidence: 0 to 1; 0 where nothing was seen.
         image_size: width and height of the video, px; None: not known.
         from_mediapipe: whether MediaPipe has estimated them.
+        frames: their numbers among the `n_frames` of the video; None: they are all of its frames.
     """
 
     joints_2d: Float[np.ndarray, "F J 2"]
@@ -34,16 +35,18 @@ class Landmarks:
     skeleton: Skeleton
     image_size: tuple[int, int] | None
     from_mediapipe: bool = False
+    frames: Int[np.ndarray, "F"] | None = None
+    n_frames: int | None = None
 
     def detections(self, source: str) -> Detections:
         """The 2D joints; `source` is the file and the field, for messages."""
         return Detections(
             source=source,
-            frames=np.arange(len(self.joints_2d)),
+            frames=np.arange(len(self.joints_2d)) if self.frames is None else self.frames,
             points=self.joints_2d,
             confidence=np.nan_to_num(self.confidence),
             skeleton=self.skeleton,
-            n_frames=len(self.joints_2d),
+            n_frames=self.n_frames or len(self.joints_2d),
             image_size=self.image_size,
         )
 
@@ -52,18 +55,19 @@ class Landmarks:
 
         In these frames, at least one joint that METRO_14 needs is known in 3D, and one in 2D.
         """
-        points, seen = self._estimated(), self.detections(source).found
+        detections = self.detections(source)
+        points, seen = self._estimated(), detections.found
         used = sorted({joint for parts in sources(self.skeleton, METRO_14) for joint in parts})
         known = np.isfinite(points[:, used]).all(-1).any(1) & seen[:, used].any(1)
         return Joints(
             source=source,
-            frames=np.flatnonzero(known),
+            frames=detections.frames[known],
             points=points[known],
             picture=np.where(seen[..., None], self.joints_2d, np.nan)[known],
             of_crop=self.from_mediapipe,
             rough_depth=self.from_mediapipe,
             skeleton=self.skeleton,
-            n_frames=len(self.joints_3d),
+            n_frames=detections.n_frames,
             image_size=self.image_size,
         )
 
@@ -85,7 +89,7 @@ class Landmarks:
 
 @dataclass(frozen=True)
 class People:
-    """Everybody in a video, with a row for each person in each frame searched.
+    """Everybody in a video, with a row for each person in each frame that is used.
 
     Attributes:
         frames: number of the frame in the video, ascending.
@@ -116,17 +120,13 @@ class People:
         return replace(self, **{name: getattr(self, name)[rows] for name in arrays})
 
     def landmarks(self) -> Landmarks:
-        """The landmarks of one person in all frames; NaN, with confidence 0, where not seen."""
-
-        def everywhere(rows: Float[np.ndarray, "n *shape"]) -> Float[np.ndarray, "F *shape"]:
-            filled = np.full((len(self.times), *rows.shape[1:]), np.nan, rows.dtype)
-            filled[self.frames] = rows
-            return filled
-
+        """The landmarks, if these are of one person."""
         return Landmarks(
-            joints_2d=everywhere(self.joints_2d),
-            joints_3d=everywhere(self.joints_3d),
-            confidence=np.nan_to_num(everywhere(self.confidence)),
+            joints_2d=self.joints_2d,
+            joints_3d=self.joints_3d,
+            confidence=self.confidence,
+            frames=self.frames,
+            n_frames=len(self.times),
             skeleton=self.skeleton,
             image_size=self.image_size,
             from_mediapipe=self.skeleton.joints == MEDIAPIPE_33.joints,

@@ -4,8 +4,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 import numpy as np
-import scipy
 from jaxtyping import Float, Int
+from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.errors import InputError, check
 from flowpose.pose.estimates import Detections, in_pixels, in_video
@@ -223,7 +223,6 @@ def _steady_sides(needed: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.n
     share = np.maximum((needed / largest).max(1), min(1, max_side / largest.max()))
     size = 2 * _STEADY_SPANS + 1
     # The mean of maxima over the same time is never below the value in its middle.
-    share = scipy.ndimage.uniform_filter1d(
-        scipy.ndimage.maximum_filter1d(share, size, mode="nearest"), size, mode="nearest"
-    )
+    for of_window in (np.max, np.mean):
+        share = of_window(sliding_window_view(np.pad(share, size // 2, "edge"), size), axis=1)
     return np.asarray(share[:, None] * largest)

@@ -73,8 +73,7 @@ def exchanged_sides(
     left_out = _left_out(detections, carried, height)
     detections = np.where(left_out[:, None, None], np.nan, detections)
     joints = joints[np.maximum.accumulate(np.where(left_out, 0, np.arange(len(joints))))]
-    position, onward = _past_gaps(detections, carried)
-    by_flow = _transitions(onward[:-1], position[1:], height)
+    by_flow = _transitions(*_past_gaps(detections, carried), height)
     by_motion = _transitions(joints[:-1], joints[1:], HEIGHT_M)
     # A frame's state is that of its detections and that of its pose.
     own = _disagreement(joints, detections, camera, height)[:, _RELATIVE] + _twist(joints)[:, None]
@@ -92,28 +91,28 @@ def _left_out(
     """
     left_out = np.zeros(len(detections), bool)
     if len(detections) > 2:
-        to_next = _transitions(carried[0, :-1], detections[1:], unit).min((1, 2))
-        past_next = _transitions(carried[1, :-2], detections[2:], unit).min((1, 2))
+        to_next = _transitions(carried[0, :-1], detections[1:], unit).min(1)
+        past_next = _transitions(carried[1, :-2], detections[2:], unit).min(1)
         left_out[1:-1] = to_next[:-1] + to_next[1:] > past_next + _LEFT_OUT
     return left_out
 
 
 def _past_gaps(
     detections: Float[np.ndarray, "T 14 2"], carried: Float[np.ndarray, "steps T 14 2"]
-) -> tuple[Float[np.ndarray, "T 14 2"], Float[np.ndarray, "T 14 2"]]:
-    """Detections, with gaps filled along the flow; and where the flow leads from each."""
+) -> tuple[Float[np.ndarray, "T-1 14 2"], Float[np.ndarray, "T-1 14 2"]]:
+    """Where the flow leads from the detections, and the next ones. Gaps are filled along it."""
     position, onward = detections.copy(), carried[0].copy()
     for gap in range(1, min(len(carried), len(detections))):
         lacking = np.isnan(position[gap:])
         position[gap:][lacking] = carried[gap - 1, :-gap][lacking]
         onward[gap:][lacking] = carried[gap, :-gap][lacking]
-    return position, onward
+    return onward[:-1], position[1:]
 
 
 def _transitions(
     before: Float[np.ndarray, "pairs 14 d"], after: Float[np.ndarray, "pairs 14 d"], unit: float
-) -> Float[np.ndarray, "pairs 8 8"]:
-    """The cost of each pair of consecutive states: distances between the joints of both frames.
+) -> Float[np.ndarray, "pairs 8"]:
+    """The cost of each state relative to that of the frame before: distances between joints.
 
     A joint counts only if it and its mirror image are known in both frames. Otherwise the state
     that compares the fewest joints would be the cheapest.
@@ -121,7 +120,7 @@ def _transitions(
     known = np.isfinite(before).all(-1) & np.isfinite(after).all(-1)
     known &= known[:, MIRRORED]
     relative = [_total(before - after[:, order], known, unit) for order in _ORDERS]
-    return np.stack(relative, -1)[:, _RELATIVE]
+    return np.stack(relative, -1)
 
 
 def _disagreement(
@@ -163,16 +162,16 @@ def _total(
 
 def _path(
     own: Float[np.ndarray, "T 8 8"],
-    by_flow: Float[np.ndarray, "T-1 8 8"],
-    by_motion: Float[np.ndarray, "T-1 8 8"],
+    by_flow: Float[np.ndarray, "T-1 8"],
+    by_motion: Float[np.ndarray, "T-1 8"],
 ) -> Int[np.ndarray, "T"]:
     """The cheapest sequence of states (Viterbi 1967); among equal ones, that without exchanges."""
     total, came_from = own[0].ravel(), []
     change = _CHANGE * (1 - np.eye(total.size))
     for cost, seen, posed in zip(own[1:], by_flow, by_motion, strict=True):
-        step = seen[:, None, :, None] + posed[None, :, None, :]
+        step = seen[_RELATIVE][:, None, :, None] + posed[_RELATIVE][None, :, None, :]
         paths = total[:, None] + step.reshape(change.shape) + change
-        came_from.append(paths.argmin(0))
+        came_from.append(paths.argmin(0).astype(np.uint8))
         total = paths.min(0) + cost.ravel()
     states = [int(total.argmin())]
     for before in reversed(came_from):

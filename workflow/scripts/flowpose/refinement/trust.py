@@ -107,7 +107,7 @@ def carry(
         px; NaN where the point is unknown, left the image, or the sequence ends.
     """
     n = len(points)
-    carried = np.full((steps, *points.shape), np.nan)
+    carried = np.full((steps, *points.shape), np.nan, np.float32)
     for t in range(n - 1):
         starts = [t - step for step in range(min(steps, t + 1))]
         now = np.stack([points[t], *(carried[t - s - 1, s] for s in starts[1:])])

@@ -17,7 +17,7 @@ from flowpose.storage import stage_files
 from flowpose.storage.whole_files import damage_named
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View, add_header, read_header
 
-_JPEG = (cv2.IMWRITE_JPEG_QUALITY, 92)
+_JPEG = (cv2.IMWRITE_JPEG_QUALITY, 85)
 
 
 class ImageWriter:
