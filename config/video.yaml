@@ -8,13 +8,16 @@ frames: {first: 0, rate: 30, max_side: 320}
 
 exports: [page.html, motion.csv, overlay.mp4, pose.npz, pose.csv]
 
+# If you ask for RAFT below, it runs after the pose.
+pose_first: true
+
 flow:
   # Fast, and nearly as good for the pose as RAFT. Another model, such as raft_large, needs these weights.
   model: dis
   weights: resources/downloads/raft-sintel/raft-sintel.pth
   # As accurate as the paper's 20, in half the time.
   updates: 6
-  # Adapt the flow to the pose without finetuning. Only RAFT can be finetuned, which takes longer and gains at most 2 %.
+  # Adapt the flow to the pose without finetuning. Only RAFT can be finetuned, which takes longer and gains little.
   adaptation: fuse
 
 downloads:

@@ -79,7 +79,7 @@ def test_a_reader_gives_one_person(people, file, person, rows, part):
     np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
     np.testing.assert_array_equal(joints.picture, people.joints_2d[rows])
     assert detections.part == part
-    assert np.flatnonzero(detections.found.any(1)).tolist() == people.frames[rows].tolist()
+    assert detections.frames[detections.found.any(1)].tolist() == people.frames[rows].tolist()
     for read in (detections, joints):
         assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
 

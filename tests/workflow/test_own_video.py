@@ -104,3 +104,14 @@ def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, n
     run = project.snakemake("--dry-run", "--config", named, target="all")
     assert run.ok and f"results/video/{name}/overlay.mp4" in run.text, run.text
     assert "cam01" not in run.text
+
+
+def test_the_pose_does_not_wait_for_raft(project):
+    project = replace(project, configfile=None)
+    config = ["--config", "video=inputs/right.avi", "flow={model: raft_large}"]
+    pose, flow = (
+        project.planned(*config, target=f"results/video/right/{name}")
+        for name in ("pose.csv", "flow/flo")
+    )
+    assert [rule for rule in pose if "flow" in rule] == ["flow_for_pose"]
+    assert flow["flow_initial"] == 1

@@ -180,6 +180,18 @@ def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
     assert "monday" not in (folder / "motion.md").read_text()
 
 
+def test_a_video_is_decoded_once_for_its_pose(project, spots):
+    pictures = np.zeros((12, 240, 320, 3), np.uint8)
+    pictures[:, 102:118, 150:166] = 255
+    write_video(project.folder / "a.mp4", pictures, "libx264", fps=30)
+    counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
+    project.edit("workflow/scripts/flowpose/video/decoding.py", "damaged = []", counting)
+    project = replace(project, configfile=None)
+    run = project.snakemake("--config", "video=a.mp4", target="results/video/a/pose.csv")
+    assert run.ok, run.text
+    assert (project.folder / "decoded.txt").read_text() == "decoding\n"
+
+
 def test_a_stronger_network_finds_the_joints(project, spots):
     pictures = np.zeros((12, 240, 320, 3), np.uint8)
     pictures[:, 102:118, 150:166] = 255

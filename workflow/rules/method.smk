@@ -32,6 +32,16 @@ rule flow_fast:
         "../scripts/estimate_fast_flow.py"
 
 
+# With `pose_first`, if flow_0.h5 is RAFT's.
+use rule flow_fast as flow_for_pose with:
+    output:
+        kept("flows", f"{RESULTS}/flow_fast.h5"),
+    log:
+        f"{LOGS}/flow_fast.log",
+    wildcard_constraints:
+        sequence=dataset.with_flow(lambda flow: flow["model"] != FAST),
+
+
 rule flow_initial:
     """RAFT's flow before any finetuning."""
     input:
@@ -67,7 +77,7 @@ rule pose_refined:
         pose=result("pose_0.h5"),
         keypoints=result("keypoints.h5"),
         network=depth_network,
-        flow=lambda w: sequence(w).flow(int(w.cycle) - (0 if is_reference(w) else 1)),
+        flow=lambda w: sequence(w).flow_for_pose(int(w.cycle)),
     output:
         f"{RESULTS}/pose_{{cycle}}.h5",
     log:

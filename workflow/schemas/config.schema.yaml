@@ -323,6 +323,10 @@ properties:
         enum: [finetune, fuse, none]
         default: finetune
         description: finetune, fuse or none
+  pose_first:
+    meaning: whether the pose uses the fast flow even if `flow.model` is RAFT, so that it does not wait for RAFT
+    $ref: "#/$defs/switch"
+    default: false
   pose:
     type: object
     additionalProperties: false

@@ -6,6 +6,7 @@ from typing import Any
 from snakemake.exceptions import WorkflowError
 
 from planning import snakemake_records
+from planning.configuration import FAST
 from planning.dataset import Dataset, errors_for_users, paths_of
 from planning.formats import FORMATS
 from planning.given_files import check_same_video
@@ -54,6 +55,14 @@ class Sequence:
     def flow(self, cycle: int) -> str:
         """The flow of a cycle. Without adaptation, it is always the first."""
         return self.result(f"flow_{0 if self.config['flow']['adaptation'] == 'none' else cycle}.h5")
+
+    def flow_for_pose(self, cycle: int) -> str:
+        """The flow against which the pose of a cycle is refined."""
+        if self.is_reference:
+            return self.flow(cycle)
+        if cycle == 1 and self.config["pose_first"] and self.config["flow"]["model"] != FAST:
+            return self.result("flow_fast.h5")
+        return self.flow(cycle - 1)
 
     def given(self, path: str) -> str:
         """A path of the config as an input."""

@@ -86,7 +86,8 @@ def find_people(
 
         # The last frame may be damaged, and the decoder checks the video only at its end.
         decoded = zip_longest(source.pictures(searched), progress(searched))
-        for index, picture, bodies in worked_behind(look, (of for of, _ in decoded if of), 1):
+        pictures = (frame for frame, _ in decoded if frame)
+        for index, picture, bodies in worked_behind(look, pictures, threads=1, ahead=6):
             for number, body in bodies.items():
                 joints = np.c_[view.to_video(body.joints_2d), body.joints_3d, body.confidence]
                 rows += np.array((index, number, body.radius, body.bones, joints), row).tobytes()

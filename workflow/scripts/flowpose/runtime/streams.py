@@ -36,18 +36,18 @@ class Part(Generic[Item]):
 
 
 def worked_behind(
-    work: Callable[[Item], Made], items: Iterable[Item], threads: int
+    work: Callable[[Item], Made], items: Iterable[Item], threads: int, ahead: int = 1
 ) -> Iterator[Made]:
     """Yield `work(item)` for each item, in order, computed by threads in the background.
 
-    If all threads are busy, the next item is not taken, to limit memory. Errors of `work` are
+    At most `ahead` items wait for a thread, which limits the memory. Errors of `work` are
     raised instead of yielding its result.
     """
     coming: deque[Future[Made]] = deque()
     with ThreadPoolExecutor(threads) as workers:
         for item in items:
             coming.append(workers.submit(work, item))
-            if len(coming) > threads:
+            if len(coming) >= threads + ahead:
                 yield coming.popleft().result()
         for made in coming:
             yield made.result()
