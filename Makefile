@@ -86,11 +86,13 @@ lock: .venv/dev
 	$(PYTHON) -m venv .venv
 
 # The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
-# there, too: it also contains the same in Python.
+# there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
 .venv/pose: envs/requirements-pose.txt | .venv/bin/python
 	$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
 	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \
 	  'immutables; python_version >= "3.14"'
+	@for file in .venv/lib/python3.14/site-packages/immutables-*/WHEEL; do \
+	  if [ -f $$file ]; then printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; fi; done
 	$(INSTALL) -r $<
 	@touch $@
 

@@ -27,8 +27,9 @@ def run(folder, *command):
 def clone(request, tmp_path_factory):
     """A copy of the repository after `make pose` and the run of an own video."""
     folder = tmp_path_factory.mktemp("python") / "flowpose"
-    ignored = shutil.ignore_patterns(".*", "__pycache__", "downloads", "results", "data")
-    shutil.copytree(ROOT, folder, ignore=ignored, symlinks=True)
+    for name in run(ROOT, "git", "ls-files").splitlines():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
     options = ["--yes", "--quiet", "--prefix", folder.parent / "python", "--channel", "conda-forge"]
     run(folder, "micromamba", "create", *options, f"python={request.param}")
     run(folder, "make", "pose", "PYTHON=../python/bin/python")
