@@ -6,6 +6,8 @@ import os
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
 # Waiting threads should not keep a core busy.
 os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
+# Otherwise, each of a thousand jobs would compile the library again.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
 import numpy as np
 import pytest

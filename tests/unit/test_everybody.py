@@ -10,6 +10,7 @@ from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.estimators.everybody import find_people
+from flowpose.method.estimate_pose import estimate_pose
 from flowpose.pose.skeletons import MEDIAPIPE_33
 from planning import code_digest
 
@@ -67,6 +68,19 @@ def test_a_false_detection_is_nobody_as_its_bones_change_their_lengths(
     other = [(250, 120, (255, brightness)[n % 2]) for n in range(30)]
     people = find_people(video(WALK, other, fps=fps), NETWORKS, crop=None, frames=ALL)
     assert set(people.numbers) == numbers
+
+
+def test_frames_that_are_left_out_do_not_make_a_slow_person_a_false_detection(video):
+    """The bones change by 2 % from frame to frame, so by 12 % between every other frame used."""
+    person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
+    people = find_people(video(person, fps=30), NETWORKS, crop=None, frames=ALL | {"rate": 10})
+    assert people.frames.tolist() == list(range(0, 30, 3))
+
+
+@pytest.mark.parametrize("wrong", [{"focal_length": "1500"}, {"rate": 0}])
+def test_estimate_pose_checks_its_arguments_first(wrong):
+    with pytest.raises(InputError, match=f"^{next(iter(wrong))}: "):
+        estimate_pose("none.mp4", **wrong)
 
 
 def test_only_the_crop_is_searched(video):

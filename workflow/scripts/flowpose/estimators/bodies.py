@@ -256,6 +256,9 @@ class Followers:
                 step = (body.circle[0] - before.body.circle[0]) / frames
                 motion = step + np.exp(-frames / (_INERTIA_S * self._rate)) * (before.motion - step)
                 slow = body.distance(before.body) < _SLOW * body.radius * frames / self._rate
+                # Whoever might be a false detection is watched in all frames.
+                change = float(np.abs(body.bones - before.body.bones).sum() / body.bones.sum())
+                slow = slow and change < MOST_CHANGE / 2 and not before.trial
             others = [seen for other, seen in self._bodies.items() if other != number]
             behind = body.partly_hidden and any(map(body.overlaps, others))
             person = self._people[number] = Person(
@@ -369,16 +372,22 @@ class Followers:
         return self._n_pictures - frame >= interval or bool(moved.mean() > _MOVED_SHARE)
 
 
-def change_of(bones: Float[np.ndarray, "T 15"], rate: float) -> float:
+def change_of(
+    bones: Float[np.ndarray, "T 15"], rate: float, time: Float[np.ndarray, "T"] | None = None
+) -> float:
     """By which part the lengths of bones change within 0.05 s; 0 if the frames are too few to tell.
 
     Args:
         rate: number of frames per second.
+        time: of each row, s, if frames were left out.
     """
+    time = np.arange(len(bones)) / rate if time is None else time
     apart = max(1, round(_WITHIN_S * rate))
-    if rate < _SLOW_HZ or len(bones) < apart + 2:
+    later = np.searchsorted(time, time + (apart - 0.5) / rate)
+    later = later[later < len(time)]
+    if rate < _SLOW_HZ or len(later) < 2:
         return 0.0
-    return float(np.abs(bones[apart:] - bones[:-apart]).sum() / bones[apart:].sum())
+    return float(np.abs(bones[later] - bones[: len(later)]).sum() / bones[later].sum())
 
 
 def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:

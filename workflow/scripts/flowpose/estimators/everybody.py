@@ -159,7 +159,7 @@ def _real_people(
         for track in tracks
         if is_used[track].any()
         and np.ptp(times[rows["frame"][track]]) >= shortest
-        and change_of(rows["bones"][track], rate) < MOST_CHANGE
+        and change_of(rows["bones"][track], rate, times[rows["frame"][track]]) < MOST_CHANGE
     ]
     rows["number"] = 0
     for number, track in enumerate(sorted(tracks, key=lambda of: -rows["radius"][of].sum()), 1):

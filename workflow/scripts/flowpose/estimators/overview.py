@@ -35,7 +35,8 @@ def write_people_table(
         fps: frame rate of the recording, if it differs from that of the video.
     """
     columns = ["sequence", "video", "estimates.format", "estimates.file", "person"]
-    columns += ["frames.first", "frames.start", "frames.end", "crop", "fps"]
+    columns += ["frames.first", "frames.step", "frames.start", "frames.end", "crop", "fps"]
+    step = max(1, np.gcd.reduce(np.diff(people.frames)))
     with (
         replacing(path) as temporary,
         temporary.open("w", newline="", encoding="utf-8") as stream,
@@ -49,7 +50,9 @@ def write_people_table(
             end = (math.ceil(1000 * people.times[last]) + 1) / 1000
             name = f"{Path(file).parent.name} {number}"
             part = "" if crop is None else str(list(crop))
-            table.writerow([name, video, "people", file, number, 0, start, end, part, fps or ""])
+            table.writerow(
+                [name, video, "people", file, number, 0, step, start, end, part, fps or ""]
+            )
 
 
 def draw_people(path: Path | str, people: People, images: Images) -> None:

@@ -1,5 +1,6 @@
 """The first estimate of the pose in a video, for use without Snakemake."""
 
+import re
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -56,8 +57,11 @@ def estimate_pose(
         The frames of a minute take 300 MB of memory; use the workflow for long videos.
 
     Raises:
-        InputError: the video is missing or damaged, or this person is not in it.
+        InputError: an argument is wrong, the video is missing or damaged, or has no such person.
     """
+    has_unit = re.fullmatch(r"None|[1-9]\d*(\.\d+)? ?(mm|px)", str(focal_length))
+    check(has_unit, f"focal_length: {focal_length}", 'expected a text such as "26 mm" or "1500 px"')
+    check(rate > 0, f"rate: {rate}", "must be above 0")
     used: dict[str, Any] = {"first": 0, "step": None, "rate": rate, "start": start, "end": end}
     provenance = Provenance("estimate_pose", {}, threads=2, code="", inputs={})
     with TemporaryDirectory() as folder:
