@@ -372,22 +372,16 @@ class Followers:
         return self._n_pictures - frame >= interval or bool(moved.mean() > _MOVED_SHARE)
 
 
-def change_of(
-    bones: Float[np.ndarray, "T 15"], rate: float, time: Float[np.ndarray, "T"] | None = None
-) -> float:
+def change_of(bones: Float[np.ndarray, "T 15"], rate: float) -> float:
     """By which part the lengths of bones change within 0.05 s; 0 if the frames are too few to tell.
 
     Args:
         rate: number of frames per second.
-        time: of each row, s, if frames were left out.
     """
-    time = np.arange(len(bones)) / rate if time is None else time
     apart = max(1, round(_WITHIN_S * rate))
-    later = np.searchsorted(time, time + (apart - 0.5) / rate)
-    later = later[later < len(time)]
-    if rate < _SLOW_HZ or len(later) < 2:
+    if rate < _SLOW_HZ or len(bones) < apart + 2:
         return 0.0
-    return float(np.abs(bones[later] - bones[: len(later)]).sum() / bones[later].sum())
+    return float(np.abs(bones[apart:] - bones[:-apart]).sum() / bones[apart:].sum())
 
 
 def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:

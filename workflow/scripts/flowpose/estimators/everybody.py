@@ -70,7 +70,7 @@ def find_people(
     check_used(video, len(times), len(used), used)
     searched = _searched(used, times)
     rate, scale = _rate(times[searched]), 0.5
-    followers = Followers(networks, rate)
+    followers, latest = Followers(networks, rate), dict[int, Body]()
     skeleton = stronger.skeleton if stronger else MEDIAPIPE_33
     # A row for each body. As bytes, those of an hour take 100 MB.
     row, rows = np.dtype([*_ROW, ("joints", "f4", (len(skeleton), 6))]), bytearray()
@@ -80,9 +80,11 @@ def find_people(
         check_view(video, source.size, view)
 
         def look(frame: tuple[int, np.ndarray]) -> tuple[int, np.ndarray, dict[int, Body]]:
-            if frame[0] not in used and followers.skip_if_slow():
-                return *frame, {}
-            return *frame, _bodies(followers, stronger, view.cut(frame[1]))
+            # In a frame that is skipped, everybody stays as before.
+            nonlocal latest
+            if frame[0] in used or not followers.skip_if_slow():
+                latest = _bodies(followers, stronger, view.cut(frame[1]))
+            return *frame, latest
 
         # The last frame may be damaged, and the decoder checks the video only at its end.
         decoded = zip_longest(source.pictures(searched), progress(searched))
@@ -159,7 +161,7 @@ def _real_people(
         for track in tracks
         if is_used[track].any()
         and np.ptp(times[rows["frame"][track]]) >= shortest
-        and change_of(rows["bones"][track], rate, times[rows["frame"][track]]) < MOST_CHANGE
+        and change_of(rows["bones"][track], rate) < MOST_CHANGE
     ]
     rows["number"] = 0
     for number, track in enumerate(sorted(tracks, key=lambda of: -rows["radius"][of].sum()), 1):
