@@ -64,7 +64,7 @@ def _placed(
 def with_constant_lengths(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 14 3"]:
     """The same pose with constant lengths of the limbs, and widths of hips and shoulders.
 
-    Estimators make people smaller when they sit, which would look like a step toward the camera.
+    Estimators make people smaller when they sit, which would look like a change of distance.
     Each bone keeps its direction, and gets the median length of both sides.
     """
     rigid = joints.copy()
