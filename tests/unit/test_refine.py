@@ -460,6 +460,14 @@ def test_exact_steps_keep_the_range_of_the_knees(clip):
     np.testing.assert_allclose(found.max(0), true.max(0), rtol=0.04)
 
 
+def test_jumps_toward_the_camera_are_not_smoothed_away():
+    """If the distance were always smoothed alike, the hips would be more than 80 mm off."""
+    joints, time = (of[:200] for of in captured("01_01"))
+    scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
+    refined = scene.refined(scene.estimate(), follow_flow=False, repair=False).pose
+    assert scene.errors(refined)[1] < 0.055
+
+
 def test_the_network_and_the_map_can_be_left_out_or_stay_near_a_right_pose(walk):
     """Also upside down, which the map has never seen."""
     for degrees in (0, 180):

@@ -27,8 +27,9 @@ FLOW_M, FLOW_PART = 0.03, 0.2
 # Changes of velocity: those of a joint relative to the hips grow with its speed.
 BEND_M, BEND_PART = 0.05, 0.3
 # The hips along x, y and z. Their distance follows from the person's size in the image, whose
-# errors last for many frames and look like motion.
-HIPS_BEND_M = np.array([0.1, 0.1, 0.005])
+# errors last for many frames and look like motion. A change of their velocity that outlasts this
+# filter, s, is real, as in a jump toward the camera: then it is the usual one.
+HIPS_BEND_M, _LASTS_S = np.array([0.1, 0.1, 0.004]), 0.3
 # The estimate's own changes of velocity cost nothing up to about 4 Hz. This is the width of the
 # filter, s. Otherwise, smoothing would lower the peaks of every step.
 _OWN_MOTION_S = 0.065
@@ -140,7 +141,7 @@ class PoseEnergy:
             * metres[:-1, None],
             "bones": pace / _STRETCH_M,
             "resting": (evidence.resting * pace / _usual_slips(evidence))[..., None],
-            "smoothness": 1 / _usual_bends(joints, pace),
+            "smoothness": 1 / _usual_bends(joints, origin, pace),
         }
         before, after = pace[:-1], pace[1:]
         # The second derivative over time, in units of 0.1 s; frames need not be equally far apart.
@@ -246,7 +247,9 @@ def _usual_slips(evidence: Evidence) -> Float[np.ndarray, "pairs 2"]:
 
 
 def _usual_bends(
-    joints: Float[np.ndarray, "T 14 3"], pace: Float[np.ndarray, "T-1 1"]
+    joints: Float[np.ndarray, "T 14 3"],
+    origin: Float[np.ndarray, "T 3"],
+    pace: Float[np.ndarray, "T-1 1"],
 ) -> Float[np.ndarray, "T-2 45"]:
     """How much the velocity of each variable usually changes within 0.1 s, m per 0.1 s.
 
@@ -255,7 +258,12 @@ def _usual_bends(
     speed = np.linalg.norm(np.diff(joints, axis=0), axis=-1) * pace
     speed = gaussian_filter1d(speed, float(np.median(pace)), axis=0, mode="nearest")
     bends = BEND_M + BEND_PART * (speed[1:] + speed[:-1]) / 2
-    return np.hstack([np.repeat(bends, 3, axis=1), np.full((len(bends), 3), HIPS_BEND_M)])
+    frames = _LASTS_S / _TENTH_S * float(np.median(pace))
+    velocity = gaussian_filter1d(np.diff(origin, axis=0) * pace, frames, axis=0)
+    lasting = np.sqrt(
+        gaussian_filter1d((np.diff(velocity, axis=0) * pace[1:]) ** 2, frames, axis=0)
+    )
+    return np.hstack([np.repeat(bends, 3, axis=1), lasting.clip(HIPS_BEND_M, HIPS_BEND_M.max())])
 
 
 def _lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
