@@ -2,7 +2,8 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.readers.poses import MEDIAPIPE_33, read_mediapipe_detections, read_mediapipe_joints
+from flowpose.pose.skeletons import MEDIAPIPE_33
+from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 
 F, SIZE = 8, (640, 480)
 

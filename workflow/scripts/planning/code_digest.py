@@ -13,9 +13,10 @@ from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).parents[1]
-# Ignored, as they change no result: they log and check. So is what only these import.
+# Ignored, as they change no result: they log, check and name types.
+# So is what only these import.
 UNCOUNTED = (
-    *("jobs.py", "flowpose/errors.py", "flowpose/__init__.py"),
+    *("jobs.py", "flowpose/errors.py", "flowpose/arrays.py", "flowpose/__init__.py"),
     *(f"flowpose/storage/{name}.py" for name in ("provenance", "whole_files")),
 )
 # Functions whose text arguments are messages, which are ignored as well.

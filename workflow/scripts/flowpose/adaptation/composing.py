@@ -2,11 +2,11 @@
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Float, Int
 
 from flowpose.adaptation.body import Body
+from flowpose.arrays import Flow, Flows, Mask
 from flowpose.pose.pose_file import Pose
-from flowpose.runtime.streams import Stream
 
 # In person heights: how far the real body, with hair and clothes, may reach beyond the drawn limbs;
 # and the difference below which two motions count as equal.
@@ -16,28 +16,23 @@ _REACH, _SAME = 0.1, 0.003
 class ComposedFlows:
     """Flows in which a person moves as a pose does, px, computed on access."""
 
-    def __init__(self, flows: Stream[Float[np.ndarray, "H W 2"]], pose: Pose) -> None:
+    def __init__(self, flows: Flows, pose: Pose) -> None:
         self._flows, self._body = flows, Body(pose)
 
     def __len__(self) -> int:
         return len(self._flows)
 
-    def __getitem__(self, t: int) -> Float[np.ndarray, "H W 2"]:
+    def __getitem__(self, t: int) -> Flow:
         return self.compose(t, self._flows[t])
 
-    def compose(self, t: int, flow: Float[np.ndarray, "H W 2"]) -> Float[np.ndarray, "H W 2"]:
+    def compose(self, t: int, flow: Flow) -> Flow:
         """Another flow of pair `t`, composed with the same motion."""
         shown, motion = self._body.drawing(t, flow.shape[:2])
         drawn_over = np.where(shown[..., None] < 0, flow, motion.astype(flow.dtype)[shown])
         return composed_flow(flow, drawn_over, shown >= 0, self._body.height_px)
 
 
-def composed_flow(
-    flow: Float[np.ndarray, "H W 2"],
-    drawn_over: Float[np.ndarray, "H W 2"],
-    drawn: Bool[np.ndarray, "H W"],
-    height: float,
-) -> Float[np.ndarray, "H W 2"]:
+def composed_flow(flow: Flow, drawn_over: Flow, drawn: Mask, height: float) -> Flow:
     """A flow with the motion of the body, also in pixels near the drawn limbs.
 
     A pixel near the drawn body belongs either to the real body or to the background. The flow there
@@ -68,9 +63,7 @@ def composed_flow(
     return composed
 
 
-def _nearest(
-    mask: Bool[np.ndarray, "H W"],
-) -> tuple[Float[np.ndarray, "H W"], Int[np.ndarray, "H W 2"]]:
+def _nearest(mask: Mask) -> tuple[Float[np.ndarray, "H W"], Int[np.ndarray, "H W 2"]]:
     """For every pixel, the distance to a mask, px, and the row and column of its nearest pixel."""
     distance, labels = cv2.distanceTransformWithLabels(
         (~mask).astype(np.uint8), cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL

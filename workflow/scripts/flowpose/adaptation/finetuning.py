@@ -15,6 +15,7 @@ from jaxtyping import Float, Shaped
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT
 
+from flowpose.arrays import Progress
 from flowpose.errors import FlowposeError, check
 from flowpose.runtime.streams import worked_behind
 from flowpose.storage.whole_files import check_zip, full_disk_named, replacing
@@ -67,20 +68,15 @@ class PassesFile:
 
 @dataclass(frozen=True)
 class Course:
-    """The length of a finetuning, its checkpoints and its progress.
+    """The length of a finetuning, its checkpoints and its progress."""
 
-    Attributes:
-        passes: over all pairs of frames.
-        start: checkpoint to continue from; the result is identical to an uninterrupted run.
-        save: called with a checkpoint after every pass. It must not keep the tensors, because the
-            next step changes them.
-        progress: wraps the steps to show progress.
-    """
-
-    passes: int
+    passes: int  # over all pairs of frames
+    # Checkpoint to continue from; the result is identical to an uninterrupted run.
     start: PassesDone | None = None
+    # Called with a checkpoint after every pass. It must not keep the tensors, because the next step
+    # changes them.
     save: Callable[[PassesDone], None] | None = None
-    progress: Callable[[Iterable], Iterable] = iter
+    progress: Progress = iter  # wraps the steps to show progress
 
 
 def train(

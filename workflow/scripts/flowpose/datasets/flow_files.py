@@ -7,8 +7,8 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float
 
+from flowpose.arrays import Flow, Mask
 from flowpose.errors import InputError, check
 from flowpose.video.frames_file import FramesHeader
 from flowpose.video.image_folder import by_number
@@ -17,9 +17,6 @@ from flowpose.video.image_folder import by_number
 _FLO_MAGIC, _FLO_UNKNOWN = b"PIEH", 1e9
 # In KITTI's format, px = (value - 2^15) / 64.
 _KITTI_ZERO, _KITTI_UNIT = 2**15, 1 / 64
-
-Flow = Float[np.ndarray, "H W 2"]
-Mask = Bool[np.ndarray, "H W"]
 
 
 @dataclass(frozen=True)

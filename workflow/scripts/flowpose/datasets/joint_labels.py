@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Pixels
 from flowpose.errors import check, parsing
 from flowpose.npz import Arrays, camera_index, field, names, read_npz
 from flowpose.pose.skeletons import METRO_14, Skeleton, convert
@@ -139,7 +140,7 @@ def read_no_labels() -> Labels:
 
 def _seen_by(
     cameras: Arrays, file: Path | str, camera: str, world_mm: Float[np.ndarray, "*n 3"]
-) -> tuple[Float[np.ndarray, "*n 3"], Float[np.ndarray, "*n 2"]]:
+) -> tuple[Float[np.ndarray, "*n 3"], Pixels]:
     """Points of the world in a camera's frame, m, and in its video, px."""
     index = camera_index(cameras, file, camera)
     rotation, translation, intrinsics, distortion, scale, offset = (

@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 from jaxtyping import Bool, Float, UInt8
 
+from flowpose.arrays import Picture, Values
 from flowpose.estimators.mediapipe_pose import PEOPLE_SIDE, SIDE, MediaPipe
 from flowpose.pose.skeletons import FLOW_BONES, LENGTH_BONES, MEDIAPIPE_33, METRO_14, convert
 
@@ -61,26 +62,18 @@ _TORSO = [METRO_14.index[joint] for joint in ("l_shoulder", "r_shoulder", "r_hip
 
 @dataclass(frozen=True)
 class Body:
-    """A person in an image, as the network sees them.
+    """A person in an image, as the network sees them."""
 
-    Attributes:
-        joints_2d: px.
-        joints_3d: m, from the middle of the hips; x right, y down, z forward.
-        confidence: 0 to 1.
-        circle: the middle of the hips, and the point of the circle around the body that is in the
-            direction of the head, px.
-        outline: METRO_14 joints, px.
-        bones: lengths of LENGTH_BONES, m.
-        partly_hidden: whether other people were painted over in the network's input.
-    """
-
-    joints_2d: Float[np.ndarray, "J 2"]
+    joints_2d: Float[np.ndarray, "J 2"]  # px
+    # In m, from the middle of the hips; x right, y down, z forward.
     joints_3d: Float[np.ndarray, "J 3"]
-    confidence: Float[np.ndarray, "J"]
+    confidence: Float[np.ndarray, "J"]  # 0 to 1
+    # The middle of the hips, and the point of the circle around the body that is in the direction
+    # of the head, px.
     circle: Float[np.ndarray, "2 2"]
-    outline: Float[np.ndarray, "14 2"]
-    bones: Float[np.ndarray, "15"]
-    partly_hidden: bool
+    outline: Float[np.ndarray, "14 2"]  # METRO_14 joints, px
+    bones: Float[np.ndarray, "15"]  # lengths of LENGTH_BONES, m
+    partly_hidden: bool  # whether other people were painted over in the network's input
 
     @property
     def radius(self) -> float:
@@ -114,24 +107,15 @@ class Body:
 
 @dataclass
 class Person:
-    """A person who is tracked.
+    """A person who is tracked."""
 
-    Attributes:
-        body: the body when it was last seen.
-        motion: motion of the middle of the hips, px per frame.
-        seen_at: the number of that frame.
-        slow: whether the person moved slowly then.
-        lost: whether the person was not found in the last frame that was searched.
-        behind: whether somebody in front of them hid a part of the body.
-        trial: the lengths of the bones in all frames so far, while the person is on trial.
-    """
-
-    body: Body
-    motion: Float[np.ndarray, "2"]
-    seen_at: int
-    slow: bool
-    lost: bool = False
-    behind: bool = False
+    body: Body  # the body when it was last seen
+    motion: Float[np.ndarray, "2"]  # motion of the middle of the hips, px per frame
+    seen_at: int  # the number of that frame
+    slow: bool  # whether the person moved slowly then
+    lost: bool = False  # whether the person was not found in the last frame that was searched
+    behind: bool = False  # whether somebody in front of them hid a part of the body
+    # The lengths of the bones in all frames so far, while the person is on trial.
     trial: list[np.ndarray] = field(default_factory=list)
 
     def expected(self, frame: int) -> Body:
@@ -164,9 +148,9 @@ class Followers:
         self._people: dict[int, Person] = {}
         self._bodies: dict[int, Body] = {}
         self._n_pictures = self._n_people = self._next_search = 0
-        self._thumbnail: Float[np.ndarray, "n"] | None = None
+        self._thumbnail: Values | None = None
 
-    def __call__(self, picture: UInt8[np.ndarray, "h w 3"]) -> dict[int, Body]:
+    def __call__(self, picture: Picture) -> dict[int, Body]:
         """The people in the next frame. Whoever is lost for long gets a new number later."""
         if self._is_cut(picture):
             self._people = {}
@@ -198,7 +182,7 @@ class Followers:
         self._n_pictures += skips
         return skips
 
-    def _is_cut(self, picture: UInt8[np.ndarray, "h w 3"]) -> bool:
+    def _is_cut(self, picture: Picture) -> bool:
         """Whether the scene has changed since the previous frame."""
         before = self._thumbnail
         # Some rows and columns are enough, and much faster.
@@ -211,9 +195,7 @@ class Followers:
     def _is_new(self, body: Body) -> bool:
         return not any(map(body.is_same, self._bodies.values()))
 
-    def _follow(
-        self, number: int, expected: dict[int, Body], picture: UInt8[np.ndarray, "h w 3"]
-    ) -> None:
+    def _follow(self, number: int, expected: dict[int, Body], picture: Picture) -> None:
         """Find a person at the expected place."""
         body = self._look(picture, expected[number].circle, [], expected=expected[number])
         if body is None:
@@ -227,10 +209,7 @@ class Followers:
         self._bodies[number] = body
 
     def _welcome(
-        self,
-        circle: Float[np.ndarray, "2 2"],
-        expected: dict[int, Body],
-        picture: UInt8[np.ndarray, "h w 3"],
+        self, circle: Float[np.ndarray, "2 2"], expected: dict[int, Body], picture: Picture
     ) -> None:
         """Add the person in a new circle, who may have been lost before."""
         if any(known.fills(circle) for known in self._bodies.values()):
@@ -281,7 +260,7 @@ class Followers:
 
     def _look(
         self,
-        picture: UInt8[np.ndarray, "h w 3"],
+        picture: Picture,
         circle: Float[np.ndarray, "2 2"],
         in_front: Iterable[Body],
         rough: bool = False,
@@ -338,7 +317,7 @@ class Followers:
             bool(hidden.any()),
         )
 
-    def _new_circles(self, picture: UInt8[np.ndarray, "h w 3"]) -> list[Float[np.ndarray, "2 2"]]:
+    def _new_circles(self, picture: Picture) -> list[Float[np.ndarray, "2 2"]]:
         """The circles of new people, found in the whole image and in parts of half its size."""
         height, width = picture.shape[:2]
         scale = 2 * PEOPLE_SIDE / max(height, width)
@@ -393,7 +372,7 @@ def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:
     return [(0, 0, 2 * PEOPLE_SIDE), *((x, y, PEOPLE_SIDE) for y in rows for x in columns)]
 
 
-def _cover(picture: UInt8[np.ndarray, "h w 3"], mask: UInt8[np.ndarray, "h w"]) -> None:
+def _cover(picture: Picture, mask: UInt8[np.ndarray, "h w"]) -> None:
     """Give the px of a mask the mean colour of the image."""
     if mask.any():
         picture[mask > 0] = cv2.mean(picture)[:3]

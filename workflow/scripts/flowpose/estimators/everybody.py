@@ -1,15 +1,15 @@
 """Finding and tracking everybody in a video."""
 
 import logging
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from jaxtyping import Float, UInt8
 
+from flowpose.arrays import Picture, Progress, Values, VideoTimes
 from flowpose.errors import check
 from flowpose.estimators.bodies import MOST_CHANGE, Body, Followers, change_of
 from flowpose.estimators.instant_hmr import InstantHMR
@@ -19,7 +19,7 @@ from flowpose.pose.skeletons import MEDIAPIPE_33, convert_confidence
 from flowpose.runtime.streams import worked_behind
 from flowpose.video.decoding import frame_times, open_video
 from flowpose.video.frame_extraction import check_used, check_view, frames_by_time
-from flowpose.video.frames_file import View
+from flowpose.video.frames_file import Box, View
 from flowpose.video.images_file import ImageWriter
 
 # People must be seen for a minimum time, s; in short videos, for a minimum part of the video.
@@ -40,12 +40,12 @@ def find_people(
     video: Path | str,
     networks: MediaPipe,
     *,
-    crop: tuple[int, int, int, int] | None,
+    crop: Box | None,
     frames: Mapping[str, Any],
     fps: float | None = None,
     stronger: InstantHMR | None = None,
     images: ImageWriter | None = None,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
 ) -> People:
     """Find everybody in a video, and follow each.
 
@@ -118,9 +118,7 @@ def _scale_for(body: Body, view: View) -> float:
     return _KEPT_PX / max(1, float(np.ptp(body.outline.clip(0, view.size), axis=0).max()))
 
 
-def _bodies(
-    followers: Followers, stronger: InstantHMR | None, picture: UInt8[np.ndarray, "h w 3"]
-) -> dict[int, Body]:
+def _bodies(followers: Followers, stronger: InstantHMR | None, picture: Picture) -> dict[int, Body]:
     """The people in the next frame, with the joints of the stronger network if there is one."""
     bodies = dict(followers(picture))
     if stronger:
@@ -133,7 +131,7 @@ def _bodies(
     return bodies
 
 
-def _searched(used: range, times: Float[np.ndarray, "F"]) -> range:
+def _searched(used: range, times: VideoTimes) -> range:
     """The frames that are used, and frames evenly in between if these are too few per second."""
     rate = _rate(times[used[0] : used[-1] + 1])
     steps = [step for step in range(1, used.step + 1) if used.step % step == 0]
@@ -141,14 +139,12 @@ def _searched(used: range, times: Float[np.ndarray, "F"]) -> range:
     return range(used[0], used[-1] + 1, step)
 
 
-def _rate(times: Float[np.ndarray, "n"]) -> float:
+def _rate(times: Values) -> float:
     """The number of frames per second."""
     return float((len(times) - 1) / (times[-1] - times[0]))
 
 
-def _real_people(
-    rows: np.ndarray, times: Float[np.ndarray, "F"], used: range, rate: float
-) -> np.ndarray:
+def _real_people(rows: np.ndarray, times: VideoTimes, used: range, rate: float) -> np.ndarray:
     """The rows of the frames that are used, without false detections.
 
     People are numbered by their size, which adds up over frames.

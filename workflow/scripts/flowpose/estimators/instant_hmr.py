@@ -9,8 +9,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Float, UInt8
+from jaxtyping import Float
 
+from flowpose.arrays import Picture
 from flowpose.errors import InputError, check
 from flowpose.pose.skeletons import Skeleton
 
@@ -63,7 +64,7 @@ class InstantHMR:
         self.name = f"InstantHMR, model {Path(file).stem}"
 
     def __call__(
-        self, picture: UInt8[np.ndarray, "h w 3"], middle: Float[np.ndarray, "2"], side: float
+        self, picture: Picture, middle: Float[np.ndarray, "2"], side: float
     ) -> tuple[Float[np.ndarray, "J 2"], Float[np.ndarray, "J 3"]]:
         """The joints of `skeleton`: px, and m from the middle of the hips in the camera's axes.
 

@@ -11,6 +11,7 @@ from PIL import Image
 from flowpose.pose.people_file import People
 from flowpose.pose.skeletons import FLOW_BONES, METRO_14, convert
 from flowpose.storage.whole_files import replacing
+from flowpose.video.frames_file import Box
 from flowpose.video.images_file import Images
 
 # The picture has at most this many frames, in rows of three, each this wide, px.
@@ -19,13 +20,7 @@ _COLOURS = ((0, 114, 178), (213, 94, 0), (0, 158, 115), (204, 121, 167), (230, 1
 
 
 def write_people_table(
-    path: Path | str,
-    people: People,
-    file: str,
-    *,
-    video: str,
-    crop: tuple[int, int, int, int] | None,
-    fps: float | None,
+    path: Path | str, people: People, file: str, *, video: str, crop: Box | None, fps: float | None
 ) -> None:
     """Write people.tsv: a sequence for each person, from their first to their last frame.
 
@@ -37,10 +32,7 @@ def write_people_table(
     columns = ["sequence", "video", "estimates.format", "estimates.file", "person"]
     columns += ["frames.first", "frames.step", "frames.start", "frames.end", "crop", "fps"]
     step = max(1, np.gcd.reduce(np.diff(people.frames)))
-    with (
-        replacing(path) as temporary,
-        temporary.open("w", newline="", encoding="utf-8") as stream,
-    ):
+    with replacing(path) as temporary, temporary.open("w", newline="", encoding="utf-8") as stream:
         table = csv.writer(stream, "excel-tab", lineterminator="\n")
         table.writerow(columns)
         for number in np.unique(people.numbers).tolist():

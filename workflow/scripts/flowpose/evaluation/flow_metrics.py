@@ -8,8 +8,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 
+from flowpose.arrays import Flow, Flows, Joints2D, Mask, Points2D
 from flowpose.errors import InputError, check
 from flowpose.evaluation.metric import Metric, Scores, add_scores
 from flowpose.flow.field_file import open_flows
@@ -52,10 +53,6 @@ FLOW_METRICS = (
     Metric("pose_flow_height_percent", "Pose from flow per person height", "%", digits=2, span=2),
 )
 
-# A flow field for each pair of frames, px; and joints in each frame, px, NaN where unknown.
-Flows = Stream[Float[np.ndarray, "H W 2"]]
-Pixels = Float[np.ndarray, "T K 2"]
-
 
 def write_flow_scores(
     path: Path | str,
@@ -95,7 +92,7 @@ def write_flow_scores(
 
 
 def joint_scores(
-    flows: Flows, true: Pixels, pose: Float[np.ndarray, "T 14 2"], as_reference: bool
+    flows: Flows, true: Points2D, pose: Joints2D, as_reference: bool
 ) -> dict[str, Scores]:
     """The metrics at the true joints, and at those of a projected pose."""
     # Joints of both in one call, so that each flow field is read only once.
@@ -115,7 +112,7 @@ def joint_scores(
     }
 
 
-def end_point_errors(flows: Flows, joints: Pixels) -> Scores:
+def end_point_errors(flows: Flows, joints: Points2D) -> Scores:
     """End-point error at each joint, px: the distance between the flow and the joint's motion.
 
     The flow is interpolated bilinearly at the joint's position in the first frame. The mean is EPE.
@@ -127,7 +124,7 @@ def end_point_errors(flows: Flows, joints: Pixels) -> Scores:
     return Scores(values, inside & np.isfinite(values))
 
 
-def per_height(errors: Scores, joints: Pixels) -> Scores:
+def per_height(errors: Scores, joints: Points2D) -> Scores:
     """Errors in px as percent of the person's height. If this is unknown, none is valid."""
     height = person_height(joints)
     return Scores(100 * errors.values / height, errors.valid & (height > 0))
@@ -174,7 +171,7 @@ def dense_scores(flows: Flows, truth: Stream[TrueField] | None) -> dict[str, Sco
     return {name: Scores(np.array([mean]), np.isfinite([mean])) for name, mean in means.items()}
 
 
-def _pixel_errors(flow: Float[np.ndarray, "H W 2"], field: TrueField) -> dict[str, np.ndarray]:
+def _pixel_errors(flow: Flow, field: TrueField) -> dict[str, np.ndarray]:
     """For each dense metric, the values of the pixels that count in a pair."""
     errors = np.linalg.norm(flow - field.flow, axis=-1)
     known = np.isfinite(errors)
@@ -186,7 +183,7 @@ def _pixel_errors(flow: Float[np.ndarray, "H W 2"], field: TrueField) -> dict[st
     return values
 
 
-def regions(field: TrueField) -> dict[str, Bool[np.ndarray, "H W"]]:
+def regions(field: TrueField) -> dict[str, Mask]:
     """Masks of the parts of the image. Those that need an unknown mask are left out.
 
     The border is on both sides of the person's outline, at most `_BORDER` of the person's height
@@ -202,7 +199,7 @@ def regions(field: TrueField) -> dict[str, Bool[np.ndarray, "H W"]]:
     return found
 
 
-def _border(person: Bool[np.ndarray, "H W"]) -> Bool[np.ndarray, "H W"]:
+def _border(person: Mask) -> Mask:
     height = max(int(np.ptp(pixels)) + 1 for pixels in np.nonzero(person))
     reach = max(1.0, _BORDER * height)
     near = np.zeros_like(person)
@@ -213,7 +210,7 @@ def _border(person: Bool[np.ndarray, "H W"]) -> Bool[np.ndarray, "H W"]:
     return near
 
 
-def errors_as_reference(flows: Flows, joints: Pixels) -> Scores:
+def errors_as_reference(flows: Flows, joints: Points2D) -> Scores:
     """Like `pixelwise_errors`, but negative coordinates count from the opposite border.
 
     The authors' code does this (docs/reference.md, 9).

@@ -59,17 +59,13 @@ def interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]
 
 @dataclass(frozen=True)
 class VariantScores:
-    """A variant of the method, which is a row of the table.
-
-    Attributes:
-        compared_with: name of the variant that the differences refer to. None: no differences.
-        cycle: number of the cycle whose pose and flow are evaluated.
-        files: the files of each sequence. `flows` has only the file of this cycle.
-    """
+    """A variant of the method, which is a row of the table."""
 
     name: str
+    # Name of the variant that the differences refer to. None: no differences.
     compared_with: str | None
-    cycle: int
+    cycle: int  # number of the cycle whose pose and flow are evaluated
+    # The files of each sequence. `flows` has only the file of this cycle.
     files: Mapping[str, ScoreFiles]
 
 

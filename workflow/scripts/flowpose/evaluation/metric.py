@@ -8,27 +8,23 @@ import h5py
 import numpy as np
 from jaxtyping import Bool, Float
 
+from flowpose.arrays import JointMask, Values
 from flowpose.pose.skeletons import HIPS
 from flowpose.storage import stage_files
 
 
 @dataclass(frozen=True)
 class Metric:
-    """A metric, as tables and pictures show it.
+    """A metric, as tables and pictures show it."""
 
-    Attributes:
-        name: of its column in tables.
-        digits: number of decimals in tables for people.
-        span: number of consecutive frames that a value is computed from. None: all frames.
-        at_truth: whether its joints are those of the 2D ground truth, not those of the pose.
-    """
-
-    name: str
+    name: str  # of its column in tables
     title: str
     unit: str
-    digits: int = 1
+    digits: int = 1  # number of decimals in tables for people
+    # Number of consecutive frames that a value is computed from. None: all frames.
     span: int | None = 1
     better: Literal["lower", "higher"] = "lower"
+    # Whether its joints are those of the 2D ground truth, not those of the pose.
     at_truth: bool = False
 
     @property
@@ -39,23 +35,19 @@ class Metric:
 
 @dataclass(frozen=True)
 class Scores:
-    """The values of a metric.
+    """The values of a metric."""
 
-    Attributes:
-        values: (n, joints), or (n,) if the metric has one value per frame. Row t is computed from
-            frame t and, if the metric needs several frames, the frames after it. A metric of the
-            whole sequence has one row.
-        valid: which values count. The others are ignored in all means.
-    """
-
+    # (n, joints), or (n,) if the metric has one value per frame. Row t is computed from frame t
+    # and, if the metric needs several frames, the frames after it. A metric of the whole sequence
+    # has one row.
     values: Float[np.ndarray, "n *J"]
-    valid: Bool[np.ndarray, "n *J"]
+    valid: Bool[np.ndarray, "n *J"]  # which values count. The others are ignored in all means
 
     def mean(self) -> float:
         """Mean of all valid values; NaN if there are none."""
         return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
-    def frame_means(self) -> Float[np.ndarray, "n"]:
+    def frame_means(self) -> Values:
         """Mean of the valid values in each row; NaN for rows without any."""
         n = len(self.values)
         frames = zip(self.values.reshape(n, -1), self.valid.reshape(n, -1), strict=True)
@@ -93,7 +85,7 @@ def rooted(known: Bool[np.ndarray, "T 14"]) -> Bool[np.ndarray, "T 14"]:
     return known & known[:, HIPS].all(-1, keepdims=True)
 
 
-def consecutive(valid: Bool[np.ndarray, "T J"], n: int) -> Bool[np.ndarray, "_ J"]:
+def consecutive(valid: JointMask, n: int) -> Bool[np.ndarray, "_ J"]:
     """Which joints are valid in n consecutive frames. Row t is about frames t to t + n - 1."""
     length = max(len(valid) - n + 1, 0)
     return np.all([valid[i : i + length] for i in range(n)], axis=0)

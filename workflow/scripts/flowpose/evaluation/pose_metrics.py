@@ -6,8 +6,9 @@ docs/results.md defines each. 3D joints are taken relative to the middle of the 
 import math
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 
+from flowpose.arrays import JointMask, Points2D, Points3D, Times
 from flowpose.evaluation.metric import Metric, Scores, consecutive, root_relative, rooted
 from flowpose.pose.joint_angles import angle_differences, joint_angles
 from flowpose.pose.skeletons import HIPS, LENGTH_BONES, person_height
@@ -46,15 +47,12 @@ _AUC_THRESHOLDS_MM = np.arange(0, _PCK_MM + 1, 5)
 # A 2D joint is correct within this fraction of the person's height (Yang and Ramanan, PAMI 2013).
 _PCK_2D = 0.1
 
-# The joints are those of METRO_14: in camera coordinates, m, or in the frames, px. NaN is unknown.
-Joints = Float[np.ndarray, "T J 3"]
-Pixels = Float[np.ndarray, "T J 2"]
-Mask = Bool[np.ndarray, "T J"]
 Errors = Float[np.ndarray, "T J"]
-Seconds = Float[np.ndarray, "T"]
 
 
-def scores_3d(predicted: Joints, estimated: Mask, true: Joints, time: Seconds) -> dict[str, Scores]:
+def scores_3d(
+    predicted: Points3D, estimated: JointMask, true: Points3D, time: Times
+) -> dict[str, Scores]:
     """The metrics that need 3D ground truth. Only joints that were `estimated` count."""
     known = np.isfinite(true).all(-1) & estimated
     valid = rooted(known)
@@ -76,7 +74,7 @@ def scores_3d(predicted: Joints, estimated: Mask, true: Joints, time: Seconds) -
     }
 
 
-def scores_2d(predicted: Pixels, true: Pixels, detections: Pixels) -> dict[str, Scores]:
+def scores_2d(predicted: Points2D, true: Points2D, detections: Points2D) -> dict[str, Scores]:
     """The metrics that compare the projected pose with the ground truth and the 2D keypoints."""
     predicted = predicted.astype(np.float64)
     errors = np.linalg.norm(predicted - true, axis=-1)
@@ -91,7 +89,7 @@ def scores_2d(predicted: Pixels, true: Pixels, detections: Pixels) -> dict[str, 
     }
 
 
-def plausibility_scores(joints: Joints, estimated: Mask, time: Seconds) -> dict[str, Scores]:
+def plausibility_scores(joints: Points3D, estimated: JointMask, time: Times) -> dict[str, Scores]:
     """The metrics of a 3D pose alone. Only joints that were `estimated` count."""
     return {
         "bone_sd_mm": bone_deviations(joints, estimated),
@@ -100,12 +98,12 @@ def plausibility_scores(joints: Joints, estimated: Mask, time: Seconds) -> dict[
     }
 
 
-def joint_errors(predicted: Joints, true: Joints) -> Errors:
+def joint_errors(predicted: Points3D, true: Points3D) -> Errors:
     """Distance of each joint from the ground truth, mm. The mean is MPJPE."""
     return _distance_mm(root_relative(predicted), root_relative(true))
 
 
-def scaled_joint_errors(predicted: Joints, true: Joints, valid: Mask) -> Errors:
+def scaled_joint_errors(predicted: Points3D, true: Points3D, valid: JointMask) -> Errors:
     """Distance of each joint after scaling the pose of each frame, mm. The mean is N-MPJPE.
 
     The scale s minimises the sum of |s x - y|^2 over valid joints (Rhodin et al., CVPR 2018). A
@@ -119,7 +117,7 @@ def scaled_joint_errors(predicted: Joints, true: Joints, valid: Mask) -> Errors:
     return _distance_mm(scale[:, None, None] * x, y)
 
 
-def aligned_joint_errors(predicted: Joints, true: Joints, valid: Mask) -> Errors:
+def aligned_joint_errors(predicted: Points3D, true: Points3D, valid: JointMask) -> Errors:
     """Distance of each joint after aligning the pose of each frame, mm. The mean is PA-MPJPE.
 
     The rotation, scale and translation that fit best over the valid joints are those of Umeyama
@@ -142,7 +140,7 @@ def aligned_joint_errors(predicted: Joints, true: Joints, valid: Mask) -> Errors
     return _distance_mm(scale[:, None, None] * (x @ rotation), y)
 
 
-def path_errors(predicted: Joints, true: Joints, valid: Mask) -> Errors:
+def path_errors(predicted: Points3D, true: Points3D, valid: JointMask) -> Errors:
     """How far the hips are from their true path, mm, with the same value for all joints.
 
     Both paths are moved so that their means over the valid frames are equal: the distance from the
@@ -156,7 +154,7 @@ def path_errors(predicted: Joints, true: Joints, valid: Mask) -> Errors:
     return np.tile(_MM_PER_M * np.linalg.norm(off, axis=-1, keepdims=True), (1, valid.shape[1]))
 
 
-def bone_deviations(joints: Joints, estimated: Mask) -> Scores:
+def bone_deviations(joints: Points3D, estimated: JointMask) -> Scores:
     """Standard deviation over time of the length of each of LENGTH_BONES, mm, in one row."""
     starts, ends = np.array(LENGTH_BONES).T
     known = estimated[:, starts] & estimated[:, ends]
@@ -165,7 +163,7 @@ def bone_deviations(joints: Joints, estimated: Mask) -> Scores:
     return Scores(np.ma.filled(deviations, np.nan), known.sum(0, keepdims=True) > 1)
 
 
-def speeds_of_change(joints: Joints, time: Seconds, order: int) -> Float[np.ndarray, "n 14"]:
+def speeds_of_change(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
     """Magnitude of a derivative of the joints, relative to the hips, by time, m/s^order.
 
     It is computed from order + 1 consecutive frames (as a divided difference times the factorial of
@@ -179,13 +177,13 @@ def speeds_of_change(joints: Joints, time: Seconds, order: int) -> Float[np.ndar
     return math.factorial(order) * np.linalg.norm(change, axis=-1)
 
 
-def _derivative(joints: Joints, known: Mask, time: Seconds, order: int) -> Scores:
+def _derivative(joints: Points3D, known: JointMask, time: Times, order: int) -> Scores:
     """`speeds_of_change` as scores. If the times do not always increase, none is valid."""
     valid = consecutive(rooted(known), order + 1) & (np.diff(time) > 0).all()
     return Scores(speeds_of_change(joints, time, order), valid)
 
 
-def _in_frames(time: Seconds) -> Float[np.ndarray, "T"]:
+def _in_frames(time: Times) -> Float[np.ndarray, "T"]:
     """When each frame is shown, in frames of the mean length: 0, 1, 2 ... if they are even."""
     if len(time) < 2 or not (np.diff(time) > 0).all():
         return np.arange(len(time), dtype=float)
@@ -193,7 +191,7 @@ def _in_frames(time: Seconds) -> Float[np.ndarray, "T"]:
     return (time - time[0]) * fps
 
 
-def _flexion_errors(predicted: Joints, true: Joints) -> Errors:
+def _flexion_errors(predicted: Points3D, true: Points3D) -> Errors:
     """Absolute error of the flexion of hips, knees and elbows, degrees; NaN for other joints."""
     return angle_differences(joint_angles(predicted)["flexion"], joint_angles(true)["flexion"])
 

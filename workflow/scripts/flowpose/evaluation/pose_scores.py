@@ -4,14 +4,13 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import Bool
 
+from flowpose.arrays import Marks, Points2D
 from flowpose.errors import check
 from flowpose.evaluation.metric import add_scores, rooted
 from flowpose.evaluation.pose_metrics import (
     MARKS,
     POSE_METRICS,
-    Pixels,
     plausibility_scores,
     scores_2d,
     scores_3d,
@@ -31,7 +30,7 @@ _BONES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_B
 _POINTS = {"bone_sd_mm": (_BONES, "bone")}
 
 
-def read_marks(path: Path | str, n_frames: int) -> dict[str, Bool[np.ndarray, "T"]]:
+def read_marks(path: Path | str, n_frames: int) -> dict[str, Marks]:
     """Which frames of pose_k.h5 have each of MARKS, for any of their joints."""
     with stage_files.opened(path) as h5:
         return {
@@ -42,7 +41,7 @@ def read_marks(path: Path | str, n_frames: int) -> dict[str, Bool[np.ndarray, "T
         }
 
 
-def used_detections(keypoints: Keypoints, repairs: Repairs | None) -> Pixels:
+def used_detections(keypoints: Keypoints, repairs: Repairs | None) -> Points2D:
     """The 2D keypoints as the refinement used them: with sides corrected, and NaN for outliers."""
     counts = keypoints.weights() > 0
     detections = np.where(counts[..., None], keypoints.joints_2d.astype(np.float64), np.nan)
@@ -56,9 +55,9 @@ def used_detections(keypoints: Keypoints, repairs: Repairs | None) -> Pixels:
 def write_pose_scores(
     path: Path | str,
     poses: Sequence[Pose],
-    marks: Sequence[Mapping[str, Bool[np.ndarray, "T"]]],
+    marks: Sequence[Mapping[str, Marks]],
     truth: Truth,
-    detections: Pixels,
+    detections: Points2D,
     provenance: Provenance,
 ) -> None:
     """Write pose_scores.h5, with a group of metrics for each pose.
@@ -103,7 +102,7 @@ def write_pose_scores(
                 add_scores(group, metric, scores[metric.name], names, axes)
 
 
-def _check_size(true: Pixels, detected: Pixels) -> None:
+def _check_size(true: Points2D, detected: Points2D) -> None:
     """Raise an InputError if the ground truth is for images of another size than the video's."""
     both = np.isfinite(true + detected).all(-1, keepdims=True)
     ratio = person_height(np.where(both, true, np.nan)) / person_height(

@@ -4,9 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import numpy as np
-from jaxtyping import Bool
-
+from flowpose.arrays import Marks
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Metric, Scores, read_scores
 from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
@@ -112,19 +110,14 @@ class ScoreFiles:
 
 @dataclass(frozen=True)
 class SequenceScores:
-    """The metrics of a sequence, by their names.
+    """The metrics of a sequence, by their names."""
 
-    Attributes:
-        scored: frames that have an error of the 3D pose.
-        poses: metrics of the first pose estimate, and of the pose after each refinement.
-        marks: for each of these poses, the frames that have each of `MARKS`.
-        flows: metrics of the flow of each cycle.
-    """
-
-    scored: Bool[np.ndarray, "T"]
+    scored: Marks  # frames that have an error of the 3D pose
+    # Metrics of the first pose estimate, and of the pose after each refinement.
     poses: Sequence[Mapping[str, Scores]]
-    marks: Sequence[Mapping[str, Bool[np.ndarray, "T"]]]
-    flows: Sequence[Mapping[str, Scores]]
+    # For each of these poses, the frames that have each of `MARKS`.
+    marks: Sequence[Mapping[str, Marks]]
+    flows: Sequence[Mapping[str, Scores]]  # metrics of the flow of each cycle
 
     def cycles(self) -> list[dict[str, Scores]]:
         """The metrics of pose and flow of each cycle."""

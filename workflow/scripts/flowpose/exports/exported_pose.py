@@ -6,9 +6,10 @@ from functools import cached_property
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
+from flowpose.arrays import JointMask, Marks, Points2D, Points3D, VideoTimes
 from flowpose.errors import check
 from flowpose.exports.ground import on_ground
 from flowpose.pose.camera import Camera
@@ -28,8 +29,8 @@ _HIPS_AND_ANKLES = ("r_hip", "l_hip", "r_ankle", "l_ankle")
 class PlacedPose:
     """A pose in space and in the image of the video. Its joints are METRO_14, or WITH_FEET."""
 
-    joints_3d: Float[np.ndarray, "T J 3"]  # m; x is right, y down, z away from the camera
-    joints_2d: Float[np.ndarray, "T J 2"]  # px of the video
+    joints_3d: Points3D  # m; x is right, y down, z away from the camera
+    joints_2d: Points2D  # px of the video
 
     @classmethod
     def of(cls, pose: Pose, header: FramesHeader) -> "PlacedPose":
@@ -44,18 +45,14 @@ class PlacedPose:
 
 @dataclass(frozen=True)
 class ExportedPose:
-    """The pose of a sequence before and after the method.
-
-    Attributes:
-        estimated: false for frames without an estimate, in which the pose is interpolated.
-        confidence: of the detector, 0 to 1; NaN for joints that it does not have. It is 0 outside
-            of the image, and in frames without an estimate.
-    """
+    """The pose of a sequence before and after the method."""
 
     header: FramesHeader
     before: PlacedPose
     after: PlacedPose
-    estimated: Bool[np.ndarray, "T"]
+    estimated: Marks  # false for frames without an estimate, in which the pose is interpolated
+    # Of the detector, 0 to 1; NaN for joints that it does not have. It is 0 outside of the image,
+    # and in frames without an estimate.
     confidence: Float[np.ndarray, "T J"]
 
     @property
@@ -64,12 +61,12 @@ class ExportedPose:
         return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
 
     @cached_property
-    def inside(self) -> Bool[np.ndarray, "T J"]:
+    def inside(self) -> JointMask:
         """Which joints are in the image."""
         return np.isfinite(in_the_picture(self.after.joints_2d, self.header)[..., 0])
 
     @cached_property
-    def seen(self) -> Bool[np.ndarray, "T J"]:
+    def seen(self) -> JointMask:
         """Which joints were seen. The others are guesses."""
         half = round(_AROUND_S * self.header.fps / 2)
         there = self.inside & self.estimated[:, None]
@@ -130,9 +127,7 @@ def exported_pose(estimate: Pose, refined: Pose, header: FramesHeader) -> Export
     return ExportedPose(header, before, after, estimate.estimated, confidence)
 
 
-def in_the_picture(
-    points: Float[np.ndarray, "T J 2"], header: FramesHeader
-) -> Float[np.ndarray, "T J 2"]:
+def in_the_picture(points: Points2D, header: FramesHeader) -> Points2D:
     """Points in px of the video; NaN outside of the image."""
     inside = (points >= -0.5) & (points <= np.array(header.video.size) - 0.5)
     return np.where(inside.all(-1, keepdims=True), points, np.nan)
@@ -148,7 +143,7 @@ def video_rate(header: FramesHeader, path: Path | str) -> float:
     return float(np.ptp(header.index) / np.ptp(header.time))
 
 
-def even_times(header: FramesHeader, path: Path | str) -> Float[np.ndarray, "F"]:
+def even_times(header: FramesHeader, path: Path | str) -> VideoTimes:
     """A time for each of these frames of the video, s, for formats that have only one rate.
 
     The true times may be uneven: phones film fewer frames in the dark.

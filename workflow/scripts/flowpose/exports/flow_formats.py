@@ -1,26 +1,26 @@
 """Flow fields in the formats of other tools, see docs/exports.md."""
 
 import struct
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Float
 
+from flowpose.arrays import Flow, Progress
 from flowpose.flow.field_file import FlowReader
 from flowpose.flow.sampling import steady_flow
 from flowpose.storage.whole_files import replacing
 from flowpose.video.frames_file import FramesHeader
 
 
-def encode_flo(flow: Float[np.ndarray, "H W 2"]) -> bytes:
+def encode_flo(flow: Flow) -> bytes:
     """The format of Middlebury and MPI-Sintel: float32, px."""
     height, width = flow.shape[:2]
     return struct.pack("<4sii", b"PIEH", width, height) + flow.astype("<f4").tobytes()
 
 
-def encode_kitti(flow: Float[np.ndarray, "H W 2"]) -> bytes:
+def encode_kitti(flow: Flow) -> bytes:
     """KITTI's 16-bit PNG, rounded to 1/64 px. Flow of 512 px and more is marked as unknown."""
     stored = np.rint(64 * flow) + 2**15
     known = ((stored >= 0) & (stored < 2**16)).all(-1)
@@ -37,8 +37,8 @@ def write_flow_folder(
     flows: FlowReader,
     header: FramesHeader,
     suffix: str,
-    encode: Callable[[Float[np.ndarray, "H W 2"]], bytes],
-    progress: Callable[[Iterable], Iterable] = iter,
+    encode: Callable[[Flow], bytes],
+    progress: Progress = iter,
 ) -> None:
     """Write each field to a file named `<frame>_<frame><suffix>`, px of the frames."""
     with replacing(path) as temporary:

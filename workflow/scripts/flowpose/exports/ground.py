@@ -1,8 +1,9 @@
 """Standing a pose on the ground, for formats with y up."""
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Bool
 
+from flowpose.arrays import Points3D, Times
 from flowpose.pose.joint_angles import unit
 from flowpose.pose.skeletons import HIPS, METRO_14
 
@@ -21,9 +22,7 @@ _STEEPEST = 2.5 * _SLOPE
 _STRAIGHT, _ASIDE, _TOWARD = 0.94, 0.2, 0.8
 
 
-def on_ground(
-    joints: Float[np.ndarray, "T J 3"], time: Float[np.ndarray, "T"]
-) -> Float[np.ndarray, "T J 3"]:
+def on_ground(joints: Points3D, time: Times) -> Points3D:
     """Joints with y up, on a level ground at y = 0, m.
 
     The ground is the plane on which the feet stand. A person who stays in place shows only its
@@ -65,7 +64,7 @@ def on_ground(
     return level
 
 
-def _tilt(joints: Float[np.ndarray, "T J 3"], stands: Bool[np.ndarray, "T 2"]) -> float:
+def _tilt(joints: Points3D, stands: Bool[np.ndarray, "T 2"]) -> float:
     """How far the person leans away from the camera when they stand, as a slope; 0: not known."""
     ankles, hips = joints[:, _ANKLES].mean(1), joints[:, HIPS].mean(1)
     neck = joints[:, METRO_14.index["neck"]]

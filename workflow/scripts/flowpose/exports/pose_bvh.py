@@ -9,6 +9,7 @@ import numpy as np
 from jaxtyping import Float
 from scipy.spatial.transform import Rotation
 
+from flowpose.arrays import Points3D, Vectors
 from flowpose.exports.exported_pose import ExportedPose, video_rate
 from flowpose.pose.skeletons import HIPS, METRO_14, WITH_FEET
 from flowpose.storage.whole_files import replacing
@@ -68,7 +69,7 @@ class RigidBody:
     """A pose as rotations of a skeleton with constant bone lengths; m, y up."""
 
     bones: list[Bone]  # toes may be missing
-    root: Float[np.ndarray, "T 3"]
+    root: Vectors
     offsets: Mapping[str, Float[np.ndarray, "3"]]  # from the parent, in the rest pose
     rotations: Mapping[str, Rotation]  # T for each bone, from the rest pose, in world coordinates
 
@@ -77,7 +78,7 @@ class RigidBody:
         rotation = self.rotations[bone.name]
         return self.rotations[bone.parent].inv() * rotation if bone.parent else rotation
 
-    def distances(self, joints: Float[np.ndarray, "T J 3"]) -> Float[np.ndarray, "T 14"]:
+    def distances(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
         """Distances of its METRO_14 joints from those of a pose, m."""
         places = {"Hips": self.root}
         for bone in self.bones[1:]:
@@ -88,7 +89,7 @@ class RigidBody:
         return np.linalg.norm(found - joints[:, : len(METRO_14)], axis=-1)
 
 
-def fit_rigid_body(joints: Float[np.ndarray, "T J 3"], unknown: Collection[str] = ()) -> RigidBody:
+def fit_rigid_body(joints: Points3D, unknown: Collection[str] = ()) -> RigidBody:
     """Fit a rigid body with the mean bone lengths to a pose.
 
     Joints do not define the rotation of a limb about its own axis. So each limb has the smallest
@@ -125,7 +126,7 @@ def fit_rigid_body(joints: Float[np.ndarray, "T J 3"], unknown: Collection[str] 
     return RigidBody(bones, places[""], offsets, rotations)
 
 
-def smallest_rotation(rest: Float[np.ndarray, "3"], to: Float[np.ndarray, "T 3"]) -> Rotation:
+def smallest_rotation(rest: Float[np.ndarray, "3"], to: Vectors) -> Rotation:
     """The smallest rotations from a unit vector to directions.
 
     For the opposite direction, this is half a turn about a fixed axis; for a zero vector, none.
@@ -139,9 +140,7 @@ def smallest_rotation(rest: Float[np.ndarray, "3"], to: Float[np.ndarray, "T 3"]
     return Rotation.from_quat(quaternions)
 
 
-def _orthogonal(
-    first: Float[np.ndarray, "T 3"], second: Float[np.ndarray, "T 3"]
-) -> tuple[Float[np.ndarray, "T 3"], Float[np.ndarray, "T 3"]]:
+def _orthogonal(first: Vectors, second: Vectors) -> tuple[Vectors, Vectors]:
     """Unit vectors in the direction of the first, and perpendicular to it toward the second.
 
     If these are parallel, or one is zero, the vectors of the nearest frame in which they are not;
@@ -160,7 +159,7 @@ def _orthogonal(
     return first, across / np.linalg.norm(across, axis=-1, keepdims=True)
 
 
-def _with_axes(x: Float[np.ndarray, "T 3"], y: Float[np.ndarray, "T 3"]) -> Rotation:
+def _with_axes(x: Vectors, y: Vectors) -> Rotation:
     """The rotations of the axes x and y to these vectors."""
     return Rotation.from_matrix(np.stack([x, y, np.cross(x, y)], axis=-1))
 
@@ -209,7 +208,7 @@ def _hierarchy(body: RigidBody, name: str, depth: int = 0) -> Iterator[str]:
     yield space + "}"
 
 
-def _without_jumps(angles: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T 3"]:
+def _without_jumps(angles: Vectors) -> Vectors:
     """The same rotations, each written as near as possible to the one before, degrees.
 
     Programs interpolate each angle by itself. There are two ways to write a rotation by three

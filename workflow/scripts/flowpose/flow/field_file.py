@@ -8,6 +8,7 @@ import h5py
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Flow, Miss
 from flowpose.errors import check
 from flowpose.runtime.streams import Stream
 from flowpose.storage import stage_files
@@ -21,7 +22,7 @@ _INT16_MAX = np.iinfo(np.int16).max
 _OVERLAP = 10
 
 # A flow field, and its forward-backward error as the mean over equal cells; px.
-CheckedFlow = tuple[Float[np.ndarray, "H W 2"], Float[np.ndarray, "r c"]]
+CheckedFlow = tuple[Flow, Miss]
 
 
 class _Fields:
@@ -56,7 +57,7 @@ class FlowReader(_Fields):
         self.loss = stage_files.read(h5, "loss") if "loss" in h5 else None
         self._unit = stage_files.read(h5, "flow_unit", (len(self),))
 
-    def __getitem__(self, t: int) -> Float[np.ndarray, "H W 2"]:
+    def __getitem__(self, t: int) -> Flow:
         return super().__getitem__(t) * np.float32(self._unit[t])
 
 
@@ -69,7 +70,7 @@ def open_flows(path: Path | str) -> Iterator[FlowReader]:
 
 def write_flows(
     path: Path | str,
-    flows: Iterable[Float[np.ndarray, "H W 2"] | CheckedFlow],
+    flows: Iterable[Flow | CheckedFlow],
     shape: tuple[int, int, int],
     provenance: Provenance,
     *,
@@ -115,7 +116,7 @@ def write_flows(
             stage_files.add(h5, "loss", loss, axes="pass pair", unit="px")
 
 
-def _unit(flow: Float[np.ndarray, "H W 2"]) -> float:
+def _unit(flow: Flow) -> float:
     """The smallest unit in which a field fits into 16 bits, px."""
     unit = _UNIT
     while np.abs(flow).max() > unit * _INT16_MAX:

@@ -1,10 +1,10 @@
 """Sampling flow fields at points with little memory, and removing the motion of the view."""
 
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Float, Int
 
+from flowpose.arrays import Flow, Flows, JointMask, Points2D
 from flowpose.errors import check
-from flowpose.runtime.streams import Stream
 from flowpose.video.frames_file import FollowingView, View
 
 # Fraction of the image's longer side. During the refinement, most joints move less.
@@ -20,10 +20,7 @@ class FlowPatches:
     """
 
     def __init__(
-        self,
-        flows: Stream[Float[np.ndarray, "H W 2"]],
-        points: Float[np.ndarray, "pairs J 2"],
-        margin: int | None = None,
+        self, flows: Flows, points: Float[np.ndarray, "pairs J 2"], margin: int | None = None
     ) -> None:
         """Read squares that reach `margin` px from the points; (0, 0) stands for NaN."""
         counts = f"{len(flows)} fields for {len(points)} pairs of frames"
@@ -68,9 +65,7 @@ class FlowPatches:
         self._values[t] = pixels.take(rows[:, :, None] * width + columns[:, None], axis=0)
 
 
-def sample_flow(
-    flow: FlowPatches, points: Float[np.ndarray, "T J 2"]
-) -> tuple[Float[np.ndarray, "T J 2"], Bool[np.ndarray, "T J"]]:
+def sample_flow(flow: FlowPatches, points: Points2D) -> tuple[Points2D, JointMask]:
     """The bilinear flow at points (x, y), and which are between the outermost pixel centres.
 
     Pixel centres are at whole numbers. Points that are not finite get a flow of 0.
@@ -86,9 +81,7 @@ def sample_flow(
     return np.where(known, top + (bottom - top) * down, 0), inside
 
 
-def steady_flow(
-    flow: Float[np.ndarray, "H W 2"], view: View | FollowingView, t: int
-) -> Float[np.ndarray, "H W 2"]:
+def steady_flow(flow: Flow, view: View | FollowingView, t: int) -> Flow:
     """The flow of pair `t` without the motion of the view, px."""
     if isinstance(view, View):
         return flow

@@ -6,9 +6,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import h5py
-import numpy as np
-from jaxtyping import Bool, Float
 
+from flowpose.arrays import Flow, Mask
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
 from flowpose.storage.whole_files import damage_named
@@ -16,17 +15,12 @@ from flowpose.storage.whole_files import damage_named
 
 @dataclass(frozen=True)
 class TrueField:
-    """The true flow of a pair of frames.
+    """The true flow of a pair of frames."""
 
-    Attributes:
-        flow: px of the frames; NaN where it is not known.
-        person: mask of the person; None: not known.
-        occluded: mask of the pixels that the second frame does not show; None: not known.
-    """
-
-    flow: Float[np.ndarray, "H W 2"]
-    person: Bool[np.ndarray, "H W"] | None
-    occluded: Bool[np.ndarray, "H W"] | None = None
+    flow: Flow  # px of the frames; NaN where it is not known
+    person: Mask | None  # mask of the person; None: not known
+    # Mask of the pixels that the second frame does not show; None: not known.
+    occluded: Mask | None = None
 
 
 def write_true_flow(

@@ -5,18 +5,19 @@ from pathlib import Path
 
 import numpy as np
 import torch
-from jaxtyping import Float, UInt8
+from jaxtyping import Float
 from torch import Tensor
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.adaptation.composing import ComposedFlows
 from flowpose.adaptation.finetuning import Course, spooled, train
+from flowpose.arrays import Flow, Flows, Frames
 from flowpose.pose.pose_file import Pose
 from flowpose.raft.inference import Encoded, map_pairs, read_out, run_updates
 from flowpose.raft.padding import as_array, padded, unpadded, upload
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Part, Stream
+from flowpose.runtime.streams import Part
 
 # Of Adam's first step. It falls linearly to nearly 0 at the last.
 LEARNING_RATE = 1e-3
@@ -26,8 +27,8 @@ KNEE_PX = 0.3
 
 def adapt(
     model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    flow: Stream[Float[np.ndarray, "H W 2"]],
+    frames: Frames,
+    flow: Flows,
     pose: Pose,
     course: Course,
     *,
@@ -35,7 +36,7 @@ def adapt(
     updates: int,
     precision: Precision = "exact",
     output: Path | str | None = None,
-) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Float[np.ndarray, "H W 2"]]]:
+) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
     """Finetune RAFT toward the motion of a pose, and compose its flow with this motion.
 
     Args:
@@ -58,13 +59,13 @@ def adapt(
 
 def finetune_read_out(
     model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    flows: Stream[Float[np.ndarray, "H W 2"]],
-    targets: Stream[Float[np.ndarray, "H W 2"]],
+    frames: Frames,
+    flows: Flows,
+    targets: Flows,
     course: Course,
     precision: Precision = "exact",
     output: Path | str | None = None,
-) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Float[np.ndarray, "H W 2"]]]:
+) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
     """Finetune the flow head and the upsampling mask; returns the losses and the new flows, px.
 
     The rest of RAFT runs only once for each pair, for one update that starts at the known flow. The

@@ -8,26 +8,23 @@ from itertools import pairwise
 
 import cv2
 import numpy as np
-from jaxtyping import Float, UInt8
+from jaxtyping import UInt8
 
+from flowpose.arrays import Flow, Frames, Miss
 from flowpose.flow.field_file import CheckedFlow
-from flowpose.runtime.streams import Stream, worked_behind
+from flowpose.runtime.streams import worked_behind
 
 # Forward-backward errors are means over cells of this size, px, like those of RAFT.
 _CELL = 8
 
 
-def estimate_fast_flow(
-    frames: Stream[UInt8[np.ndarray, "H W 3"]], threads: int = 1
-) -> Iterator[CheckedFlow]:
+def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[CheckedFlow]:
     """Estimate the flow from each frame to the next, px, and its forward-backward error."""
     images = (cv2.cvtColor(frames[t], cv2.COLOR_RGB2GRAY) for t in range(len(frames)))
     return worked_behind(_both_ways, pairwise(images), threads)
 
 
-def _both_ways(
-    pair: tuple[UInt8[np.ndarray, "H W"], UInt8[np.ndarray, "H W"]],
-) -> CheckedFlow:
+def _both_ways(pair: tuple[UInt8[np.ndarray, "H W"], UInt8[np.ndarray, "H W"]]) -> CheckedFlow:
     """The flow from one image to the next, and its forward-backward error."""
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     # This halves the time, and the pose is as good.
@@ -42,9 +39,7 @@ def _both_ways(
     return forward, _miss(forward, backward)
 
 
-def _miss(
-    forward: Float[np.ndarray, "H W 2"], backward: Float[np.ndarray, "H W 2"]
-) -> Float[np.ndarray, "r c"]:
+def _miss(forward: Flow, backward: Flow) -> Miss:
     """Distance between a point and where it ends after both flows, px, as the mean over cells."""
     height, width = forward.shape[:2]
     columns, rows = np.indices((height, width), np.float32, sparse=True)[::-1]

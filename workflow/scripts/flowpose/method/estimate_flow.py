@@ -3,30 +3,26 @@
 from collections.abc import Iterator
 
 import cv2
-import numpy as np
 import torch
-from jaxtyping import Float, UInt8
+from jaxtyping import Float
 from torch import Tensor
 from torch.nn.functional import grid_sample
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import make_coords_grid
 
+from flowpose.arrays import Frames
 from flowpose.flow.field_file import CheckedFlow
 from flowpose.raft.inference import Encoded, map_pairs, read_out, run_updates
 from flowpose.raft.padding import CELL_PX, as_array, unpadded
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Stream, worked_behind
+from flowpose.runtime.streams import worked_behind
 
 # The backward flow starts from the negative forward flow. More updates do not improve poses.
 _UPDATES_BACK = 2
 
 
 def estimate_flow(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    *,
-    updates: int,
-    precision: Precision = "exact",
+    model: RAFT, frames: Frames, *, updates: int, precision: Precision = "exact"
 ) -> Iterator[CheckedFlow]:
     """Estimate the flow from each frame to the next, px, and its forward-backward error."""
     height, width = frames[0].shape[:2]

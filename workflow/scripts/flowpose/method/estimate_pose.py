@@ -8,11 +8,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 from zipfile import ZipFile
 
-import numpy as np
 import pooch
-from jaxtyping import UInt8
 from tqdm import tqdm
 
+from flowpose.arrays import Frame
 from flowpose.download.sources import fetch
 from flowpose.errors import check
 from flowpose.estimators.everybody import find_people
@@ -42,7 +41,7 @@ def estimate_pose(
     start: float | None = None,
     end: float | None = None,
     focal_length: str | None = None,
-) -> tuple[Pose, Keypoints, list[UInt8[np.ndarray, "H W 3"]], FramesHeader]:
+) -> tuple[Pose, Keypoints, list[Frame], FramesHeader]:
     """Find a person in a video with MediaPipe. The first call downloads its networks.
 
     Args:

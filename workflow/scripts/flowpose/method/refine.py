@@ -1,13 +1,13 @@
 """Refining the pose of a person in space, in metres."""
 
 import logging
-from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Flows, Joints2D, Miss, Progress, Times
 from flowpose.errors import check
 from flowpose.pose.camera import Camera
 from flowpose.pose.feet import with_feet
@@ -33,17 +33,17 @@ _log = logging.getLogger(__name__)
 def refine(
     estimate: Pose,
     keypoints: Keypoints,
-    flow: Stream[Float[np.ndarray, "H W 2"]],
+    flow: Flows,
     camera: Camera,
-    time: Float[np.ndarray, "T"],
+    time: Times,
     *,
-    misses: Stream[Float[np.ndarray, "r c"]] | None = None,
+    misses: Stream[Miss] | None = None,
     height: float | None = None,
     network: bool | Path | str = True,
     repair: bool = True,
     follow_flow: bool = True,
     smooth: str | None = None,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
 ) -> Refined:
     """Repair an estimated pose, and refine it against the detections and the flow.
 
@@ -74,7 +74,7 @@ def refine(
         return Refined(smoothed(estimate, time, camera, smooth))
     px_per_m, size = estimate.px_per_m, flow[0].shape[:2]
 
-    def trust(places: Float[np.ndarray, "T 14 2"]) -> Float[np.ndarray, "T-1 14"]:
+    def trust(places: Joints2D) -> Float[np.ndarray, "T-1 14"]:
         if misses is None:
             return np.isfinite(places[:-1]).all(-1).astype(float)
         return trust_in_flow(places, misses, size, px_per_m)

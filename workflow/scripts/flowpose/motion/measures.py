@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 
 import numpy as np
-from jaxtyping import Float
 from scipy.ndimage import maximum_filter1d
 
+from flowpose.arrays import Angle, Times
 from flowpose.exports.exported_pose import ExportedPose
 from flowpose.exports.ground import on_ground
 from flowpose.motion.repetitions import Repetition, find_repetitions
@@ -37,25 +37,16 @@ _HIDDEN_S = 1.0
 
 @dataclass(frozen=True)
 class Motion:
-    """What a person does in a sequence.
+    """What a person does in a sequence."""
 
-    Attributes:
-        time: of each frame, s.
-        angles: ANGLES, degrees; NaN where their joints were not seen.
-        repeated: the angle by which the repetitions were counted.
-        other_side: how many more the other arm or leg makes, in turns or afterwards.
-        unseen: a sentence about the limbs that were not seen; empty if all were.
-        to_scale: whether the person's height and the focal length were known.
-    """
-
-    time: Float[np.ndarray, "T"]
-    angles: dict[str, Float[np.ndarray, "T"]]
+    time: Times  # of each frame, s
+    angles: dict[str, Angle]  # ANGLES, degrees; NaN where their joints were not seen
     walks: list[Walk]
-    repeated: str
+    repeated: str  # the angle by which the repetitions were counted
     repetitions: list[Repetition]
-    other_side: int
-    unseen: str
-    to_scale: bool
+    other_side: int  # how many more the other arm or leg makes, in turns or afterwards
+    unseen: str  # a sentence about the limbs that were not seen; empty if all were
+    to_scale: bool  # whether the person's height and the focal length were known
 
 
 def measure(pose: ExportedPose, has_height: bool = False) -> Motion:
@@ -83,9 +74,7 @@ def measure(pose: ExportedPose, has_height: bool = False) -> Motion:
     return Motion(time, angles, walks, *_repeated(others, time), _unseen(pose), to_scale)
 
 
-def _repeated(
-    angles: dict[str, Float[np.ndarray, "T"]], time: Float[np.ndarray, "T"]
-) -> tuple[str, list[Repetition], int]:
+def _repeated(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetition], int]:
     """`repeated`, `repetitions` and `other_side` of a `Motion`."""
     found = find_repetitions(angles, time)
     if not found:

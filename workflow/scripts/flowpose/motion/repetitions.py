@@ -7,6 +7,7 @@ from itertools import compress, zip_longest
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Angle, Times, Values
 from flowpose.pose.gaps import runs
 from flowpose.pose.joint_angles import unit
 
@@ -30,28 +31,17 @@ _LONGER, _SHORTEST_S = 1.6, 0.2
 
 @dataclass(frozen=True)
 class Repetition:
-    """A motion out and back.
+    """A motion out and back."""
 
-    Attributes:
-        frames: from the rest before it to the rest after it.
-        start: when the angle leaves the rest, s.
-        leaves: the last frame before that.
-        turn: the frame in which it is farthest from it.
-        end: when it is back, s; NaN if the video ends before.
-        size: how far it goes both out and back, degrees.
-    """
-
-    frames: slice
-    start: float
-    leaves: int
-    turn: int
-    end: float
-    size: float
+    frames: slice  # from the rest before it to the rest after it
+    start: float  # when the angle leaves the rest, s
+    leaves: int  # the last frame before that
+    turn: int  # the frame in which it is farthest from it
+    end: float  # when it is back, s; NaN if the video ends before
+    size: float  # how far it goes both out and back, degrees
 
 
-def find_repetitions(
-    angles: Mapping[str, Float[np.ndarray, "T"]], time: Float[np.ndarray, "T"]
-) -> dict[str, list[Repetition]]:
+def find_repetitions(angles: Mapping[str, Angle], time: Times) -> dict[str, list[Repetition]]:
     """The repetitions of each angle that has two or more. The angle that shows them best is first.
 
     Args:
@@ -81,7 +71,7 @@ def _alike(found: list[Repetition], angles: Float[np.ndarray, "T n"]) -> list[Re
     return list(compress(found, (cosines > _OTHER) & (durations > _SHORTEST_S)))
 
 
-def _of_angle(angle: Float[np.ndarray, "T"], time: Float[np.ndarray, "T"]) -> list[Repetition]:
+def _of_angle(angle: Angle, time: Times) -> list[Repetition]:
     """The motions of an angle out of its rest and back."""
     frames = np.flatnonzero(np.isfinite(angle))
     values, time = angle[frames], time[frames]
@@ -105,7 +95,7 @@ def _of_angle(angle: Float[np.ndarray, "T"], time: Float[np.ndarray, "T"]) -> li
     return found if len(turns) % 2 or risen else found[:-1]
 
 
-def _rests_and_turns(values: Float[np.ndarray, "n"]) -> list[int]:
+def _rests_and_turns(values: Values) -> list[int]:
     """The extremes of an angle, from a rest on. If in doubt, the person begins at rest."""
     swings = np.abs(np.diff(values[_turns(values, _LEAST_DEG)]))
     if len(swings) < 3:
@@ -118,7 +108,7 @@ def _rests_and_turns(values: Float[np.ndarray, "n"]) -> list[int]:
     return turns[int(late) :]
 
 
-def _turns(values: Float[np.ndarray, "n"], least: float) -> list[int]:
+def _turns(values: Values, least: float) -> list[int]:
     """The minima and maxima, in turns, between which values change by at least so much."""
     turns, low, high, rising = [], 0, 0, None
     numbers = values.tolist()

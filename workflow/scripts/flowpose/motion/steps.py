@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
-from jaxtyping import Bool, Float, Int
+from jaxtyping import Float
 
+from flowpose.arrays import Indices, Marks, Points3D, Times, Values
 from flowpose.pose.gaps import at_times, low_pass, runs
 from flowpose.pose.joint_angles import joint_angles, unit
 from flowpose.pose.skeletons import HIPS, WITH_FEET
@@ -38,45 +39,29 @@ _THIGH_DEG = 12
 
 @dataclass(frozen=True)
 class Step:
-    """The contact of a foot with the ground. What the video does not show is NaN.
+    """The contact of a foot with the ground. What the video does not show is NaN."""
 
-    Attributes:
-        side: "right" or "left".
-        time: when the foot lands, s.
-        contact: how long it stays on the ground, s.
-        duration: time since the other foot has landed, s.
-        length: how far it lands ahead of the place where the other foot has landed, m.
-    """
-
-    side: str
-    time: float
-    contact: float
-    duration: float
-    length: float
+    side: str  # "right" or "left"
+    time: float  # when the foot lands, s
+    contact: float  # how long it stays on the ground, s
+    duration: float  # time since the other foot has landed, s
+    length: float  # how far it lands ahead of the place where the other foot has landed, m
 
 
 @dataclass(frozen=True)
 class Walk:
-    """Steps without a pause.
-
-    Attributes:
-        cadence: steps per minute.
-        speed: of the hips over the ground, m/s.
-        running: whether the person runs.
-        ground_moves: whether the ground moves in the image: on a treadmill, or if the camera moves.
-    """
+    """Steps without a pause."""
 
     steps: list[Step]
     frames: slice
-    cadence: float
-    speed: float
-    running: bool
+    cadence: float  # steps per minute
+    speed: float  # of the hips over the ground, m/s
+    running: bool  # whether the person runs
+    # Whether the ground moves in the image: on a treadmill, or if the camera moves.
     ground_moves: bool
 
 
-def find_walks(
-    joints: Float[np.ndarray, "T J 3"], time: Float[np.ndarray, "T"], seen: Bool[np.ndarray, "T"]
-) -> list[Walk]:
+def find_walks(joints: Points3D, time: Times, seen: Marks) -> list[Walk]:
     """The parts of a sequence in which the person makes two steps or more.
 
     Args:
@@ -119,7 +104,7 @@ class _Lead:
 class _Legs:
     """The motion of the legs. Arrays have the right one first."""
 
-    def __init__(self, joints: Float[np.ndarray, "T J 3"], time: Float[np.ndarray, "T"]) -> None:
+    def __init__(self, joints: Points3D, time: Times) -> None:
         self.joints, self.time = joints, time
         self.hips = joints[:, HIPS].mean(1)
         right = low_pass(joints[:, HIPS[0]] - joints[:, HIPS[1]], _HEADING_S, time)
@@ -197,9 +182,7 @@ class _Legs:
         # The heel is farthest ahead of the hips, and the toe farthest behind (Zeni et al. 2008).
         return _falls(heel, time), _falls(-self.toe[frames, other], time)
 
-    def ground(
-        self, times: Float[np.ndarray, "n"], sides: Int[np.ndarray, "n"], step: float
-    ) -> Float[np.ndarray, "n 3"]:
+    def ground(self, times: Values, sides: Indices, step: float) -> Float[np.ndarray, "n 3"]:
         """The horizontal velocity of feet in the middle of their contacts, m/s.
 
         Args:
@@ -210,7 +193,7 @@ class _Legs:
         return (after - before)[np.arange(len(sides)), sides] * [1, 0, 1] / (2 * half)
 
 
-def _falls(values: Float[np.ndarray, "n"], time: Float[np.ndarray, "n"]) -> float:
+def _falls(values: Values, time: Values) -> float:
     """The time at which values turn from positive to negative; NaN if they do not.
 
     If they do so several times, this is where their sum up to then is largest.

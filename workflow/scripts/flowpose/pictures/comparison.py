@@ -1,7 +1,7 @@
 """comparison.mp4: the poses on the video, the flows before and after, and the poses in 3D."""
 
 import math
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
@@ -9,9 +9,10 @@ from pathlib import Path
 import cv2
 import matplotlib
 import numpy as np
-from jaxtyping import Bool, Float, UInt8
+from jaxtyping import Float
 from PIL import Image, ImageDraw, ImageFont
 
+from flowpose.arrays import Flow, Frame, Joints2D, Joints3D, Marks, Progress, Size
 from flowpose.errors import check
 from flowpose.evaluation.metric import root_relative
 from flowpose.flow.field_file import open_flows
@@ -48,8 +49,8 @@ class Scene:
     """The poses "truth", "before" and "after", as far as they are known, in the frames used."""
 
     header: FramesHeader
-    joints_2d: Mapping[str, Float[np.ndarray, "T 14 2"]]  # px of the video
-    joints_3d: Mapping[str, Float[np.ndarray, "T 14 3"]]  # m from the middle of the hips
+    joints_2d: Mapping[str, Joints2D]  # px of the video
+    joints_3d: Mapping[str, Joints3D]  # m from the middle of the hips
     remarks: tuple[str, ...]
 
 
@@ -69,7 +70,7 @@ def read_scene(poses: Sequence[Path | str], truth: Path | str) -> Scene:
     )
 
 
-def remarks_of(estimated: Bool[np.ndarray, "T"], repairs: Repairs | None) -> tuple[str, ...]:
+def remarks_of(estimated: Marks, repairs: Repairs | None) -> tuple[str, ...]:
     """What was interpolated, repaired or ignored in each frame."""
     remarks = [[] if known else ["no estimate: pose interpolated"] for known in estimated]
     if repairs is not None:
@@ -93,7 +94,7 @@ def write_comparison(
     cycles: int,
     fps: float | None = None,
     threads: int = 1,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
 ) -> None:
     """Write all frames of the video from the first to the last that is used.
 
@@ -132,7 +133,7 @@ def write_comparison(
         check(n + 1 == len(frames), video, f"it ends before frame {frames[-1]}", remedy)
 
 
-def _radius(joints: Float[np.ndarray, "T 14 3"]) -> float:
+def _radius(joints: Joints3D) -> float:
     """How far joints are from the hips, m, but for a few outliers; at least 1."""
     return max(1.0, float(np.percentile(np.linalg.norm(np.nan_to_num(joints), axis=-1), 99)))
 
@@ -149,7 +150,7 @@ class Canvas:
     `head`, `picture`, `panels` and `foot` are views of `pixels`.
     """
 
-    def __init__(self, video_size: tuple[int, int], aspect: float = 1.0) -> None:
+    def __init__(self, video_size: Size, aspect: float = 1.0) -> None:
         self.view = View.of(video_size, None, None, _LONGEST, aspect)
         if (factor := math.ceil(_SHORTEST / max(self.view.size))) > 1:
             self.view = View.of(video_size, None, factor * self.view.size[0], aspect=aspect)
@@ -188,14 +189,14 @@ class Canvas:
             rest = rest[self._line :]
         rest[:, : len(rest)] = wheel(len(rest))
 
-    def show_flows(self, flows: Sequence[Float[np.ndarray, "H W 2"]], rim: float) -> None:
+    def show_flows(self, flows: Sequence[Flow], rim: float) -> None:
         """Draw the flows before and after, which stay until they are replaced."""
         for panel, flow in zip(self.panels, flows, strict=False):
             scale = min(np.divide(panel.shape[:2], flow.shape[:2]))
             height, width = (max(1, int(scale * side)) for side in flow.shape[:2])
             panel[:height, :width] = cv2.resize(flow_colours(flow, rim), (width, height))
 
-    def show_frame(self, image: UInt8[np.ndarray, "H W 3"], scene: Scene, place: float) -> None:
+    def show_frame(self, image: Frame, scene: Scene, place: float) -> None:
         """Draw a frame with its poses, a box around the part that is used, and the remark."""
         self.picture[...] = self.view.cut(image)
         nearest, scale = int(place + 0.5), self._font.size / 9

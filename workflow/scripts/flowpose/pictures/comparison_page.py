@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Joints2D, Joints3D
 from flowpose.evaluation.metric import Scores, consecutive, root_relative, rooted
 from flowpose.evaluation.pose_metrics import speeds_of_change
 from flowpose.evaluation.sequence_scores import METRICS, SUMMARIES, SequenceScores
@@ -37,7 +38,7 @@ class PageContent:
     scores: SequenceScores
     cycles: int
 
-    def joints(self) -> dict[str, tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T 14 2"]]]:
+    def joints(self) -> dict[str, tuple[Joints3D, Joints2D]]:
         """The known poses in drawing order: m from the middle of the hips, and px."""
         true = root_relative(self.truth.joints_3d), self.truth.metro_joints_2d()
         joints = {"truth": true} if any(np.isfinite(of).any() for of in true) else {}

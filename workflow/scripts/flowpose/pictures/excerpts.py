@@ -1,14 +1,15 @@
 """What pictures need of frames and flows, which may be deleted: moment.h5 and small_frames.h5."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Float, UInt8
+from jaxtyping import Float
 
+from flowpose.arrays import Flow, Frame, Progress
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import read_scores
 from flowpose.flow.field_file import open_flows
@@ -29,20 +30,16 @@ _TIMES = ("before", "after")
 
 @dataclass(frozen=True)
 class Moment:
-    """A pair of frames with its poses and its flows before and after, px; NaN: unknown.
+    """A pair of frames with its poses and its flows before and after, px; NaN: unknown."""
 
-    Attributes:
-        pair: index of the first frame, which is `picture`.
-        poses: METRO_14 joints in it: "truth", "before" and, if the pose was refined, "after".
-        motions: of the true joints ("truth"), or else of the last pose ("pose"); and the flows
-            "before" and "after" at these joints.
-    """
-
-    pair: int
-    picture: UInt8[np.ndarray, "H W 3"]
+    pair: int  # index of the first frame, which is `picture`
+    picture: Frame
+    # METRO_14 joints in it: "truth", "before" and, if the pose was refined, "after".
     poses: Mapping[str, Float[np.ndarray, "14 2"]]
+    # Of the true joints ("truth"), or else of the last pose ("pose"); and the flows "before" and
+    # "after" at these joints.
     motions: Mapping[str, Float[np.ndarray, "14 2"]]
-    flows: tuple[Float[np.ndarray, "H W 2"], Float[np.ndarray, "H W 2"]]
+    flows: tuple[Flow, Flow]
     true_flow: TrueField | None = None
 
     @property
@@ -132,7 +129,7 @@ def read_moment(path: Path | str) -> Moment:
         )
 
 
-def encoded(frame: UInt8[np.ndarray, "H W 3"], side: int) -> bytes:
+def encoded(frame: Frame, side: int) -> bytes:
     """Encode a frame as JPEG, scaled down if its longer side is longer than `side`, px."""
     if (factor := side / max(frame.shape[:2])) < 1:
         size = [max(1, round(length * factor)) for length in frame.shape[1::-1]]
@@ -150,10 +147,7 @@ def fitting_side(frames: Stream[np.ndarray], max_bytes: int = _MAX_BYTES) -> int
 
 
 def write_small_frames(
-    path: Path | str,
-    frames: Path | str,
-    provenance: Provenance,
-    progress: Callable[[Iterable], Iterable] = iter,
+    path: Path | str, frames: Path | str, provenance: Provenance, progress: Progress = iter
 ) -> None:
     """Write the frames of frames.h5 as JPEGs of about 20 MB at most, but at least 160 px."""
     with open_frames(frames) as source, stage_files.create(path, provenance) as h5:

@@ -15,6 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 
+from flowpose.arrays import Angle, Flow, Joints3D, Times, Values
 from flowpose.evaluation.mean_tables import DIFFERENCE, MAIN_METRICS
 from flowpose.evaluation.metric import Metric
 from flowpose.evaluation.sequence_scores import PICTURED, SequenceScores
@@ -90,11 +91,7 @@ def save(figure: Figure, *paths: Path | str) -> None:
 
 
 def draw_figure(
-    moment: Moment,
-    scores: SequenceScores,
-    time: Float[np.ndarray, "T"],
-    *paths: Path | str,
-    title: str,
+    moment: Moment, scores: SequenceScores, time: Times, *paths: Path | str, title: str
 ) -> None:
     """Draw the poses and flows of a pair of frames, and below them the scores over time."""
     known = [who for who, motion in moment.motions.items() if np.isfinite(motion).any()]
@@ -163,7 +160,7 @@ def _draw_motions(axes: Axes, moment: Moment, side: float) -> None:
             axes.quiver(*known.T, color=colour, width=WIDTHS[who], **style)
 
 
-def _draw_flows(axes: Sequence[Axes], *flows: Float[np.ndarray, "H W 2"]) -> None:
+def _draw_flows(axes: Sequence[Axes], *flows: Flow) -> None:
     rim = float(np.linalg.norm(flows, axis=-1).max()) or 1
     for panel, flow, when in zip(axes, flows, ("before", "after"), strict=True):
         _draw_image(panel, f"Flow {when}", flow_colours(flow, rim))
@@ -238,7 +235,7 @@ def draw_scores(
     axes.legend(loc="upper left")
 
 
-def group_means(values: Float[np.ndarray, "n"], size: int) -> Float[np.ndarray, "m"]:
+def group_means(values: Values, size: int) -> Float[np.ndarray, "m"]:
     """The means of the known values in consecutive groups; NaN if a group has none."""
     groups = np.pad(values, (0, -len(values) % size), constant_values=np.nan).reshape(-1, size)
     return np.ma.masked_invalid(groups).mean(1).filled(np.nan)
@@ -251,11 +248,7 @@ def _draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, name: str
 
 
 def draw_angle_curves(
-    pose: ExportedPose,
-    truth: Float[np.ndarray, "T 14 3"],
-    *paths: Path | str,
-    title: str,
-    cycles: int,
+    pose: ExportedPose, truth: Joints3D, *paths: Path | str, title: str, cycles: int
 ) -> None:
     """Draw a panel for each angle. The true joints are in the camera's frame; NaN: unknown."""
     angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}
@@ -286,7 +279,7 @@ def draw_angle_curves(
         _add_legend(figure, angles, cycles)
 
 
-def draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Float[np.ndarray, "T"]]) -> None:
+def draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> None:
     """Draw the curves of an angle; the title on the right has their mean errors."""
     for who, values in curves.items():
         # Not averaged over frames, which would lower the peaks.

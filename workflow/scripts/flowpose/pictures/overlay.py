@@ -1,13 +1,13 @@
 """The video of a sequence with one skeleton, to show to a patient or an athlete."""
 
-from collections.abc import Callable, Iterable
 from itertools import islice
 from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float, UInt8
+from jaxtyping import Bool, Float
 
+from flowpose.arrays import Frame, Progress
 from flowpose.errors import check
 from flowpose.exports.exported_pose import ExportedPose
 from flowpose.pictures.palette import SIDE_COLOURS, rgb
@@ -43,7 +43,7 @@ def write_overlay(
     title: str,
     fps: float | None = None,
     threads: int = 1,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
 ) -> None:
     """Write overlay.mp4, from the first to the last frame that is used.
 
@@ -84,10 +84,8 @@ def write_overlay(
 
 
 def _with_skeleton(
-    picture: UInt8[np.ndarray, "H W 3"],
-    joints: Float[np.ndarray, "J 2"],
-    seen: Bool[np.ndarray, "J"],
-) -> UInt8[np.ndarray, "H W 3"]:
+    picture: Frame, joints: Float[np.ndarray, "J 2"], seen: Bool[np.ndarray, "J"]
+) -> Frame:
     """The picture with the bones between the joints that were seen, px."""
     picture = np.require(picture, requirements=["C", "W"])
     if not seen.any():

@@ -9,7 +9,9 @@ from functools import cache
 
 import cv2
 import numpy as np
-from jaxtyping import Float, UInt8
+from jaxtyping import UInt8
+
+from flowpose.arrays import Flow, Frame, Pixels
 
 BLACK, GREEN, BLUE, SKY_BLUE = "#000000", "#009E73", "#0072B2", "#56B4E9"
 VERMILION, ORANGE, PURPLE = "#D55E00", "#E69F00", "#CC79A7"
@@ -43,7 +45,7 @@ def joint_name(joint: str) -> str:
     return joint.replace("l_", "left ").replace("r_", "right ")
 
 
-def wheel_colours(flow: Float[np.ndarray, "*n 2"]) -> UInt8[np.ndarray, "*n 3"]:
+def wheel_colours(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
     """RGB of flow relative to the rim: the hue is its direction, the saturation its speed."""
     x, y = flow[..., 0], flow[..., 1]
     speed = np.hypot(x, y)[..., None]
@@ -61,7 +63,7 @@ def wheel(side: int, reach: float = 1) -> UInt8[np.ndarray, "side side 3"]:
     return wheel_colours(np.dstack([x, y]) * (np.hypot(x, y) <= reach)[..., None])
 
 
-def flow_colours(flow: Float[np.ndarray, "H W 2"], rim: float) -> UInt8[np.ndarray, "H W 3"]:
+def flow_colours(flow: Flow, rim: float) -> Frame:
     """Like `wheel_colours(flow / rim)`, but fast enough for a video."""
     places = np.asarray(flow * (_RIM / rim), np.float32)
     # Clipping x and y separately would change the direction.
@@ -70,7 +72,7 @@ def flow_colours(flow: Float[np.ndarray, "H W 2"], rim: float) -> UInt8[np.ndarr
     return cv2.remap(wheel(2 * _BORDER + 1, _BORDER / _RIM), columns, rows, cv2.INTER_LINEAR)
 
 
-def rim_of(fields: Iterable[Float[np.ndarray, "H W 2"]]) -> float:
+def rim_of(fields: Iterable[Flow]) -> float:
     """A speed that 2 % of the moving pixels exceed, px. It reads one field at a time."""
     counts = np.zeros(len(_SPEEDS), int)
     for field in fields:

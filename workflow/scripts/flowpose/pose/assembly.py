@@ -4,8 +4,8 @@ import logging
 from dataclasses import replace
 
 import numpy as np
-from jaxtyping import Float
 
+from flowpose.arrays import Joints2D, Joints3D, Values, Vectors, Weights
 from flowpose.errors import check
 from flowpose.pose.camera import Camera, place
 from flowpose.pose.estimates import Detections, Joints, in_pixels, in_video
@@ -140,9 +140,7 @@ def _from_2d(
     return pose, keypoints
 
 
-def _keypoints(
-    detections: Detections, header: FramesHeader, near: Float[np.ndarray, "T 14 2"] | None
-) -> Keypoints:
+def _keypoints(detections: Detections, header: FramesHeader, near: Joints2D | None) -> Keypoints:
     """The joints and feet of the person nearest to `near` (video px)."""
     points, confidence = detections_of_one_person(detections, header, near, WITH_FEET)
     n = len(METRO_14)
@@ -150,12 +148,7 @@ def _keypoints(
     return Keypoints(points[:, :n], confidence[:, :n], feet)
 
 
-def _in_camera_axes(
-    points: Float[np.ndarray, "T 14 3"],
-    seen: Float[np.ndarray, "T 14 2"],
-    camera: Camera,
-    where: str,
-) -> Float[np.ndarray, "T 14 3"]:
+def _in_camera_axes(points: Joints3D, seen: Joints2D, camera: Camera, where: str) -> Joints3D:
     """Turn joints (m) with other axes, so that the camera sees them where they were seen (px)."""
     # Imported here, because this takes longer than all else for MediaPipe's poses.
     from scipy.optimize import least_squares
@@ -166,7 +159,7 @@ def _in_camera_axes(
     known = np.isfinite(seen).all(-1) & np.isfinite(joints).all(-1)
     rays = camera.rays(seen)
 
-    def off(turn: Rotation) -> Float[np.ndarray, "n"]:
+    def off(turn: Rotation) -> Values:
         """How far the placed joints are from where they were seen, as angles."""
         turned = turn.apply(joints.reshape(-1, 3)).reshape(joints.shape)
         origin = place(turned, seen, known.astype(float), camera)
@@ -191,13 +184,13 @@ def _in_camera_axes(
 
 
 def _placed(
-    points: Float[np.ndarray, "T 14 3"],
-    seen: Float[np.ndarray, "T 14 2"],
-    sure: Float[np.ndarray, "T 14"],
+    points: Joints3D,
+    seen: Joints2D,
+    sure: Weights,
     camera: Camera,
     header: FramesHeader,
     where: str,
-) -> Float[np.ndarray, "T 3"]:
+) -> Vectors:
     """Where the joints' origin is in front of the camera, m; interpolated where unknown."""
     origin = place(points, seen, sure, camera)
     fits = np.isfinite(origin).all(1)
@@ -253,7 +246,7 @@ def _check_picture(pose: Pose, header: FramesHeader, where: str) -> None:
     )
 
 
-def _check_person(keypoints: Keypoints, estimated: Float[np.ndarray, "T 14 2"], where: str) -> None:
+def _check_person(keypoints: Keypoints, estimated: Joints2D, where: str) -> None:
     """Raise an InputError if the detections are far from the pose in the image."""
     distances = np.linalg.norm(keypoints.joints_2d - estimated, axis=-1)
     found = (keypoints.confidence > 0) & np.isfinite(distances)

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Points2D, Points3D, Vectors
 from flowpose.video.frames_file import FramesHeader, VideoInfo
 
 # Focal length if nothing tells it, in longer sides of the image. Phones that film have 0.7 to 0.9.
@@ -22,14 +23,10 @@ class Camera:
     """A camera that looks along z, with x right and y down, as it shows the frames that are used.
 
     The frames may follow a person, so its values can differ from frame to frame.
-
-    Attributes:
-        focal: (T, 2) focal length in x and y, px of the frames.
-        centre: (T, 2) where the optical axis meets the frames, px.
     """
 
-    focal: Float[np.ndarray, "T 2"]
-    centre: Float[np.ndarray, "T 2"]
+    focal: Float[np.ndarray, "T 2"]  # focal length in x and y, px of the frames
+    centre: Float[np.ndarray, "T 2"]  # where the optical axis meets the frames, px
 
     @classmethod
     def of(cls, header: FramesHeader) -> "Camera":
@@ -43,12 +40,12 @@ class Camera:
         """The camera of some of the frames."""
         return Camera(self.focal[frames], self.centre[frames])
 
-    def project(self, points: Float[np.ndarray, "T J 3"]) -> Float[np.ndarray, "T J 2"]:
+    def project(self, points: Points3D) -> Points2D:
         """Points in front of the camera, m, in px of the frames."""
         depth = np.maximum(points[..., 2:], NEAREST_M)
         return self.focal[:, None] * points[..., :2] / depth + self.centre[:, None]
 
-    def rays(self, pixels: Float[np.ndarray, "T J 2"]) -> Float[np.ndarray, "T J 2"]:
+    def rays(self, pixels: Points2D) -> Points2D:
         """The directions in which px of the frames see: x / z and y / z."""
         return (pixels - self.centre[:, None]) / self.focal[:, None]
 
@@ -70,11 +67,8 @@ def video_focal(video: VideoInfo) -> Float[np.ndarray, "2"]:
 
 
 def place(
-    joints: Float[np.ndarray, "T J 3"],
-    pixels: Float[np.ndarray, "T J 2"],
-    weights: Float[np.ndarray, "T J"],
-    camera: Camera,
-) -> Float[np.ndarray, "T 3"]:
+    joints: Points3D, pixels: Points2D, weights: Float[np.ndarray, "T J"], camera: Camera
+) -> Vectors:
     """Where the origin of the joints is in front of the camera, m, by weighted least squares.
 
     A joint at x, y, z with the origin at X, Y, Z is seen in the direction r if x + X = r (z + Z).
@@ -108,9 +102,7 @@ def place(
     return origin
 
 
-def turned_toward(
-    joints: Float[np.ndarray, "T J 3"], origin: Float[np.ndarray, "T 3"]
-) -> Float[np.ndarray, "T J 3"]:
+def turned_toward(joints: Points3D, origin: Vectors) -> Points3D:
     """Joints as the camera sees them, if a network has seen only a crop around the person.
 
     Such networks give a pose as if the camera pointed at the person. So the joints are turned by

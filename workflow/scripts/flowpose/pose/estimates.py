@@ -8,6 +8,7 @@ from typing import Literal, TypeVar
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
+from flowpose.arrays import Indices, Pixels, Size
 from flowpose.errors import check
 from flowpose.pose.skeletons import Skeleton
 from flowpose.pose.weak_perspective import WeakCamera
@@ -18,45 +19,32 @@ FRAMES_OFF = 2
 
 @dataclass(frozen=True, kw_only=True)
 class Estimates:
-    """Common attributes of all estimates. Each row has one person in one frame.
+    """Common attributes of all estimates. Each row has one person in one frame."""
 
-    Attributes:
-        source: the file, and the field in it, for messages.
-        frames: frame number of each row.
-        numbering: whether `frames` count the frames of the video, or only those that are used.
-        files: file names without suffix, if they say which frames the estimates are of. `frames`
-            are then positions in this list (`in_video`).
-        first_file: the number in the name of the first frame's file, from tools that write no file
-            for frames without people; None: there is a file for every frame.
-        n_frames: number of frames that the estimator processed; None: not known.
-        image_size: width and height of its video, px; None: not known.
-    """
-
-    source: str
-    frames: Int[np.ndarray, "n"]
+    source: str  # the file, and the field in it, for messages
+    frames: Indices  # frame number of each row
     skeleton: Skeleton
+    # Whether `frames` count the frames of the video, or only those that are used.
     numbering: Literal["video", "used"] = "video"
+    # File names without suffix, if they say which frames the estimates are of. `frames` are then
+    # positions in this list (`in_video`).
     files: tuple[str, ...] = ()
+    # The number in the name of the first frame's file, from tools that write no file for frames
+    # without people; None: there is a file for every frame.
     first_file: int | None = None
-    n_frames: int | None = None
-    image_size: tuple[int, int] | None = None
+    n_frames: int | None = None  # number of frames that the estimator processed; None: not known
+    image_size: Size | None = None  # width and height of its video, px; None: not known
 
 
 @dataclass(frozen=True, kw_only=True)
 class Detections(Estimates):
-    """2D joints: one row for each person in each frame, in any order.
+    """2D joints: one row for each person in each frame, in any order."""
 
-    Attributes:
-        points: video px.
-        confidence: 0 to 1; ignored for joints that were not `found`.
-        fractions: whether `points` are fractions of the image's size instead (`in_pixels`).
-        part: the part of the video in which the person is there, if it is known.
-    """
-
-    points: Float[np.ndarray, "n K 2"]
-    confidence: Float[np.ndarray, "n K"]
+    points: Float[np.ndarray, "n K 2"]  # video px
+    confidence: Float[np.ndarray, "n K"]  # 0 to 1; ignored for joints that were not `found`
+    # Whether `points` are fractions of the image's size instead (`in_pixels`).
     fractions: bool = False
-    part: range | None = None
+    part: range | None = None  # the part of the video in which the person is there, if it is known
 
     @property
     def found(self) -> Bool[np.ndarray, "n K"]:
@@ -72,21 +60,16 @@ class Detections(Estimates):
 
 @dataclass(frozen=True, kw_only=True)
 class Joints(Estimates):
-    """3D joints of one person: one row for each frame, in order. Frames may be missing.
+    """3D joints of one person: one row for each frame, in order. Frames may be missing."""
 
-    Attributes:
-        points: m, x right, y down, z forward.
-        camera: projects them into the image; None: the estimator has no camera.
-        picture: the same joints, video px, from estimators without a camera; NaN where unknown.
-        of_crop: whether the estimator has seen only a crop around the person (`turned_toward`).
-        rough_depth: whether they are MediaPipe's, whose depth a network corrects.
-    """
-
-    points: Float[np.ndarray, "n J 3"]
+    points: Float[np.ndarray, "n J 3"]  # m, x right, y down, z forward
+    # Projects them into the image; None: the estimator has no camera.
     camera: WeakCamera | None = None
+    # The same joints, video px, from estimators without a camera; NaN where unknown.
     picture: Float[np.ndarray, "n J 2"] | None = None
+    # Whether the estimator has seen only a crop around the person (`turned_toward`).
     of_crop: bool = False
-    rough_depth: bool = False
+    rough_depth: bool = False  # whether they are MediaPipe's, whose depth a network corrects
 
 
 _Found = TypeVar("_Found", bound=Estimates)
@@ -116,7 +99,7 @@ def in_video(estimates: _Found, n_frames: int, pictures: tuple[str, ...] = ()) -
     return estimates
 
 
-def in_pixels(detections: Detections, video_size: tuple[int, int]) -> Detections:
+def in_pixels(detections: Detections, video_size: Size) -> Detections:
     """Detections in px of the video, whose width and height are given."""
     if not detections.fractions:
         return detections
@@ -135,13 +118,13 @@ def check_rows(source: str, n_rows: int, n_frames: int, *, may_end_early: bool =
     )
 
 
-def is_found(points: Float[np.ndarray, "*n 2"]) -> Bool[np.ndarray, "*n"]:
+def is_found(points: Pixels) -> Bool[np.ndarray, "*n"]:
     """Which joints were found. Tools write others as NaN, (0, 0) or (-1, -1)."""
     nowhere = (points == 0).all(-1) | (points == -1).all(-1)
     return np.asarray(np.isfinite(points).all(-1) & ~nowhere)
 
 
-def _by_name(files: Sequence[str], pictures: Sequence[str], source: str) -> Int[np.ndarray, "n"]:
+def _by_name(files: Sequence[str], pictures: Sequence[str], source: str) -> Indices:
     """The frame of each file is the image of the same name; -1: there is none."""
     # Either may be a subset of the other. If neither is, the numbering may differ.
     extra, lacking = sorted(set(files) - set(pictures)), sorted(set(pictures) - set(files))
@@ -156,9 +139,7 @@ def _by_name(files: Sequence[str], pictures: Sequence[str], source: str) -> Int[
     return np.array([index.get(name, -1) for name in files])
 
 
-def _by_number(
-    files: Sequence[str], n_frames: int, source: str, first_file: int | None
-) -> Int[np.ndarray, "n"]:
+def _by_number(files: Sequence[str], n_frames: int, source: str, first_file: int | None) -> Indices:
     """The frame of each file by the number at the end of its name.
 
     Tools that read a video count from 0. Pictures extracted from it often start at 1 or 1001. Files

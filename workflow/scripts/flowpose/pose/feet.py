@@ -9,6 +9,7 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Joints3D, Times, Vectors
 from flowpose.pose.camera import Camera
 from flowpose.pose.gaps import low_pass
 from flowpose.pose.joint_angles import unit
@@ -26,9 +27,7 @@ _STEPS, _SMALL_RAD = 8, 1e-4
 _NOISE_S = 0.04
 
 
-def with_feet(
-    pose: Pose, keypoints: Keypoints, camera: Camera, time: Float[np.ndarray, "T"]
-) -> Pose:
+def with_feet(pose: Pose, keypoints: Keypoints, camera: Camera, time: Times) -> Pose:
     """The same pose with the `confidence` of the keypoints, and with `feet` if these have any."""
     found, feet = np.dstack([keypoints.joints_2d, keypoints.confidence]), None
     if keypoints.feet is not None:
@@ -40,10 +39,7 @@ def with_feet(
 
 
 def fit_feet(
-    joints: Float[np.ndarray, "T 14 3"],
-    detections: Float[np.ndarray, "T 18 2"],
-    camera: Camera,
-    time: Float[np.ndarray, "T"],
+    joints: Joints3D, detections: Float[np.ndarray, "T 18 2"], camera: Camera, time: Times
 ) -> Float[np.ndarray, "T 4 3"]:
     """The FEET of a pose, m, each relative to its ankle.
 
@@ -71,7 +67,7 @@ def fit_feet(
 
 def _angles(
     axes: Float[np.ndarray, "T 3 3"],
-    ankle: Float[np.ndarray, "T 3"],
+    ankle: Vectors,
     seen: Float[np.ndarray, "T 3 2"],
     camera: Camera,
 ) -> Float[np.ndarray, "T 2"]:

@@ -4,8 +4,9 @@ from collections.abc import Sequence
 
 import numpy as np
 import scipy  # It loads its parts at their first use, and few jobs need them.
-from jaxtyping import Bool, Float
+from jaxtyping import Float
 
+from flowpose.arrays import Marks, Times, Values
 from flowpose.video.frames_file import FramesHeader
 
 
@@ -19,10 +20,7 @@ def interpolated(
 
 
 def at_times(
-    values: Float[np.ndarray, "n *shape"],
-    known: Float[np.ndarray, "n"],
-    wanted: Float[np.ndarray, "T"],
-    beyond: float | None = None,
+    values: Float[np.ndarray, "n *shape"], known: Values, wanted: Times, beyond: float | None = None
 ) -> Float[np.ndarray, "T *shape"]:
     """Interpolate linearly to other times; outside the known ones, use `beyond` or the nearest."""
     columns = values.reshape(len(values), -1).T
@@ -31,9 +29,7 @@ def at_times(
 
 
 def smoothly_at_times(
-    values: Float[np.ndarray, "n *shape"],
-    known: Float[np.ndarray, "n"],
-    wanted: Float[np.ndarray, "T"],
+    values: Float[np.ndarray, "n *shape"], known: Values, wanted: Times
 ) -> Float[np.ndarray, "T *shape"]:
     """Like `at_times`, but by a cubic spline, so that velocities have no steps.
 
@@ -50,7 +46,7 @@ def smoothly_at_times(
 
 
 def low_pass(
-    values: Float[np.ndarray, "T *shape"], width: float, time: Float[np.ndarray, "n"]
+    values: Float[np.ndarray, "T *shape"], width: float, time: Values
 ) -> Float[np.ndarray, "T *shape"]:
     """Smooth values over frames, but keep their peaks better than a Gaussian filter does.
 
@@ -66,7 +62,7 @@ def low_pass(
     return once + scipy.ndimage.gaussian_filter1d(values - once, width, axis=0)
 
 
-def runs(marked: Bool[np.ndarray, "T"]) -> list[slice]:
+def runs(marked: Marks) -> list[slice]:
     """The stretches of frames that are marked without a gap.
 
     Example:

@@ -7,6 +7,7 @@ centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbo
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Angle, Points3D, Vectors
 from flowpose.pose.gaps import runs
 from flowpose.pose.skeletons import HIPS, WITH_FEET
 
@@ -22,7 +23,7 @@ _FROM_POLE_DEG = 20
 _FRONTAL_DEG, _FROM_TOP_DEG = 30, 30
 
 
-def joint_angles(joints: Float[np.ndarray, "T J 3"]) -> dict[str, Float[np.ndarray, "T J"]]:
+def joint_angles(joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
     """The angles of each joint in degrees, by the names in `ANGLES`.
 
     Joint centres do not show how a limb rotates about its own axis, or whether a knee or elbow is
@@ -75,7 +76,7 @@ def joint_angles(joints: Float[np.ndarray, "T J 3"]) -> dict[str, Float[np.ndarr
     return angles
 
 
-def without_jumps(angle: Float[np.ndarray, "T"]) -> Float[np.ndarray, "T"]:
+def without_jumps(angle: Angle) -> Angle:
     """An angle over time, degrees, that goes on beyond 180 instead of jumping to -180.
 
     Example:
@@ -97,9 +98,7 @@ def angle_differences(
     return np.abs((a - b + 180) % 360 - 180)
 
 
-def _axes(
-    up: Float[np.ndarray, "T 3"], right: Float[np.ndarray, "T 3"], *, keep: str
-) -> Float[np.ndarray, "T 3 3"]:
+def _axes(up: Vectors, right: Vectors, *, keep: str) -> Float[np.ndarray, "T 3 3"]:
     """ISB's axes of a segment: X forward, Y up and Z to the right.
 
     Args:
@@ -113,9 +112,7 @@ def _axes(
     return np.stack([x, np.cross(z, x), z], axis=1)
 
 
-def _swing(
-    segment: Float[np.ndarray, "T 3"], axes: Float[np.ndarray, "T 3 3"]
-) -> tuple[Float[np.ndarray, "T"], Float[np.ndarray, "T"]]:
+def _swing(segment: Vectors, axes: Float[np.ndarray, "T 3 3"]) -> tuple[Angle, Angle]:
     """How far a segment points forward, and from there to the right, instead of down; degrees.
 
     These are the first two angles of ISB's joint coordinate system of the hip, about Z and X. The
@@ -131,8 +128,8 @@ def _swing(
 
 
 def _elevation(
-    upper_arm: Float[np.ndarray, "T 3"], thorax: Float[np.ndarray, "T 3 3"], outward: int
-) -> tuple[Float[np.ndarray, "T"], Float[np.ndarray, "T"]]:
+    upper_arm: Vectors, thorax: Float[np.ndarray, "T 3 3"], outward: int
+) -> tuple[Angle, Angle]:
     """Elevation of an arm, and its plane: 0 to the side, 90 forward; degrees.
 
     Args:
@@ -144,7 +141,7 @@ def _elevation(
     return elevation, np.where(clear, np.degrees(np.arctan2(x, outward * z)), np.nan)
 
 
-def _between(a: Float[np.ndarray, "T 3"], b: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T"]:
+def _between(a: Vectors, b: Vectors) -> Angle:
     """The angle between vectors, degrees. Unlike the arccosine, it is precise near 0, too."""
     sine, cosine = np.linalg.norm(np.cross(a, b), axis=-1), (a * b).sum(-1)
     return np.degrees(np.arctan2(sine, cosine))

@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Joints3D
 from flowpose.npz import read_npz
 from flowpose.pose.skeletons import HIPS, METRO_14
 
@@ -19,31 +20,22 @@ _MOST_DEVIATIONS = 2.5
 
 @dataclass(frozen=True)
 class Map:
-    """A linear regression from the `features` of a pose to the offsets of its joints.
+    """A linear regression from the `features` of a pose to the offsets of its joints."""
 
-    Attributes:
-        mean: of the features.
-        spread: their standard deviation.
-        offsets: the mean offsets, in the axes and in lengths of the trunk.
-        slopes: how they change with the standardised features.
-    """
-
-    mean: Float[np.ndarray, "45"]
-    spread: Float[np.ndarray, "45"]
-    offsets: Float[np.ndarray, "36"]
-    slopes: Float[np.ndarray, "45 36"]
+    mean: Float[np.ndarray, "45"]  # of the features
+    spread: Float[np.ndarray, "45"]  # their standard deviation
+    offsets: Float[np.ndarray, "36"]  # the mean offsets, in the axes and in lengths of the trunk
+    slopes: Float[np.ndarray, "45 36"]  # how they change with the standardised features
 
 
-def features(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 45"]:
+def features(joints: Joints3D) -> Float[np.ndarray, "T 45"]:
     """The joints in the axes and in lengths of the trunk, and these axes in those of the camera."""
     axes, length = trunk(joints)
     own = (joints[:, :N] - joints[:, HIPS].mean(1, keepdims=True)) @ axes.swapaxes(1, 2)
     return np.hstack([own.reshape(-1, 3 * N) / length, axes.reshape(-1, 9)])
 
 
-def joint_centres(
-    joints: Float[np.ndarray, "T 14 3"], learned: Map | None = None
-) -> Float[np.ndarray, "T 14 3"]:
+def joint_centres(joints: Joints3D, learned: Map | None = None) -> Joints3D:
     """A pose of MediaPipe with corrected joints.
 
     Args:
@@ -63,9 +55,7 @@ def joint_centres(
     return centres
 
 
-def trunk(
-    joints: Float[np.ndarray, "T 14 3"],
-) -> tuple[Float[np.ndarray, "T 3 3"], Float[np.ndarray, "T 1"]]:
+def trunk(joints: Joints3D) -> tuple[Float[np.ndarray, "T 3 3"], Float[np.ndarray, "T 1"]]:
     """The axes of the trunk (left, up and forward), and its length, m."""
     up = joints[:, METRO_14.index["neck"]] - joints[:, HIPS].mean(1)
     length = np.linalg.norm(up, axis=-1, keepdims=True)

@@ -13,6 +13,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Joints2D, Joints3D, Times, Values, Weights
 from flowpose.errors import check
 from flowpose.npz import read_npz
 from flowpose.pose.camera import Camera
@@ -40,7 +41,7 @@ _NECK, _SHOULDERS = METRO_14.index["neck"], [METRO_14.index[f"{side}_shoulder"] 
 def lift(
     rays: Float[np.ndarray, "T 12 3"],
     confidence: Float[np.ndarray, "T 12"],
-    time: Float[np.ndarray, "T"],
+    time: Times,
     estimate: Float[np.ndarray, "T 12 3"] | None = None,
     network: Path | str = WEIGHTS,
 ) -> tuple[Float[np.ndarray, "T 12 3"], Float[np.ndarray, "T 12"]]:
@@ -136,8 +137,8 @@ def features(
 
 
 def _at_moments(
-    time: Float[np.ndarray, "T"],
-    known: Float[np.ndarray, "n"],
+    time: Times,
+    known: Values,
     values: Float[np.ndarray, "n 12 k"],
     weights: Float[np.ndarray, "n 12"],
 ) -> tuple[Float[np.ndarray, "T moments 12 k"], Float[np.ndarray, "T moments 12"]]:
@@ -199,13 +200,13 @@ def _gelu(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
 
 
 def lifted(
-    detections: Float[np.ndarray, "T 14 2"],
-    weights: Float[np.ndarray, "T 14"],
+    detections: Joints2D,
+    weights: Weights,
     camera: Camera,
-    time: Float[np.ndarray, "T"],
-    estimate: Float[np.ndarray, "T 14 3"] | None = None,
+    time: Times,
+    estimate: Joints3D | None = None,
     network: Path | str = WEIGHTS,
-) -> Float[np.ndarray, "T 14 3"]:
+) -> Joints3D:
     """A person's pose by a network that has learned from motion capture how people move.
 
     Args:
@@ -238,9 +239,7 @@ def lifted(
 
 
 def _without_gaps(
-    rays: Float[np.ndarray, "T 12 3"],
-    weights: Float[np.ndarray, "T 12"],
-    time: Float[np.ndarray, "T"],
+    rays: Float[np.ndarray, "T 12 3"], weights: Float[np.ndarray, "T 12"], time: Times
 ) -> tuple[Float[np.ndarray, "T 12 3"], Float[np.ndarray, "T 12"]]:
     """Interpolate joints, and their weights, over frames in which they were not detected."""
     values = np.dstack([rays, weights])

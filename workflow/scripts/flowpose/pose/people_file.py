@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float, Int
 
+from flowpose.arrays import Indices, Size, VideoTimes
 from flowpose.pose.estimates import Detections, Joints
 from flowpose.pose.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert, sources
 from flowpose.storage import stage_files
@@ -18,23 +19,17 @@ _HIPS_OFF_M = 0.03
 
 @dataclass(frozen=True)
 class Landmarks:
-    """The landmarks of one person in F frames of a video.
+    """The landmarks of one person in F frames of a video."""
 
-    Attributes:
-        joints_2d: video px, pixel centres at whole numbers; NaN where nothing was seen.
-        joints_3d: m, x right, y down, z forward, any origin; NaN in frames without a person.
-        confidence: 0 to 1; 0 where nothing was seen.
-        image_size: width and height of the video, px; None: not known.
-        from_mediapipe: whether MediaPipe has estimated them.
-        frames: their numbers among the `n_frames` of the video; None: they are all of its frames.
-    """
-
+    # In video px, pixel centres at whole numbers; NaN where nothing was seen.
     joints_2d: Float[np.ndarray, "F J 2"]
+    # In m, x right, y down, z forward, any origin; NaN in frames without a person.
     joints_3d: Float[np.ndarray, "F J 3"]
-    confidence: Float[np.ndarray, "F J"]
+    confidence: Float[np.ndarray, "F J"]  # 0 to 1; 0 where nothing was seen
     skeleton: Skeleton
-    image_size: tuple[int, int] | None
-    from_mediapipe: bool = False
+    image_size: Size | None  # width and height of the video, px; None: not known
+    from_mediapipe: bool = False  # whether MediaPipe has estimated them
+    # Their numbers among the `n_frames` of the video; None: they are all of its frames.
     frames: Int[np.ndarray, "F"] | None = None
     n_frames: int | None = None
 
@@ -89,29 +84,20 @@ class Landmarks:
 
 @dataclass(frozen=True)
 class People:
-    """Everybody in a video, with a row for each person in each frame that is used.
+    """Everybody in a video, with a row for each person in each frame that is used."""
 
-    Attributes:
-        frames: number of the frame in the video, ascending.
-        numbers: which person it is, from 1. People who are larger in the image, or visible for
-            longer, have smaller numbers. People who leave and return get a new number.
-        joints_2d: video px, pixel centres at whole numbers.
-        joints_3d: m, from the middle of the hips; x right, y down, z forward.
-        confidence: 0 to 1; 0 where somebody else is in front.
-        times: when each frame of the video is shown, s.
-        image_size: width and height of the video, px.
-        estimator: its name, version and licence.
-    """
-
-    frames: Int[np.ndarray, "n"]
-    numbers: Int[np.ndarray, "n"]
-    joints_2d: Float[np.ndarray, "n J 2"]
+    frames: Indices  # number of the frame in the video, ascending
+    # Which person it is, from 1. People who are larger in the image, or visible for longer, have
+    # smaller numbers. People who leave and return get a new number.
+    numbers: Indices
+    joints_2d: Float[np.ndarray, "n J 2"]  # video px, pixel centres at whole numbers
+    # In m, from the middle of the hips; x right, y down, z forward.
     joints_3d: Float[np.ndarray, "n J 3"]
-    confidence: Float[np.ndarray, "n J"]
+    confidence: Float[np.ndarray, "n J"]  # 0 to 1; 0 where somebody else is in front
     skeleton: Skeleton
-    times: Float[np.ndarray, "F"]
-    image_size: tuple[int, int]
-    estimator: str
+    times: VideoTimes  # when each frame of the video is shown, s
+    image_size: Size  # width and height of the video, px
+    estimator: str  # its name, version and licence
 
     def of(self, number: int) -> "People":
         """One person only."""

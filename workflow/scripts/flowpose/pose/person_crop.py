@@ -7,6 +7,7 @@ import numpy as np
 from jaxtyping import Float, Int
 from numpy.lib.stride_tricks import sliding_window_view
 
+from flowpose.arrays import Size, Values, VideoTimes
 from flowpose.errors import InputError, check
 from flowpose.pose.estimates import Detections, in_pixels, in_video
 from flowpose.pose.gaps import at_times
@@ -30,8 +31,8 @@ _WORTH = 1.25
 def person_crop(
     detections: Detections,
     used: range,
-    times: Float[np.ndarray, "F"],
-    video_size: tuple[int, int],
+    times: VideoTimes,
+    video_size: Size,
     aspect: float = 1.0,
     pictures: tuple[str, ...] = (),
 ) -> Box:
@@ -95,9 +96,7 @@ def _rows_used(detections: Detections, used: range) -> Int[np.ndarray, "m"]:
     return rows
 
 
-def _shown(
-    detections: Detections, used: range, times: Float[np.ndarray, "F"]
-) -> Float[np.ndarray, "n"]:
+def _shown(detections: Detections, used: range, times: VideoTimes) -> Values:
     """The time of each row's frame, s; NaN: the video has no such frame."""
     if detections.numbering == "used":
         # Some detectors count frames from 1, so only differences between these times are valid.
@@ -108,7 +107,7 @@ def _shown(
 
 
 def _corners(
-    detections: Detections, rows: Int[np.ndarray, "m"], time: Float[np.ndarray, "n"], margin: float
+    detections: Detections, rows: Int[np.ndarray, "m"], time: Values, margin: float
 ) -> Float[np.ndarray, "2 2"]:
     """The least and the largest x and y in some rows; outliers count only if all joints are."""
     points, found = detections.points, detections.found
@@ -129,10 +128,7 @@ def _corners(
 
 
 def _on_path(
-    point: Float[np.ndarray, "2"],
-    others: Float[np.ndarray, "n 2"],
-    since: Float[np.ndarray, "n"],
-    margin: float,
+    point: Float[np.ndarray, "2"], others: Float[np.ndarray, "n 2"], since: Values, margin: float
 ) -> bool:
     """Whether a detection is near a line through the joint's others, which are `since` s later.
 
@@ -151,9 +147,7 @@ def _on_path(
     return not told or min(told) <= margin
 
 
-def _at_zero(
-    points: Float[np.ndarray, "n 2"], times: Float[np.ndarray, "n"]
-) -> Float[np.ndarray, "2"]:
+def _at_zero(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
     """Where a robust line through points is at time 0, by the repeated median (Siegel 1982)."""
     later = times[None] - times[:, None]
     with np.errstate(divide="ignore", invalid="ignore"):
@@ -166,8 +160,8 @@ def _at_zero(
 def person_view(
     detections: Detections,
     used: range,
-    times: Float[np.ndarray, "F"],
-    video_size: tuple[int, int],
+    times: VideoTimes,
+    video_size: Size,
     aspect: float,
     pictures: tuple[str, ...],
     *,

@@ -5,6 +5,7 @@ from itertools import pairwise
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
+from flowpose.arrays import Joints2D, Joints3D, Values
 from flowpose.errors import InputError, check
 from flowpose.pose.estimates import Estimates
 from flowpose.pose.skeletons import HIPS, METRO_14, person_height
@@ -45,7 +46,7 @@ _NEARER, _NEARER_PER_S = 0.4, 1.0
 _STAYS_S = 0.2
 
 
-def check_size(joints: Float[np.ndarray, "T 14 3"], where: str) -> None:
+def check_size(joints: Joints3D, where: str) -> None:
     """Raise an InputError unless the known limbs have the size of a person in m."""
     limbs = _limb_length(joints)
     if np.isnan(limbs):
@@ -70,19 +71,14 @@ def check_size(joints: Float[np.ndarray, "T 14 3"], where: str) -> None:
     )
 
 
-def _limb_length(joints: Float[np.ndarray, "T 14 3"]) -> float:
+def _limb_length(joints: Joints3D) -> float:
     """The mean length of the known limbs; NaN if none is known."""
     lengths = [np.linalg.norm(joints[:, a] - joints[:, b], axis=-1) for a, b in _LIMBS]
     known = [np.median(limb[np.isfinite(limb)]) for limb in lengths if np.isfinite(limb).any()]
     return float(np.mean(known)) if known else float("nan")
 
 
-def check_shape(
-    joints: Float[np.ndarray, "T 14 3"],
-    picture: Float[np.ndarray, "T 14 2"],
-    header: FramesHeader,
-    where: str,
-) -> None:
+def check_shape(joints: Joints3D, picture: Joints2D, header: FramesHeader, where: str) -> None:
     """Raise an InputError if joints in the camera's axes are mirrored, or fractions of the image.
 
     Args:
@@ -117,7 +113,7 @@ def check_shape(
         )
 
 
-def _knees(joints: Float[np.ndarray, "T 14 3"]) -> tuple[float, float]:
+def _knees(joints: Joints3D) -> tuple[float, float]:
     """How far the knees are from the lines between hip and ankle, m, in all: forward, and at all.
 
     Forward is where the person faces, according to the names of the left and right hips.
@@ -145,7 +141,7 @@ def _centred(
 
 
 def check_one_person(
-    picture: Float[np.ndarray, "T 14 2"],
+    picture: Joints2D,
     header: FramesHeader,
     estimates: Estimates,
     px_per_m: Float[np.ndarray, "T"] | None = None,
@@ -178,9 +174,7 @@ def check_one_person(
 
 
 def _people(
-    picture: Float[np.ndarray, "n 14 2"],
-    scale: Float[np.ndarray, "n"],
-    time: Float[np.ndarray, "n"],
+    picture: Float[np.ndarray, "n 14 2"], scale: Values, time: Values
 ) -> list[Int[np.ndarray, "m"]]:
     """The frames of each person, without those of short errors."""
     if len(time) < 2:
@@ -202,7 +196,7 @@ def _people(
 
 
 def _jumps(
-    place: Float[np.ndarray, "n 2"], heights: Float[np.ndarray, "n"], time: Float[np.ndarray, "n"]
+    place: Float[np.ndarray, "n 2"], heights: Values, time: Values
 ) -> Bool[np.ndarray, "n-1"]:
     """Whether a position changes between two frames by more than a person can move."""
     step = np.diff(time)

@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Bool, Float
 
+from flowpose.arrays import Joints2D, Joints3D, Marks, Vectors, Weights
 from flowpose.pose.skeletons import (
     FEET,
     HEIGHT_M,
@@ -42,45 +43,38 @@ _ARRAYS: dict[str, tuple[tuple[int | None, ...], str, str, tuple[str, ...]]] = {
 
 @dataclass(frozen=True)
 class Pose:
-    """The pose of a person in a sequence.
+    """The pose of a person in a sequence."""
 
-    Attributes:
-        joints_3d: METRO_14 joints, m, in the axes of the camera (x right, y down, z forward),
-            relative to an origin near the hips; NaN for joints that are never known.
-        origin: this origin in front of the camera, m.
-        joints_2d: the same joints in the image, px of the frames.
-        missing: frames without an estimate, in which the pose is interpolated. They are not scored.
-        seen_2d: the detected joints, px (`with_detections`); None: not known.
-        of_crop: whether the estimator has seen only a crop around the person, see `turned_toward`.
-        rough_depth: whether a network should correct the joints: if they are MediaPipe's, or if
-            only 2D joints were detected.
-        weak_camera: METRO's camera, which `mode: reference` refines.
-        scored_2d: METRO_AND_NOSE joints that `mode: reference` refines if there are only 2D joints:
-            x and y, px, and score; all 0 where not detected.
-        feet: FEET, m, each relative to its ankle; None: they were not detected.
-        confidence: of the detections of the joints, and of the feet if there are any, 0 to 1; NaN
-            for joints that the detector does not have. None: not known.
-    """
-
-    joints_3d: Float[np.ndarray, "T 14 3"]
-    origin: Float[np.ndarray, "T 3"]
-    joints_2d: Float[np.ndarray, "T 14 2"]
+    # METRO_14 joints, m, in the axes of the camera (x right, y down, z forward), relative to an
+    # origin near the hips; NaN for joints that are never known.
+    joints_3d: Joints3D
+    origin: Vectors  # this origin in front of the camera, m
+    joints_2d: Joints2D  # the same joints in the image, px of the frames
+    # Frames without an estimate, in which the pose is interpolated. They are not scored.
     missing: tuple[int, ...] = ()
-    seen_2d: Float[np.ndarray, "T 14 2"] | None = None
+    seen_2d: Joints2D | None = None  # the detected joints, px (`with_detections`); None: not known
+    # Whether the estimator has seen only a crop around the person, see `turned_toward`.
     of_crop: bool = False
+    # Whether a network should correct the joints: if they are MediaPipe's, or if only 2D joints
+    # were detected.
     rough_depth: bool = False
-    weak_camera: WeakCamera | None = None
+    weak_camera: WeakCamera | None = None  # METRO's camera, which `mode: reference` refines
+    # METRO_AND_NOSE joints that `mode: reference` refines if there are only 2D joints: x and y, px,
+    # and score; all 0 where not detected.
     scored_2d: Float[np.ndarray, "T 15 3"] | None = None
+    # FEET, m, each relative to its ankle; None: they were not detected.
     feet: Float[np.ndarray, "T 4 3"] | None = None
+    # Of the detections of the joints, and of the feet if there are any, 0 to 1; NaN for joints that
+    # the detector does not have. None: not known.
     confidence: Float[np.ndarray, "T J"] | None = None
 
     @property
-    def in_space(self) -> Float[np.ndarray, "T 14 3"]:
+    def in_space(self) -> Joints3D:
         """The joints in front of the camera, m."""
         return self.joints_3d + self.origin[:, None]
 
     @property
-    def estimated(self) -> Bool[np.ndarray, "T"]:
+    def estimated(self) -> Marks:
         """Which frames have an estimate."""
         return ~np.isin(np.arange(len(self.joints_3d)), self.missing)
 
@@ -95,9 +89,7 @@ class Pose:
             return np.full(len(seen), person_height(self.joints_2d) / HEIGHT_M)
         return np.nansum(across * seen, axis=(1, 2)) / np.nansum(across**2, axis=(1, 2))
 
-    def with_detections(
-        self, detections: Float[np.ndarray, "T 14 2"], confidence: Float[np.ndarray, "T 14"]
-    ) -> "Pose":
+    def with_detections(self, detections: Joints2D, confidence: Weights) -> "Pose":
         """The same pose with `seen_2d`: from its joints at confidence 0 to the detections at 1."""
         away = np.where(
             (confidence > 0)[..., None], confidence[..., None] * (detections - self.joints_2d), 0
@@ -107,19 +99,14 @@ class Pose:
 
 @dataclass(frozen=True)
 class Keypoints:
-    """METRO_14 joints detected in the image.
+    """METRO_14 joints detected in the image."""
 
-    Attributes:
-        joints_2d: px of the frames; NaN where the detector has no such joint.
-        confidence: 0 to 1; 0 where nothing was detected.
-        feet: x, y and confidence of FEET; None: the detector has found none.
-    """
-
-    joints_2d: Float[np.ndarray, "T 14 2"]
-    confidence: Float[np.ndarray, "T 14"]
+    joints_2d: Joints2D  # px of the frames; NaN where the detector has no such joint
+    confidence: Weights  # 0 to 1; 0 where nothing was detected
+    # x, y and confidence of FEET; None: the detector has found none.
     feet: Float[np.ndarray, "T 4 3"] | None = None
 
-    def known(self) -> Float[np.ndarray, "T 14 2"]:
+    def known(self) -> Joints2D:
         """The joints that were detected, px; NaN for the others."""
         return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
 
@@ -131,21 +118,16 @@ class Keypoints:
 
 @dataclass(frozen=True)
 class Repairs:
-    """The errors that were found.
+    """The errors that were found."""
 
-    Attributes:
-        detections_exchanged: whether left and right were exchanged in the detections of each frame,
-            for each of PARTS.
-        pose_exchanged: the same for the 3D pose.
-        masked: detections that jumped to a wrong place; joints as after the exchange.
-    """
-
+    # Whether left and right were exchanged in the detections of each frame, for each of PARTS.
     detections_exchanged: Bool[np.ndarray, "T 3"]
-    pose_exchanged: Bool[np.ndarray, "T 3"]
+    pose_exchanged: Bool[np.ndarray, "T 3"]  # the same for the 3D pose
+    # Detections that jumped to a wrong place; joints as after the exchange.
     masked: Bool[np.ndarray, "T 14"]
 
     @property
-    def repaired(self) -> Bool[np.ndarray, "T"]:
+    def repaired(self) -> Marks:
         """Frames in which sides of the detections or of the pose were exchanged."""
         return (self.detections_exchanged | self.pose_exchanged).any(1)
 
@@ -165,15 +147,12 @@ class Repairs:
 
 @dataclass(frozen=True)
 class Refined:
-    """A refined pose, or the first estimate.
-
-    Attributes:
-        repairs: errors of the estimate and the detections that were repaired; None: not looked for.
-        loss: the energy at the start and after each step; None: no energy was minimised.
-    """
+    """A refined pose, or the first estimate."""
 
     pose: Pose
+    # Errors of the estimate and the detections that were repaired; None: not looked for.
     repairs: Repairs | None = None
+    # The energy at the start and after each step; None: no energy was minimised.
     loss: Float[np.ndarray, "steps"] | None = None
 
 

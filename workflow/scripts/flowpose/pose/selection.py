@@ -4,8 +4,9 @@ import logging
 from dataclasses import replace
 
 import numpy as np
-from jaxtyping import Float, Int
+from jaxtyping import Float
 
+from flowpose.arrays import Indices, Joints2D, Joints3D, Points2D, Values
 from flowpose.errors import check
 from flowpose.pose.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_pixels, in_video
 from flowpose.pose.gaps import interpolated
@@ -74,9 +75,7 @@ def detections_in_video(detections: Detections, header: FramesHeader) -> Detecti
 
 def joints_in_used_frames(
     joints: Joints, header: FramesHeader
-) -> tuple[
-    list[int], Float[np.ndarray, "T 14 3"], WeakCamera | None, Float[np.ndarray, "T 14 2"] | None
-]:
+) -> tuple[list[int], Joints3D, WeakCamera | None, Joints2D | None]:
     """Interpolate the estimate of the joints in all frames that are used.
 
     Returns:
@@ -128,9 +127,9 @@ def joints_in_used_frames(
 def detections_of_one_person(
     detections: Detections,
     header: FramesHeader,
-    near: Float[np.ndarray, "T 14 2"] | None,
+    near: Joints2D | None,
     skeleton: Skeleton = METRO_14,
-) -> tuple[Float[np.ndarray, "T J 2"], Float[np.ndarray, "T J"]]:
+) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
     """Joints, px of the frames, and confidences of the person nearest to `near` (video px)."""
     points = convert(detections.points, detections.skeleton, skeleton)
     confidence = np.where(detections.found, detections.confidence, 0)
@@ -159,11 +158,8 @@ def detections_of_one_person(
 
 
 def _from_zero(
-    detections: Detections,
-    n_used: int,
-    points: Float[np.ndarray, "n 14 2"],
-    near: Float[np.ndarray, "T 14 2"] | None,
-) -> Int[np.ndarray, "n"]:
+    detections: Detections, n_used: int, points: Float[np.ndarray, "n 14 2"], near: Joints2D | None
+) -> Indices:
     """The numbers of the detections' frames from 0, as some detectors count from 1.
 
     If both are possible, the detections must be near the pose.
@@ -174,7 +170,7 @@ def _from_zero(
     if near is None:
         return frames - 1 if frames.max() == n_used else frames
 
-    def distance(frames: Int[np.ndarray, "n"]) -> float:
+    def distance(frames: Indices) -> float:
         there = frames < n_used
         off = np.linalg.norm(points[there] - near[frames[there]], axis=-1)
         return float(np.nanmedian(off)) if np.isfinite(off).any() else np.inf
@@ -187,9 +183,7 @@ def _from_zero(
     return frames - 1 if from_one < from_zero else frames
 
 
-def _distances(
-    points: Float[np.ndarray, "n 14 2"], poses: Float[np.ndarray, "n 14 2"]
-) -> Float[np.ndarray, "n"]:
+def _distances(points: Float[np.ndarray, "n 14 2"], poses: Float[np.ndarray, "n 14 2"]) -> Values:
     """The mean distance of joints from those of a pose, px; missing joints count as far away."""
     far = FARTHEST * person_size(poses)[:, None]
     return np.fmin(np.linalg.norm(points - poses, axis=-1), far).mean(1)
@@ -201,9 +195,7 @@ def person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]
     return np.asarray(np.linalg.norm(extent, axis=-1))
 
 
-def _places(
-    frames: Int[np.ndarray, "n"], estimates: Estimates, header: FramesHeader
-) -> Int[np.ndarray, "n"]:
+def _places(frames: Indices, estimates: Estimates, header: FramesHeader) -> Indices:
     """The position of each row's frame among the frames that are used; -1: not used."""
     used = header.index if estimates.numbering == "video" else np.arange(len(header.index))
     return np.where(np.isin(frames, used), np.searchsorted(used, frames), -1)

@@ -13,14 +13,11 @@ from flowpose.errors import check
 
 @dataclass(frozen=True)
 class Skeleton:
-    """An ordered list of joints. Joints with the same name are the same point of the body.
-
-    Attributes:
-        middles: further joints that are half way between two of these.
-    """
+    """An ordered list of joints. Joints with the same name are the same point of the body."""
 
     name: str
     joints: tuple[str, ...]
+    # Further joints that are half way between two of these.
     middles: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
 
     @classmethod

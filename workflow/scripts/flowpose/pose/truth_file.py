@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float, Int
 
+from flowpose.arrays import Joints2D, Joints3D, Size, Times, VideoTimes
 from flowpose.errors import check
 from flowpose.pose.estimates import check_rows, is_found
 from flowpose.pose.gaps import at_times
@@ -22,46 +23,30 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class Labels:
-    """True positions of joints in every frame of a video, or at other times; NaN where unknown.
+    """True positions of joints in every frame of a video, or at other times; NaN where unknown."""
 
-    Attributes:
-        source: the file, for messages.
-        joints_3d: m, the camera's frame.
-        joints_2d: px of the video; (0, 0) also means unknown.
-        video_size: width and height of the labelled video, px; None: not known.
-        may_end_early: whether the last frames of the video may have no labels.
-        remarks: remarks for the log.
-        time: increasing, s after the first frame of the video; None: one row for every frame.
-    """
-
-    source: str
-    joints_3d: Float[np.ndarray, "F J 3"]
+    source: str  # the file, for messages
+    joints_3d: Float[np.ndarray, "F J 3"]  # m, the camera's frame
     skeleton_3d: Skeleton
-    joints_2d: Float[np.ndarray, "F K 2"]
+    joints_2d: Float[np.ndarray, "F K 2"]  # px of the video; (0, 0) also means unknown
     skeleton_2d: Skeleton
-    video_size: tuple[int, int] | None = None
-    may_end_early: bool = False
-    remarks: tuple[str, ...] = ()
-    time: Float[np.ndarray, "F"] | None = None
+    video_size: Size | None = None  # width and height of the labelled video, px; None: not known
+    may_end_early: bool = False  # whether the last frames of the video may have no labels
+    remarks: tuple[str, ...] = ()  # remarks for the log
+    # Increasing, s after the first frame of the video; None: one row for every frame.
+    time: VideoTimes | None = None
 
 
 @dataclass(frozen=True)
 class Truth:
-    """True positions of the joints; NaN where unknown.
+    """True positions of the joints; NaN where unknown."""
 
-    Attributes:
-        joints_3d: METRO_14 joints, m, camera frame.
-        joints_2d: joints of any skeleton, px of the frames.
-        names_2d: names of these K joints.
-        time: time of each frame, s after the first of the video.
-    """
+    joints_3d: Joints3D  # METRO_14 joints, m, camera frame
+    joints_2d: Float[np.ndarray, "T K 2"]  # joints of any skeleton, px of the frames
+    names_2d: tuple[str, ...]  # names of these K joints
+    time: Times  # time of each frame, s after the first of the video
 
-    joints_3d: Float[np.ndarray, "T 14 3"]
-    joints_2d: Float[np.ndarray, "T K 2"]
-    names_2d: tuple[str, ...]
-    time: Float[np.ndarray, "T"]
-
-    def metro_joints_2d(self) -> Float[np.ndarray, "T 14 2"]:
+    def metro_joints_2d(self) -> Joints2D:
         """The 2D joints in the order of METRO_14, px; NaN where there is no such joint."""
         return convert(self.joints_2d.astype(float), Skeleton("truth", self.names_2d), METRO_14)
 

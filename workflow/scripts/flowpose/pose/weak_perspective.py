@@ -9,23 +9,19 @@ from dataclasses import dataclass
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import Points2D, Points3D
+
 CROP_SIZE = 224
 _NO_SPREAD = 1e-20
 
 
 @dataclass(frozen=True)
 class Crop:
-    """The person crop of each frame.
+    """The person crop of each frame."""
 
-    Attributes:
-        scale: crop px per image px.
-        start: x, y of the crop's middle in the scaled image, px.
-        size: side of the crop that `start` refers to, px (METRO: 224).
-    """
-
-    scale: Float[np.ndarray, "T"]
-    start: Float[np.ndarray, "T 2"]
-    size: int = CROP_SIZE
+    scale: Float[np.ndarray, "T"]  # crop px per image px
+    start: Float[np.ndarray, "T 2"]  # x, y of the crop's middle in the scaled image, px
+    size: int = CROP_SIZE  # side of the crop that `start` refers to, px (METRO: 224)
 
 
 @dataclass(frozen=True)
@@ -35,7 +31,7 @@ class WeakCamera:
     parameters: Float[np.ndarray, "T 3"]
     crop: Crop
 
-    def project(self, joints: Float[np.ndarray, "T J 3"]) -> Float[np.ndarray, "T J 2"]:
+    def project(self, joints: Points3D) -> Points2D:
         """Image pixels of joints, m, computed in float32."""
         parameters = self.parameters.astype(np.float32)
         return WeakPerspective(self.crop)(joints.astype(np.float32), parameters)
@@ -54,9 +50,7 @@ class WeakPerspective:
         self._inverse_scale = (1 / crop.scale.astype(float)).astype(np.float32)[:, None, None]
         self.px_per_unit = 0.5 * CROP_SIZE * self._inverse_scale
 
-    def __call__(
-        self, joints: Float[np.ndarray, "T J 3"], camera: Float[np.ndarray, "T 3"]
-    ) -> Float[np.ndarray, "T J 2"]:
+    def __call__(self, joints: Points3D, camera: Float[np.ndarray, "T 3"]) -> Points2D:
         """Image pixels of joints in metres, camera frame (x right, y down, z forward)."""
         unit = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
         crop_px = (unit + 1) * 0.5 * CROP_SIZE
@@ -64,10 +58,7 @@ class WeakPerspective:
 
 
 def fit_weak_perspective(
-    joints: Float[np.ndarray, "T J 3"],
-    pixels: Float[np.ndarray, "T J 2"],
-    weights: Float[np.ndarray, "T J"],
-    crop: Crop,
+    joints: Points3D, pixels: Points2D, weights: Float[np.ndarray, "T J"], crop: Crop
 ) -> Float[np.ndarray, "T 3"]:
     """s, tx, ty of each frame, by weighted least squares; NaN without two distinct joints."""
     scale, start = crop.scale[:, None, None], crop.start[:, None]

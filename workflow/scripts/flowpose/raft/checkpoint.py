@@ -14,7 +14,7 @@ from flowpose.errors import InputError, check
 from flowpose.runtime.devices import Device, Precision, compute_device, precision_on, prepare
 from flowpose.storage.whole_files import check_zip, replacing
 
-Size = Literal["raft_large", "raft_small"]
+Model = Literal["raft_large", "raft_small"]
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
 # Names in princeton-vl's checkpoints -> names in torchvision's.
@@ -49,7 +49,7 @@ def torchvision_key(key: str) -> str | None:
     return key
 
 
-def load_raft(path: Path | str, size: Size) -> RAFT:
+def load_raft(path: Path | str, size: Model) -> RAFT:
     """RAFT with the weights of a checkpoint of princeton-vl, torchvision or this project.
 
     It is in float32 on the CPU, in evaluation mode. Only tensors are read; no code is run.
@@ -121,7 +121,7 @@ class RunningRaft(NamedTuple):
 @contextmanager
 def running_raft(
     weights: Path | str,
-    size: Size,
+    size: Model,
     *,
     device: Device = "auto",
     precision: Precision | Literal["auto"] = "auto",

@@ -7,7 +7,6 @@ from functools import partial
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-import numpy as np
 import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
@@ -16,9 +15,10 @@ from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import make_coords_grid, upsample_flow
 from torchvision.models.optical_flow.raft import ConvGRU
 
+from flowpose.arrays import Frames
 from flowpose.raft.padding import CELL_PX, as_images, padded
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Made, Stream, worked_behind
+from flowpose.runtime.streams import Made, worked_behind
 
 # Each pair needs memory. If all would have more px together, they are computed one after the other.
 _MOST_PX = 768_000
@@ -34,10 +34,7 @@ class Encoded(NamedTuple):
 
 
 def map_pairs(
-    work: Callable[[int, Encoded, Encoded], Made],
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    precision: Precision,
+    work: Callable[[int, Encoded, Encoded], Made], model: RAFT, frames: Frames, precision: Precision
 ) -> Iterator[Made]:
     """Yield `work(t, frame, next_frame)` for each frame t but the last. Each is encoded once."""
     device = next(model.parameters()).device

@@ -7,8 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from jaxtyping import Float, Int
+from jaxtyping import Float
 
+from flowpose.arrays import Indices
 from flowpose.errors import check, parsing
 from flowpose.npz import camera_index, field, names, read_joblib, read_npz
 from flowpose.pose.estimates import Detections, Joints, is_found
@@ -115,9 +116,7 @@ def read_phalp_joints(file: Path | str) -> Joints:
     )
 
 
-def _phalp(
-    file: Path | str,
-) -> tuple[Detections, Int[np.ndarray, "n"], Float[np.ndarray, "n 14 3"]]:
+def _phalp(file: Path | str) -> tuple[Detections, Indices, Float[np.ndarray, "n 14 3"]]:
     """The 2D joints, the track and the 3D joints (m) of each person in each frame."""
     results: Any = read_joblib(file)
     keys = ("tracked_time", "tid", "size", "2d_joints", "3d_joints")

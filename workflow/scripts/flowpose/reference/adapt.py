@@ -5,18 +5,18 @@ from pathlib import Path
 
 import numpy as np
 import torch
-from jaxtyping import Float, Float32, Float64, UInt8
+from jaxtyping import Float, Float32, Float64
 from torch import Tensor
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.adaptation.finetuning import Course, spooled, train
+from flowpose.arrays import Flow, Flows, Frames
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import as_images, padded, unpadded, upload
 from flowpose.reference.estimate_flow import estimate_flow, torchvision_flow
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Stream
 
 _LEARNING_RATE = 1e-5
 POINTS_PER_BONE = 22
@@ -50,7 +50,7 @@ def skeleton_points(
 
 
 def reference_target(
-    flow: Float[np.ndarray, "H W 2"],
+    flow: Flow,
     joints: Float[np.ndarray, "14 2"],
     next_joints: Float[np.ndarray, "14 2"],
     *,
@@ -61,9 +61,7 @@ def reference_target(
 
 
 def joints_target(
-    flow: Float[np.ndarray, "H W 2"],
-    joints: Float[np.ndarray, "15 3"],
-    next_joints: Float[np.ndarray, "15 3"],
+    flow: Flow, joints: Float[np.ndarray, "15 3"], next_joints: Float[np.ndarray, "15 3"]
 ) -> Float32[np.ndarray, "H W 2"]:
     """The flow with the motion of METRO_AND_NOSE joints (x, y in px, and score) over it.
 
@@ -79,10 +77,7 @@ def joints_target(
 
 
 def with_blocks(
-    flow: Float[np.ndarray, "H W 2"],
-    points: Float[np.ndarray, "n 2"],
-    next_points: Float[np.ndarray, "n 2"],
-    radius: int,
+    flow: Flow, points: Float[np.ndarray, "n 2"], next_points: Float[np.ndarray, "n 2"], radius: int
 ) -> Float64[np.ndarray, "H W 2"]:
     """The flow with blocks that move as points do, drawn as the reference does.
 
@@ -102,8 +97,8 @@ def with_blocks(
 
 def adapt(
     model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    flow: Stream[Float[np.ndarray, "H W 2"]],
+    frames: Frames,
+    flow: Flows,
     pose: Pose,
     course: Course,
     *,
@@ -111,7 +106,7 @@ def adapt(
     updates: int,
     precision: Precision = "exact",
     output: Path | str | None = None,
-) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Float[np.ndarray, "H W 2"]]]:
+) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
     """Finetune all of RAFT toward its own flow with a skeleton's motion over it.
 
     That flow is estimated with BatchNorm in training mode (docs/reference.md, B9). The arguments
@@ -122,7 +117,7 @@ def adapt(
     estimated = estimate_flow(model.train(), frames, updates=updates)
     flows = spooled(course.progress(estimated), len(frames) - 1, output)
 
-    def target(t: int) -> Float[np.ndarray, "H W 2"]:
+    def target(t: int) -> Flow:
         if pose.scored_2d is not None:
             return joints_target(flows[t], pose.scored_2d[t], pose.scored_2d[t + 1])
         return reference_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
@@ -132,12 +127,7 @@ def adapt(
 
 
 def finetune_toward(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    target: Callable[[int], Float[np.ndarray, "H W 2"]],
-    course: Course,
-    *,
-    updates: int,
+    model: RAFT, frames: Frames, target: Callable[[int], Flow], course: Course, *, updates: int
 ) -> Float[np.ndarray, "{course.passes} {len(frames)-1}"]:
     """Train with BatchNorm in training mode; returns the loss of each pair before its step, px."""
     device, size = next(model.parameters()).device, frames[0].shape[:2]

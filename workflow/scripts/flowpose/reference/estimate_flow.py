@@ -2,16 +2,15 @@
 
 from collections.abc import Iterator
 
-import numpy as np
 import torch
-from jaxtyping import Float, UInt8
+from jaxtyping import Float
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import make_coords_grid, upsample_flow
 
+from flowpose.arrays import Flow, Frames
 from flowpose.raft.padding import as_array, as_images, padded, unpadded
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Stream
 
 
 def torchvision_flow(
@@ -39,12 +38,8 @@ def torchvision_flow(
 
 
 def estimate_flow(
-    model: RAFT,
-    frames: Stream[UInt8[np.ndarray, "H W 3"]],
-    *,
-    updates: int,
-    precision: Precision = "exact",
-) -> Iterator[Float[np.ndarray, "H W 2"]]:
+    model: RAFT, frames: Frames, *, updates: int, precision: Precision = "exact"
+) -> Iterator[Flow]:
     """Flow of each frame to the next, in px, without forward-backward errors.
 
     If the model is in training mode, BatchNorm updates its statistics, as in the reference before

@@ -1,7 +1,7 @@
 """Refining a pose by the authors' energy, with Adam (docs/reference.md, 5 and 12)."""
 
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -9,13 +9,13 @@ from typing import Any
 import numpy as np
 from jaxtyping import Bool, Float
 
+from flowpose.arrays import Flows, Joints2D, Joints3D, Points2D, Progress, Times, Weights
 from flowpose.errors import InputError, check
 from flowpose.flow.sampling import FlowPatches
 from flowpose.pose.camera import Camera, place
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.pose.weak_perspective import Crop, WeakCamera, WeakPerspective, fit_weak_perspective
-from flowpose.runtime.streams import Stream
 
 # torch's PairwiseDistance adds this to every component of the difference.
 _DISTANCE_EPS = 1e-6
@@ -58,13 +58,13 @@ class AdamOptions:
 def refine(
     estimate: Pose,
     keypoints: Keypoints,
-    flow: Stream[Float[np.ndarray, "H W 2"]],
+    flow: Flows,
     camera: Camera,
-    time: Float[np.ndarray, "T"],
+    time: Times,
     *,
     weights: Mapping[str, float],
     misses: Float[np.ndarray, "T-1 r c"] | None = None,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
     **options: Any,
 ) -> Refined:
     """Refine a pose with its weak-perspective camera, or 2D joints if there is no pose.
@@ -108,7 +108,7 @@ def minimise(
     start: Float[np.ndarray, "T *n"],
     energy: Callable[[Float[np.ndarray, "T *n"]], tuple[float, Float[np.ndarray, "T *n"]]],
     options: AdamOptions,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
 ) -> tuple[Float[np.ndarray, "T *n"], Float[np.ndarray, "steps"]]:
     """The variables after Adam's last step (Kingma and Ba 2015), and the energy before each."""
     variables = start.copy()
@@ -145,11 +145,11 @@ class ReferenceEnergy:
 
     def __init__(
         self,
-        joints: Float[np.ndarray, "T 14 3"],
+        joints: Joints3D,
         camera: WeakCamera,
-        keypoints: Float[np.ndarray, "T 14 2"],
-        keypoint_weights: Float[np.ndarray, "T 14"],
-        flow: Stream[Float[np.ndarray, "H W 2"]],
+        keypoints: Joints2D,
+        keypoint_weights: Weights,
+        flow: Flows,
         weights: PoseWeights,
     ) -> None:
         """The joints (m) are the start and the prior. Only keypoints (px) are in float64."""
@@ -203,9 +203,7 @@ class ReferenceEnergy:
         return sum(terms) / len(variables), gradient / len(variables)
 
 
-def sample_flow_as_reference(
-    flow: FlowPatches, points: Float[np.ndarray, "T J 2"]
-) -> Float[np.ndarray, "T J 2"]:
+def sample_flow_as_reference(flow: FlowPatches, points: Points2D) -> Points2D:
     """Flow at points, px.
 
     Indices are clipped before the weights are computed, so a point on the last row or column, or
@@ -238,21 +236,17 @@ def sample_flow_as_reference(
     return value.astype(dtype)
 
 
-def pack(
-    joints: Float[np.ndarray, "T 14 3"], camera: Float[np.ndarray, "T 3"]
-) -> Float[np.ndarray, "T 45"]:
+def pack(joints: Joints3D, camera: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T 45"]:
     """Joints and cameras as the variables of the energy."""
     return np.concatenate([joints.reshape(-1, _N_JOINTS), camera], axis=1, dtype=np.float32)
 
 
-def unpack(
-    variables: Float[np.ndarray, "T 45"],
-) -> tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T 3"]]:
+def unpack(variables: Float[np.ndarray, "T 45"]) -> tuple[Joints3D, Float[np.ndarray, "T 3"]]:
     """Views of the joints and the camera in the variables."""
     return variables[:, :_N_JOINTS].reshape(-1, 14, 3), variables[:, _N_JOINTS:]
 
 
-def bone_vectors(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 15 3"]:
+def bone_vectors(joints: Joints3D) -> Float[np.ndarray, "T 15 3"]:
     """Each of LENGTH_BONES, m, with _DISTANCE_EPS added to each component."""
     flat = joints.reshape(-1, _N_JOINTS) @ _TO_BONES
     return flat.reshape(-1, len(LENGTH_BONES), 3) + joints.dtype.type(_DISTANCE_EPS)
@@ -284,11 +278,7 @@ def _add_difference(total: Float[np.ndarray, "T *n"], force: Float[np.ndarray, "
 
 
 def _refine_joints_2d(
-    initial: Pose,
-    flow: Stream[Float[np.ndarray, "H W 2"]],
-    weights: PoseWeights,
-    options: AdamOptions,
-    progress: Callable[[Iterable], Iterable],
+    initial: Pose, flow: Flows, weights: PoseWeights, options: AdamOptions, progress: Progress
 ) -> Refined:
     """Refine 2D joints with two terms: they move with the flow, and stay near their start.
 
@@ -308,12 +298,12 @@ def _refine_joints_2d(
 
 
 def joints_energy(
-    joints: Float[np.ndarray, "T J 2"],
-    start: Float[np.ndarray, "T J 2"],
+    joints: Points2D,
+    start: Points2D,
     both_seen: Bool[np.ndarray, "T-1"],
     flow: FlowPatches,
     weights: PoseWeights,
-) -> tuple[float, Float[np.ndarray, "T J 2"]]:
+) -> tuple[float, Points2D]:
     """The energy of 2D joints, px, and its gradient, which treats the flow as constant.
 
     The flow does not count at joints that are at (0, 0), or beyond the right or lower border.

@@ -8,6 +8,7 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
 
+from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.pose.camera import NEAREST_M, Camera
 from flowpose.pose.gaps import low_pass
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
@@ -55,46 +56,29 @@ _TINY = 1e-12
 
 @dataclass(frozen=True)
 class Evidence:
-    """What is known of a person in the image.
+    """What is known of a person in the image."""
 
-    Attributes:
-        time: of each frame, s.
-        seen: detected joints, px; NaN where there is none.
-        confidence: of the detections, 0 to 1.
-        moved: motion from each frame to the next according to the flow at the joints, px.
-        flow_trust: trust in this motion, 0 to 1; 0 where it is not known.
-        resting: how surely each ankle rests from a frame to the next, 0 to 1: right, left.
-    """
-
-    time: Float[np.ndarray, "T"]
-    seen: Float[np.ndarray, "T 14 2"]
-    confidence: Float[np.ndarray, "T 14"]
+    time: Times  # of each frame, s
+    seen: Joints2D  # detected joints, px; NaN where there is none
+    confidence: Weights  # of the detections, 0 to 1
+    # Motion from each frame to the next according to the flow at the joints, px.
     moved: Float[np.ndarray, "T-1 14 2"]
-    flow_trust: Float[np.ndarray, "T-1 14"]
+    flow_trust: Float[np.ndarray, "T-1 14"]  # trust in this motion, 0 to 1; 0 where it is not known
+    # How surely each ankle rests from a frame to the next, 0 to 1: right, left.
     resting: Float[np.ndarray, "T-1 2"]
 
 
 @dataclass(frozen=True)
 class State:
-    """The variables, and what is computed from them.
+    """The variables, and what is computed from them."""
 
-    Attributes:
-        variables: of each frame.
-        turn: the rotation of the whole estimate.
-        estimate: the turned estimate, m.
-        joints: in front of the camera, m.
-        pixels: where the camera sees them, px.
-        bones: vectors along LENGTH_BONES, m.
-        residuals: of each term, in units of its usual size.
-    """
-
-    variables: Float[np.ndarray, "T 45"]
-    turn: Rotation
-    estimate: Float[np.ndarray, "T 14 3"]
-    joints: Float[np.ndarray, "T 14 3"]
-    pixels: Float[np.ndarray, "T 14 2"]
-    bones: Float[np.ndarray, "T 15 3"]
-    residuals: dict[str, Float[np.ndarray, "..."]]
+    variables: Float[np.ndarray, "T 45"]  # of each frame
+    turn: Rotation  # the rotation of the whole estimate
+    estimate: Joints3D  # the turned estimate, m
+    joints: Joints3D  # in front of the camera, m
+    pixels: Joints2D  # where the camera sees them, px
+    bones: Float[np.ndarray, "T 15 3"]  # vectors along LENGTH_BONES, m
+    residuals: dict[str, Float[np.ndarray, "..."]]  # of each term, in units of its usual size
 
     @cached_property
     def energy(self) -> float:
@@ -110,12 +94,7 @@ class PoseEnergy:
     """The energy of a pose sequence, and the equations of a Gauss-Newton step that lowers it."""
 
     def __init__(
-        self,
-        joints: Float[np.ndarray, "T 14 3"],
-        origin: Float[np.ndarray, "T 3"],
-        evidence: Evidence,
-        camera: Camera,
-        trust: Float[np.ndarray, "T 14"],
+        self, joints: Joints3D, origin: Vectors, evidence: Evidence, camera: Camera, trust: Weights
     ) -> None:
         """Prepare the constants.
 
@@ -230,9 +209,7 @@ class PoseEnergy:
         return rows
 
 
-def _signal(
-    variables: Float[np.ndarray, "T 45"], time: Float[np.ndarray, "T"]
-) -> Float[np.ndarray, "45"]:
+def _signal(variables: Float[np.ndarray, "T 45"], time: Times) -> Float[np.ndarray, "45"]:
     """Which part of each variable's motion from 1 to 4 Hz is not noise, as in a Wiener filter."""
     smooth, slow = (low_pass(variables, width * _OWN_MOTION_S, time) for width in (1, 4))
     noise, motion = (variables - smooth).var(0), (smooth - slow).var(0)
@@ -247,9 +224,7 @@ def _usual_slips(evidence: Evidence) -> Float[np.ndarray, "pairs 2"]:
 
 
 def _usual_bends(
-    joints: Float[np.ndarray, "T 14 3"],
-    origin: Float[np.ndarray, "T 3"],
-    pace: Float[np.ndarray, "T-1 1"],
+    joints: Joints3D, origin: Vectors, pace: Float[np.ndarray, "T-1 1"]
 ) -> Float[np.ndarray, "T-2 45"]:
     """How much the velocity of each variable usually changes within 0.1 s, m per 0.1 s.
 

@@ -1,6 +1,5 @@
 """Minimising the energy of a pose by Gauss-Newton steps."""
 
-from collections.abc import Callable, Iterable
 from dataclasses import dataclass, fields
 
 import numpy as np
@@ -8,6 +7,7 @@ from jaxtyping import Float
 from scipy.linalg import LinAlgError
 from scipy.spatial.transform import Rotation
 
+from flowpose.arrays import Joints3D, Progress, Vectors, Weights
 from flowpose.pose.camera import Camera
 from flowpose.refinement.energy import N_JOINTS, Evidence, PoseEnergy, State
 
@@ -24,26 +24,21 @@ WINDOW, OVERLAP = 600, 60
 
 @dataclass(frozen=True)
 class Minimum:
-    """The result of a minimisation.
+    """The result of a minimisation."""
 
-    Attributes:
-        joints: m, relative to an origin near the hips.
-        origin: this origin in front of the camera, m.
-        loss: the energy at the start and after each step, of the first window.
-    """
-
-    joints: Float[np.ndarray, "T 14 3"]
-    origin: Float[np.ndarray, "T 3"]
+    joints: Joints3D  # m, relative to an origin near the hips
+    origin: Vectors  # this origin in front of the camera, m
+    # The energy at the start and after each step, of the first window.
     loss: Float[np.ndarray, "steps"]
 
 
 def minimise(
-    joints: Float[np.ndarray, "T 14 3"],
-    origin: Float[np.ndarray, "T 3"],
+    joints: Joints3D,
+    origin: Vectors,
     evidence: Evidence,
     camera: Camera,
-    trust: Float[np.ndarray, "T 14"],
-    progress: Callable[[Iterable], Iterable] = iter,
+    trust: Weights,
+    progress: Progress = iter,
 ) -> Minimum:
     """The pose with the least energy near an estimate. `PoseEnergy` explains the arguments.
 

@@ -5,12 +5,12 @@ from collections.abc import Iterator
 import numpy as np
 from jaxtyping import Bool, Float
 
+from flowpose.arrays import Flows, Joints2D, Joints3D, Marks
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import PARTS, Keypoints, Repairs
 from flowpose.pose.skeletons import ANKLE_OF, person_height
 from flowpose.refinement.sides import exchanged_sides, orders_of
 from flowpose.refinement.trust import carry
-from flowpose.runtime.streams import Stream
 
 # A jump counts only if the flow before or after it is trusted at least this much. Otherwise, the
 # flow may have lost a fast limb.
@@ -24,9 +24,9 @@ _ONE, _FURTHER = 0.35, 0.15
 
 
 def find_errors(
-    joints: Float[np.ndarray, "T 14 3"],
-    detections: Float[np.ndarray, "T 14 2"],
-    flow: Stream[Float[np.ndarray, "H W 2"]],
+    joints: Joints3D,
+    detections: Joints2D,
+    flow: Flows,
     flow_trust: Float[np.ndarray, "T-1 14"],
     camera: Camera,
 ) -> Repairs:
@@ -57,8 +57,8 @@ def find_errors(
 
 
 def repaired(
-    joints: Float[np.ndarray, "T 14 3"], keypoints: Keypoints, repairs: Repairs
-) -> tuple[Float[np.ndarray, "T 14 3"], Keypoints]:
+    joints: Joints3D, keypoints: Keypoints, repairs: Repairs
+) -> tuple[Joints3D, Keypoints]:
     """Pose and keypoints with their sides exchanged back, and without the detections that jump."""
     order, feet = orders_of(repairs.detections_exchanged), keypoints.feet
     points = np.take_along_axis(keypoints.joints_2d, order[..., None], axis=1)
@@ -73,7 +73,7 @@ def repaired(
     return joints, Keypoints(points, confidence, feet)
 
 
-def _parts_with_person(seen: Bool[np.ndarray, "T"]) -> Iterator[slice]:
+def _parts_with_person(seen: Marks) -> Iterator[slice]:
     """The parts of a sequence between gaps of more than MOST_FRAMES frames without detections."""
     frames = np.flatnonzero(seen)
     for part in np.split(frames, np.flatnonzero(np.diff(frames) > MOST_FRAMES + 1) + 1):
@@ -82,9 +82,7 @@ def _parts_with_person(seen: Bool[np.ndarray, "T"]) -> Iterator[slice]:
 
 
 def jumped(
-    detections: Float[np.ndarray, "T 14 2"],
-    carried: Float[np.ndarray, "steps T 14 2"],
-    height: float,
+    detections: Joints2D, carried: Float[np.ndarray, "steps T 14 2"], height: float
 ) -> Bool[np.ndarray, "T 14"]:
     """Which detections contradict the flow, while the detections around them agree with it.
 

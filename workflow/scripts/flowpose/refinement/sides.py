@@ -10,6 +10,7 @@ from itertools import product
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
+from flowpose.arrays import Joints2D, Joints3D, Marks, Values
 from flowpose.pose.camera import Camera, place
 from flowpose.pose.pose_file import PARTS
 from flowpose.pose.skeletons import HEIGHT_M, METRO_14, MIRRORED
@@ -54,9 +55,9 @@ _RELATIVE = np.array(
 
 
 def exchanged_sides(
-    detections: Float[np.ndarray, "T 14 2"],
+    detections: Joints2D,
     carried: Float[np.ndarray, "steps T 14 2"],
-    joints: Float[np.ndarray, "T 14 3"],
+    joints: Joints3D,
     camera: Camera,
     height: float,
 ) -> tuple[Bool[np.ndarray, "T 3"], Bool[np.ndarray, "T 3"]]:
@@ -83,8 +84,8 @@ def exchanged_sides(
 
 
 def _left_out(
-    detections: Float[np.ndarray, "T 14 2"], carried: Float[np.ndarray, "steps T 14 2"], unit: float
-) -> Bool[np.ndarray, "T"]:
+    detections: Joints2D, carried: Float[np.ndarray, "steps T 14 2"], unit: float
+) -> Marks:
     """Frames that tell nothing about the sides of the others.
 
     An estimator that begins to confuse left and right often mixes both for a moment.
@@ -98,7 +99,7 @@ def _left_out(
 
 
 def _past_gaps(
-    detections: Float[np.ndarray, "T 14 2"], carried: Float[np.ndarray, "steps T 14 2"]
+    detections: Joints2D, carried: Float[np.ndarray, "steps T 14 2"]
 ) -> tuple[Float[np.ndarray, "T-1 14 2"], Float[np.ndarray, "T-1 14 2"]]:
     """Where the flow leads from the detections, and the next ones. Gaps are filled along it."""
     position, onward = detections.copy(), carried[0].copy()
@@ -124,10 +125,7 @@ def _transitions(
 
 
 def _disagreement(
-    joints: Float[np.ndarray, "T 14 3"],
-    detections: Float[np.ndarray, "T 14 2"],
-    camera: Camera,
-    height: float,
+    joints: Joints3D, detections: Joints2D, camera: Camera, height: float
 ) -> Float[np.ndarray, "T 8"]:
     """The distance between pose and detections in each state, with the pose placed to fit best."""
     known = np.isfinite(detections).all(-1)
@@ -141,7 +139,7 @@ def _disagreement(
     return cost
 
 
-def _twist(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 8"]:
+def _twist(joints: Joints3D) -> Float[np.ndarray, "T 8"]:
     """The cost of a twisted trunk: shoulders turned by more than 90 degrees to the hips."""
     shoulders, hips = (
         joints[:, METRO_14.index[f"l_{joint}"]] - joints[:, METRO_14.index[f"r_{joint}"]]
@@ -155,7 +153,7 @@ def _twist(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 8"]:
 
 def _total(
     off: Float[np.ndarray, "n 14 d"], known: Bool[np.ndarray, "n 14"], unit: float
-) -> Float[np.ndarray, "n"]:
+) -> Values:
     distance = np.minimum(np.linalg.norm(off, axis=-1) / unit, _FARTHEST)
     return np.where(known & np.isfinite(distance), distance, 0).sum(1)
 

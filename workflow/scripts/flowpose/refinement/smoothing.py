@@ -10,6 +10,7 @@ import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d
 
+from flowpose.arrays import Times
 from flowpose.pose.camera import Camera
 from flowpose.pose.gaps import at_times
 from flowpose.pose.pose_file import Pose
@@ -52,7 +53,7 @@ def savitzky_golay(values: Float[np.ndarray, "T *d"], fps: float) -> Float[np.nd
 FILTERS: dict[str, Filter] = {"gaussian": gaussian, "savitzky_golay": savitzky_golay}
 
 
-def smoothed(pose: Pose, time: Float[np.ndarray, "T"], camera: Camera, filter_name: str) -> Pose:
+def smoothed(pose: Pose, time: Times, camera: Camera, filter_name: str) -> Pose:
     """A pose whose joints and place in front of the camera are filtered over time.
 
     Args:
@@ -70,8 +71,5 @@ def smoothed(pose: Pose, time: Float[np.ndarray, "T"], camera: Camera, filter_na
     joints, origin = smooth(np.nan_to_num(pose.joints_3d)), smooth(pose.origin)
     joints = np.where(np.isfinite(pose.joints_3d), joints, np.nan)
     return replace(
-        pose,
-        joints_3d=joints,
-        origin=origin,
-        joints_2d=camera.project(joints + origin[:, None]),
+        pose, joints_3d=joints, origin=origin, joints_2d=camera.project(joints + origin[:, None])
     )

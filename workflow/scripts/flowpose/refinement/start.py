@@ -3,8 +3,8 @@
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import Float
 
+from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.pose.camera import Camera, place, turned_toward
 from flowpose.pose.joint_centres import joint_centres
 from flowpose.pose.lifting import WEIGHTS, lifted
@@ -19,13 +19,13 @@ _LIMBS = ("hip", "knee", "ankle"), ("shoulder", "elbow", "wrist")
 
 def start_of(
     estimate: Pose,
-    detections: Float[np.ndarray, "T 14 2"],
-    weights: Float[np.ndarray, "T 14"],
+    detections: Joints2D,
+    weights: Weights,
     camera: Camera,
-    time: Float[np.ndarray, "T"],
+    time: Times,
     height: float | None,
     network: bool | Path | str,
-) -> tuple[Float[np.ndarray, "T 14 3"], Float[np.ndarray, "T 3"]]:
+) -> tuple[Joints3D, Vectors]:
     """The joints from which the refinement starts, relative to the hips, and the place of these, m.
 
     The estimate is corrected if it is MediaPipe's, turned toward the person if its estimator has
@@ -50,18 +50,14 @@ def start_of(
 
 
 def _placed(
-    joints: Float[np.ndarray, "T 14 3"],
-    detections: Float[np.ndarray, "T 14 2"],
-    weights: Float[np.ndarray, "T 14"],
-    camera: Camera,
-    otherwise: Float[np.ndarray, "T 3"],
-) -> Float[np.ndarray, "T 3"]:
+    joints: Joints3D, detections: Joints2D, weights: Weights, camera: Camera, otherwise: Vectors
+) -> Vectors:
     """Where the joints' origin is, m; where too few joints are detected, as before."""
     origin = place(joints, detections, weights, camera)
     return np.where(np.isfinite(origin).all(1, keepdims=True), origin, otherwise)
 
 
-def with_constant_lengths(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarray, "T 14 3"]:
+def with_constant_lengths(joints: Joints3D) -> Joints3D:
     """The same pose with constant lengths of the limbs, and widths of hips and shoulders.
 
     Estimators make people smaller when they sit, which would look like a change of distance.
@@ -79,7 +75,7 @@ def with_constant_lengths(joints: Float[np.ndarray, "T 14 3"]) -> Float[np.ndarr
     return rigid
 
 
-def scale_to_height(joints: Float[np.ndarray, "T 14 3"], height: float) -> float:
+def scale_to_height(joints: Joints3D, height: float) -> float:
     """The factor that gives a pose the size of a person of this height, m."""
     index = METRO_14.index
     hips, shoulders = (

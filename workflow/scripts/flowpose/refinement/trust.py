@@ -4,6 +4,7 @@ import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import map_coordinates
 
+from flowpose.arrays import Flow, Flows, Joints2D, Miss, Pixels, Times, Vectors
 from flowpose.errors import check
 from flowpose.pose.camera import Camera
 from flowpose.refinement.energy import FEET
@@ -15,9 +16,7 @@ _HALF_M = 0.03
 _STILL_M = 0.02
 
 
-def flow_at(
-    joints: Float[np.ndarray, "T 14 2"], flow: Stream[Float[np.ndarray, "H W 2"]]
-) -> Float[np.ndarray, "T-1 14 2"]:
+def flow_at(joints: Joints2D, flow: Flows) -> Float[np.ndarray, "T-1 14 2"]:
     """The flow at joints, px; NaN where a joint is not known or outside the image.
 
     Args:
@@ -28,9 +27,7 @@ def flow_at(
     return np.stack([_sampled(flow[t], places) for t, places in enumerate(joints[:-1])])
 
 
-def _sampled(
-    field: Float[np.ndarray, "H W 2"], points: Float[np.ndarray, "*n 2"]
-) -> Float[np.ndarray, "*n 2"]:
+def _sampled(field: Flow, points: Pixels) -> Pixels:
     """The bilinear flow at points, px; NaN outside the outermost pixel centres."""
     at = np.nan_to_num([points[..., 1], points[..., 0]], nan=-1)
     parts = [map_coordinates(field[..., i], at, float, order=1, cval=np.nan) for i in (0, 1)]
@@ -38,10 +35,7 @@ def _sampled(
 
 
 def trust_in_flow(
-    joints: Float[np.ndarray, "T 14 2"],
-    misses: Stream[Float[np.ndarray, "r c"]],
-    size: tuple[int, int],
-    px_per_m: Float[np.ndarray, "T"],
+    joints: Joints2D, misses: Stream[Miss], size: tuple[int, int], px_per_m: Float[np.ndarray, "T"]
 ) -> Float[np.ndarray, "T-1 14"]:
     """Trust in the flow at each joint, 0 to 1: the weight of Geman and McClure's robust estimator.
 
@@ -62,12 +56,12 @@ def trust_in_flow(
 
 
 def resting(
-    places: Float[np.ndarray, "T 14 2"],
+    places: Joints2D,
     moved: Float[np.ndarray, "T-1 14 2"],
     flow_trust: Float[np.ndarray, "T-1 14"],
-    origin: Float[np.ndarray, "T 3"],
+    origin: Vectors,
     camera: Camera,
-    time: Float[np.ndarray, "T"],
+    time: Times,
 ) -> Float[np.ndarray, "T-1 2"]:
     """How surely the right and left ankle rest from each frame to the next, 0 to 1.
 
@@ -91,9 +85,7 @@ def resting(
     return np.maximum(by_flow, by_detection)
 
 
-def carry(
-    flow: Stream[Float[np.ndarray, "H W 2"]], points: Float[np.ndarray, "T 14 2"], steps: int
-) -> Float[np.ndarray, "{steps} T 14 2"]:
+def carry(flow: Flows, points: Joints2D, steps: int) -> Float[np.ndarray, "{steps} T 14 2"]:
     """Follow each frame's points along the flow to the next frame, the one after it, and so on.
 
     Each flow field is read once.

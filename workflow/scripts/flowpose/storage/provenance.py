@@ -18,35 +18,23 @@ _PACKAGE_OF = {"cv2": "opencv-python-headless", "PIL": "pillow"}
 
 @dataclass(frozen=True)
 class Provenance:
-    """How a file was made.
+    """How a file was made."""
 
-    Attributes:
-        stage: name of the rule.
-        threads: their number, because the last digits of results depend on it.
-        code: digest of the code.
-        inputs: SHA-256 of each input file, by path.
-        software: versions of Python and of the packages.
-    """
-
-    stage: str
+    stage: str  # name of the rule
     parameters: Mapping[str, object]
-    threads: int
-    code: str
-    inputs: Mapping[str, str]
+    threads: int  # their number, because the last digits of results depend on it
+    code: str  # digest of the code
+    inputs: Mapping[str, str]  # SHA-256 of each input file, by path
+    # Versions of Python and of the packages.
     software: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
 class Record(Provenance):
-    """The record of a job.
+    """The record of a job."""
 
-    Attributes:
-        outputs: SHA-256 of each output, by path.
-        record: path of the record itself, which shows whether the results were moved.
-    """
-
-    outputs: Mapping[str, str] = field(default_factory=dict)
-    record: str = ""
+    outputs: Mapping[str, str] = field(default_factory=dict)  # SHA-256 of each output, by path
+    record: str = ""  # path of the record itself, which shows whether the results were moved
 
 
 def write_record(path: Path | str, provenance: Provenance, outputs: Iterable[Path | str]) -> None:

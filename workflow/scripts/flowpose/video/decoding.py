@@ -17,9 +17,9 @@ import numpy as np
 from av.container import InputContainer
 from av.sidedata.sidedata import Type
 from av.video.reformatter import Interpolation
-from jaxtyping import Float, UInt8
 from PIL import Image
 
+from flowpose.arrays import Frame, Picture, Size, VideoTimes
 from flowpose.errors import InputError, check
 from flowpose.storage.whole_files import check_readable
 from flowpose.video.frames_file import VideoInfo
@@ -72,8 +72,8 @@ class Video:
         self.focal_length = f"{found[1]} mm" if found and float(found[1]) > 0 else None
 
     def pictures(
-        self, used: Container[int], size: tuple[int, int] | None = None
-    ) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
+        self, used: Container[int], size: Size | None = None
+    ) -> Iterator[tuple[int, Picture]]:
         """Index and RGB of the frames in `used`, scaled to a width and height if they are given.
 
         This decodes the whole video, to notice if it is truncated.
@@ -134,7 +134,7 @@ class Video:
             self._unit = (len(self._times) - 1) / (span * Fraction(self._fps))
 
     @property
-    def times(self) -> Float[np.ndarray, "F"]:
+    def times(self) -> VideoTimes:
         """When each decoded frame is shown, s after the first. No two have the same time."""
         times = np.array([float((time - self._times[0]) * self._unit) for time in self._times])
         # Some cameras give two frames the same time. The second is shown half a frame later.
@@ -269,9 +269,7 @@ def _opened(path: Path | str) -> InputContainer:
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
-def frame_times(
-    path: Path | str, threads: int = 1, fps: float | None = None
-) -> Float[np.ndarray, "F"]:
+def frame_times(path: Path | str, threads: int = 1, fps: float | None = None) -> VideoTimes:
     """The time of each frame of a video or folder, s after the first.
 
     Unusual videos are decoded for this. Of the others, a last frame may turn out to be damaged.
@@ -301,12 +299,12 @@ def _has_all_bytes(path: Path | str) -> bool:
     return 8 < end <= size
 
 
-def _turned(size: tuple[int, int], frame: av.VideoFrame) -> tuple[int, int]:
+def _turned(size: Size, frame: av.VideoFrame) -> Size:
     """Width and height, exchanged if the frame is shown on its side."""
     return size[::-1] if frame.rotation % 180 == 90 else size
 
 
-def _upright(frame: av.VideoFrame, size: tuple[int, int] | None) -> UInt8[np.ndarray, "h w 3"]:
+def _upright(frame: av.VideoFrame, size: Size | None) -> Picture:
     """RGB of a frame, rotated and mirrored as its file specifies, and scaled to a size.
 
     Apart from mirroring, the result is identical to OpenCV's. That needs the conversion by way of
@@ -327,7 +325,7 @@ def _upright(frame: av.VideoFrame, size: tuple[int, int] | None) -> UInt8[np.nda
     return cv2.flip(rgb, 1) if to_x[0] < 0 else rgb
 
 
-def jpeg_round_trip(frame: UInt8[np.ndarray, "H W 3"]) -> UInt8[np.ndarray, "H W 3"]:
+def jpeg_round_trip(frame: Frame) -> Frame:
     """The frame after JPEG compression with quality 75, which the authors' code applies."""
     stream = io.BytesIO()
     Image.fromarray(frame).save(stream, "JPEG", quality=75)

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 from av.codec.context import Flags
 from av.video.reformatter import ColorPrimaries, ColorRange, Colorspace, ColorTrc
-from jaxtyping import UInt8
 
+from flowpose.arrays import Frame, Size
 from flowpose.storage.whole_files import replacing
 
 # Time base, s. Frame times are multiples of it at 24, 25, 30, 50 and 60 Hz, and 1000/1001 of these.
@@ -30,7 +30,7 @@ def slowdown(fps: float) -> float:
 
 @contextmanager
 def create_video(
-    path: Path | str, size: tuple[int, int], fps: float, *, title: str, threads: int = 1
+    path: Path | str, size: Size, fps: float, *, title: str, threads: int = 1
 ) -> Iterator[Callable[[np.ndarray, float, float], None]]:
     """A function that adds an RGB image to a new video, to be shown from a start to an end, s.
 
@@ -55,7 +55,7 @@ def create_video(
         codec.colorspace, codec.color_range = Colorspace.ITU601, ColorRange.MPEG
         codec.color_primaries, codec.color_trc = ColorPrimaries.BT709, ColorTrc.BT709
 
-        def add(picture: UInt8[np.ndarray, "H W 3"], start: float, end: float) -> None:
+        def add(picture: Frame, start: float, end: float) -> None:
             # Faster than FFmpeg's conversion. Both use BT.601.
             planes = np.asarray(cv2.cvtColor(picture, cv2.COLOR_RGB2YUV_I420), np.uint8)
             frame = av.VideoFrame.from_ndarray(planes, format="yuv420p")

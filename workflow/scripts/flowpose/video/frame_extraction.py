@@ -3,12 +3,12 @@
 import logging
 import sys
 from bisect import bisect_left
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import Float
 
+from flowpose.arrays import Progress, Size, VideoTimes
 from flowpose.errors import check
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
@@ -25,9 +25,7 @@ from flowpose.video.images_file import open_images
 
 # Computes a crop from the indices of the frames used, the times of all frames, the video's size and
 # pixel aspect ratio, and the names of its images if it is a folder.
-CropFinder = Callable[
-    [range, Float[np.ndarray, "F"], tuple[int, int], float, tuple[str, ...]], Box | FollowingView
-]
+CropFinder = Callable[[range, VideoTimes, Size, float, tuple[str, ...]], Box | FollowingView]
 # An acceleration needs three frames.
 _MIN_FRAMES = 3
 # Two of RAFT's cells, px.
@@ -56,7 +54,7 @@ def extract_frames(
     fps: float | None = None,
     jpeg: bool,
     images: Path | str | None = None,
-    progress: Callable[[Iterable], Iterable] = iter,
+    progress: Progress = iter,
 ) -> None:
     """Decode, crop and scale the frames that are used, and write frames.h5.
 
@@ -121,7 +119,7 @@ def extract_frames(
 
 
 def frames_by_time(
-    times: Float[np.ndarray, "F"],
+    times: VideoTimes,
     *,
     first: int,
     step: int | None,
@@ -162,7 +160,7 @@ def check_used(video: Path | str, n_frames: int, n_used: int, used: range) -> No
     )
 
 
-def check_view(video: Path | str, size: tuple[int, int], view: View) -> None:
+def check_view(video: Path | str, size: Size, view: View) -> None:
     """Raise an InputError if the crop leaves the image, or frames are too small for RAFT."""
     x, y, width, height = view.crop
     check(

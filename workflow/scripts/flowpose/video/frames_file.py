@@ -8,8 +8,9 @@ from pathlib import Path
 import cv2
 import h5py
 import numpy as np
-from jaxtyping import Float, Int, Shaped, UInt8
+from jaxtyping import Float, Int, Shaped
 
+from flowpose.arrays import Frame, Picture, Pixels, Size, Times
 from flowpose.storage import stage_files
 from flowpose.storage.whole_files import damage_named
 
@@ -19,41 +20,28 @@ Box = tuple[int, int, int, int]
 
 @dataclass(frozen=True)
 class VideoInfo:
-    """Properties of a decoded video.
+    """Properties of a decoded video."""
 
-    Attributes:
-        size: width and height of its frames, px.
-        fps: mean frame rate, Hz.
-        n_frames: number of frames that can be decoded.
-        aspect: pixel aspect ratio, width by height; 1: square.
-        pictures: file names without suffix, if the video is a folder of images.
-        focal_length: of the camera, such as "1500 px", or "26 mm" as on 35 mm film; None: unknown.
-    """
-
-    size: tuple[int, int]
-    fps: float
-    n_frames: int
-    aspect: float = 1.0
-    pictures: tuple[str, ...] = ()
+    size: Size  # width and height of its frames, px
+    fps: float  # mean frame rate, Hz
+    n_frames: int  # number of frames that can be decoded
+    aspect: float = 1.0  # pixel aspect ratio, width by height; 1: square
+    pictures: tuple[str, ...] = ()  # file names without suffix, if the video is a folder of images
+    # Of the camera, such as "1500 px", or "26 mm" as on 35 mm film; None: unknown.
     focal_length: str | None = None
 
 
 @dataclass(frozen=True)
 class View:
-    """The crop and scale that turn images of a video into frames.
+    """The crop and scale that turn images of a video into frames."""
 
-    Attributes:
-        crop: x, y, width, height of the part, video px.
-        scale: frame px per video px, in x and y.
-    """
-
-    crop: Box
-    scale: tuple[float, float] = (1.0, 1.0)
+    crop: Box  # x, y, width, height of the part, video px
+    scale: tuple[float, float] = (1.0, 1.0)  # frame px per video px, in x and y
 
     @classmethod
     def of(
         cls,
-        video_size: tuple[int, int],
+        video_size: Size,
         crop: Box | None,
         width: int | None,
         max_side: int | None = None,
@@ -73,7 +61,7 @@ class View:
         return cls(crop, (sides[0] / crop[2], sides[1] / crop[3]))
 
     @property
-    def size(self) -> tuple[int, int]:
+    def size(self) -> Size:
         """Width and height of a frame, px."""
         return round(self.crop[2] * self.scale[0]), round(self.crop[3] * self.scale[1])
 
@@ -81,19 +69,19 @@ class View:
         """The view of a frame."""
         return self
 
-    def in_next(self, t: int, points: Float[np.ndarray, "*n 2"]) -> Float[np.ndarray, "*n 2"]:
+    def in_next(self, t: int, points: Pixels) -> Pixels:
         """Where the next frame shows the same places, px: at the same ones."""
         return points
 
-    def to_frame(self, points: Float[np.ndarray, "*n 2"]) -> Float[np.ndarray, "*n 2"]:
+    def to_frame(self, points: Pixels) -> Pixels:
         """Video px as frame px; in both, pixel centres are at whole numbers."""
         return (points - np.array(self.crop[:2]) + 0.5) * np.array(self.scale) - 0.5
 
-    def to_video(self, points: Float[np.ndarray, "*n 2"]) -> Float[np.ndarray, "*n 2"]:
+    def to_video(self, points: Pixels) -> Pixels:
         """Frame px as video px, the inverse of `to_frame`."""
         return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.crop[:2])
 
-    def cut(self, picture: UInt8[np.ndarray, "h w 3"]) -> UInt8[np.ndarray, "H W 3"]:
+    def cut(self, picture: Picture) -> Frame:
         """Crop and scale an image."""
         x, y, width, height = self.crop
         part = picture[y : y + height, x : x + width]
@@ -104,9 +92,7 @@ class View:
                 part = cv2.resize(part, size, interpolation=way)
         return part
 
-    def cut_copy(
-        self, picture: UInt8[np.ndarray, "h w 3"], video_size: tuple[int, int]
-    ) -> UInt8[np.ndarray, "H W 3"]:
+    def cut_copy(self, picture: Picture, video_size: Size) -> Frame:
         """The same from a copy of the image in another size."""
         small = np.divide(picture.shape[1::-1], video_size)
         # Interpolating alone would skip px. So the frame is the mean of a finer one.
@@ -135,15 +121,10 @@ class View:
 
 @dataclass(frozen=True, eq=False)
 class FollowingView:
-    """A view that follows a person, like a camera that pans and zooms. Its frames have one size.
+    """A view that follows a person, like a camera that pans and zooms. Its frames have one size."""
 
-    Attributes:
-        crops: (T, 4) x, y, width, height of the part that each frame shows, video px.
-        size: width and height of a frame, px.
-    """
-
-    crops: Int[np.ndarray, "T 4"]
-    size: tuple[int, int]
+    crops: Int[np.ndarray, "T 4"]  # x, y, width, height of the part that each frame shows, video px
+    size: Size  # width and height of a frame, px
 
     @property
     def scale(self) -> Float[np.ndarray, "T 2"]:
@@ -155,7 +136,7 @@ class FollowingView:
         x, y, width, height = self.crops[t].tolist()
         return View((x, y, width, height), (self.size[0] / width, self.size[1] / height))
 
-    def in_next(self, t: int, points: Float[np.ndarray, "*n 2"]) -> Float[np.ndarray, "*n 2"]:
+    def in_next(self, t: int, points: Pixels) -> Pixels:
         """Where the next frame shows the same places of the video, px."""
         return self.at(t + 1).to_frame(self.at(t).to_video(points))
 
@@ -170,15 +151,10 @@ class FollowingView:
 
 @dataclass(frozen=True)
 class FramesHeader:
-    """The data of frames.h5 without the images.
+    """The data of frames.h5 without the images."""
 
-    Attributes:
-        index: number of each frame in the video, from 0.
-        time: time of each frame, s after the first of the video.
-    """
-
-    index: Int[np.ndarray, "T"]
-    time: Float[np.ndarray, "T"]
+    index: Int[np.ndarray, "T"]  # number of each frame in the video, from 0
+    time: Times  # time of each frame, s after the first of the video
     video: VideoInfo
     view: View | FollowingView
 
@@ -198,7 +174,7 @@ class FrameReader:
     def __len__(self) -> int:
         return len(self._frames)
 
-    def __getitem__(self, t: int) -> UInt8[np.ndarray, "H W 3"]:
+    def __getitem__(self, t: int) -> Frame:
         with damage_named(self._frames.file.filename):
             return self._frames[t]
 

@@ -5,9 +5,9 @@ from collections.abc import Container, Iterator
 from pathlib import Path
 
 import numpy as np
-from jaxtyping import UInt8
 from PIL import ExifTags, Image, ImageOps
 
+from flowpose.arrays import Picture, Size
 from flowpose.errors import InputError, check
 from flowpose.storage.whole_files import check_readable
 from flowpose.video.frames_file import VideoInfo
@@ -37,8 +37,8 @@ class ImageFolder:
         self.info = VideoInfo(self.size, fps, len(self.names), 1.0, self.names, self.focal_length)
 
     def pictures(
-        self, used: Container[int], size: tuple[int, int] | None = None
-    ) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
+        self, used: Container[int], size: Size | None = None
+    ) -> Iterator[tuple[int, Picture]]:
         """Index and RGB of the frames in `used`, scaled to a size if there is one.
 
         Raises:
@@ -70,7 +70,7 @@ def by_number(path: Path) -> tuple[list[int | str], str]:
     return [int(part) if n % 2 else part for n, part in enumerate(parts)], path.name
 
 
-def _read(path: Path) -> UInt8[np.ndarray, "h w 3"]:
+def _read(path: Path) -> Picture:
     """RGB of an image, rotated as its file specifies."""
     try:
         with Image.open(path) as picture:

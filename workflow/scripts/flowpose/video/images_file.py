@@ -11,8 +11,8 @@ from pathlib import Path
 import cv2
 import h5py
 import numpy as np
-from jaxtyping import Float, UInt8
 
+from flowpose.arrays import Picture, VideoTimes
 from flowpose.storage import stage_files
 from flowpose.storage.whole_files import damage_named
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View, add_header, read_header
@@ -30,7 +30,7 @@ class ImageWriter:
         )
         self._places: list[tuple[int, int, int]] = []
 
-    def add(self, index: int, picture: UInt8[np.ndarray, "h w 3"], scale: float) -> None:
+    def add(self, index: int, picture: Picture, scale: float) -> None:
         """Add an RGB image with this number in the video, scaled down by this factor."""
         size = [max(1, round(side * min(scale, 1))) for side in picture.shape[1::-1]]
         # Halving is much faster than scaling by area, and also averages all px.
@@ -42,7 +42,7 @@ class ImageWriter:
         self._bytes[start:] = data
         self._places.append((index, start, start + len(data)))
 
-    def finish(self, video: VideoInfo, times: Float[np.ndarray, "F"]) -> None:
+    def finish(self, video: VideoInfo, times: VideoTimes) -> None:
         """Describe the video, whose frames have these times, s."""
         stage_files.add(self._h5, "places", np.array(self._places), axes="image index_start_stop")
         whole = View((0, 0, *video.size))
@@ -59,7 +59,7 @@ class Images:
         self._bytes, self._places = h5["jpeg"], stage_files.read(h5, "places")
         self.index = self._places[:, 0]
 
-    def pictures(self, used: Container[int]) -> Iterator[tuple[int, UInt8[np.ndarray, "h w 3"]]]:
+    def pictures(self, used: Container[int]) -> Iterator[tuple[int, Picture]]:
         """Index and RGB of the images in `used`, each in its own size."""
         for index, start, stop in self._places.tolist():
             if index in used:
