@@ -20,6 +20,7 @@ from flowpose.refinement.energy import (
     Evidence,
     PoseEnergy,
 )
+from flowpose.refinement.minimising import gauss_newton_step
 
 T = 4
 TIME = np.array([0, 0.1, 0.14, 0.3])
@@ -71,6 +72,12 @@ def jacobians(energy, variables, turn):
     }
 
 
+def gradient_of(energy, state):
+    return np.concatenate([*state.residuals.values()], axis=None).clip(-1, 1) @ energy.jacobian(
+        state
+    )
+
+
 def test_gradient_is_the_derivative_of_every_term(energy, moved):
     turn = Rotation.from_rotvec([0.05, -0.1, 0.15])
     state = energy.state(moved, turn)
@@ -81,9 +88,9 @@ def test_gradient_is_the_derivative_of_every_term(energy, moved):
     # An error in any term would show.
     assert min(np.abs(part).max() for part in parts.values()) > 0.5
     assert all((np.abs(term) > 1).any() for name, term in state.residuals.items() if name != "turn")
-    equations = energy.equations(state)
-    ours = np.concatenate([equations.gradient.ravel(), equations.common_gradient])
-    np.testing.assert_allclose(ours, sum(parts.values()), atol=1e-4)
+    expected = np.concatenate([derivative[name] for name in TERMS[:-1]])
+    np.testing.assert_allclose(energy.jacobian(state).toarray()[:-3], expected, atol=1e-4)
+    np.testing.assert_allclose(gradient_of(energy, state), sum(parts.values()), atol=1e-4)
 
 
 def test_gradient_is_that_of_the_energy(energy, moved, rng):
@@ -92,18 +99,21 @@ def test_gradient_is_that_of_the_energy(energy, moved, rng):
     ahead, behind = (
         energy.state(moved + step * way, Rotation.identity()).energy for step in (1e-6, -1e-6)
     )
-    gradient = energy.equations(state).gradient
+    gradient = gradient_of(energy, state)[:-3].reshape(moved.shape)
     assert (gradient * way).sum() == pytest.approx((ahead - behind) / 2e-6, rel=1e-5)
 
 
-def test_step_solves_the_equations_of_all_residuals(energy, moved):
+@pytest.mark.parametrize("damping", [0, 0.5])
+def test_step_solves_the_equations_of_all_residuals(energy, moved, damping):
     state = energy.state(moved, Rotation.identity())
     derivative = jacobians(energy, moved, Rotation.identity())
     rows = np.concatenate([derivative[name] for name in TERMS])
     residuals = np.concatenate([state.residuals[name].ravel() for name in TERMS])
     weighted = rows.T / np.maximum(np.abs(residuals), 1)
-    step, turn = energy.equations(state).solve(damping=0)
-    expected = -np.linalg.solve(weighted @ rows, weighted @ residuals)
+    step, turn = gauss_newton_step(energy, state, damping)
+    diagonal = np.diag(weighted @ rows).copy()
+    diagonal[:-3] += 1e-6 * diagonal[:-3].max()
+    expected = -np.linalg.solve(weighted @ rows + damping * np.diag(diagonal), weighted @ residuals)
     np.testing.assert_allclose(np.concatenate([step.ravel(), turn]), expected, atol=1e-4)
 
 

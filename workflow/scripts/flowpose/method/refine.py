@@ -111,12 +111,11 @@ def refine(
             time, detections, weights, np.nan_to_num(moved), follow_flow * trusted, rests
         )
 
-    minimum = minimise(pose.joints_3d, origin, evidence(), camera, sure, progress)
-    joints, origin = minimum.joints, minimum.origin
+    joints, origin, loss = minimise(pose.joints_3d, origin, evidence(), camera, sure, progress)
     # Joints that were never detected stay unknown.
     joints[~np.isfinite(estimate.joints_3d)] = np.nan
     pose = replace(
         pose, joints_3d=joints, origin=origin, joints_2d=camera.project(joints + origin[:, None])
     )
     pose = with_feet(pose, keypoints, camera, time).with_detections(detections, weights)
-    return Refined(pose, repairs, minimum.loss)
+    return Refined(pose, repairs, loss)

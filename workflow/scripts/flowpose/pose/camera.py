@@ -45,6 +45,13 @@ class Camera:
         depth = np.maximum(points[..., 2:], NEAREST_M)
         return self.focal[:, None] * points[..., :2] / depth + self.centre[:, None]
 
+    def derivative(self, points: Points3D) -> Float[np.ndarray, "T J 2 3"]:
+        """The derivatives of `project` by the points, px per m."""
+        depth = np.maximum(points[..., 2:], NEAREST_M)
+        slopes = points[..., :2] / depth * (depth == points[..., 2:])
+        per_m = (self.focal[:, None] / depth)[..., None]
+        return per_m * (np.eye(2, 3) - slopes[..., None] * [0, 0, 1])
+
     def rays(self, pixels: Points2D) -> Points2D:
         """The directions in which px of the frames see: x / z and y / z."""
         return (pixels - self.centre[:, None]) / self.focal[:, None]

@@ -43,6 +43,10 @@ class Skeleton:
     def __len__(self) -> int:
         return len(self.joints)
 
+    def sides(self, joint: str) -> list[int]:
+        """The indices of a right and a left joint, such as "knee"."""
+        return [self.index[f"r_{joint}"], self.index[f"l_{joint}"]]
+
     def pairs(self, *bones: str) -> tuple[tuple[int, int], ...]:
         """Joint indices of bones written `"joint joint"`."""
         return tuple((self.index[a], self.index[b]) for a, b in (bone.split() for bone in bones))
@@ -96,8 +100,9 @@ MIRRORED = tuple(
     METRO_14.index[{"r_": "l_", "l_": "r_"}.get(joint[:2], joint[:2]) + joint[2:]]
     for joint in METRO_14.joints
 )
-# The root of METRO_14 is the middle of the hips.
-HIPS = (METRO_14.index["r_hip"], METRO_14.index["l_hip"])
+# Joints of METRO_14 and WITH_FEET, the right one first. The root is the middle of the hips.
+HIPS, KNEES, ANKLES, SHOULDERS = map(METRO_14.sides, ("hip", "knee", "ankle", "shoulder"))
+NECK, HEAD = METRO_14.index["neck"], METRO_14.index["head"]
 # The middle of the ears is about this far above the neck, in lengths of the trunk.
 HEAD_ABOVE_NECK = 0.4
 # Height of a person's joints, from the ankles to the head, m.

@@ -5,14 +5,15 @@ from functools import cached_property
 
 import numpy as np
 from jaxtyping import Float
+from scipy import sparse
 from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
+from scipy.special import huber
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.pose.camera import NEAREST_M, Camera
 from flowpose.pose.gaps import low_pass
-from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
-from flowpose.refinement.equations import Equations
+from flowpose.pose.skeletons import ANKLES, LENGTH_BONES, METRO_14
 
 # How far each residual usually is from 0, in metres at the person; those over time in 0.1 s. Beyond
 # this, it counts linearly instead of quadratically (smooth L1 loss).
@@ -44,8 +45,7 @@ _TENTH_S = 0.1
 _N = len(METRO_14)
 # Variables of a frame: the joints relative to an origin near the hips, then this origin.
 N_JOINTS, N_VARIABLES = 3 * _N, 3 * _N + 3
-# The ankles, right and left.
-FEET = [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]]
+Variables = Float[np.ndarray, "T 45"]
 # (15, 14): 1 where a bone starts, -1 where it ends.
 _ENDS = np.subtract(*np.eye(_N)[np.array(LENGTH_BONES).T])
 _TRUNK = METRO_14.pairs("r_hip r_shoulder", "l_hip l_shoulder")
@@ -58,158 +58,143 @@ _TINY = 1e-12
 class Evidence:
     """What is known of a person in the image."""
 
-    time: Times  # of each frame, s
-    seen: Joints2D  # detected joints, px; NaN where there is none
-    confidence: Weights  # of the detections, 0 to 1
-    # Motion from each frame to the next according to the flow at the joints, px.
-    moved: Float[np.ndarray, "T-1 14 2"]
-    flow_trust: Float[np.ndarray, "T-1 14"]  # trust in this motion, 0 to 1; 0 where it is not known
-    # How surely each ankle rests from a frame to the next, 0 to 1: right, left.
-    resting: Float[np.ndarray, "T-1 2"]
+    time: Times
+    seen: Joints2D  # the detections
+    confidence: Weights
+    moved: Float[np.ndarray, "T-1 14 2"]  # the flow at the joints, px
+    flow_trust: Float[np.ndarray, "T-1 14"]  # 0 to 1; 0 where the flow is not known
+    resting: Float[np.ndarray, "T-1 2"]  # how surely each of ANKLES rests, 0 to 1
+
+    def part(self, frames: slice) -> "Evidence":
+        """That of some of the frames."""
+        pairs, n = slice(frames.start, frames.stop - 1), len(self.time)
+        return Evidence(*(of[frames if len(of) == n else pairs] for of in vars(self).values()))
 
 
 @dataclass(frozen=True)
 class State:
-    """The variables, and what is computed from them."""
+    """A pose, and the residuals of each term in units of their usual size."""
 
-    variables: Float[np.ndarray, "T 45"]  # of each frame
-    turn: Rotation  # the rotation of the whole estimate
-    estimate: Joints3D  # the turned estimate, m
-    joints: Joints3D  # in front of the camera, m
-    pixels: Joints2D  # where the camera sees them, px
-    bones: Float[np.ndarray, "T 15 3"]  # vectors along LENGTH_BONES, m
-    residuals: dict[str, Float[np.ndarray, "..."]]  # of each term, in units of its usual size
+    variables: Variables
+    turn: Rotation  # of the whole estimate
+    residuals: dict[str, Float[np.ndarray, "..."]]
 
     @cached_property
     def energy(self) -> float:
         """The sum of the smooth L1 loss of all residuals."""
-        total = 0.0
-        for residual in self.residuals.values():
-            clipped = np.minimum(np.abs(residual), 1)
-            total += float((clipped * (np.abs(residual) - clipped / 2)).sum())
-        return total
+        return float(sum(huber(1, residual).sum() for residual in self.residuals.values()))
 
 
 class PoseEnergy:
-    """The energy of a pose sequence, and the equations of a Gauss-Newton step that lowers it."""
+    """The residuals of a pose sequence, and their derivatives.
+
+    The estimate is `joints` relative to an `origin` near the hips, and the `trust` in them.
+    """
 
     def __init__(
         self, joints: Joints3D, origin: Vectors, evidence: Evidence, camera: Camera, trust: Weights
     ) -> None:
-        """Prepare the constants.
-
-        Args:
-            joints: the estimate, m, relative to an origin near the hips.
-            origin: this origin in front of the camera, m.
-            trust: trust in the estimate of each joint, 0 to 1.
-        """
         self.start = np.concatenate([joints.reshape(-1, N_JOINTS), origin], axis=1)
-        self._estimate, self._camera = joints, camera
+        self._estimate, self._camera, time = joints, camera, evidence.time
         self._seen, self._moved = np.nan_to_num(evidence.seen), evidence.moved
         # Metres at the person for a px.
-        metres = np.maximum(origin[:, 2:], NEAREST_M) / camera.focal
-        pace = _TENTH_S / np.diff(evidence.time)[:, None]
-        flow_speed = np.linalg.norm(evidence.moved * metres[:-1, None], axis=-1) * pace
-        known = np.isfinite(evidence.seen).all(-1)
+        metres = (np.maximum(origin[:, 2:], NEAREST_M) / camera.focal)[:, None]
+        pace = _TENTH_S / np.diff(time)[:, None]
+        flow_speed = np.linalg.norm(evidence.moved * metres[:-1], axis=-1) * pace
+        of_flow = evidence.flow_trust * pace / (FLOW_M + FLOW_PART * flow_speed)
+        detected = np.where(np.isfinite(evidence.seen).all(-1), evidence.confidence, 0)
         # The factors of the residuals.
         self._scales = {
-            "estimate": (trust / ESTIMATE_M)[..., None],
-            "detections": np.where(known, evidence.confidence / DETECTION_M, 0)[..., None]
-            * metres[:, None],
-            "flow": (evidence.flow_trust * pace / (FLOW_M + FLOW_PART * flow_speed))[..., None]
-            * metres[:-1, None],
+            "estimate": trust[..., None] / ESTIMATE_M,
+            "detections": detected[..., None] / DETECTION_M * metres,
+            "flow": of_flow[..., None] * metres[:-1],
             "bones": pace / _STRETCH_M,
             "resting": (evidence.resting * pace / _usual_slips(evidence))[..., None],
             "smoothness": 1 / _usual_bends(joints, origin, pace),
+            "turn": np.array(1 / TURN_RAD),
         }
-        before, after = pace[:-1], pace[1:]
         # The second derivative over time, in units of 0.1 s; frames need not be equally far apart.
-        step = 2 / (1 / before + 1 / after)
-        self._stencil = step * before, -step * (before + after), step * after
+        self._change = _differences(len(time))
+        step = 2 / (1 / pace[:-1] + 1 / pace[1:])
+        self._bends = (_differences(len(pace)) * step) @ (self._change * pace)
         # Around a doubtful frame, the estimate's motion is probably an error.
-        around = 2 * round(_DOUBT_S / float(np.median(np.diff(evidence.time)))) + 1
+        around = 2 * round(_DOUBT_S / float(np.median(np.diff(time)))) + 1
         real = np.repeat(minimum_filter1d(trust, around, axis=0)[1:-1] == 1, 3, axis=1)
-        own = low_pass(self._bends(self.start), _OWN_MOTION_S, evidence.time)
-        self._own_bends = np.pad(real, ((0, 0), (0, 3))) * _signal(self.start, evidence.time) * own
+        own = low_pass(self._bends @ self.start, _OWN_MOTION_S, time)
+        self._own_bends = np.pad(real, ((0, 0), (0, 3))) * _signal(self.start, time) * own
 
-    def _bends(self, variables: Float[np.ndarray, "T 45"]) -> Float[np.ndarray, "T-2 45"]:
-        """The change of each variable's velocity within 0.1 s, m per 0.1 s."""
-        first, middle, last = self._stencil
-        return first * variables[:-2] + middle * variables[1:-1] + last * variables[2:]
-
-    def state(self, variables: Float[np.ndarray, "T 45"], turn: Rotation) -> State:
+    def state(self, variables: Variables, turn: Rotation) -> State:
         """The residuals of a pose."""
-        relative = variables[:, :N_JOINTS].reshape(-1, _N, 3)
-        joints = relative + variables[:, None, N_JOINTS:]
+        relative, origin = split(variables)
+        joints = relative + origin[:, None]
         pixels = self._camera.project(joints)
-        bones = _ENDS @ relative
-        estimate = turn.apply(self._estimate.reshape(-1, 3)).reshape(relative.shape)
         residuals = {
-            "estimate": relative - estimate,
+            "estimate": relative - self._estimate @ turn.as_matrix().T,
             "detections": pixels - self._seen,
             "flow": np.diff(pixels, axis=0) - self._moved,
-            "bones": np.diff(_lengths(bones), axis=0),
-            "resting": np.diff(joints[:, FEET], axis=0),
-            "smoothness": self._bends(variables) - self._own_bends,
+            "bones": np.diff(_lengths(_ENDS @ relative), axis=0),
+            "resting": np.diff(joints[:, ANKLES], axis=0),
+            "smoothness": self._bends @ variables - self._own_bends,
+            "turn": turn.as_rotvec(),
         }
-        residuals = {name: self._scales[name] * off for name, off in residuals.items()}
-        residuals["turn"] = turn.as_rotvec() / TURN_RAD
-        return State(variables, turn, estimate, joints, pixels, bones, residuals)
+        return State(variables, turn, {of: self._scales[of] * off for of, off in residuals.items()})
 
-    def equations(self, state: State) -> Equations:
-        """The linear equations of a Gauss-Newton step.
-
-        Residuals beyond 1 get the weight 1 / |residual|: iteratively reweighted least squares.
-        """
-        n = len(state.variables)
-        equations = Equations(n, N_VARIABLES)
-        residuals, scales = state.residuals, self._scales
-        pixels = self._pixel_rows(state)
-        equations.add(_scaled(pixels, scales["detections"]), residuals["detections"])
-        if scales["flow"].any():
-            before, after = (_scaled(rows, scales["flow"]) for rows in (pixels[:-1], pixels[1:]))
-            equations.add_change(before, after, residuals["flow"])
-
-        along = state.bones / _lengths(state.bones)[..., None]
-        bones = np.zeros((n, len(_ENDS), N_VARIABLES))
-        bones[..., :N_JOINTS] = np.einsum("bj,tbi->tbji", _ENDS, along).reshape(n, len(_ENDS), -1)
-        before, after = (scales["bones"][..., None] * rows for rows in (bones[:-1], bones[1:]))
-        equations.add_change(before, after, residuals["bones"])
-
-        if scales["resting"].any():
-            places = np.concatenate([np.eye(N_JOINTS), np.tile(np.eye(3), (_N, 1))], axis=1)
-            feet = places.reshape(_N, 3, -1)[FEET]
-            rows = _scaled(np.broadcast_to(feet, (n - 1, *feet.shape)), scales["resting"])
-            equations.add_change(rows, rows, residuals["resting"])
-
+    def jacobian(self, state: State) -> sparse.csr_array:
+        """The derivatives of all residuals: by the variables, frame by frame, and by the turn."""
+        (relative, origin), linear = split(state.variables), self._linear
+        joints, bones = relative + origin[:, None], _ENDS @ relative
         # A small further turn moves the estimate by its cross product with it.
-        x, y, z = np.moveaxis(state.estimate, -1, 0)
-        zero = np.zeros_like(x)
-        cross = np.stack([zero, -z, y, z, zero, -x, -y, x, zero], -1).reshape(n, _N, 3, 3)
-        equations.add_own(
-            np.repeat(scales["estimate"][..., 0], 3, axis=1),
-            residuals["estimate"],
-            by_common=scales["estimate"][..., None] * cross,
-        )
-        equations.add_common(np.full(3, 1 / TURN_RAD), residuals["turn"])
-        equations.add_bends(self._stencil, scales["smoothness"], residuals["smoothness"])
-        return equations
+        turned = (self._estimate @ state.turn.as_matrix().T).reshape(-1, 1, 3)
+        by_turn = sparse.csr_array(np.cross(np.eye(3), turned).reshape(-1, 3))
+        pixels = _blocks(self._camera.derivative(joints)) @ linear["joints"]
+        lengths = _blocks((bones / _lengths(bones)[..., None])[:, :, None]) @ linear["bones"]
+        rows = linear | {
+            "estimate": linear["relative"] + by_turn @ linear["turn"],
+            "detections": pixels,
+            "flow": pixels[2 * _N :] - pixels[: -2 * _N],
+            "bones": lengths[len(_ENDS) :] - lengths[: -len(_ENDS)],
+        }
+        scales = [np.broadcast_to(self._scales[of], r.shape) for of, r in state.residuals.items()]
+        stacked = sparse.vstack([rows[term] for term in state.residuals])
+        return sparse.diags_array(np.concatenate(scales, axis=None), format="csr") @ stacked
 
-    def _pixel_rows(self, state: State) -> Float[np.ndarray, "T 14 2 45"]:
-        """The derivatives of the projected joints by the variables."""
-        depth = np.maximum(state.joints[..., 2:], NEAREST_M)
-        per_m = self._camera.focal[:, None] / depth
-        by_place = np.zeros((*per_m.shape, 3))
-        by_place[..., [0, 1], [0, 1]] = per_m
-        by_place[..., 2] = -per_m * state.joints[..., :2] / depth * (depth == state.joints[..., 2:])
-        rows = np.zeros((*per_m.shape, N_VARIABLES))
-        for joint in range(_N):
-            rows[:, joint, :, 3 * joint : 3 * joint + 3] = by_place[:, joint]
-        rows[..., N_JOINTS:] = by_place
-        return rows
+    @cached_property
+    def _linear(self) -> dict[str, sparse.csr_array]:
+        """The derivatives of what is linear in the variables."""
+        each, n = sparse.eye_array(len(self.start)), self.start.size
+        relative, joints = np.eye(_N, _N + 1), np.c_[np.eye(_N), np.ones(_N)]
+        variables = sparse.eye_array(n, n + 3, format="csr")
+
+        def matrix(of_frames: sparse.sparray, of_points: np.ndarray) -> sparse.csr_array:
+            return sparse.kron(of_frames, np.kron(of_points, np.eye(3)), "csr") @ variables
+
+        return {
+            "relative": matrix(each, relative),
+            "joints": matrix(each, joints),
+            "bones": matrix(each, _ENDS @ relative),
+            "resting": matrix(self._change, joints[ANKLES]),
+            "smoothness": matrix(self._bends, np.eye(_N + 1)),
+            "turn": sparse.eye_array(3, n + 3, k=n, format="csr"),
+        }
 
 
-def _signal(variables: Float[np.ndarray, "T 45"], time: Times) -> Float[np.ndarray, "45"]:
+def split(variables: Variables) -> tuple[Joints3D, Vectors]:
+    """The joints relative to their origin, and this origin."""
+    return variables[:, :N_JOINTS].reshape(-1, _N, 3), variables[:, N_JOINTS:]
+
+
+def _differences(n: int) -> sparse.csr_array:
+    """The matrix that subtracts each of n values from the next one."""
+    return sparse.csr_array(np.diff(np.eye(n), axis=0))
+
+
+def _blocks(blocks: Float[np.ndarray, "T n rows 3"]) -> sparse.csr_array:
+    """The matrix with these blocks on its diagonal."""
+    blocks = blocks.reshape(-1, *blocks.shape[2:])
+    return sparse.bsr_array((blocks, np.arange(len(blocks)), np.arange(len(blocks) + 1))).tocsr()
+
+
+def _signal(variables: Variables, time: Times) -> Float[np.ndarray, "45"]:
     """Which part of each variable's motion from 1 to 4 Hz is not noise, as in a Wiener filter."""
     smooth, slow = (low_pass(variables, width * _OWN_MOTION_S, time) for width in (1, 4))
     noise, motion = (variables - smooth).var(0), (smooth - slow).var(0)
@@ -243,10 +228,3 @@ def _usual_bends(
 
 def _lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
     return np.sqrt((bones**2).sum(-1) + _TINY)
-
-
-def _scaled(
-    rows: Float[np.ndarray, "n J d 45"], scales: Float[np.ndarray, "n J _"]
-) -> Float[np.ndarray, "n J*d 45"]:
-    """The rows of equations for points, with the factors of their residuals."""
-    return (scales[..., None] * rows).reshape(len(rows), -1, rows.shape[-1])

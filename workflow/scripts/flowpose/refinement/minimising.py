@@ -1,15 +1,15 @@
 """Minimising the energy of a pose by Gauss-Newton steps."""
 
-from dataclasses import dataclass, fields
+from contextlib import suppress
 
 import numpy as np
-from jaxtyping import Float
-from scipy.linalg import LinAlgError
+from scipy import sparse
+from scipy.linalg import LinAlgError, solveh_banded
 from scipy.spatial.transform import Rotation
 
-from flowpose.arrays import Joints3D, Progress, Vectors, Weights
+from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
 from flowpose.pose.camera import Camera
-from flowpose.refinement.energy import N_JOINTS, Evidence, PoseEnergy, State
+from flowpose.refinement.energy import N_VARIABLES, Evidence, PoseEnergy, State, Variables, split
 
 _MOST_STEPS = 100
 # Stop after a step that lowers the energy by less than this fraction.
@@ -20,16 +20,8 @@ _STEP_LENGTHS = (1, 2, 4)
 # Long sequences are refined in windows of this many frames, which overlap and are blended there, so
 # that memory does not grow with their length.
 WINDOW, OVERLAP = 600, 60
-
-
-@dataclass(frozen=True)
-class Minimum:
-    """The result of a minimisation."""
-
-    joints: Joints3D  # m, relative to an origin near the hips
-    origin: Vectors  # this origin in front of the camera, m
-    # The energy at the start and after each step, of the first window.
-    loss: Float[np.ndarray, "steps"]
+# Damping of variables that no residual depends on, as a fraction of the largest curvature.
+_LEAST_CURVATURE = 1e-6
 
 
 def minimise(
@@ -39,75 +31,62 @@ def minimise(
     camera: Camera,
     trust: Weights,
     progress: Progress = iter,
-) -> Minimum:
-    """The pose with the least energy near an estimate. `PoseEnergy` explains the arguments.
-
-    Args:
-        progress: wraps the windows."""
+) -> tuple[Joints3D, Vectors, Values]:
+    """Joints and origin with the least `PoseEnergy`; and the first window's energy at each step."""
     n = len(joints)
-    total, weights = np.zeros((n, N_JOINTS + 3)), np.zeros((n, 1))
-    energies = []
-    for frames in progress(_windows(n)):
-        pairs = slice(frames.start, frames.stop - 1)
-        own = {
-            field.name: getattr(evidence, field.name)[
-                frames if len(getattr(evidence, field.name)) == n else pairs
-            ]
-            for field in fields(Evidence)
-        }
-        state, energy = _least(
-            PoseEnergy(
-                joints[frames], origin[frames], Evidence(**own), camera.part(frames), trust[frames]
-            )
-        )
+    total, weights, losses = np.zeros((n, N_VARIABLES)), np.zeros((n, 1)), []
+    for start in progress(range(0, max(n - OVERLAP, 1), WINDOW - OVERLAP)):
+        at = slice(start, min(start + WINDOW, n))
+        energy = PoseEnergy(joints[at], origin[at], evidence.part(at), camera.part(at), trust[at])
+        variables, loss = _least(energy)
         # From 0 at its ends to 1 after the overlap.
-        from_end = np.minimum(np.arange(len(own["time"])), np.arange(len(own["time"]))[::-1])
-        weight = np.clip((from_end[:, None] + 1) / OVERLAP, 0, 1)
-        total[frames] += weight * state.variables
-        weights[frames] += weight
-        energies.append(energy)
-    variables = total / weights
-    return Minimum(
-        variables[:, :N_JOINTS].reshape(joints.shape), variables[:, N_JOINTS:], energies[0]
-    )
+        rising = np.arange(1, len(variables) + 1)[:, None] / OVERLAP
+        weight = np.minimum(rising, rising[::-1]).clip(max=1)
+        total[at] += weight * variables
+        weights[at] += weight
+        losses.append(loss)
+    return *split(total / weights), losses[0]
 
 
-def _windows(n: int) -> list[slice]:
-    starts = range(0, max(n - OVERLAP, 1), WINDOW - OVERLAP)
-    return [slice(start, min(start + WINDOW, n)) for start in starts]
-
-
-def _least(energy: PoseEnergy) -> tuple[State, Float[np.ndarray, "steps"]]:
-    """The state of least energy, and the energies on the way there. Every step lowers it."""
+def _least(energy: PoseEnergy) -> tuple[Variables, Values]:
+    """The pose of least energy, and the energies on the way there. Every step lowers it."""
     state, damping = energy.state(energy.start, Rotation.identity()), _FIRST_DAMPING
-    energies = [state.energy]
-    for _ in range(_MOST_STEPS):
-        lower, damping = _lower_state(energy, state, damping)
-        if lower is None:
+    loss = [state.energy]
+    while len(loss) <= _MOST_STEPS and damping < _MOST_DAMPING:
+        tried = [state]
+        # Equations that are singular to rounding need more damping, too.
+        with suppress(LinAlgError):
+            step, turn = gauss_newton_step(energy, state, damping)
+            for k in _STEP_LENGTHS:
+                turned = Rotation.from_rotvec(k * turn) * state.turn
+                tried.append(energy.state(state.variables + k * step, turned))
+        best = min(tried, key=lambda of: of.energy)
+        if best is state:
+            damping *= _DAMPING_FACTOR
+            continue
+        state, damping = best, max(damping / _DAMPING_FACTOR, _LEAST_DAMPING)
+        loss.append(state.energy)
+        if loss[-2] - loss[-1] < _CONVERGED * loss[-2]:
             break
-        state = lower
-        energies.append(state.energy)
-        if energies[-2] - energies[-1] < _CONVERGED * energies[-2]:
-            break
-    return state, np.array(energies)
+    return state.variables, np.array(loss)
 
 
-def _lower_state(energy: PoseEnergy, state: State, damping: float) -> tuple[State | None, float]:
-    """The state after a step that lowers the energy, or None; and the damping for the next step."""
-    equations = energy.equations(state)
-    while damping < _MOST_DAMPING:
-        try:
-            step, turn = equations.solve(damping)
-            candidates = (
-                energy.state(
-                    state.variables + k * step, Rotation.from_rotvec(k * turn) * state.turn
-                )
-                for k in _STEP_LENGTHS
-            )
-            best = min(candidates, key=lambda candidate: candidate.energy)
-            if best.energy < state.energy:
-                return best, max(damping / _DAMPING_FACTOR, _LEAST_DAMPING)
-        except LinAlgError:  # singular to rounding: damp more
-            pass
-        damping *= _DAMPING_FACTOR
-    return None, damping
+def gauss_newton_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
+    """The step of the variables and of the turn, which `damping` shortens (Levenberg-Marquardt).
+
+    Residuals beyond 1 get the weight 1 / |residual|: iteratively reweighted least squares. None
+    spans more than three frames, so the matrix is banded once the turn is eliminated (Schur).
+    """
+    rows, residuals = energy.jacobian(state), np.concatenate([*state.residuals.values()], axis=None)
+    weighted = rows.T.tocsr()
+    weighted.data /= np.maximum(np.abs(residuals), 1)[weighted.indices]
+    matrix, gradient = weighted @ rows, weighted @ residuals
+    lower, (both, of_turn) = sparse.tril(matrix[:-3]), np.hsplit(matrix[-3:].toarray(), [-3])
+    bands = np.zeros((2 * N_VARIABLES + 1, state.variables.size), order="F")
+    bands[lower.row - lower.col, lower.col] = lower.data
+    bands[0] += damping * (bands[0] + _LEAST_CURVATURE * bands[0].max())
+    solved = solveh_banded(bands, np.c_[gradient[:-3], both.T], lower=True, overwrite_ab=True)
+    step, by_turn = solved[:, 0], solved[:, 1:]
+    of_turn = of_turn * (1 + damping * np.eye(3))
+    turn = np.linalg.solve(of_turn - both @ by_turn, gradient[-3:] - both @ step)
+    return (by_turn @ turn - step).reshape(-1, N_VARIABLES), -turn

@@ -7,7 +7,7 @@ from scipy.ndimage import map_coordinates
 from flowpose.arrays import Flow, Flows, Joints2D, Miss, Pixels, Times, Vectors
 from flowpose.errors import check
 from flowpose.pose.camera import Camera
-from flowpose.refinement.energy import FEET
+from flowpose.pose.skeletons import ANKLES
 from flowpose.runtime.streams import Stream
 
 # The forward-backward error at which the trust is one half, m at the person.
@@ -78,9 +78,9 @@ def resting(
 
     def speed(to: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n 2"]:
         """M per 0.1 s, if the person's distance does not change."""
-        return np.linalg.norm(to - rays[:-1], axis=-1)[:, FEET] * origin[:-1, 2:] * pace
+        return np.linalg.norm(to - rays[:-1], axis=-1)[:, ANKLES] * origin[:-1, 2:] * pace
 
-    by_flow = flow_trust[:, FEET] * np.exp(-((speed(followed) / _STILL_M) ** 2))
+    by_flow = flow_trust[:, ANKLES] * np.exp(-((speed(followed) / _STILL_M) ** 2))
     by_detection = np.exp(-((speed(rays[1:]) / _STILL_M) ** 2))
     return np.maximum(by_flow, by_detection)
 
