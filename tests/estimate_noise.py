@@ -22,8 +22,8 @@ from flow_of_strips import StripFlow
 from jaxtyping import Bool, Float
 
 from flowpose.pose.camera import Camera, place
-from flowpose.pose.pose_file import PARTS, Keypoints, Pose
-from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
+from flowpose.pose.pose_file import Keypoints, Pose
+from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED, PARTS
 
 N_FRAMES, FPS = 16, 10
 SIDE = 96  # width and height of the frames, px

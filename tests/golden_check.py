@@ -44,7 +44,6 @@ from golden_labels import check_labels
 
 from flowpose.adaptation.finetuning import Course
 from flowpose.errors import FlowposeError
-from flowpose.flow.sampling import FlowPatches
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
@@ -53,12 +52,11 @@ from flowpose.readers.paper import DCPOSE_17
 from flowpose.reference.adapt import finetune_toward, skeleton_points
 from flowpose.reference.estimate_flow import estimate_flow
 from flowpose.reference.refine import (
+    FlowPatches,
     PoseWeights,
     ReferenceEnergy,
-    bone_lengths,
     bone_vectors,
-    pack,
-    sample_flow_as_reference,
+    rounded_lengths,
     smooth_l1,
     unpack,
 )
@@ -102,10 +100,10 @@ def check_unit(case: Case) -> Iterator[Row]:
     """Compare single functions, such as the projection of joints and the lookup of flow."""
     flow, pose, pixels = case["flow"], case.pose, case["project"][:, 0]
     yield absolute("project", pose.joints_2d, pixels, PROJECTION_PX)
-    lengths = bone_lengths(bone_vectors(pose.joints_3d))
+    lengths = rounded_lengths(bone_vectors(pose.joints_3d))
     yield absolute("bone_length", lengths, case["bone_length"], BONE_M)
     points = pixels[:-1].astype(np.float64)
-    sampled = sample_flow_as_reference(FlowPatches(flow, points), points)
+    sampled = FlowPatches(flow, 14)(points)
     yield absolute("flow_lookup", sampled, case["flow_lookup"], EXACT)
     keypoints = case.keypoints
     yield absolute("x_det", np.nan_to_num(keypoints.joints_2d), case["x_det"][:, 0], EXACT)
@@ -128,14 +126,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     """Compare the steps of the pose refinement."""
     pose, keypoints, flow = case.pose, case.keypoints, case["flow"]
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
-    energy = ReferenceEnergy(
-        pose.joints_3d,
-        pose.weak_camera,
-        keypoints.joints_2d,
-        keypoints.weights(),
-        flow,
-        PoseWeights(),
-    )
+    energy = ReferenceEnergy(pose.joints_3d, pose.weak_camera, keypoints, flow, PoseWeights())
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)
     )
@@ -182,7 +173,7 @@ def gradient(energy, point) -> tuple[np.ndarray, np.ndarray]:
 
 def variables(point) -> np.ndarray:
     joints, camera = point
-    return pack(joints.reshape(-1, 14, 3), camera.reshape(-1, 3))
+    return np.hstack([joints.reshape(-1, 42), camera.reshape(-1, 3)], dtype=np.float32)
 
 
 def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> Iterator[Row]:

@@ -7,7 +7,7 @@ import numpy as np
 import torch
 
 from flowpose.datasets.h36m_labels import H36M_32
-from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS, errors_as_reference
+from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS, pixelwise_errors
 from flowpose.evaluation.pose_metrics import joint_errors
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
@@ -119,7 +119,7 @@ def subsampled(labels: np.ndarray, n: int) -> np.ndarray:
 
 
 def epe_sums(flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
-    return REFERENCE_JOINTS * errors_as_reference(flow, labels).values
+    return REFERENCE_JOINTS * pixelwise_errors(flow, labels, as_reference=True).values
 
 
 def mpjpe(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:

@@ -38,7 +38,7 @@ from flowpose.raft.checkpoint import load_raft
 from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.reference.adapt import finetune_toward
 from flowpose.reference.estimate_flow import estimate_flow
-from flowpose.video.decoding import jpeg_round_trip
+from flowpose.video.frame_extraction import jpeg_round_trip
 
 UPDATES = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.

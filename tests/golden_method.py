@@ -21,8 +21,7 @@ from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
 from flowpose.adaptation.composing import ComposedFlows
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
-from flowpose.pose.skeletons import METRO_14
-from flowpose.refinement.sides import orders_of
+from flowpose.pose.skeletons import METRO_14, orders_of
 
 STORED = Path(__file__).parent / "golden" / "method.npz"
 # The man of `walking` has long legs: his joints are those of an average person of 1.8 m.

@@ -7,13 +7,15 @@ from far_poses import far_pose
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores
-from flowpose.evaluation.pose_scores import write_pose_scores
-from flowpose.evaluation.sequence_scores import ScoreFiles, SequenceScores, read_sequence_scores
-from flowpose.pictures.comparison_page import PageContent
-from flowpose.pictures.excerpts import encoded
+from flowpose.evaluation.pose_metrics import write_pose_scores
+from flowpose.evaluation.scores import ScoreFiles, read_sequence_scores
+from flowpose.pictures.scene import read_scene
+from flowpose.pose.pose_file import Refined, Repairs, write_pose
 from flowpose.pose.skeletons import METRO_14
-from flowpose.pose.truth_file import Truth
+from flowpose.pose.truth_file import Truth, write_truth
+from flowpose.storage import stage_files
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
+from flowpose.video.images_file import Images, ImageWriter
 
 N, WIDTH, HEIGHT = 6, 320, 240
 TIME = np.arange(N) / 10
@@ -35,12 +37,12 @@ def flow_scores(epe):
     scores = {}
     for metric in FLOW_METRICS:
         values = known.get(metric.name, unknown)
-        scores[metric.name] = Scores(values, np.isfinite(values))
+        scores[metric.name] = Scores(values)
     return scores
 
 
-def content_of(folder, joints, true, provenance, *, missing=()) -> PageContent:
-    """The content of a page.
+def content_of(folder, joints, true, provenance, *, missing=(), refined=True, true_3d=None) -> dict:
+    """The arguments of `write_comparison_page`.
 
     Args:
         joints: the refined pose, (N, 14, 3), m. In the first estimate, the joints are 1, 2, 3, ...
@@ -50,35 +52,38 @@ def content_of(folder, joints, true, provenance, *, missing=()) -> PageContent:
     """
     shift = np.zeros((14, 3))
     shift[:, 0] = np.arange(1, 15) / 100
-    poses = [pose_of(joints + shift, missing), pose_of(joints, missing)]
+    poses = [pose_of(joints + shift, missing), pose_of(joints, missing)][: 1 + refined]
     true_2d = pose_of(true).joints_2d
-    truth = Truth(true, true_2d, METRO_14.joints, TIME)
+    truth = Truth(true if true_3d is None else true_3d, true_2d, METRO_14.joints, TIME)
     marks = [{"repaired": np.arange(N) == k, "masked": np.zeros(N, bool)} for k in (1, 3)]
     path = folder / "pose_scores.h5"
-    write_pose_scores(path, poses, marks, truth, poses[1].joints_2d, provenance)
+    write_pose_scores(path, poses, marks, truth, poses[-1].joints_2d, provenance)
     scores = read_sequence_scores(ScoreFiles(path, []))
     epe = np.where(np.isfinite(np.diff(true_2d, axis=0)).all(-1), EPE, np.nan)
     flows = [flow_scores(epe), flow_scores(epe / 2)]
     for of in flows if np.isnan(epe).all() else ():
-        of["pose_flow_px"] = Scores(EPE, np.full(EPE.shape, True))
-    frames = [np.full((HEIGHT, WIDTH, 3), grey, np.uint8) for grey in GREYS]
-    return PageContent(
-        'walk <b>&"1"</b>',
-        [encoded(frame, WIDTH) for frame in frames],
-        FramesHeader(
-            np.arange(N) * 5,
-            TIME,
-            VideoInfo((WIDTH, HEIGHT), 50.0, 5 * N),
-            View((0, 0, WIDTH, HEIGHT)),
-        ),
-        poses,
-        truth,
-        SequenceScores(scores.scored, scores.poses, scores.marks, flows),
-        cycles=2,
+        of["pose_flow_px"] = Scores(EPE)
+    video = VideoInfo((WIDTH, HEIGHT), 50.0, 5 * N)
+    header = FramesHeader(np.arange(N) * 5, TIME, video, View((0, 0, WIDTH, HEIGHT)))
+    with stage_files.create(folder / "small.h5", provenance) as h5:
+        images = ImageWriter(h5)
+        for t, grey in enumerate(GREYS):
+            images.add(5 * t, np.full((HEIGHT, WIDTH, 3), grey, np.uint8), 1)
+        images.finish(header)
+    files, exchanged = (
+        [folder / f"pose_{k}.h5" for k in range(len(poses))],
+        np.zeros((2, N, 3), bool),
     )
-
-
-def without_pose_after(content: PageContent) -> PageContent:
-    """The same content without a refined pose."""
-    scores = replace(content.scores, poses=content.scores.poses[:1], marks=content.scores.marks[:1])
-    return replace(content, poses=content.poses[:1], scores=scores)
+    exchanged[0, 3, 1] = True
+    for file, pose in zip(files, poses, strict=True):
+        write_pose(
+            file, Refined(pose, Repairs(*exchanged, np.zeros((N, 14), bool))), provenance, header
+        )
+    write_truth(folder / "truth.h5", truth, provenance)
+    return {
+        "scene": read_scene(files, folder / "truth.h5"),
+        "scores": replace(scores, flows=flows),
+        "frames": Images(folder / "small.h5"),
+        "title": 'walk <b>&"1"</b>',
+        "cycles": 2,
+    }

@@ -9,7 +9,8 @@ import av
 import numpy as np
 
 from flowpose.video.decoding import open_video
-from flowpose.video.frames_file import FramesHeader, View
+from flowpose.video.frame_extraction import FrameSettings, extract_frames
+from flowpose.video.frames_file import FramesHeader, VideoInfo, View, frame_rate
 
 # Some frames are predicted from later ones, and every twelfth is a key frame.
 B_FRAMES = {"bf": "3", "g": "12"}
@@ -114,3 +115,18 @@ def decode(path: Path, used: range) -> tuple[FramesHeader, np.ndarray]:
         view = View.of(source.size, None, None)
         times = source.times[list(index)]
         return FramesHeader(np.array(index), times, source.info, view), np.stack(pictures)
+
+
+def all_frames(times, size, aspect=1.0, pictures=()) -> FramesHeader:
+    """The header of all frames of a video."""
+    return FramesHeader.of_all(
+        VideoInfo(size, frame_rate(times), len(times), aspect, pictures), times
+    )
+
+
+def extract_with(path, video, provenance, **settings) -> None:
+    """`extract_frames` with the settings of the frames among its other arguments."""
+    others = {
+        key: settings.pop(key) for key in ("crop", "fps", "jpeg", "images") if key in settings
+    }
+    extract_frames(path, video, provenance, FrameSettings(**settings), **others)

@@ -23,14 +23,13 @@ import pandas as pd
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 from flowpose.flow.field_file import open_flows
-from flowpose.method.refine import refine
+from flowpose.method.refine import refine, scale_to_height
 from flowpose.pose.camera import Camera
 from flowpose.pose.joint_angles import joint_angles
 from flowpose.pose.joint_centres import FILE, Map, N, features, joint_centres, trunk
 from flowpose.pose.pose_file import read_keypoints, read_pose
 from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
 from flowpose.pose.truth_file import read_truth
-from flowpose.refinement.start import scale_to_height
 from flowpose.video.frames_file import read_header
 
 # The strength of the ridge regression, and what is added to the spread of each feature.
@@ -46,7 +45,7 @@ def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]
     header, truth = read_header(folder / "pose_0.h5"), read_truth(folder / "truth.h5").joints_3d
     with (
         open_flows(folder / "flow_0.h5") as flow,
-        patch("flowpose.refinement.start.joint_centres", side_effect=correct) as used,
+        patch("flowpose.method.refine.joint_centres", side_effect=correct) as used,
     ):
         given = estimate, keypoints, flow, Camera.of(header), header.time
         pose = refine(*given, misses=flow.misses, network=network).pose

@@ -16,7 +16,7 @@ from web import serving
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores, add_scores
 from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
-from flowpose.evaluation.sequence_scores import ScoreFiles
+from flowpose.evaluation.scores import ScoreFiles
 from flowpose.pose.skeletons import METRO_14
 from flowpose.runtime.devices import prepare
 from flowpose.storage import stage_files
@@ -112,8 +112,8 @@ def score_files(tmp_path, provenance):
 
     `poses` and `flows` have an item for each pose and flow: a value for all metrics, or a mapping
     from some metrics to their values. A value is a number, or an array with one for each frame. NaN
-    means that there is no value. `n_scored` frames have metrics. The others have wrong values that
-    must be ignored. `repaired` is the number of repaired frames of each pose.
+    means that there is no value. `n_scored` frames have metrics.
+    `repaired` is the number of repaired frames of each pose.
     """
 
     def run(name, *, poses, flows, n_frames=10, n_scored=10, repaired=None):
@@ -124,8 +124,8 @@ def score_files(tmp_path, provenance):
             for metric in metrics:
                 of_metric = mean.get(metric.name, np.nan) if isinstance(mean, dict) else mean
                 # A single value, or one for each frame.
-                values = np.where(valid, np.reshape(of_metric, (-1, 1)), 1e6)
-                scores = Scores(values, valid & np.isfinite(values))
+                values = np.where(valid, np.reshape(of_metric, (-1, 1)), np.nan)
+                scores = Scores(values)
                 add_scores(group, metric, scores, METRO_14.joints, axes=("frame", "joint"))
 
         files = ScoreFiles(

@@ -3,8 +3,6 @@
 import numpy as np
 import pandas as pd
 import pytest
-from matplotlib.colors import to_hex
-from matplotlib.figure import Figure
 from scipy.stats import t
 
 from flowpose.errors import InputError
@@ -13,11 +11,9 @@ from flowpose.evaluation.mean_tables import (
     WITHOUT_TRUTH,
     VariantScores,
     collect_ablation,
+    latex_table,
     write_ablation,
 )
-from flowpose.evaluation.paper_table import latex_table
-from flowpose.evaluation.sequence_scores import BY_NAME
-from flowpose.pictures.figures import _draw_metric, read_ablation
 
 WITH_TRUTH = [metric.name for metric in MAIN_METRICS if metric.name not in WITHOUT_TRUTH]
 ENDS = ("_low", "_high", "_difference")
@@ -136,14 +132,9 @@ def test_without_any_truth_the_table_has_what_takes_none(score_files, tmp_path, 
     assert of_means[bones] == "**3.0**"
     # Not bold, as nobody knows whether it is sure.
     assert of_differences[bones + 1] == "−2.0"
-    assert "not how accurate" in paths[1].read_text()
-    again = read_ablation(paths[0])
+    assert "only how plausible" in paths[1].read_text()
+    again = pd.read_csv(paths[0])
     assert np.isnan(again.loc[1, "bone_sd_mm_low"])
-    axes = Figure().subplots()
-    _draw_metric(axes, again, BY_NAME["bone_sd_mm"], ["#000000"] * 2)
-    dots = [line for line in axes.lines if line.get_marker() == "o"]
-    assert [dot.get_xdata()[0] for dot in dots] == [5, 3]
-    assert to_hex(dots[1].get_markerfacecolor()) == "#ffffff"
 
 
 def test_variants_of_which_nothing_is_known_are_refused(score_files):
@@ -194,25 +185,5 @@ def test_files_have_digits_and_what_is_to_be_seen_first(written):
 def test_a_caption_may_have_what_latex_takes_for_its_own():
     cells = pd.DataFrame({"variant": ["a_b"], "EPE (px)": [r"\textbf{1.0}"]})
     tex = latex_table(cells, ["variant"], r"a_b{1}$~^ & 5 % \x ± #2", "tab:a")
-    escaped = r"a\_b\{1\}\$\textasciitilde{}\textasciicircum{} \& 5 \% \textbackslash{}x $\pm$ \#2"
+    escaped = r"a\_b\{1\}\$\textasciitilde{}\^{} \& 5 \% \textbackslash{}x $\pm$ \#2"
     assert rf"\caption{{{escaped}}}" in tex and r"a\_b & \textbf{1.0} \\" in tex
-
-
-def test_the_picture_shows_means_intervals_and_what_differs(written):
-    table = read_ablation(written[0])
-    table.loc[1, "mpjpe_mm_difference_high"] = 0.5
-    axes = Figure().subplots()
-    colours = ["#000000", "#ff0000", "#00ff00"]
-    _draw_metric(axes, table, BY_NAME["mpjpe_mm"], colours)
-    dots = [line for line in axes.lines if line.get_marker() == "o"]
-    assert [dot.get_xdata()[0] for dot in dots] == table["mpjpe_mm"].tolist()
-    assert [dot.get_ydata()[0] for dot in dots] == [0, 1, 2]
-    # The difference of the second may be chance, so it is hollow.
-    found = [to_hex(dot.get_markerfacecolor()) for dot in dots]
-    assert found == [colours[0], "#ffffff", colours[2]]
-    intervals = [lines.get_segments()[0] for lines in axes.collections]
-    bounds = [segment[:, 0].tolist() for segment in intervals if segment[0, 1] == segment[1, 1]]
-    assert bounds == table[["mpjpe_mm_low", "mpjpe_mm_high"]].to_numpy().tolist()
-    others = [segment[0, 0] for segment in intervals if segment[0, 0] == segment[1, 0]]
-    assert others == table["mpjpe_mm"].tolist()[:2]
-    assert axes.get_title() == "MPJPE" and axes.get_xlabel() == "mm"

@@ -5,7 +5,7 @@ import pytest
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.mean_tables import collect_by_action, write_by_action
 from flowpose.evaluation.pose_metrics import POSE_METRICS
-from flowpose.evaluation.sequence_scores import METRICS, REPLACES
+from flowpose.evaluation.scores import METRICS, REPLACES
 
 # All are known here: what stands in for others has no row.
 SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]

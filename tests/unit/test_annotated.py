@@ -45,18 +45,21 @@ def test_joints_of_confidence_0_are_not_marked(read):
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"joints_2d": np.ones((F, 2, 2))}, r"joints_2d: expected \(frames, 3, 2\) .* \(5, 2, 2\)"),
-        ({"joints_2d": np.full((F, 3, 2), "9")}, "joints_2d: expected numbers, found <U1"),
+        (
+            {"joints_2d": np.ones((F, 2, 2))},
+            r"joints_2d: expected .* \(frames, 3, 2\), .* \(5, 2, 2\)",
+        ),
+        ({"joints_2d": np.full((F, 3, 2), "9")}, "joints_2d: expected numbers .*, found <U1"),
         ({"joints_2d": np.full((F, 3, 2), np.nan)}, "joints_2d: no joint is known"),
         ({"joints_2d": np.full((F, 3, 2), 0.9)}, "fractions of the image.* Multiply x by"),
         (
             {"confidence": np.ones(3)},
             r"confidence: expected numbers of shape \(5, 3\)",
         ),
-        ({"joints": np.array(["a", "head", "a"])}, "joints: a name occurs twice"),
+        ({"joints": np.array(["a", "head", "a"])}, "joints: a name exists twice"),
         (
-            {"joints": np.array(["left_wrist", "b", "c"])},
-            "none of left_wrist, b, c is a joint of the poses .*name those that are: r_ankle, ",
+            {"joints": np.array(["a", "b", "c"])},
+            "none of r_ankle, .* is among a, b, c",
         ),
     ],
 )

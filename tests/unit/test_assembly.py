@@ -8,10 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from flowpose.errors import InputError
-from flowpose.pose.assembly import assemble_estimates
+from flowpose.pose.assembly import assemble_estimates, detections_of_one_person
 from flowpose.pose.camera import Camera
 from flowpose.pose.estimates import Detections, Joints
-from flowpose.pose.selection import detections_of_one_person
 from flowpose.pose.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
@@ -210,7 +209,7 @@ def test_joints_out_of_order_are_refused(seen, detections):
 
 def without(joint):
     """METRO_14 with another joint in the place of this one."""
-    return Skeleton("other", tuple("other" if name == joint else name for name in METRO_14.joints))
+    return Skeleton(tuple("other" if name == joint else name for name in METRO_14.joints))
 
 
 def test_joints_missing_in_the_pose_are_named(seen, detections):
@@ -334,8 +333,8 @@ def test_joints_that_were_not_detected_have_weight_0(seen, detections):
             {"image_size": (480, 640)},
             "a video of 480 x 640 px, but this one has 640 x 480 px .*another vid",
         ),
-        ({"n_frames": 7}, "7 rows, but the video has 10 frames .*one row for every frame"),
-        ({"n_frames": 20}, "20 rows, but the video has 10 frames .*another frame rate"),
+        ({"n_frames": 7}, "7 rows, but the video has 10 frames .*a row for every frame"),
+        ({"n_frames": 20}, "20 rows, but the video has 10 frames .*or frame rate"),
         (
             {"files": tuple("01234"), "frames": np.arange(F) // 2},
             "of frames 0 to 4, but the video has 10 frames .*a part of the video",
@@ -436,5 +435,5 @@ def test_the_order_of_detections_does_not_matter(order, step):
         skeleton=METRO_14,
     )
     used = header(range(0, F, step), None, None)
-    joints_2d, _ = detections_of_one_person(found, used, None)
+    joints_2d, _ = detections_of_one_person(found, used, None, METRO_14)
     np.testing.assert_allclose(joints_2d, points[::step])

@@ -148,12 +148,13 @@ def test_only_rules_that_use_a_module_depend_on_it():
     [
         ('"too small"', '"much too small"', False),
         ('f"x: {x}"', 'f"x is {x}"', False),
+        ("try again", "try once more", False),
         ("x > 1", "x > 2", True),
     ],
 )
 def test_the_words_of_messages_do_not_count(scripts, old, new, counts):
     (scripts / "library" / "tools.py").write_text(
-        'def double(x):\n    check(x > 1, "too small")\n    if x < 0:\n'
+        'def double(x):\n    remedy = "try again"\n    check(x > 1, "too small")\n    if x < 0:\n'
         '        raise ValueError(f"x: {x}")\n    return x\n'
     )
     before = digest()

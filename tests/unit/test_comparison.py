@@ -14,18 +14,14 @@ from video_files import write_video
 from flowpose.errors import InputError
 from flowpose.flow.field_file import FlowReader, write_flows
 from flowpose.pictures import comparison, palette
-from flowpose.pictures.comparison import (
-    Canvas,
-    between,
-    draw_skeletons,
-    read_scene,
-    remarks_of,
-)
+from flowpose.pictures.comparison import Canvas, between, draw_skeletons
+from flowpose.pictures.scene import read_scene, remarks_of
 from flowpose.pose.pose_file import Refined, Repairs, write_pose
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth, write_truth
 from flowpose.storage.provenance import Provenance
 from flowpose.video.decoding import Video, open_video
+from flowpose.video.encoding import Recording
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 WIDTH, HEIGHT, N, FPS = 160, 160, 15, 25
@@ -78,7 +74,6 @@ def files(tmp_path_factory, body_px):
         write_flows(
             folder / f"flow_{k}.h5",
             flow,
-            shape,
             provenance,
             lossless=False,
             precision="exact",
@@ -87,15 +82,15 @@ def files(tmp_path_factory, body_px):
     return folder
 
 
-def draw(files, path, **changed):
+def draw(files, path, video=None):
     arguments = {
-        "video": files / "walk.avi",
+        "video": Recording(video or files / "walk.avi"),
         "scene": read_scene([files / "pose_0.h5", files / "pose_1.h5"], files / "truth.h5"),
         "flows": [files / "flow_0.h5", files / "flow_1.h5"],
         "title": "walk",
         "cycles": 1,
     }
-    comparison.write_comparison(path, **arguments | changed)
+    comparison.write_comparison(path, **arguments)
 
 
 @pytest.fixture(scope="module")
@@ -194,8 +189,8 @@ def test_pictures_and_fields_are_forgotten_when_they_are_drawn(files, tmp_path, 
         most[kind] = max(most[kind], len(alive[kind]))
         return array
 
-    def pictures(video, used, decoded=Video.pictures):
-        return ((n, watched("pictures", picture)) for n, picture in decoded(video, used))
+    def pictures(video, used, size, decoded=Video.pictures):
+        return ((n, watched("pictures", picture)) for n, picture in decoded(video, used, size))
 
     def field(flows, t, read=FlowReader.__getitem__):
         return watched("fields", read(flows, t))
@@ -329,14 +324,12 @@ def scene_files(tmp_path, walk, provenance):
     return write
 
 
-def test_joints_are_in_px_of_the_video_and_relative_to_the_hips(scene_files):
+def test_joints_are_in_px_of_the_frames_and_relative_to_the_hips(scene_files):
     poses, truth, pose = scene_files()
     scene = read_scene(poses, truth)
     assert set(scene.joints_2d) == set(scene.joints_3d) == {"before", "after", "truth"}
-    np.testing.assert_allclose(
-        scene.joints_2d["before"], (pose.joints_2d + 0.5) * 2 - 0.5 + [100, 50], rtol=1e-6
-    )
-    np.testing.assert_allclose(scene.joints_2d["truth"] - scene.joints_2d["before"], 18, atol=1e-3)
+    np.testing.assert_allclose(scene.joints_2d["before"], pose.joints_2d, rtol=1e-6)
+    np.testing.assert_allclose(scene.joints_2d["truth"] - scene.joints_2d["before"], 9, atol=1e-3)
     for who in ("before", "after", "truth"):
         np.testing.assert_allclose(scene.joints_3d[who][:, 2:4].mean(1), 0, atol=1e-9)
         np.testing.assert_allclose(scene.joints_3d[who], scene.joints_3d["before"], atol=1e-6)
@@ -347,12 +340,6 @@ def test_what_is_not_known_is_not_there(scene_files):
     poses, truth, _ = scene_files(known=False)
     assert set(read_scene(poses, truth).joints_2d) == {"before", "after"}
     assert set(read_scene(poses[:1], truth).joints_3d) == {"before"}
-
-
-def test_a_pose_without_times_is_refused(scene_files):
-    poses, truth, _ = scene_files(header=replace(HEADER, time=np.zeros(T)))
-    with pytest.raises(InputError, match=r"pose_0\.h5: the video has no times"):
-        read_scene(poses, truth)
 
 
 def test_poses_are_interpolated_and_what_is_not_known_does_not_spread(rng):

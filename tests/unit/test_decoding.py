@@ -6,13 +6,14 @@ from pathlib import Path
 
 import av
 import cv2
+import h5py
 import numpy as np
 import pytest
-from video_files import B_FRAMES, add_sound, copy_stream, decode, turn, write_video
+from video_files import B_FRAMES, add_sound, copy_stream, decode, extract_with, turn, write_video
 
 from flowpose.errors import FlowposeError, InputError
-from flowpose.video.decoding import frame_times, jpeg_round_trip, open_video
-from flowpose.video.frame_extraction import extract_frames
+from flowpose.video.decoding import open_video, probe
+from flowpose.video.frame_extraction import jpeg_round_trip
 from flowpose.video.frames_file import open_frames, read_header
 
 N, FPS = 30, 50
@@ -85,12 +86,12 @@ def test_the_file_of_frames_has_their_times(tmp_path, provenance):
     path = tmp_path / "jitter.webm"
     write_video(path, moving(), "libvpx-vp9", times_ms=JITTER_MS)
     used = {"first": 2, "step": 7, "count": None, "crop": None, "width": None, "jpeg": False}
-    extract_frames(tmp_path / "frames.h5", path, provenance, **used)
+    extract_with(tmp_path / "frames.h5", path, provenance, **used)
     header = read_header(tmp_path / "frames.h5")
     assert header.index.tolist() == [2, 9, 16, 23]
     np.testing.assert_allclose(header.time, np.array(JITTER_MS)[header.index] / 1000, atol=1e-9)
-    with open_frames(tmp_path / "frames.h5") as frames:
-        fps = frames._frames.file.attrs["fps"]
+    with h5py.File(tmp_path / "frames.h5") as h5:
+        fps = h5.attrs["fps"]
     assert fps == pytest.approx(3 / (header.time[-1] - header.time[0]))
 
 
@@ -131,7 +132,7 @@ def test_a_turned_video_is_cropped_and_scaled_upright(tmp_path, provenance):
     turn(path, 90)
     used = {"first": 0, "step": 10, "count": None, "jpeg": True}
     crop = {"crop": (10, 20, 40, 60), "width": 20}
-    extract_frames(tmp_path / "frames.h5", path, provenance, **used, **crop)
+    extract_with(tmp_path / "frames.h5", path, provenance, **used, **crop)
     header = read_header(tmp_path / "frames.h5")
     assert header.video.size == (64, 96) and header.view.size == (20, 30)
     part = of_opencv(path)[::10, 20:80, 10:50]
@@ -266,7 +267,7 @@ def test_a_video_of_one_or_two_frames_is_decoded_and_refused(tmp_path, provenanc
     used = {"first": 0, "step": None, "count": None, "width": None, "jpeg": False, "rate": 10}
     message = rf"{name}: {n} frames, of which 1 are used \(one in \d+, from 0\) \(at least 3"
     with pytest.raises(InputError, match=message):
-        extract_frames(tmp_path / "frames.h5", path, provenance, **used, crop=None)
+        extract_with(tmp_path / "frames.h5", path, provenance, **used, crop=None)
 
 
 @pytest.mark.parametrize("name", ["h264.mp4", "mpeg4.avi", "vp8.webm", "vp9.webm", "jitter9.webm"])
@@ -324,6 +325,12 @@ def test_a_stream_without_times_is_refused(tmp_path):
     path = write_video(tmp_path / "raw.h264", moving(), "libx264")
     with pytest.raises(InputError, match=r"raw.h264: a stream without times .*frame rate"):
         decode(path, WHOLE)
+
+
+def test_frames_that_all_have_the_same_time_are_refused(tmp_path):
+    path = write_video(tmp_path / "still.mkv", moving(n=4), "ffv1", times_ms=[0] * 4)
+    with pytest.raises(InputError, match=r"still.mkv: a stream without times .*frame rate"):
+        probe(path)
 
 
 def test_a_video_that_changes_its_size_is_refused(tmp_path):
@@ -398,4 +405,4 @@ def test_times_in_the_packets_are_those_of_the_decoded_frames(tmp_path, rng, mon
     with open_video(path, fps=fps) as video:
         assert len(list(video.pictures(range(12)))) == 12
     monkeypatch.delattr(type(video), "pictures")
-    np.testing.assert_array_equal(frame_times(path, fps=fps), video.times)
+    np.testing.assert_array_equal(probe(path, fps=fps).time, video.times)

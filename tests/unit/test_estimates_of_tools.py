@@ -11,10 +11,11 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.pose.estimates import in_pixels, in_video
+from flowpose.pose.estimates import in_video
 from flowpose.pose.skeletons import COCO_17, skeleton_of
 from flowpose.readers.keypoints import read_coco, read_mmpose, read_movement, read_ultralytics
 from flowpose.readers.poses import read_phalp_detections, read_phalp_joints, read_trc
+from flowpose.video.frames_file import VideoInfo
 
 ESTIMATES = Path(__file__).parents[1] / "estimates"
 SIZE = 640, 480
@@ -29,7 +30,7 @@ def joints(frame, person):
 
 def read(reader, name, n_frames=4):
     """The detections of a file or folder, without rows in which nobody was found."""
-    found = in_pixels(in_video(reader(ESTIMATES / name), n_frames), SIZE)
+    found = in_video(reader(ESTIMATES / name), VideoInfo(SIZE, 30, n_frames))
     seen = found.found.any(1)
     return found.frames[seen].tolist(), found.points[seen], found.confidence[seen], found.skeleton
 
@@ -89,18 +90,18 @@ def test_labels_of_a_video_count_from_1_and_those_of_images_have_their_names(tmp
     for number in (3, 5):
         (tmp_path / f"walk_{number}.txt").write_text(text)
     found = read_ultralytics(tmp_path)
-    assert in_video(found, 100).frames.tolist() == [2, 4]
+    assert in_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [2, 4]
     pictures = tuple(f"walk_{number}" for number in range(10))
-    assert in_video(found, 10, pictures).frames.tolist() == [3, 5]
+    assert in_video(found, VideoInfo(SIZE, 30, 10, pictures=pictures)).frames.tolist() == [3, 5]
     with pytest.raises(InputError, match="files of 5 frames, but the video has 2 frames"):
-        in_video(found, 2)
+        in_video(found, VideoInfo(SIZE, 30, 2))
 
 
 def test_results_of_coco_may_end_when_the_person_leaves(tmp_path):
     results = [{"image_id": frame, "keypoints": [9, 9, 1] * 17} for frame in range(3)]
     (tmp_path / "results.json").write_text(json.dumps(results))
     found = read_coco(tmp_path / "results.json")
-    assert in_video(found, 100).frames.tolist() == [0, 1, 2]
+    assert in_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [0, 1, 2]
 
 
 def test_annotations_of_coco_say_the_size_of_their_images(tmp_path):

@@ -12,6 +12,7 @@ from flowpose.errors import InputError
 from flowpose.estimators.everybody import find_people
 from flowpose.method.estimate_pose import estimate_pose
 from flowpose.pose.skeletons import MEDIAPIPE_33
+from flowpose.video.frame_extraction import FrameSettings
 from planning import code_digest
 
 NETWORKS = FakeMediaPipe()
@@ -38,7 +39,7 @@ def video(tmp_path):
 def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     caplog.set_level("INFO")
     later = [None] * 9 + [(250, 120)] * 21
-    people = find_people(video(WALK, later, fps=10), NETWORKS, crop=None, frames=ALL)
+    people = find_people(video(WALK, later, fps=10), NETWORKS, frames=FrameSettings())
     assert people.frames[people.numbers == 1].tolist() == list(range(30))
     assert people.frames[people.numbers == 2].tolist() == list(range(9, 30))
     hips = [MEDIAPIPE_33.index[joint] for joint in ("l_hip", "r_hip")]
@@ -54,7 +55,7 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
 
 def test_what_is_seen_for_a_moment_is_nobody(video):
     moment = [(250, 120) if n in (5, 6, 7) else None for n in range(30)]
-    people = find_people(video(WALK, moment, fps=10), NETWORKS, crop=None, frames=ALL)
+    people = find_people(video(WALK, moment, fps=10), NETWORKS, frames=FrameSettings())
     assert set(people.numbers) == {1}
 
 
@@ -66,14 +67,14 @@ def test_a_false_detection_is_nobody_as_its_bones_change_their_lengths(
 ):
     """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
     other = [(250, 120, (255, brightness)[n % 2]) for n in range(30)]
-    people = find_people(video(WALK, other, fps=fps), NETWORKS, crop=None, frames=ALL)
+    people = find_people(video(WALK, other, fps=fps), NETWORKS, frames=FrameSettings())
     assert set(people.numbers) == numbers
 
 
 def test_frames_that_are_left_out_do_not_make_a_slow_person_a_false_detection(video):
     """The bones change by 2 % from frame to frame, so by 12 % between every other frame used."""
     person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
-    people = find_people(video(person, fps=30), NETWORKS, crop=None, frames=ALL | {"rate": 10})
+    people = find_people(video(person, fps=30), NETWORKS, frames=FrameSettings(rate=10))
     assert people.frames.tolist() == list(range(0, 30, 3))
 
 
@@ -85,14 +86,16 @@ def test_estimate_pose_checks_its_arguments_first(wrong):
 
 def test_only_the_crop_is_searched(video):
     other = [(250, 120)] * 30
-    people = find_people(video(WALK, other), NETWORKS, crop=(200, 0, 120, 240), frames=ALL)
+    people = find_people(
+        video(WALK, other), NETWORKS, crop=(200, 0, 120, 240), frames=FrameSettings()
+    )
     assert set(people.numbers) == {1}
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), other, atol=1)
 
 
 def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
     path = video(WALK, codec="libx264", options={"qp": "1"}, aspect=Fraction(2))
-    people = find_people(path, NETWORKS, crop=None, frames=ALL)
+    people = find_people(path, NETWORKS, frames=FrameSettings())
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), WALK, atol=1)
 
 
@@ -100,7 +103,7 @@ def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
 def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
     caplog.set_level("INFO")
     frames = {**ALL, "step": None, "rate": rate, "start": 0.05, "end": 0.44}
-    people = find_people(video(WALK, fps=60), NETWORKS, crop=None, frames=frames)
+    people = find_people(video(WALK, fps=60), NETWORKS, frames=FrameSettings(**frames))
     assert people.frames.tolist() == list(searched)
     np.testing.assert_allclose(
         people.joints_2d[:, 23:25].mean(1), np.take(WALK, searched, 0), atol=1
@@ -119,7 +122,7 @@ def test_frames_in_between_are_searched_while_somebody_is_fast(
     networks = FakeMediaPipe()
     networks.body_in_two_looks = Mock(wraps=networks.body_in_two_looks)
     path = video([(100 + px_per_frame * n, 110) for n in range(30)], fps=30)
-    people = find_people(path, networks, crop=None, frames=ALL | {"rate": rate})
+    people = find_people(path, networks, frames=FrameSettings(rate=rate))
     assert people.frames.tolist() == list(range(0, 30, 30 // rate))
     assert networks.body_in_two_looks.call_count == n_searched
 
@@ -127,12 +130,12 @@ def test_frames_in_between_are_searched_while_somebody_is_fast(
 def test_a_part_beyond_the_end_is_refused(video):
     message = r"walk.mkv: 30 frames, of which 0 are used .*: check frames.first, step, .* start"
     with pytest.raises(InputError, match=message):
-        find_people(video(WALK, fps=10), NETWORKS, crop=None, frames={**ALL, "start": 5})
+        find_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(start=5))
 
 
 def test_a_crop_beyond_the_picture_is_refused(video):
     with pytest.raises(InputError, match=r"walk.mkv: the crop reaches to \(330, 240\)"):
-        find_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=ALL)
+        find_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=FrameSettings())
 
 
 def test_a_video_without_anybody_is_refused(video):
@@ -140,14 +143,14 @@ def test_a_video_without_anybody_is_refused(video):
         r"walk.mkv: MediaPipe finds nobody in 3 frames, .* \(is a person visible from head to hips"
     )
     with pytest.raises(InputError, match=message):
-        find_people(video([None] * 3), NETWORKS, crop=None, frames=ALL)
+        find_people(video([None] * 3), NETWORKS, frames=FrameSettings())
 
 
 def test_a_damaged_video_is_refused(video):
     path = video(WALK * 3)
     path.write_bytes(path.read_bytes()[:-2000])
     with pytest.raises(InputError, match=r"walk.mkv: .*truncated or damaged"):
-        find_people(path, NETWORKS, crop=None, frames=ALL)
+        find_people(path, NETWORKS, frames=FrameSettings())
 
 
 def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():

@@ -32,7 +32,7 @@ def exported(tmp_path, walk, provenance):
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     write_openpose(tmp_path / "openpose", exported)
-    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video.n_frames)
+    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video)
     assert found.skeleton == BODY_25 and found.numbering == "video"
     # Nobody where the pose was interpolated.
     assert found.frames.tolist() == [1, 6, 16, 21, 26]
@@ -99,7 +99,7 @@ def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
     assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
 
     write_openpose(tmp_path / "openpose", exported)
-    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video.n_frames)
+    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video)
     assert found.frames.tolist() == [1, 16, 21, 26]
     wrist = BODY_25.index["r_wrist"]
     assert found.confidence[0, wrist] == 1 and not np.delete(found.confidence[0], wrist).any()
@@ -123,8 +123,7 @@ def flows(tmp_path, provenance, rng):
     """A flow file of two fields in 64ths of px, and the fields."""
     fields = np.rint(rng.uniform(-30, 30, (2, HEIGHT, WIDTH, 2)) * 64).astype(np.float32) / 64
     path = tmp_path / "flow_2.h5"
-    shape = (2, HEIGHT, WIDTH)
-    write_flows(path, fields, shape, provenance)
+    write_flows(path, fields, provenance)
     with open_flows(path) as reader:
         yield reader, fields
 
@@ -144,7 +143,7 @@ def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, writer):
     folder = tmp_path / "flow"
     folder.mkdir()
     (folder / "of_another_run.flo").touch()
-    write_flow_folder(folder, reader, HEADER, *FORMATS[writer])
+    write_flow_folder(folder, reader, HEADER, writer)
     names = [f"000003_000009{FORMATS[writer][0]}", f"000009_000015{FORMATS[writer][0]}"]
     assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == names
     for name, field in zip(names, fields, strict=True):
@@ -183,7 +182,7 @@ def test_kitti_marks_what_it_cannot_hold_as_unknown(tmp_path):
     )
 
 
-def test_a_folder_that_could_not_be_filled_leaves_the_old_one(tmp_path, flows):
+def test_a_folder_that_could_not_be_filled_leaves_the_old_one(tmp_path, flows, monkeypatch):
     reader, _ = flows
     (tmp_path / "flow").mkdir()
     (tmp_path / "flow" / "old.flo").touch()
@@ -191,6 +190,7 @@ def test_a_folder_that_could_not_be_filled_leaves_the_old_one(tmp_path, flows):
     def encode(_):
         raise OSError("no")
 
+    monkeypatch.setitem(FORMATS, "flo", (".flo", encode))
     with pytest.raises(OSError, match="no"):
-        write_flow_folder(tmp_path / "flow", reader, HEADER, ".flo", encode)
+        write_flow_folder(tmp_path / "flow", reader, HEADER, "flo")
     assert [path.name for path in tmp_path.glob("*flow*/*")] == ["old.flo"]

@@ -18,6 +18,7 @@ from flowpose.motion.measures import measure
 from flowpose.pictures.overlay import write_overlay
 from flowpose.pose.camera import Camera
 from flowpose.pose.skeletons import MIRRORED, WITH_FEET
+from flowpose.video.encoding import Recording
 
 AT = WITH_FEET.index
 
@@ -82,7 +83,7 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     joints, confidence = puppet(np.tile([40, -30], (9, 1)), 0), np.ones(18)
     confidence[AT["l_ankle"]] = 0.1
     pose = filmed(joints, np.arange(9) / fps, confidence)
-    write_overlay(tmp_path / "overlay.mp4", black_video(tmp_path, pose), pose, title="")
+    write_overlay(tmp_path / "overlay.mp4", Recording(black_video(tmp_path, pose)), pose, title="")
     header, pictures = decode(tmp_path / "overlay.mp4", range(99))
     assert (len(pictures), header.video.size, header.video.fps) == (n_frames, SIZE, 30)
 

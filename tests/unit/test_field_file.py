@@ -15,7 +15,7 @@ DEFAULTS = {"lossless": False, "precision": "exact", "device": "cpu"}
 
 def round_trip(path, provenance, flows, **options):
     """The flows as read, and the unit of each field."""
-    write_flows(path, flows, flows.shape[:3], provenance, **DEFAULTS | options)
+    write_flows(path, flows, provenance, **DEFAULTS | options)
     with open_flows(path) as reader, stage_files.opened(path) as h5:
         return np.stack([reader[t] for t in range(len(reader))]), stage_files.read(h5, "flow_unit")
 
@@ -58,7 +58,7 @@ def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
     path = tmp_path / "flow.h5"
     # In the order of memory that RAFT's have.
     fields = np.moveaxis(np.ascontiguousarray(np.moveaxis(flows, 3, 1)), 1, 3)
-    write_flows(path, fields, SHAPE, provenance, **DEFAULTS | {"lossless": lossless})
+    write_flows(path, fields, provenance, **DEFAULTS | {"lossless": lossless})
     with h5py.File(path) as h5:
         found = h5["flow"][...] * h5["flow_unit"][...][:, None, None, None]
     assert np.abs(found - flows).max() <= (0 if lossless else 1 / 256)
@@ -71,7 +71,7 @@ def test_the_file_has_its_precision_device_and_loss(tmp_path, provenance, flows)
     with stage_files.opened(tmp_path / "flow.h5") as h5, open_flows(tmp_path / "flow.h5") as reader:
         assert reader.precision == "fast"
         assert stage_files.text(h5, "device") == "NVIDIA H200"
-        np.testing.assert_array_equal(stage_files.read(h5, "loss", (2, 3)), loss)
+        np.testing.assert_array_equal(stage_files.read(h5, "loss"), loss)
 
 
 @pytest.mark.parametrize(("bad", "lossless"), [(np.nan, False), (np.inf, True)])
@@ -79,13 +79,13 @@ def test_flow_that_is_not_finite_is_refused(tmp_path, provenance, flows, bad, lo
     flows[1, 2, 3, 0] = bad
     options = DEFAULTS | {"lossless": lossless}
     with pytest.raises(InputError, match=r"flow.h5: the flow of pair 1 is not finite .*fuse"):
-        write_flows(tmp_path / "flow.h5", flows, SHAPE, provenance, **options)
+        write_flows(tmp_path / "flow.h5", flows, provenance, **options)
     assert list(tmp_path.iterdir()) == []
 
 
 def test_a_damaged_field_is_noticed_when_it_is_read(tmp_path, provenance, flows):
     path = tmp_path / "flow.h5"
-    write_flows(path, flows, SHAPE, provenance, **DEFAULTS)
+    write_flows(path, flows, provenance, **DEFAULTS)
     with h5py.File(path) as h5:
         chunk = h5["flow"].id.get_chunk_info(2)
     content = bytearray(path.read_bytes())

@@ -5,7 +5,7 @@ import pytest
 import torch
 from torchvision.utils import flow_to_image
 
-from flowpose.pictures.palette import flow_colours, rim_of, wheel_colours
+from flowpose.pictures.palette import rim_of, wheel_colours
 
 
 def test_colours_are_those_of_torchvision(rng):
@@ -16,22 +16,19 @@ def test_colours_are_those_of_torchvision(rng):
     expected = flow_to_image(torch.tensor(np.moveaxis(flow, -1, 0), dtype=torch.float32))
     expected = np.moveaxis(expected.numpy(), 0, -1).astype(int)
     np.testing.assert_allclose(wheel_colours(flow), expected, atol=2)
-    # They are mixed at the rim itself, where dark ones begin, and where the wheel ends.
-    within = np.hypot(*np.moveaxis(flow, -1, 0)) < 0.98
-    np.testing.assert_allclose(flow_colours(7.5 * flow, 7.5)[within], expected[within], atol=20)
 
 
 def test_red_is_to_the_right_and_what_is_too_fast_is_dark():
     flow = np.zeros((1, 4, 2), np.float32)
     flow[0, 1:, 0] = 1, 1.96, 5000
     np.testing.assert_allclose(
-        flow_colours(flow, 2)[0],
+        wheel_colours(flow / 2)[0],
         [(255, 255, 255), (255, 128, 128), (255, 5, 5), (191, 0, 0)],
         atol=12,
     )
     # The direction stays, wherever that is.
     np.testing.assert_allclose(
-        flow_colours(np.float32([[[-300, 40]]]), 2)[0, 0] / 0.75,
+        wheel_colours(np.float32([[[-300, 40]]]))[0, 0] / 0.75,
         wheel_colours(np.array([-300, 40]) / np.hypot(300, 40)),
         atol=8,
     )

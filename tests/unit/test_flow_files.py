@@ -218,7 +218,7 @@ def test_the_file_gives_back_what_was_written(tmp_path, provenance, flows, masks
         for flow in flows
     ]
     path = tmp_path / "true_flow.h5"
-    write_true_flow(path, fields, (3, HEIGHT, WIDTH), provenance, masks)
+    write_true_flow(path, fields, provenance)
     with open_true_flow(path) as read:
         assert len(read) == 3
         for t, field in enumerate(fields):

@@ -5,15 +5,16 @@ from flowpose.errors import InputError
 from flowpose.evaluation.flow_metrics import (
     FLOW_METRICS,
     end_point_errors,
-    per_height,
+    joint_scores,
     pixelwise_errors,
     write_flow_scores,
 )
 from flowpose.evaluation.metric import read_scores
 from flowpose.flow.field_file import write_flows
 from flowpose.flow.true_flow_file import TrueField, write_true_flow
+from flowpose.pose.geometry import person_height
 from flowpose.pose.pose_file import Pose
-from flowpose.pose.skeletons import METRO_14, person_height
+from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth
 from flowpose.storage import stage_files
 
@@ -57,10 +58,14 @@ def test_joints_off_the_image_or_unknown_do_not_count(joints):
     np.testing.assert_array_equal(end_point_errors(constant_flow(1, 0), joints).valid, expected)
 
 
+def per_height(flows, joints):
+    return joint_scores(flows, joints, np.zeros((T, 14, 2)), False)["epe_height_percent"]
+
+
 def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
     """In frames of half the width, joints move and flows err by half the px."""
-    scores = per_height(end_point_errors(constant_flow(4, -3.5), joints), joints)
-    half = per_height(end_point_errors(constant_flow(2, -1.75), joints / 2), joints / 2)
+    scores = per_height(constant_flow(4, -3.5), joints)
+    half = per_height(constant_flow(2, -1.75), joints / 2)
     assert scores.mean() == pytest.approx(100 * 5 / person_height(joints), rel=1e-5)
     assert half.mean() == pytest.approx(scores.mean(), rel=1e-5)
 
@@ -68,23 +73,23 @@ def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
 def test_without_a_height_there_is_no_error_per_height(joints):
     points = np.tile(joints[:, :1], (1, 3, 1))
     errors = end_point_errors(constant_flow(4, -3.5), points)
-    assert errors.valid.all() and not per_height(errors, points).valid.any()
+    assert errors.valid.all() and not per_height(constant_flow(4, -3.5), points).valid.any()
 
 
 def summed(points, motion, flow=FLOW):
     """The sum of the errors of one field."""
-    return 32 * pixelwise_errors(flow[None], points[None], 1.0 * motion[None]).values[0]
+    return 32 * pixelwise_errors(flow[None], np.stack([points, points + motion])).values[0]
 
 
 def test_pixelwise_error_divides_by_32_joints(joints):
     joints[:] = np.arange(14)[:, None] + np.arange(T)[:, None, None] * np.array([1, 0])
-    errors = pixelwise_errors(constant_flow(4, -4), joints[:-1], np.diff(joints, axis=0))
+    errors = pixelwise_errors(constant_flow(4, -4), joints)
     np.testing.assert_allclose(errors.values, np.full(T - 1, 14 * 5 / 32))
 
 
 def test_pixelwise_error_is_not_a_number_where_no_joint_counts(joints):
     joints[1] = np.nan
-    errors = pixelwise_errors(constant_flow(0, 0), joints[:-1], np.diff(joints, axis=0))
+    errors = pixelwise_errors(constant_flow(0, 0), joints)
     np.testing.assert_array_equal(errors.valid, [False, False, True, True, True])
     np.testing.assert_allclose(errors.mean(), np.hypot(1, 0.5) * 14 / 32)
 
@@ -144,7 +149,6 @@ def written(tmp_path, provenance):
     write_flows(
         flows,
         np.tile(np.float32([5, 0.5]), (T - 1, HEIGHT, WIDTH, 1)),
-        (T - 1, HEIGHT, WIDTH),
         provenance,
         lossless=False,
         precision="exact",
@@ -230,8 +234,8 @@ def true_flow(tmp_path, provenance):
         person = np.arange(WIDTH) < WIDTH // 2
         flow = np.where(person[:, None], np.float32([5, 3.5]), np.float32([5, 0.5]))
         field = TrueField(np.tile(flow, (HEIGHT, 1, 1)), np.tile(person, (HEIGHT, 1)))
-        path, shape = tmp_path / "true_flow.h5", (n, HEIGHT, WIDTH)
-        write_true_flow(path, [field] * n, shape, provenance, masks=["person"])
+        path = tmp_path / "true_flow.h5"
+        write_true_flow(path, [field] * n, provenance)
         return path
 
     return run

@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from video_files import all_frames
 
 from flowpose.flow.sampling import steady_flow
 from flowpose.pose.estimates import Detections
@@ -12,7 +13,7 @@ from flowpose.video.frames_file import FollowingView, View
 FPS = 30
 TIMES = np.arange(300) / FPS
 SIZE = (2000, 800)
-BODY = Skeleton.of("body", "head r_ankle l_wrist")
+BODY = Skeleton.of("head r_ankle l_wrist")
 # A person of 50 x 200 px.
 POINTS = np.array([[40.0, 0], [0, 200], [50, 100]])
 
@@ -33,7 +34,7 @@ def walk(x, y=300.0, size=1.0, missing=slice(0)):
 
 
 def view_of(found, used=range(300), max_side=320):
-    return person_view(found, used, TIMES, SIZE, 1.0, (), max_side=max_side)
+    return person_view(found, used, all_frames(TIMES, SIZE), max_side=max_side)
 
 
 def check_inside(view, found, used):
@@ -72,7 +73,9 @@ def test_somebody_who_comes_nearer_is_zoomed_out_slowly():
 @pytest.mark.parametrize("max_side", [320, None])
 def test_the_crop_is_fixed_where_following_gains_little(max_side):
     found = walk(300 + 100 * np.sin(TIMES) if max_side else 100 + 170 * TIMES)
-    assert view_of(found, max_side=max_side) == person_crop(found, range(300), TIMES, SIZE)
+    assert view_of(found, max_side=max_side) == person_crop(
+        found, range(300), all_frames(TIMES, SIZE)
+    )
 
 
 def test_the_crop_moves_on_while_nobody_is_found():

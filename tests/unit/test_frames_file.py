@@ -6,11 +6,10 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from video_files import write_video
+from video_files import extract_with, write_video
 
 from flowpose.errors import InputError
-from flowpose.video.decoding import jpeg_round_trip
-from flowpose.video.frame_extraction import extract_frames
+from flowpose.video.frame_extraction import jpeg_round_trip
 from flowpose.video.frames_file import FollowingView, VideoInfo, View, open_frames, read_header
 
 WIDTH, HEIGHT, N_FRAMES, FPS = 64, 48, 14, 50
@@ -47,7 +46,7 @@ def extract(video, tmp_path, provenance):
 
     def run(source=video, **changes):
         path = tmp_path / "frames.h5"
-        extract_frames(path, source, provenance, **USED | changes)
+        extract_with(path, source, provenance, **USED | changes)
         with open_frames(path) as frames:
             return np.stack(list(frames)), read_header(path)
 
@@ -177,8 +176,8 @@ def test_frames_are_used_by_their_time(extract, pictures):
 def test_a_crop_may_be_found_from_the_frames_that_are_used(extract, pictures):
     asked = []
 
-    def crop(used, times, size, aspect, pictures):
-        assert pictures == ()
+    def crop(used, whole):
+        times, size, aspect = whole.time, whole.video.size, whole.video.aspect
         asked.append((list(used), size, (times * FPS).round(9).tolist(), aspect))
         return (3, 2, 20, 30)
 

@@ -85,8 +85,9 @@ like_both = pytest.mark.parametrize("like", ["mediapipe", "metro"])
 
 def test_values_are_linear_in_time_and_held_at_the_ends():
     times = np.array([0, 0.1, 0.11, 0.2, 0.3, 0.35])
-    uneven = replace(header(count=6), time=times)
-    values = interpolated(np.array([[1.0, 0], [2, 10], [3, 0]]), [1, 3, 4], uneven)
+    points = np.full((6, 1, 2), np.nan)
+    points[[1, 3, 4], 0] = [[1, 0], [2, 10], [3, 0]]
+    values = interpolated(points, times)[:, 0]
     expected = [[1, 0], [1, 0], [1.1, 1], [2, 10], [3, 0], [3, 0]]
     np.testing.assert_allclose(values, expected, atol=1e-12)
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from flowpose.exports.ground import on_ground
+from flowpose.exports.exported_pose import on_ground
 from flowpose.pose.skeletons import HIPS, METRO_14
 
 ANKLES = [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]]

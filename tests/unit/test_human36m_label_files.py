@@ -121,9 +121,9 @@ def test_labels_under_the_videos_name_are_found(tmp_path, key):
         ("Walking", WALKING - WALKING[:, :1], "relative to it"),
         ("Walking", 1000 * WALKING, "joints span 1.51e.03 m"),
         ("Walking", WALKING + np.float32([0, 0, 20]), r"pelvis is mostly at \(.*, 20.9\)"),
-        ("Walking", np.full_like(WALKING, np.nan), r"expected known joints of .* found float32"),
+        ("Walking", np.full_like(WALKING, np.nan), r"no joint is known"),
         ("Walking", WALKING[:, :17], r"shape \(frames, 32, 3\), found float32 of shape \(9, 17, 3"),
-        ("Walking", "a word", "found a word"),
+        ("Walking", "a word", "found 'a word'"),
     ],
 )
 def test_labels_that_are_not_what_their_key_says_are_refused(tmp_path, key, joints, message):
@@ -167,7 +167,7 @@ VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]
         (VIEWS[0][0, 0, 0], "expected labels of 4 cameras, .*, found 0"),
         ([view[:, :14] for view in VIEWS], "expected 17 or 32 joints, found 14"),
         ([*VIEWS[:3], WALKING], r"camera 60457274: expected .*\(frames, 17, 2\), found .*32, 3"),
-        ([*VIEWS[:3], [[1, 2], [3]]], r"expected an array of .*found \[\[1"),
+        ([*VIEWS[:3], [[1, 2], [3]]], r"expected numbers of .*found \[\[1"),
         ([1, 2, 3, 4], "expected 17 or 32 joints, found 0"),
     ],
 )

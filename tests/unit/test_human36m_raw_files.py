@@ -116,14 +116,14 @@ def test_a_truncated_file_is_named(tmp_path, kind):
     path = next(folder.rglob(f"Walking{kind}"))
     for length in (path.stat().st_size // 2, 0):
         path.write_bytes(path.read_bytes()[:length])
-        with pytest.raises(InputError, match=rf"Walking{kind}: cannot be read: .*truncated"):
+        with pytest.raises(InputError, match=rf"Walking{kind}: not a readable file: .*truncated"):
             read_raw(folder, "S9")
 
 
 def test_a_truncated_archive_is_named(tmp_path):
     archive = write_tgz(tmp_path / "S9.tgz", write_subject(tmp_path / "S9", ".cdf"))
     archive.write_bytes(archive.read_bytes()[: archive.stat().st_size // 2])
-    with pytest.raises(InputError, match=r"S9.tgz: cannot be read: .*truncated"):
+    with pytest.raises(InputError, match=r"S9.tgz: not a readable file: .*truncated"):
         read_raw(archive, "S9")
 
 

@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 from PIL import Image
+from video_files import extract_with
 
 from flowpose.errors import InputError
 from flowpose.video.decoding import open_video
-from flowpose.video.frame_extraction import extract_frames
 from flowpose.video.frames_file import VideoInfo, open_frames, read_header
 
 WIDTH, HEIGHT = 40, 30
@@ -51,7 +51,7 @@ def test_they_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
     (folder / "010.png").rename(folder / "9 übung.png")
     part = {"first": 0, "step": None, "rate": 6, "count": None, "start": 1 / 12, "end": None}
     size = {"crop": (5, 4, 20, 20), "width": None, "max_side": 16}
-    extract_frames(tmp_path / "frames.h5", folder, provenance, **part, **size, fps=12, jpeg=True)
+    extract_with(tmp_path / "frames.h5", folder, provenance, **part, **size, fps=12, jpeg=True)
     header = read_header(tmp_path / "frames.h5")
     assert header.index.tolist() == [1, 3, 5]
     np.testing.assert_allclose(header.time, np.array([1, 3, 5]) / 12)

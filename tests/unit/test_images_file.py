@@ -4,14 +4,13 @@ from fractions import Fraction
 
 import numpy as np
 import pytest
-from video_files import turn, write_video
+from video_files import extract_with, turn, write_video
 
 from flowpose.errors import InputError
 from flowpose.storage import stage_files
 from flowpose.video.decoding import open_video
-from flowpose.video.frame_extraction import extract_frames
-from flowpose.video.frames_file import FollowingView, View, open_frames, read_header
-from flowpose.video.images_file import ImageWriter, open_images
+from flowpose.video.frames_file import FollowingView, FramesHeader, View, open_frames, read_header
+from flowpose.video.images_file import Images, ImageWriter
 
 SIZE, SPOT = (402, 306), np.array([170.3, 150.6])
 USED = range(1, 8, 2)
@@ -45,7 +44,7 @@ def files(tmp_path, provenance):
             writer = ImageWriter(h5)
             for (index, picture), scale in zip(source.pictures(USED), scales, strict=True):
                 writer.add(index, picture, scale)
-            writer.finish(source.info, source.times)
+            writer.finish(FramesHeader.of_all(source.info, source.times))
         return video, images
 
     return write
@@ -56,7 +55,7 @@ def extract(tmp_path, provenance):
     def run(video, images, **changes):
         path = tmp_path / "frames.h5"
         settings = {"first": 1, "step": 2, "count": None, "crop": None, "width": 80, "jpeg": False}
-        extract_frames(path, video, provenance, images=images, **settings | changes)
+        extract_with(path, video, provenance, images=images, **settings | changes)
         with open_frames(path) as frames:
             return np.stack(list(frames)), read_header(path)
 
@@ -96,8 +95,8 @@ def test_frames_from_copies_match_those_from_the_video(files, extract, crop, asp
 
 
 def test_copies_are_never_larger_than_the_video(files):
-    with open_images(files(scales=(2, 0.5, 0.1, 1e-6))[1]) as images:
-        sizes = {index: picture.shape[1::-1] for index, picture in images.pictures(range(9))}
+    images = Images(files(scales=(2, 0.5, 0.1, 1e-6))[1])
+    sizes = {index: picture.shape[1::-1] for index, picture in images.pictures(range(9))}
     assert sizes == {1: SIZE, 3: (201, 153), 5: (40, 31), 7: (1, 1)}
 
 

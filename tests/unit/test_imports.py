@@ -28,7 +28,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.estimators.everybody", "flowpose.method.estimate_fast_flow"),
         *("flowpose.adaptation.composing", "flowpose.pictures.comparison"),
-        *("flowpose.evaluation.pose_scores", "flowpose.evaluation.flow_metrics"),
+        *("flowpose.evaluation.pose_metrics", "flowpose.evaluation.flow_metrics"),
         *("flowpose.evaluation.sequence_table", "flowpose.evaluation.mean_tables"),
         *("flowpose.pictures.excerpts", "flowpose.pictures.comparison_page"),
     ]

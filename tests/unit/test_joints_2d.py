@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 from scipy.optimize import approx_fprime
 
-from flowpose.flow.sampling import FlowPatches
 from flowpose.method import refine as method
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
@@ -15,7 +14,7 @@ from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.reference import refine as reference
 from flowpose.reference.adapt import joints_target
-from flowpose.reference.refine import PoseWeights, joints_energy
+from flowpose.reference.refine import FlowPatches, PoseWeights, joints_energy
 from flowpose.refinement.smoothing import FILTERS
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
@@ -35,7 +34,7 @@ def moving():
 
 
 def energy_of(joints, start, flow, *, seen=True):
-    return joints_energy(joints, start, np.array([seen]), FlowPatches(flow, joints[:-1]), PAPER)
+    return joints_energy(joints, start, np.array([seen]), FlowPatches(flow, joints.shape[1]), PAPER)
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ from flowpose.pose.truth_file import Labels, assemble_truth
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 F = 6
-OTHER = Skeleton("other", (*reversed(METRO_14.joints), "tail"))
-LIMBS = Skeleton("limbs", ("l_wrist", "r_ankle"))
+OTHER = Skeleton((*reversed(METRO_14.joints), "tail"))
+LIMBS = Skeleton(("l_wrist", "r_ankle"))
 
 
 def header(*index, n_frames=F):

@@ -54,18 +54,18 @@ def test_estimates_are_those_of_the_camera(read, arrays):
     ],
 )
 def test_arrays_of_another_shape_are_named(read, name, shape):
-    message = rf"mediapipe.npz: {name}: expected \(cameras, frames, 33.* found \({shape[0]}, "
+    message = rf"mediapipe.npz: {name}: expected .*\(2, 8, 33.* found .*\({shape[0]}, "
     with pytest.raises(InputError, match=message):
         read(**{name: np.zeros(shape)})
 
 
 def test_image_sizes_of_another_shape_are_named(read):
-    with pytest.raises(InputError, match=r"image_size_px: expected \(cameras, 2\), found \("):
+    with pytest.raises(InputError, match=r"image_size_px: expected .*\(2, 2\), found .*\(1, 2"):
         read(image_size_px=np.zeros((1, 2), int))
 
 
 def test_arrays_of_unequal_length_are_refused(read):
-    with pytest.raises(InputError, match=r"image_px, world_m, visibility have \[8, 8, 7\] frames"):
+    with pytest.raises(InputError, match=r"visibility: .*\(2, 8, 33\), found .*\(2, 7, 33\)"):
         read(visibility=np.zeros((2, 7, 33)))
 
 

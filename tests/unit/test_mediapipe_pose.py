@@ -103,7 +103,9 @@ def test_two_looks_count_if_they_agree(plain, mirrored, x):
 
 def test_other_files_are_refused(files, tmp_path):
     detector, _ = files
-    with pytest.raises(InputError, match=r"pose_detection.tflite: .* instead of .*mediapipe_model"):
+    with pytest.raises(
+        InputError, match=r"pose_detection.tflite: .* outputs, not .*mediapipe_model"
+    ):
         MediaPipe(detector, detector)
     (tmp_path / "text.tflite").write_text("text")
     with pytest.raises(InputError, match=r"text.tflite: not a network of TensorFlow Lite"):

@@ -6,8 +6,9 @@ import pytest
 from flowpose.evaluation.flow_metrics import FLOW_METRICS, dense_scores, joint_scores
 from flowpose.evaluation.metric import Scores
 from flowpose.evaluation.pose_metrics import POSE_METRICS, plausibility_scores, scores_2d, scores_3d
-from flowpose.evaluation.sequence_scores import METRICS
+from flowpose.evaluation.scores import METRICS
 from flowpose.flow.true_flow_file import TrueField
+from flowpose.pose.geometry import only
 
 T, HEIGHT, WIDTH = 6, 30, 40
 # The joints that a metric has; other metrics have all 14.
@@ -32,8 +33,8 @@ def glide(body):
 
 def pose_scores(metric, pose, pose_2d, true, true_2d, known):
     time = np.arange(T) / FPS
-    scores = scores_3d(pose, known, true, time) | scores_2d(pose_2d, true_2d, true_2d)
-    return (scores | plausibility_scores(pose, known, time))[metric.name]
+    scores = scores_3d(only(pose, known), true, time) | scores_2d(pose_2d, true_2d, true_2d)
+    return (scores | plausibility_scores(only(pose, known), time))[metric.name]
 
 
 def flow_scores(metric, flows, joints, fields):
@@ -115,8 +116,8 @@ def test_names_and_headings_are_unique():
 
 def test_means_leave_out_what_is_not_valid():
     values = np.array([[1.0, 3], [np.nan, 8], [np.nan, np.nan]])
-    scores = Scores(values, np.isfinite(values))
+    scores = Scores(values)
     assert scores.mean() == 4
     np.testing.assert_array_equal(scores.frame_means(), [2, 8, np.nan])
-    of_frames = Scores(values[:, 0], np.isfinite(values[:, 0]))
+    of_frames = Scores(values[:, 0])
     np.testing.assert_array_equal(of_frames.frame_means(), [1, np.nan, np.nan])

@@ -65,7 +65,7 @@ def test_the_first_of_several_people_is_used_with_a_warning(tmp_path, results, c
     other = results[1][0] | {"pred_camera": np.float32([9, 9, 9])}
     results[1] = {0: results[1][0], 1: other}
     assert read(tmp_path, results).camera.parameters.max() < 1
-    assert "frames [1] have more than one person: the first one is used" in caplog.text
+    assert "frames [1] have more than one person: the first is used" in caplog.text
 
 
 def test_a_tensor_that_wants_gradients_is_read(tmp_path, results):

@@ -6,10 +6,9 @@ import pytest
 from puppet import BONE_M, filmed, puppet, squats
 from walker import captured
 
-from flowpose.motion.measures import measure
+from flowpose.motion.measures import measure, write_motion
 from flowpose.motion.repetitions import find_repetitions
 from flowpose.motion.steps import find_walks
-from flowpose.motion.tables import write_motion
 
 
 def walks(joints, time):

@@ -86,7 +86,7 @@ def test_a_video_of_another_time_is_refused(read):
 
 def test_a_model_without_arms_is_refused(read, motion):
     del motion["bodies"]["hand_l"]
-    with pytest.raises(InputError, match=r"motion.json: not the JSON .* KeyError\('hand_l'\)"):
+    with pytest.raises(InputError, match=r"motion.json: not the JSON .* KeyError: 'hand_l'"):
         read()
 
 

@@ -7,6 +7,7 @@ from flowpose.errors import InputError
 from flowpose.pose.estimates import in_video
 from flowpose.pose.skeletons import METRO_14, sources
 from flowpose.readers.keypoints import BODY_25, HALPE_26, OPENPOSE_18, read_openpose
+from flowpose.video.frames_file import VideoInfo
 
 
 def person(n=25, shift=0.0):
@@ -28,7 +29,10 @@ def test_a_row_is_a_person_of_a_frame(tmp_path):
     write(tmp_path / "json", 2, person(shift=3), person(shift=400))
     write(tmp_path / "json", 3)
     found = read_openpose(tmp_path / "json")
-    assert (in_video(found, 4).frames.tolist(), found.numbering) == ([0, 2, 2], "video")
+    assert (in_video(found, VideoInfo((640, 480), 30, 4)).frames.tolist(), found.numbering) == (
+        [0, 2, 2],
+        "video",
+    )
     np.testing.assert_allclose(found.points[:, 7], [[70, 36], [73, 36], [470, 36]])
     np.testing.assert_allclose(found.confidence[1], person()[:, 2])
     assert found.skeleton == BODY_25 and found.image_size is None
@@ -56,7 +60,9 @@ def frames(tmp_path):
     def run(name, numbers, n_frames=6, pictures=()):
         for number in numbers:
             write(tmp_path / "json", number, person(), name=name)
-        found = in_video(read_openpose(tmp_path / "json"), n_frames, pictures)
+        found = in_video(
+            read_openpose(tmp_path / "json"), VideoInfo((640, 480), 30, n_frames, pictures=pictures)
+        )
         return sorted(found.frames.tolist())
 
     return run
@@ -114,7 +120,7 @@ def test_files_of_a_video_may_go_with_its_pictures(frames):
             PICTURES,
             range(6),
             ("0001", "0006"),
-            r"for \['0000'\], .* none for its image \['0006'\]",
+            r"for \['0000'\] has no image, .* \['0006'\] has no file",
         ),
     ],
 )
@@ -141,7 +147,7 @@ def test_a_folder_of_two_videos_is_refused_and_hidden_files_do_not_count(tmp_pat
     assert len(read_openpose(tmp_path).frames) == 1
     write(tmp_path, 1, person(), name="run_{:012}_keypoints.json")
     with pytest.raises(InputError, match="several files for one frame"):
-        in_video(read_openpose(tmp_path), 3)
+        in_video(read_openpose(tmp_path), VideoInfo((640, 480), 30, 3))
 
 
 @pytest.mark.parametrize("scale", [1, 2])

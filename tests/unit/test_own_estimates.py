@@ -55,4 +55,4 @@ def test_the_example_with_rtmlib(run, tmp_path):
     assert detections.found.all(1).tolist() == [True, True, True, False]
     np.testing.assert_array_equal(detections.points[0], [[9, j] for j in range(17)])
     assert (detections.confidence[:3] == 1).all()
-    assert detections.skeleton == Skeleton.with_middles("named", COCO_17.joints)
+    assert detections.skeleton == Skeleton.with_middles(COCO_17.joints)

@@ -115,9 +115,12 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin
     [
         (
             {"joints_2d": np.zeros((F, 3, 2))},
-            r"joints_2d: expected numbers of shape \(5, 15, 2\)",
+            r"joints_2d: expected numbers of shape \(frames, 15, 2\)",
         ),
-        ({"joints_2d": np.zeros(())}, r"joints_2d: expected numbers of shape \(0, 15, 2\), found"),
+        (
+            {"joints_2d": np.zeros(())},
+            r"joints_2d: expected numbers of shape \(frames, 15, 2\), found",
+        ),
         ({"joints_2d": np.full((F, 15, 2), "a")}, "joints_2d: expected numbers of shape .* <U1 of"),
         ({"confidence": np.full((F, 15), 50)}, "confidence: numbers from 0 to 1 are needed"),
         ({"joints": np.array(["nose"] * 15)}, "joints: a name exists twice: nose, nose"),

@@ -14,7 +14,7 @@ from flowpose.pictures.comparison_page import write_comparison_page
 from flowpose.pictures.motion_page import write_motion_page
 from flowpose.pictures.overlay import write_overlay
 from flowpose.pose.skeletons import METRO_14
-from flowpose.video.encoding import slowdown
+from flowpose.video.encoding import Recording, slowdown
 
 WRIST = METRO_14.index["l_wrist"]
 AFTER = (0x00, 0x72, 0xB2)
@@ -70,7 +70,7 @@ def opened(browser, tmp_path, provenance):
 
     def run(joints, true, **more):
         content = content_of(tmp_path, joints, true, provenance, **more)
-        write_comparison_page(path, content)
+        write_comparison_page(path, **content)
         page.goto(path.as_uri())
         page.wait_for_function("state.image !== null")
         return page, content
@@ -121,7 +121,7 @@ def test_the_slider_moves_the_skeletons_and_the_picture(opened, walk):
         np.testing.assert_allclose(found / np.ptp(found), expected / np.ptp(expected), atol=1e-6)
         assert (None in page.evaluate("posesOn(space)[0].points")) == (frame == 4)
         np.testing.assert_allclose(pixel(page, (2, 2)), [GREYS[frame]] * 3, atol=3)
-        shin = content.poses[1].joints_2d[frame][:2].mean(0)
+        shin = content["scene"].joints_2d["after"][frame][:2].mean(0)
         np.testing.assert_allclose(pixel(page, shin), AFTER, atol=3)
     assert page.inner_text("#when") == "0.40 s, frame 20"
     page.locator("#curves canvas").first.click(position={"x": 40, "y": 50})
@@ -131,7 +131,7 @@ def test_the_slider_moves_the_skeletons_and_the_picture(opened, walk):
 def test_a_picked_joint_shows_its_curves(opened, walk):
     page, content = opened(walk, walk)
     go(page, 3)
-    x, y = on_picture(page, content.poses[1].joints_2d[3, WRIST])
+    x, y = on_picture(page, content["scene"].joints_2d["after"][3, WRIST])
     page.click("#picture", position={"x": x, "y": y})
     assert page.input_value("#joint") == str(WRIST) and said(page, 4) == ["3.110", "1.555"]
     curve = "state.charts[4].lines[0].values.slice(0, -1)"
@@ -168,7 +168,7 @@ def test_a_box_hides_a_pose_and_the_button_plays(opened, walk):
     page, content = opened(walk, walk)
     for name in ("truth", "before", "after 2 cycles"):
         page.get_by_label(name).uncheck()
-    shin = content.poses[1].joints_2d[0][:2].mean(0)
+    shin = content["scene"].joints_2d["after"][0][:2].mean(0)
     np.testing.assert_allclose(pixel(page, shin), [GREYS[0]] * 3, atol=3)
     page.click("#play")
     # To the end, and from the start again.
@@ -184,7 +184,7 @@ def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
 ):
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
-    write_overlay(overlay, black_video(tmp_path, pose), pose, title="")
+    write_overlay(overlay, Recording(black_video(tmp_path, pose)), pose, title="")
     write_motion_page(path, measure(pose), overlay, title="<b>", slowdown=slowdown(float(fps)))
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []

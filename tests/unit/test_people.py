@@ -6,11 +6,12 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.estimators.overview import write_people_table
-from flowpose.pose.people_file import Landmarks, People, read_people, write_people
+from flowpose.estimators.everybody import write_people_table
+from flowpose.pose.estimates import Detections, joints_of
+from flowpose.pose.people_file import People, read_people, write_people
 from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert
 from flowpose.readers.people import person_of, read_detections, read_joints
-from flowpose.video.frame_extraction import frames_by_time
+from flowpose.video.frame_extraction import FrameSettings
 from planning.configuration import complete
 
 F, SIZE = 6, (640, 480)
@@ -23,16 +24,17 @@ def landmarks(rng):
     pixels = 150 * world[..., :2] + np.float32([250, 240])
     confidence = rng.uniform(0.1, 1, (F, 33)).astype(np.float32)
     world[[0, 3]], pixels[[0, 3]], confidence[[0, 3]] = np.nan, np.nan, 0
-    return Landmarks(pixels, world, confidence, MEDIAPIPE_33, SIZE)
+    return Detections("2D", np.arange(F), MEDIAPIPE_33, pixels, confidence), world
 
 
 def test_frames_count_in_which_joints_that_are_used_are_known(landmarks):
-    landmarks.joints_3d[:, MEDIAPIPE_33.index["nose"]] = np.nan
-    landmarks.joints_2d[:, MEDIAPIPE_33.index["nose"]] = np.nan
-    landmarks.joints_3d[1, MEDIAPIPE_33.index["l_ear"]] = 0
-    landmarks.joints_2d[2] = np.nan
-    landmarks.joints_2d[2, MEDIAPIPE_33.index["nose"]] = 7
-    joints = landmarks.joints("landmarks.h5")
+    detections, world = landmarks
+    world[:, MEDIAPIPE_33.index["nose"]] = np.nan
+    detections.points[:, MEDIAPIPE_33.index["nose"]] = np.nan
+    world[1, MEDIAPIPE_33.index["l_ear"]] = 0
+    detections.points[2] = np.nan
+    detections.points[2, MEDIAPIPE_33.index["nose"]] = 7
+    joints = joints_of(detections, world, "3D")
     assert joints.frames.tolist() == [1, 4, 5]
     unknown = [
         MEDIAPIPE_33.joints[joint] for joint in np.flatnonzero(np.isnan(joints.points[0, :, 0]))
@@ -47,7 +49,7 @@ def people(rng):
     world = rng.normal(0, 0.4, (5, 33, 3)).astype(np.float32)
     pixels = 150 * world[..., :2] + np.float32([250, 240]) + 100 * numbers[:, None, None]
     confidence = rng.uniform(0.1, 1, (5, 33)).astype(np.float32)
-    skeleton = Skeleton.with_middles("landmarks", MEDIAPIPE_33.joints)
+    skeleton = Skeleton.with_middles(MEDIAPIPE_33.joints)
     times = np.arange(F) / 3
     return People(frames, numbers, pixels, world, confidence, skeleton, times, SIZE, "Estimator 1")
 
@@ -91,7 +93,7 @@ def test_a_number_that_nobody_has_is_refused(file):
 
 def test_keypoints_of_another_tool_tell_the_person(people, file):
     """They are a little off, and the other person is nearer in one frame."""
-    second = people.of(2).landmarks().detections("k.json")
+    second = replace(read_detections(file, 2), source="k.json")
     points = second.points + 10
     assert person_of(file, replace(second, points=points)) == 2
     # Trackers of several animals have rows for each of them in every frame.
@@ -118,7 +120,7 @@ def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     assert (second["video"], second["crop"]) == ("my.mp4", [1, 2, 30, 40])
     assert "fps" not in second
     part = {key: second["frames"][key] for key in ("first", "start", "end")}
-    assert frames_by_time(people.times, step=1, rate=None, **part) == range(2, 4)
+    assert FrameSettings(**part).used(people.times) == range(2, 4)
 
 
 @pytest.mark.parametrize(
@@ -130,7 +132,7 @@ def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     ],
 )
 def test_neck_and_head_are_between_shoulders_and_ears_where_not_named(joints, neck, head):
-    skeleton = Skeleton.with_middles("own", tuple(joints.split()))
+    skeleton = Skeleton.with_middles(tuple(joints.split()))
     points = convert(np.arange(len(skeleton))[:, None] * np.ones(2), skeleton, METRO_14)
     for name, expected in (("neck", neck), ("head", head)):
         wanted = np.nan if expected is None else expected

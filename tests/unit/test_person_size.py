@@ -5,7 +5,7 @@ import warnings
 import numpy as np
 import pytest
 
-from flowpose.pose.skeletons import person_height
+from flowpose.pose.geometry import person_height
 
 
 def test_height_is_that_of_the_median_frame_and_of_known_joints():

@@ -1,35 +1,26 @@
 """The numbers that figures show, and the excerpts from which pictures are drawn."""
 
-import cv2
 import numpy as np
 import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
+from video_files import all_frames
 
-from flowpose.errors import InputError
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores, add_scores
-from flowpose.evaluation.sequence_scores import PICTURED, read_sequence_scores
-from flowpose.flow.true_flow_file import TrueField
+from flowpose.evaluation.scores import PICTURED, read_sequence_scores
 from flowpose.pictures.excerpts import (
     Moment,
-    encoded,
-    fitting_side,
     pair_to_show,
     read_moment,
-    read_small_frames,
     write_moment,
     write_small_frames,
 )
-from flowpose.pictures.figures import (
-    draw_angle,
-    draw_error_maps,
-    draw_scores,
-    group_means,
-    save,
-)
+from flowpose.pictures.figures import draw_angle, draw_change, draw_scores, group_means, save
 from flowpose.pictures.palette import COLOURS
 from flowpose.storage import stage_files
+from flowpose.video.frames_file import add_header
+from flowpose.video.images_file import Images
 
 
 @pytest.fixture
@@ -97,8 +88,8 @@ def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
     def scored(*values, names=("epe_px", "pose_flow_px")):
         path = tmp_path / f"{values}.h5"
         values = np.array(values, float)[:, None]
-        known = Scores(values, np.isfinite(values))
-        unknown = Scores(np.full_like(values, np.nan), np.zeros_like(values, bool))
+        known = Scores(values)
+        unknown = Scores(np.full_like(values, np.nan))
         with stage_files.create(path, provenance) as h5:
             for metric in FLOW_METRICS:
                 scores = known if metric.name in names else unknown
@@ -112,31 +103,10 @@ def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
     assert pair_to_show(*agreement) == 2
 
 
-def test_a_moment_is_read_as_it_was_written(tmp_path, provenance):
-    rng = np.random.default_rng(0)
-    points = {who: rng.normal(size=(14, 2)) for who in ("truth", "before", "after")}
-    points["truth"][3] = np.nan
-    moment = Moment(
-        7,
-        rng.integers(0, 255, (6, 8, 3), dtype=np.uint8),
-        poses=points,
-        motions=points,
-        flows=tuple(rng.normal(size=(2, 6, 8, 2)).astype(np.float32)),
-        true_flow=TrueField(
-            rng.normal(size=(6, 8, 2)).astype(np.float32), rng.random((6, 8)) < 0.5
-        ),
-    )
+def test_a_moment_is_read_as_it_was_written(tmp_path, provenance, rng):
+    moment = Moment(7, rng.integers(0, 255, (6, 8, 3), np.uint8), *rng.normal(size=(3, 6, 8, 2)))
     write_moment(tmp_path / "moment.h5", moment, provenance)
-    read = read_moment(tmp_path / "moment.h5")
-    assert read.pair == 7
-    np.testing.assert_array_equal(read.picture, moment.picture)
-    np.testing.assert_array_equal(read.flows, moment.flows)
-    np.testing.assert_array_equal(read.true_flow.flow, moment.true_flow.flow)
-    np.testing.assert_array_equal(read.true_flow.person, moment.true_flow.person)
-    for kind in ("poses", "motions"):
-        assert set(getattr(read, kind)) == set(points)
-        for who in points:
-            np.testing.assert_array_equal(getattr(read, kind)[who], points[who])
+    np.testing.assert_equal(vars(read_moment(tmp_path / "moment.h5")), vars(moment))
 
 
 def test_an_angle_has_its_curves_and_mean_errors():
@@ -165,28 +135,23 @@ def test_a_long_curve_has_means_over_frames_that_are_known():
     np.testing.assert_array_equal(group_means(values, 1), values)
 
 
-def moment_with(true_flow):
-    flows = np.zeros((2, 4, 5, 2), np.float32)
-    flows[0, ..., 0], flows[1, ..., 1] = 3, 4
-    points = {"truth": np.zeros((14, 2))}
-    return Moment(0, np.zeros((4, 5, 3), np.uint8), points, points, tuple(flows), true_flow)
+def test_error_maps_are_of_the_true_flow_or_else_of_the_change():
+    before, after, true = np.zeros((3, 4, 5, 2), np.float32)
+    before[..., 0], after[..., 1], true[0, 0] = 3, 4, np.nan
+    for flow, expected in ((true, [np.nan] + [1] * 19), (None, [5] * 20)):
+        axes = Figure().subplots()
+        draw_change(
+            axes, Moment(0, np.zeros((4, 5, 3), np.uint8), before, after, flow), np.s_[:, :]
+        )
+        np.testing.assert_array_equal(axes.images[0].get_array().filled(np.nan).ravel(), expected)
 
 
-def test_error_maps_are_of_the_true_flow_or_else_of_the_change(monkeypatch):
-    def maps_of(moment):
-        saved = []
-        monkeypatch.setattr("flowpose.pictures.figures.save", saved.append)
-        draw_error_maps(moment, title="walk")
-        return [axes.images[0].get_array().filled(np.nan) for axes in saved[0].axes[1:]]
-
-    true = np.zeros((4, 5, 2), np.float32)
-    true[0, 0] = np.nan
-    person = np.zeros((4, 5), bool)
-    person[2] = True
-    for found, value in zip(maps_of(moment_with(TrueField(true, person))), (3, 4, 1), strict=True):
-        assert np.isnan(found[0, 0]) and (found.ravel()[1:] == value).all()
-    (change,) = maps_of(moment_with(None))
-    assert (change == 5).all()
+def shrunk(frames, folder, provenance):
+    with stage_files.create(folder / "frames.h5", provenance) as h5:
+        stage_files.add(h5, "frames", frames, axes="frame row column rgb")
+        add_header(h5, all_frames(np.arange(len(frames)) / 10, frames.shape[2:0:-1]))
+    write_small_frames(folder / "small.h5", folder / "frames.h5", provenance)
+    return Images(folder / "small.h5")
 
 
 def test_the_same_picture_is_the_same_file(tmp_path):
@@ -198,36 +163,18 @@ def test_the_same_picture_is_the_same_file(tmp_path):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
 
 
-def decoded(jpeg):
-    return cv2.cvtColor(
-        cv2.imdecode(np.frombuffer(jpeg, np.uint8), cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGB
-    )
-
-
 def test_all_frames_are_there_and_look_as_they_were(tmp_path, provenance):
     colours = np.array([[200, 30, 30], [30, 200, 30], [30, 30, 200]], np.uint8)
-    frames = np.tile(colours[:, None, None], (1, 480, 800, 1))
-    with stage_files.create(tmp_path / "frames.h5", provenance) as h5:
-        stage_files.add(h5, "frames", frames, axes="frame row column rgb")
-    write_small_frames(tmp_path / "small.h5", tmp_path / "frames.h5", provenance)
-    small = read_small_frames(tmp_path / "small.h5")
-    for jpeg, colour in zip(small, colours, strict=True):
-        picture = decoded(jpeg)
+    small = shrunk(np.tile(colours[:, None, None], (1, 480, 800, 1)), tmp_path, provenance)
+    for (_, picture), colour in zip(small.pictures(range(3)), colours, strict=True):
         assert picture.shape == (384, 640, 3)
         assert np.abs(picture.astype(int) - colour).max() < 6
 
 
-def test_the_more_frames_the_smaller_they_are(rng):
-    frame = rng.integers(0, 255, (360, 640, 3), dtype=np.uint8)
-    sizes = {side: len(encoded(frame, side)) for side in (640, 400, 240, 160)}
-    for side, size in sizes.items():
-        assert fitting_side([frame] * 9, 9 * size) == side
-    assert fitting_side([frame] * 9, 9 * sizes[400] - 9) == 320
-    assert fitting_side([frame] * 9, 1) == 160
-
-
-def test_damage_is_named(tmp_path, provenance):
-    with stage_files.create(tmp_path / "small.h5", provenance):
-        pass
-    with pytest.raises(InputError, match=r"small\.h5: jpegs: no such dataset"):
-        read_small_frames(tmp_path / "small.h5")
+def test_the_more_frames_the_smaller_they_are(rng, tmp_path, provenance, monkeypatch):
+    frames = np.tile(rng.integers(0, 255, (360, 640, 3), np.uint8), (3, 1, 1, 1))
+    for side in (640, 480, 400, 320, 240, 200, 160, 160):
+        small = shrunk(frames, tmp_path, provenance)
+        assert next(small.pictures([0]))[1].shape[1] == side
+        n_bytes = sum(len(jpeg) for _, jpeg in small.jpegs(range(3)))
+        monkeypatch.setattr("flowpose.pictures.excerpts._MAX_BYTES", n_bytes - 1)

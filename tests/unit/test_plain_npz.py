@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.npz import camera_index, field, read_npz
+from flowpose.npz import field, of_camera, read_npz
 
 
 def test_arrays_come_back(tmp_path, rng):
@@ -10,17 +10,18 @@ def test_arrays_come_back(tmp_path, rng):
     np.savez(tmp_path / "a.npz", points=points, cameras=["left", "right"])
     data = read_npz(tmp_path / "a.npz")
     np.testing.assert_array_equal(field(data, "a.npz", "points"), points)
-    assert camera_index(data, "a.npz", "right") == 1
+    np.testing.assert_array_equal(of_camera(tmp_path / "a.npz", "right")("points", 3), points[1])
 
 
 def test_a_missing_file_array_or_camera_is_named(tmp_path):
     with pytest.raises(InputError, match=r"none.npz: no such file"):
         read_npz(tmp_path / "none.npz")
     data = {"cameras": np.array(["left"]), "R": np.eye(3)}
+    np.savez(tmp_path / "a.npz", **data)
     with pytest.raises(InputError, match=r"a.npz: expected an array K, found cameras, R"):
         field(data, "a.npz", "K")
     with pytest.raises(InputError, match=r"a.npz: expected camera right, found left"):
-        camera_index(data, "a.npz", "right")
+        of_camera(tmp_path / "a.npz", "right")
 
 
 @pytest.mark.parametrize("content", [b"", b"no npz", b"PK\x03\x04 no npz"])

@@ -14,7 +14,7 @@ from flowpose.pose.estimates import Joints
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.pose.skeletons import METRO_14, MIRRORED
 from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
-from flowpose.video.frame_extraction import frames_by_time
+from flowpose.video.frame_extraction import FrameSettings
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 DEMO = Path(__file__).parents[2] / "resources" / "demo" / "mediapipe.npz"
@@ -59,7 +59,7 @@ def test_people_of_any_height_and_posture_are_accepted(moving, height):
     ],
 )
 def test_joints_in_other_units_are_refused(moving, factor, found, question):
-    message = rf"p.npz: joints_3d: .* thighs are {found} long .* adult's 0.35 m \(are the joints "
+    message = rf"p.npz: joints_3d: .* limbs are {found} long, an adult's 0.35 m \(are the joints "
     with pytest.raises(InputError, match=message + re.escape(question)):
         check_size(moving * factor, "p.npz: joints_3d")
 
@@ -110,7 +110,7 @@ def test_joints_that_are_parts_of_the_picture_are_refused(
 ):
     used = header(30, width=width)
     check_shape(moving, used.view.to_frame(picture), used, "p.npz")
-    message = f"p.npz: the joints seem to be fractions of the image, from {parts}: .* 0.35 m"
+    message = f"p.npz: the joints seem to be fractions of the image, from {parts} .scale them to m"
     with pytest.raises(InputError, match=message):
         check_shape(moving * PX_PER_M / px_per_part, used.view.to_frame(picture), used, "p.npz")
 
@@ -158,8 +158,7 @@ def test_somebody_else_is_noticed_and_the_parts_named_have_one_person(body, fps,
     parts = []
     for part in text.partition("longest parts: ")[2].split("; or "):
         keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", part)}
-        rest = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
-        parts.append(frames_by_time(used.time, **rest | keys))
+        parts.append(FrameSettings(**keys).used(used.time))
     n = len(picture)
     assert sorted(parts, key=min) == [range(first), range(first, second), range(second, n)]
     assert len(parts[0]) == max(map(len, parts))

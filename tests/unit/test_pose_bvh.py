@@ -103,7 +103,7 @@ def test_a_man_at_rest_has_no_rotations(rng):
     """Arms out, legs down, looking at the camera, whatever his size."""
     at_rest = fit_rigid_body(np.tile(rest_pose(rng), (2, 1, 1)))
     for bone in at_rest.bones:
-        assert np.abs(at_rest.local_rotation(bone).magnitude()).max() < 1e-7, bone.name
+        assert np.abs(at_rest.rotations[bone.name].magnitude()).max() < 1e-7, bone.name
 
 
 def rest_pose(rng):
@@ -153,10 +153,10 @@ def test_limbs_do_not_turn_about_themselves(rng):
     joints[arm] = shoulder + raised.apply(joints[arm] - shoulder)
     body = fit_rigid_body(joints[None])
     (bone,) = (bone for bone in BONES if bone.name == "RightArm")
-    turn = body.local_rotation(bone).as_rotvec()[0]
+    turn = (body.rotations[bone.parent].inv() * body.rotations[bone.name]).as_rotvec()[0]
     assert np.linalg.norm(turn) > 0.5 and abs(turn[0]) < 1e-9
     (fore,) = (bone for bone in BONES if bone.name == "RightForeArm")
-    assert body.local_rotation(fore).magnitude()[0] < 1e-7
+    assert (body.rotations[fore.parent].inv() * body.rotations[fore.name]).magnitude()[0] < 1e-7
 
 
 def test_programs_can_interpolate_each_angle_by_itself(rng):

@@ -116,13 +116,6 @@ def test_more_frames_than_every_reader_of_c3d_counts_are_refused(tmp_path, expor
         write_c3d(tmp_path / "pose.c3d", dataclasses.replace(exported, header=header))
 
 
-@pytest.mark.parametrize("write", [write_bvh, write_trc, write_c3d])
-def test_a_video_without_times_is_refused_where_a_rate_is_needed(tmp_path, exported, write):
-    timeless = dataclasses.replace(HEADER, time=np.zeros(6))
-    with pytest.raises(InputError, match=r"pose\.x: the video has no times .*pose\.csv"):
-        write(tmp_path / "pose.x", dataclasses.replace(exported, header=timeless))
-
-
 @pytest.mark.parametrize(
     ("write", "unknown", "named"),
     [

@@ -6,7 +6,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
 
-from flowpose.evaluation.metric import consecutive, root_relative
 from flowpose.evaluation.pose_metrics import (
     POSE_METRICS,
     aligned_joint_errors,
@@ -16,9 +15,9 @@ from flowpose.evaluation.pose_metrics import (
     scores_2d,
     scores_3d,
 )
+from flowpose.pose.geometry import only, root_relative
 from flowpose.pose.skeletons import METRO_14
 
-ALL = np.ones((1, 14), bool)
 seeds = st.integers(0, 10**6)
 
 
@@ -59,14 +58,14 @@ def test_joint_error_ignores_where_the_person_is(seed):
 @given(seeds)
 def test_aligned_error_of_a_turned_scaled_and_shifted_pose_is_zero(seed):
     pose, rng = poses(seed)
-    assert aligned_joint_errors(similar(pose, rng), pose, ALL).max() < 1e-9
+    assert aligned_joint_errors(similar(pose, rng), pose).max() < 1e-9
 
 
 @given(seeds)
 def test_aligned_error_of_a_reflected_pose_is_not_zero(seed):
     pose, rng = poses(seed)
     mirrored = similar(pose * [-1, 1, 1], rng)
-    assert aligned_joint_errors(mirrored, pose, ALL).mean() > 10
+    assert aligned_joint_errors(mirrored, pose).mean() > 10
 
 
 @given(seeds, st.booleans())
@@ -78,15 +77,15 @@ def test_aligned_error_is_that_after_the_best_rotation_and_scale(seed, mirrored)
     turned = Rotation.align_vectors(y, x)[0].apply(x)
     scale = (turned * y).sum() / (x**2).sum()
     expected = 1000 * np.linalg.norm(scale * turned - y, axis=1)
-    np.testing.assert_allclose(aligned_joint_errors(pose, true, ALL)[0], expected, rtol=1e-5)
+    np.testing.assert_allclose(aligned_joint_errors(pose, true)[0], expected, rtol=1e-5)
 
 
 @given(seeds)
 def test_aligned_error_does_not_depend_on_how_the_prediction_lies(seed):
     pose, rng = poses(seed)
     true = pose + rng.normal(0, 0.1, pose.shape)
-    errors = aligned_joint_errors(pose, true, ALL)
-    np.testing.assert_allclose(aligned_joint_errors(similar(pose, rng), true, ALL), errors)
+    errors = aligned_joint_errors(pose, true)
+    np.testing.assert_allclose(aligned_joint_errors(similar(pose, rng), true), errors)
 
 
 DEGENERATE = {
@@ -99,14 +98,14 @@ DEGENERATE = {
 @pytest.mark.parametrize("metric", [aligned_joint_errors, scaled_joint_errors])
 def test_degenerate_poses_have_finite_errors(metric):
     for predicted, true in product(DEGENERATE, repeat=2):
-        errors = metric(DEGENERATE[predicted][None], DEGENERATE[true][None], ALL)
+        errors = metric(DEGENERATE[predicted][None], DEGENERATE[true][None])
         assert np.isfinite(errors).all()
         # Any pose scaled to 0 is a point.
         assert (errors.max() < 1e-6) == (true in (predicted, "point")), (predicted, true)
 
 
 def test_aligned_error_of_a_point_is_the_distance_from_the_middle(body):
-    errors = aligned_joint_errors(np.ones((1, 14, 3)), body[None], ALL)[0]
+    errors = aligned_joint_errors(np.ones((1, 14, 3)), body[None])[0]
     np.testing.assert_allclose(errors, 1000 * np.linalg.norm(body - body.mean(0), axis=1))
 
 
@@ -114,12 +113,12 @@ def test_aligned_error_of_a_point_is_the_distance_from_the_middle(body):
 def test_scaled_error_of_a_scaled_and_shifted_pose_is_zero(seed):
     pose, rng = poses(seed)
     scaled = pose * np.exp(rng.uniform(-6, 2)) + rng.normal(size=3)
-    assert scaled_joint_errors(scaled, pose, ALL).max() < 1e-9
+    assert scaled_joint_errors(scaled, pose).max() < 1e-9
 
 
 def test_scaled_error_takes_the_least_squares_scale(body):
     true = body + np.random.default_rng(0).normal(0, 0.1, (14, 3))
-    errors = (scaled_joint_errors(body[None], true[None], ALL) ** 2).sum()
+    errors = (scaled_joint_errors(body[None], true[None]) ** 2).sum()
     x, y = root_relative(body), root_relative(true)
     scales = np.linspace(0.5, 1.5, 1001)
     best = min(((s * x - y) ** 2).sum() for s in scales) * 1e6
@@ -132,11 +131,11 @@ def test_scaled_error_takes_the_least_squares_scale(body):
 def test_joints_that_are_not_valid_do_not_turn_or_scale_the_others(metric, unknown, walk, rng):
     predicted, valid = walk + rng.normal(0, 0.02, walk.shape), np.ones((6, 14), bool)
     valid[:, [0, 6]] = False
-    clean = metric(predicted, walk, valid)
+    clean = metric(only(predicted, valid), walk)
     predicted[:, 0] = unknown
     spoilt = walk.copy()
     spoilt[:, 6] = unknown
-    errors = metric(predicted, spoilt, valid)
+    errors = metric(predicted, only(spoilt, valid))
     np.testing.assert_allclose(errors[valid], clean[valid])
     assert clean[valid].mean() > 1
 
@@ -145,14 +144,9 @@ def test_joints_that_are_not_valid_do_not_turn_or_scale_the_others(metric, unkno
 def test_joints_that_are_not_valid_are_as_good_as_absent(metric, walk, rng):
     predicted, valid = walk + rng.normal(0, 0.02, walk.shape), np.ones((6, 14), bool)
     valid[:, 12:] = False
-    errors = metric(predicted, walk, valid)
-    expected = metric(predicted[:, :12], walk[:, :12], valid[:, :12])
+    errors = metric(only(predicted, valid), walk)
+    expected = metric(predicted[:, :12], walk[:, :12])
     np.testing.assert_allclose(errors[:, :12], expected)
-
-
-def test_a_single_valid_joint_is_aligned_with_itself(body):
-    valid = np.arange(14)[None] == 5
-    assert aligned_joint_errors(body[None], body[None] + 3, valid)[0, 5] == 0
 
 
 def test_acceleration_error_of_a_constant_difference_in_velocity_is_zero(walk):
@@ -167,12 +161,6 @@ def test_acceleration_error_is_the_second_difference(walk):
     assert errors.shape == (4, 14)
     np.testing.assert_allclose(errors[:, 13], 8)
     np.testing.assert_allclose(errors[:, :13], 0, atol=1e-9)
-
-
-def test_joints_count_where_they_are_valid_in_all_frames_of_a_window():
-    valid = np.array([[1, 1, 1, 0, 1, 1, 1, 1], [1, 0, 1, 0, 1, 0, 1, 0]], bool).T
-    assert consecutive(valid, 3).T.astype(int).tolist() == [[1, 0, 0, 0, 1, 1], [0] * 6]
-    assert consecutive(valid[:2], 3).shape == (0, 2)
 
 
 @pytest.mark.parametrize(("distance", "value"), [(0.15, 100), (0.1501, 0)])
@@ -226,11 +214,11 @@ def scored(predicted, true, estimated=True, fps=10.0, time=None):
     """
     n = len(true)
     if time is None:
-        time = np.arange(n) / fps if fps else np.zeros(n)
+        time = np.arange(n) / fps
     estimated = np.full((n, 14), True) & estimated
-    scores = scores_3d(predicted, estimated, true, time)
+    scores = scores_3d(only(predicted, estimated), true, time)
     scores |= scores_2d(predicted[..., :2], true[..., :2], true[..., :2])
-    return scores | plausibility_scores(predicted, estimated, time)
+    return scores | plausibility_scores(only(predicted, estimated), time)
 
 
 def test_the_path_error_ignores_a_constant_offset(walk):
@@ -256,13 +244,6 @@ def test_a_constant_error_in_velocity_has_no_acceleration_in_uneven_frames_eithe
     scores = scored(predicted, walk, time=time)
     for name in ("accel_mm", "accel_m_s2"):
         assert scores[name].valid.all() and scores[name].values.max() < 1e-9
-
-
-@pytest.mark.parametrize("fps", [0.0, np.nan])
-def test_without_a_frame_rate_there_is_no_acceleration_in_metres(walk, fps):
-    scores = scored(walk + walk**2, walk, fps=fps)
-    assert not scores["accel_m_s2"].valid.any()
-    assert scores["accel_mm"].valid.all()
 
 
 def test_each_metric_forgives_what_it_should(walk):

@@ -4,8 +4,7 @@ from far_poses import far_pose
 
 from flowpose.errors import InputError
 from flowpose.evaluation.metric import read_scores
-from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
-from flowpose.evaluation.pose_scores import read_marks, used_detections, write_pose_scores
+from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS, read_marks, write_pose_scores
 from flowpose.pose.pose_file import Keypoints, Repairs
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 from flowpose.pose.truth_file import Truth
@@ -143,23 +142,26 @@ def test_detections_are_used_as_the_repair_left_them(rng):
     arms, masked = np.zeros((T, 3), bool), np.zeros((T, 14), bool)
     arms[1, 2] = masked[3, 7] = True
     repairs = Repairs(arms, np.zeros((T, 3), bool), masked)
-    used = used_detections(Keypoints(points, sure), repairs)
+    used = Keypoints(points, sure).repaired(repairs).known()
     left, right = METRO_14.index["l_wrist"], METRO_14.index["r_wrist"]
     np.testing.assert_array_equal(used[1, left], points[1, right])
     np.testing.assert_array_equal(used[1, :6], points[1, :6])
     np.testing.assert_array_equal(used[[0, 2]], points[[0, 2]])
     assert np.argwhere(np.isnan(used[..., 0])).tolist() == [[3, 7], [4, 2], [5, 3]]
     points[4, 2] = np.nan
-    np.testing.assert_array_equal(used_detections(Keypoints(points, sure), None), points)
+    np.testing.assert_array_equal(Keypoints(points, sure).repaired(None).known(), points)
 
 
 def test_marks_are_those_of_the_file_and_of_frames(tmp_path, provenance):
-    """A mark of joints is one of their frame; what the file does not say, no frame has."""
+    """A mark of joints is one of their frame."""
     joints = np.zeros((5, 14), bool)
     joints[[1, 3], 4] = True
     with stage_files.create(tmp_path / "pose_1.h5", provenance) as h5:
-        stage_files.add(h5, "repaired", joints, axes="frame joint")
+        stage_files.add(h5, "repaired", np.zeros(5, bool), axes="frame")
+        stage_files.add(h5, "masked", joints, axes="frame joint")
+        for name in ("detections_exchanged", "pose_exchanged"):
+            stage_files.add(h5, name, np.zeros((5, 3), bool), axes="frame part")
     marks = read_marks(tmp_path / "pose_1.h5", 5)
     assert list(marks) == list(MARKS)
-    assert marks["repaired"].tolist() == [False, True, False, True, False]
-    assert not marks["masked"].any() and marks["masked"].shape == (5,)
+    assert marks["masked"].tolist() == [False, True, False, True, False]
+    assert not marks["repaired"].any() and marks["repaired"].shape == (5,)

@@ -15,14 +15,7 @@ from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.reference.refine import (
-    AdamOptions,
-    PoseWeights,
-    ReferenceEnergy,
-    minimise,
-    pack,
-    refine,
-)
+from flowpose.reference.refine import AdamOptions, PoseWeights, ReferenceEnergy, minimise, refine
 
 T, HEIGHT, WIDTH = 5, 40, 60
 NOTHING = dict.fromkeys(vars(PoseWeights()), 0)
@@ -107,10 +100,14 @@ def problem(walk, rng):
     return joints, camera, keypoints, weights, flow
 
 
+def energy_of(joints, camera, points, detected, flow, weights):
+    return ReferenceEnergy(joints, camera, Keypoints(points, detected), flow, weights)
+
+
 @pytest.fixture
 def moved(problem, rng):
     """Variables a little off the pose, where every term of the energy is above 0."""
-    start = pack(problem[0], problem[1].parameters)
+    start = energy_of(*problem, PoseWeights()).start
     return start + rng.normal(0, 0.03, start.shape).astype(np.float32)
 
 
@@ -122,7 +119,7 @@ def tensors(variables):
 def test_energy_and_gradient_are_those_of_the_specification(problem, moved):
     exact = tensors(moved)
     naive = NaiveEnergy(*problem, PoseWeights())(*exact)
-    value, gradient = ReferenceEnergy(*problem, PoseWeights())(moved)
+    value, gradient = energy_of(*problem, PoseWeights())(moved)
     assert value == pytest.approx(naive.item(), rel=1e-5)
     expected = torch.cat([g.flatten(1) for g in torch.autograd.grad(naive, exact)], 1).numpy()
     assert np.linalg.norm(gradient - expected) <= 1e-5 * np.linalg.norm(expected)
@@ -131,7 +128,7 @@ def test_energy_and_gradient_are_those_of_the_specification(problem, moved):
 def test_each_term_is_weighted_and_averaged_over_all_frames(problem, moved):
     naive = NaiveEnergy(*problem, PoseWeights()).terms(*tensors(moved))
     for name in NOTHING:
-        energy = ReferenceEnergy(*problem, PoseWeights(**NOTHING | {name: 7}))
+        energy = energy_of(*problem, PoseWeights(**NOTHING | {name: 7}))
         expected = [frame[name].item() for frame in naive if name in frame]
         terms = energy_terms(energy, moved)
         np.testing.assert_allclose(terms[name], expected, rtol=1e-4, err_msg=name)
@@ -139,7 +136,7 @@ def test_each_term_is_weighted_and_averaged_over_all_frames(problem, moved):
 
 
 def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, moved):
-    energy = ReferenceEnergy(*problem, PoseWeights())
+    energy = energy_of(*problem, PoseWeights())
     terms = energy_terms(energy, moved)
     assert {name for name, term in terms.items() if term.dtype == np.float64} == {"keypoints"}
     assert energy(moved)[1].dtype == np.float32

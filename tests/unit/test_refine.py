@@ -9,15 +9,13 @@ from scipy.spatial.transform import Rotation
 from walker import SIZE, AffineFlow, JointFlow, Scene, captured, seen, walker
 
 from flowpose.errors import InputError
-from flowpose.method.refine import refine
+from flowpose.method.refine import refine, scale_to_height, with_constant_lengths
 from flowpose.pose.camera import Camera
 from flowpose.pose.joint_angles import joint_angles
 from flowpose.pose.joint_centres import joint_centres
 from flowpose.pose.pose_file import Keypoints
-from flowpose.pose.skeletons import HIPS, METRO_14
+from flowpose.pose.skeletons import HIPS, METRO_14, orders_of
 from flowpose.refinement import energy, minimising
-from flowpose.refinement.sides import orders_of
-from flowpose.refinement.start import scale_to_height, with_constant_lengths
 
 T = 20
 WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
@@ -446,7 +444,7 @@ def test_few_frames_are_enough(noise, n):
 @pytest.mark.parametrize("smooth", [None, "gaussian"])
 def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
     unknown = replace(walk, time=np.zeros(T))
-    with pytest.raises(InputError, match="does the video say its frame rate"):
+    with pytest.raises(InputError, match="times are not known"):
         unknown.refined(walk.estimate(), smooth=smooth)
 
 

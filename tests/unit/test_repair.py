@@ -5,12 +5,11 @@ from dataclasses import dataclass
 import numpy as np
 import pytest
 
-from flowpose.evaluation.pose_scores import used_detections
 from flowpose.pose.camera import Camera
+from flowpose.pose.geometry import person_height
 from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_repairs, write_pose
-from flowpose.pose.skeletons import METRO_14, person_height
+from flowpose.pose.skeletons import METRO_14, orders_of
 from flowpose.refinement.repair import find_errors
-from flowpose.refinement.sides import orders_of
 from flowpose.refinement.trust import carry
 from flowpose.storage import stage_files
 
@@ -262,5 +261,5 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
         assert h5["masked"].shape == (T, 14)
     # By the file, scores compare poses with the detections that they were refined toward.
     keypoints = Keypoints(one.detections, np.ones((T, 14)))
-    used = used_detections(keypoints, read_repairs(tmp_path / "pose_1.h5"))
+    used = keypoints.repaired(read_repairs(tmp_path / "pose_1.h5")).known()
     np.testing.assert_array_equal(used, right)

@@ -6,8 +6,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from flowpose.errors import InputError
-from flowpose.flow.sampling import FlowPatches, sample_flow
-from flowpose.reference.refine import sample_flow_as_reference
+from flowpose.flow.sampling import flow_at, sampled
+from flowpose.reference.refine import FlowPatches
 
 WIDTH, HEIGHT = 7, 5
 NAN = float("nan")
@@ -30,50 +30,35 @@ def points(*xy):
     return np.array([xy], float)
 
 
-def sampled(points, fields=FIELD):
-    return sample_flow(FlowPatches(fields, points), points)
-
-
 def sampled_as_reference(points, fields=FIELD):
-    return sample_flow_as_reference(FlowPatches(fields, points), points)
+    return FlowPatches(fields, points.shape[1])(points)
 
 
 @given(st.floats(0, WIDTH - 1), st.floats(0, HEIGHT - 1))
 def test_sampling_is_exact_on_bilinear_fields(x, y):
-    value, inside = sampled(points((x, y)))
-    np.testing.assert_allclose(value[0, 0], bilinear_field(x, y))
-    assert inside.all()
+    np.testing.assert_allclose(
+        sampled(FIELD[0], points((x, y)))[0, 0], bilinear_field(x, y), atol=1e-12
+    )
 
 
-@pytest.mark.parametrize(
-    ("outside", "border"),
-    [((6.5, 1.5), (6, 1.5)), ((2.5, 4.1), (2.5, 4)), ((99, -99), (6, 0))],
-)
-def test_points_off_the_image_get_the_nearest_border_and_are_marked(outside, border):
-    value, inside = sampled(points(outside, border))
-    np.testing.assert_allclose(value[0, 0], bilinear_field(*border))
-    assert inside.tolist() == [[False, True]]
-
-
-@pytest.mark.parametrize("unknown", [(NAN, 2.0), (2.0, NAN)])
-def test_unknown_points_get_zero_are_marked_and_harm_no_others(unknown):
-    value, inside = sampled(points(unknown, (3, 2)))
-    assert value[0, 0].tolist() == [0, 0]
-    np.testing.assert_allclose(value[0, 1], FIELD[0, 2, 3])
-    assert inside.tolist() == [[False, True]]
+@pytest.mark.parametrize("other", [(6.5, 1.5), (2.5, 4.1), (99, -99), (NAN, 2), (2, np.inf)])
+def test_points_off_the_image_have_no_flow_and_harm_no_others(other):
+    np.testing.assert_allclose(
+        sampled(FIELD[0], points(other, (6, 4)))[0], [[NAN, NAN], FIELD[0, 4, 6]]
+    )
 
 
 def test_each_frame_reads_its_own_field():
     fields = np.concatenate([FIELD, 10 * FIELD, -FIELD])
     here = np.tile(points((2.5, 1.5)), (3, 1, 1))
-    for value in (sampled(here, fields)[0], sampled_as_reference(here, fields)):
+    for value in (flow_at(here[[0, 1, 2, 2]], fields), sampled_as_reference(here, fields)):
         np.testing.assert_allclose(value[:, 0], [[1], [10], [-1]] * value[0])
 
 
 @given(st.floats(0, WIDTH - 1, exclude_max=True), st.floats(0, HEIGHT - 1, exclude_max=True))
 def test_reference_lookup_agrees_inside_the_last_row_and_column(x, y):
     value = sampled_as_reference(points((x, y)))
-    np.testing.assert_allclose(value, sampled(points((x, y)))[0])
+    np.testing.assert_allclose(value, sampled(FIELD[0], points((x, y))), atol=1e-12)
 
 
 @pytest.mark.parametrize(
@@ -121,39 +106,34 @@ class CountingFlows:
 
 def test_fields_are_read_once_while_points_stay_near():
     flows, points = CountingFlows(), np.full((N, 2, 2), 15.0)
-    patches = FlowPatches(flows, points, margin=4)
+    patches = FlowPatches(flows, 2, margin=4)
+    patches(points)
     for shift in (0, 3.9, -3.9):
-        sample_flow(patches, points + shift)
+        patches(points + shift)
     assert flows.reads == ONCE
 
 
 def test_only_the_field_that_a_point_leaves_is_read_again():
     flows, points = CountingFlows(), np.full((N, 2, 2), 15.0)
-    patches = FlowPatches(flows, points, margin=4)
+    patches = FlowPatches(flows, 2, margin=4)
+    patches(points)
     points[1, 0, 0] += 12
-    value, _ = sample_flow(patches, points)
+    value = patches(points)
     np.testing.assert_array_equal(value[1, 0], FLOWS[1, 15, 27])
     assert flows.reads == [*ONCE, 1]
-    sample_flow(patches, points)
+    patches(points)
     assert len(flows.reads) == len(ONCE) + 1
 
 
 def test_fields_and_points_must_be_as_many():
     with pytest.raises(InputError, match="flow: 3 fields for 2 pairs of frames"):
-        FlowPatches(FLOWS, np.zeros((2, 14, 2)))
+        FlowPatches(FLOWS, 14)(np.zeros((2, 14, 2)))
 
 
 @given(st.integers(0, 10**6), st.integers(0, 20), st.sampled_from([5, 100]))
 def test_patches_of_any_size_give_what_the_whole_fields_do(seed, margin, spread):
     rng = np.random.default_rng(seed)
     before, after = rng.normal([N_COLUMNS / 2, N_ROWS / 2], spread, (2, N, 4, 2))
-    before[0, 0] = np.nan
-    patches, whole = (FlowPatches(FLOWS, before, m) for m in (margin, 2 * N_COLUMNS))
+    patches, whole = (FlowPatches(FLOWS, 4, m) for m in (margin, 2 * N_COLUMNS))
     for points in (before, after, np.abs(after).round() % (30, 20)):
-        for sample in (sample_flow, sample_flow_as_reference):
-            if sample is sample_flow_as_reference and np.isnan(points).any():
-                continue
-            ours, expected = (
-                np.concatenate([*map(np.ravel, sample(p, points))]) for p in (patches, whole)
-            )
-            np.testing.assert_array_equal(ours, expected)
+        np.testing.assert_array_equal(patches(points), whole(points))

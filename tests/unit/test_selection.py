@@ -3,15 +3,14 @@
 import numpy as np
 import pytest
 
-from flowpose.video.frame_extraction import frames_by_time
+from flowpose.video.frame_extraction import FrameSettings
 
-ALL = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
 # 30 frames a second for 3 s, then 10 for 2 s.
 SLOWING = np.concatenate([np.arange(90) / 30, 3 + np.arange(20) / 10])
 
 
 def used(times=SLOWING, **changes):
-    return list(frames_by_time(times, **ALL | changes))
+    return list(FrameSettings(**changes).used(times))
 
 
 def test_frames_from_a_time_on_and_before_another_are_used():

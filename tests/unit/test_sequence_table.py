@@ -7,7 +7,7 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.sequence_scores import METRICS, REPLACES, ScoreFiles, read_sequence_scores
+from flowpose.evaluation.scores import METRICS, REPLACES, ScoreFiles, read_sequence_scores
 from flowpose.evaluation.sequence_table import MEANINGS, collect, join, write
 
 COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]

@@ -4,11 +4,11 @@ import numpy as np
 import pytest
 
 from flowpose.datasets.h36m_labels import H36M_17, H36M_32
-from flowpose.pose.pose_file import PARTS
 from flowpose.pose.skeletons import (
     MEDIAPIPE_33,
     METRO_14,
     MIRRORED,
+    PARTS,
     convert,
     convert_confidence,
     sources,

@@ -22,7 +22,7 @@ from flowpose.pose.pose_file import (
 from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth, read_truth, write_truth
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.storage.stage_files import add_stream, create, opened, read, text, write_frame
+from flowpose.storage.stage_files import append, create, opened, read, text
 
 
 @pytest.fixture
@@ -94,7 +94,9 @@ def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
         origin = h5["origin"][:5]
         del h5["origin"]
         h5["origin"] = origin
-    with pytest.raises(InputError, match=r"pose.h5: origin: expected shape \(6, 3\)"):
+    with pytest.raises(
+        InputError, match=r"pose.h5: origin: expected shape \(T 3\), found \(5, 3\)"
+    ):
         read_pose(path)
 
 
@@ -132,16 +134,14 @@ def test_truth_comes_back_as_it_was_with_masks_of_what_is_known(tmp_path, proven
 
 
 @pytest.mark.parametrize("dtype", ["uint8", "int16", "float32"])
-@pytest.mark.parametrize("length", [None, 4])
-def test_frames_that_are_written_directly_can_be_read(tmp_path, provenance, rng, dtype, length):
-    """They are of another type, not contiguous, and not in order."""
+def test_frames_that_are_written_directly_can_be_read(tmp_path, provenance, rng, dtype):
+    """They are not contiguous."""
     path, values = tmp_path / "frames.h5", rng.uniform(0, 255, (3, 7, 5, 4)).T
     with create(path, provenance) as h5:
-        frames = add_stream(h5, "frames", (length, 5, 7, 3), dtype, axes="frame row column rgb")
-        for t in (0, 3, 1, 2):
-            write_frame(frames, t, values[t])
+        for frame in values.astype(dtype):
+            append(h5, "frames", frame, "frame row column rgb")
         with pytest.raises(ValueError, match=r"shape \(3, 7, 5\), expected \(5, 7, 3\)"):
-            write_frame(frames, 0, values[0].T)
+            append(h5, "frames", values[0].T, "frame row column rgb")
     for library in (h5py, pyfive):
         with library.File(str(path)) as h5:
             np.testing.assert_array_equal(h5["frames"][:], values.astype(dtype), strict=True)
@@ -150,9 +150,8 @@ def test_frames_that_are_written_directly_can_be_read(tmp_path, provenance, rng,
 def test_frames_that_are_written_directly_have_a_checksum(tmp_path, provenance):
     path = tmp_path / "frames.h5"
     with create(path, provenance) as h5:
-        frames = add_stream(h5, "frames", (None, 9), "uint8", axes="frame column")
-        write_frame(frames, 0, np.arange(9))
-        chunk = frames.id.get_chunk_info(0)
+        append(h5, "frames", np.arange(9), "frame column")
+        chunk = h5["frames"].id.get_chunk_info(0)
     content = bytearray(path.read_bytes())
     content[chunk.byte_offset + chunk.size - 1] ^= 1
     path.write_bytes(content)

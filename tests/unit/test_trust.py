@@ -3,9 +3,10 @@
 import numpy as np
 import pytest
 
+from flowpose.flow.sampling import flow_at
 from flowpose.pose.camera import Camera
 from flowpose.pose.skeletons import METRO_14
-from flowpose.refinement.trust import flow_at, resting, trust_in_flow
+from flowpose.refinement.trust import resting, trust_in_flow
 
 T = 3
 R_ANKLE, L_ANKLE = METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]

@@ -4,12 +4,8 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from flowpose.evaluation.pose_metrics import (
-    bone_deviations,
-    plausibility_scores,
-    scores_2d,
-    speeds_of_change,
-)
+from flowpose.evaluation.pose_metrics import plausibility_scores, scores_2d, speeds_of_change
+from flowpose.pose.geometry import only
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
 
 WRIST = METRO_14.index["l_wrist"]
@@ -48,6 +44,10 @@ def test_uneven_frames_have_no_part_in_a_motion_that_is_a_polynomial(body, order
     np.testing.assert_allclose(speeds[:, WRIST], 0.3 * [2, 6][order - 2], rtol=1e-5)
 
 
+def bone_deviations(joints, estimated):
+    return plausibility_scores(only(joints, estimated), UNEVEN)["bone_sd_mm"]
+
+
 def test_a_stiff_body_that_glides_or_turns_has_no_variation_of_bones(body, rng):
     turned = np.stack([body @ matrix for matrix in Rotation.random(50, rng=rng).as_matrix()])
     moved = turned + rng.normal(size=(50, 1, 3))
@@ -79,7 +79,7 @@ def test_a_bone_seen_in_one_frame_does_not_count(body):
         bone_deviations(np.tile(body, (50, 1, 1)), estimated).valid, [without]
     )
     deviations = bone_deviations(np.tile(body, (50, 1, 1)), estimated).values
-    assert np.isnan(deviations).sum() == 1 and deviations.shape == (1, 15)
+    assert np.isnan(deviations).sum() == 2 and deviations.shape == (1, 15)
 
 
 def scored(joints, *, estimated=None, detections=None, time=None):
@@ -90,7 +90,7 @@ def scored(joints, *, estimated=None, detections=None, time=None):
     projected = np.where(estimated[..., None], joints[..., :2], np.nan)
     scores = scores_2d(projected, unknown, unknown if detections is None else detections)
     return scores | plausibility_scores(
-        joints, estimated, np.arange(n) / 10 if time is None else time
+        only(joints, estimated), np.arange(n) / 10 if time is None else time
     )
 
 
@@ -105,13 +105,6 @@ def test_what_was_not_estimated_or_detected_counts_nowhere(walk):
     assert not seen.valid[1].any() and seen.mean() == pytest.approx(0.5)
     assert np.flatnonzero(scores["pose_accel_m_s2"].valid.all(1)).tolist() == [2, 3]
     assert np.flatnonzero(scores["pose_jerk_m_s3"].valid.all(1)).tolist() == [2]
-
-
-@pytest.mark.parametrize("time", [np.array([0, 1, 1, 2, 3, 4.0]), np.full(6, np.nan)])
-def test_without_times_that_increase_there_is_no_acceleration(walk, time):
-    scores = scored(walk, time=time)
-    assert not scores["pose_accel_m_s2"].valid.any() and not scores["pose_jerk_m_s3"].valid.any()
-    assert scores["bone_sd_mm"].valid.all()
 
 
 @pytest.mark.parametrize("n", [1, 3])

@@ -22,9 +22,9 @@ def write(path, provenance, values, axes="frame row column xy"):
         stage_files.add(h5, "values", values, axes=axes, unit="px")
 
 
-def read(path, shape=None):
+def read(path):
     with stage_files.opened(path) as h5:
-        return stage_files.read(h5, "values", shape)
+        return stage_files.read(h5, "values")
 
 
 def names(folder):
@@ -47,7 +47,7 @@ def flip_byte(path, offset):
 def test_arrays_come_back_as_they_were(tmp_path, provenance, values):
     axes = " ".join("abcd"[: values.ndim])
     write(tmp_path / "a.h5", provenance, values, axes)
-    again = read(tmp_path / "a.h5", values.shape)
+    again = read(tmp_path / "a.h5")
     assert again.dtype == values.dtype
     np.testing.assert_array_equal(again, values)
 
@@ -74,16 +74,8 @@ def test_arrays_are_stored_in_chunks_of_64_kb_and_guarded(tmp_path, provenance):
 
 
 def test_axes_must_be_as_many_as_the_array_has(tmp_path, provenance):
-    with pytest.raises(ValueError, match=r"values: 1 axes named for an array of shape \(2, 3\)"):
+    with pytest.raises(ValueError, match=r"values: the axes frame for an array of shape \(2, 3\)"):
         write(tmp_path / "a.h5", provenance, np.zeros((2, 3)), axes="frame")
-
-
-def test_shapes_are_checked_when_read(tmp_path, provenance):
-    write(tmp_path / "a.h5", provenance, np.zeros((2, 3, 4, 2)))
-    assert read(tmp_path / "a.h5", (2, None, None, 2)).shape == (2, 3, 4, 2)
-    for wrong in ((2, 3, 4), (2, 3, 4, 1), (None, 9, None, None)):
-        with pytest.raises(InputError, match=r"a.h5: values: expected shape .* \(2, 3, 4, 2\)"):
-            read(tmp_path / "a.h5", wrong)
 
 
 def test_a_missing_dataset_is_named(tmp_path, provenance):

@@ -52,7 +52,6 @@ def test_variants_are_compared(project):
         "pose_scores": 3,
         "flow_scores": 3,
         "ablation_table": 1,
-        "ablation_figure": 1,
         "ablation": 1,
     }
     folder = project.folder / "results" / "toy"

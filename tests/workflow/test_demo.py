@@ -7,10 +7,10 @@ import yaml
 from toy import ONE_THREAD, Project, copy_sources
 
 from flowpose.flow.field_file import open_flows
+from flowpose.flow.sampling import flow_at
 from flowpose.method.refine import refine
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import read_keypoints, read_pose
-from flowpose.refinement.trust import flow_at
 from flowpose.video.frames_file import read_header
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]

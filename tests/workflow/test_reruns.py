@@ -101,8 +101,8 @@ EDITS = [
     # Readers: only the sequence that uses them.
     (
         "readers/poses.py",
-        '"world_m", 3)',
-        '"world_m", 3) * 2',
+        "33, 3)",
+        "33, 3) * 2",
         OF_ONE_ESTIMATE,
     ),
     (
@@ -131,12 +131,12 @@ def test_edits_that_change_no_result(project):
     for file, old, new in (
         # Comments and docstrings.
         ("refinement/energy.py", "BONE_M = 0.01", "BONE_M = 0.01  # 1 cm"),
-        ("evaluation/pose_metrics.py", '"""Metrics that', '"""The metrics that'),
+        ("evaluation/pose_metrics.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("pictures/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("readers/keypoints.py", '"body_25"', '"body25"'),
-        ("datasets/h36m_labels.py", '"h36m_32"', '"h36m"'),
+        ("readers/keypoints.py", "_BOX, _LINE = 5", "_BOX, _LINE = 4"),
+        ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),
@@ -207,7 +207,7 @@ def test_changes_are_noticed_after_copying_without_some_of_snakemakes_records(pr
     records = list((project.folder / ".snakemake" / "metadata").glob(lost))
     for record in records:
         record.unlink()
-    assert len(records) > 20 and project.planned(target="all") == {}
+    assert len(records) == 20 and project.planned(target="all") == {}
     set_key(project, "pose.repair", False)
     assert project.planned() == ALL_POSES
     set_key(project, "pose.repair", True)

@@ -14,7 +14,7 @@ from toy import ROOT
 
 from flowpose import __version__
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
-from flowpose.evaluation.sequence_scores import METRICS, REPLACES
+from flowpose.evaluation.scores import METRICS, REPLACES
 from flowpose.storage.stage_files import set_text, text
 
 STAGES = [
@@ -72,7 +72,7 @@ def test_every_stage_explains_itself(finished):
 
 def test_figures_and_report(project):
     picture = project.folder / "results" / "toy" / "Walking 1" / "figure.png"
-    names = ("figure", "angles", "errors")
+    names = ("figure", "angles")
     for name in names:
         assert picture.with_name(f"{name}.png").read_bytes().startswith(b"\x89PNG")
         assert picture.with_name(f"{name}.pdf").read_bytes().startswith(b"%PDF")

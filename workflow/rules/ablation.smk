@@ -39,33 +39,8 @@ rule ablation_table:
         "../scripts/tabulate_ablation.py"
 
 
-rule ablation_figure:
-    """The table as a picture."""
-    input:
-        f"{TABLES}/ablation.csv",
-    output:
-        png=report(
-            f"{TABLES}/ablation.png",
-            caption="../report/ablation.rst",
-            category="Ablation",
-            labels={"shows": "as a picture"},
-        ),
-        pdf=f"{TABLES}/ablation.pdf",
-    log:
-        f"{FOLDER}/logs/{DATASET}/ablation_figure.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        dataset=DATASET,
-        code=code_digest("draw_ablation.py"),
-    script:
-        "../scripts/draw_ablation.py"
-
-
 rule ablation:
-    """The table and the picture that compare the variants."""
+    """The table that compares the variants."""
     input:
         rules.ablation_table.output,
-        rules.ablation_figure.output,
     localrule: True

@@ -1,14 +1,12 @@
 # Pictures of sequences. They read copies of a few frames and flows (`moment`,
 # `small_frames`), as frames.h5 and the flows may be deleted.
 rule moment:
-    """A pair of frames with its flows and poses."""
+    """A pair of frames with its flows."""
     input:
         frames=result("frames.h5"),
-        truth=result("truth.h5"),
         true_flow=true_flow,
         flow_scores=lambda w: first_and_last(flow_scores(w)),
         flows=lambda w: first_and_last(flows(w)),
-        poses=lambda w: first_and_last(poses(w)),
     output:
         f"{RESULTS}/moment.h5",
     log:
@@ -25,12 +23,11 @@ rule moment:
 PICTURES = {
     "figure": "what changed",
     "angles": "joint angles over time",
-    "errors": "error maps",
 }
 
 
 rule figure:
-    """What the method did to a sequence, in three pictures."""
+    """What the method did to a sequence, in two pictures."""
     input:
         truth=f"{RESULTS}/truth.h5",
         poses=lambda w: first_and_last(poses(w)),

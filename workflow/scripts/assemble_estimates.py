@@ -4,10 +4,9 @@ from dataclasses import replace
 from importlib import import_module
 
 from jobs import job, read_part
-from flowpose.pose.assembly import assemble_estimates
+from flowpose.pose.assembly import assemble_estimates, detections_in_video
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Refined, write_keypoints, write_pose
-from flowpose.pose.selection import detections_in_video
 from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:

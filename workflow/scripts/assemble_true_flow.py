@@ -21,7 +21,5 @@ with job(snakemake) as provenance:
             TrueField(flow, body.drawing(t, size)[0] >= 0 if person is None else person, occluded)
             for t, (flow, person, occluded) in enumerate(files.of_pairs(header))
         ),
-        (len(header.index) - 1, *size),
         provenance,
-        masks=["person"] + ["occluded"] * (files.occlusions is not None),
     )

@@ -3,11 +3,11 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.evaluation.sequence_scores import ScoreFiles, read_sequence_scores
+from flowpose.evaluation.scores import ScoreFiles, read_sequence_scores
 from flowpose.exports.exported_pose import read_exported_pose
 from flowpose.pictures.excerpts import read_moment
-from flowpose.pictures.figures import draw_angle_curves, draw_error_maps, draw_figure
-from flowpose.pose.truth_file import read_truth
+from flowpose.pictures.figures import draw_angle_curves, draw_figure
+from flowpose.pictures.scene import read_scene
 
 with job(snakemake):
     title, output = snakemake.wildcards.sequence, snakemake.output
@@ -18,9 +18,9 @@ with job(snakemake):
     )
     moment = read_moment(snakemake.input.moment)
     pose = read_exported_pose(snakemake.input.poses[0], snakemake.input.poses[-1])
-    truth = read_truth(snakemake.input.truth).joints_3d
+    scene = read_scene(snakemake.input.poses, snakemake.input.truth)
+    truth = scene.truth.joints_3d
     time, frames, t = pose.header.time, pose.header.index, moment.pair
     of_pair = f"{title}: {time[t]:.2f} s, frames {frames[t]} to {frames[t + 1]}"
-    draw_figure(moment, scores, time, *files["figure"], title=of_pair)
-    draw_error_maps(moment, *files["errors"], title=of_pair)
+    draw_figure(moment, scene, scores, *files["figure"], title=of_pair)
     draw_angle_curves(pose, truth, *files["angles"], title=title, cycles=len(scores.flows) - 1)

@@ -5,7 +5,7 @@ from importlib import import_module
 from jobs import job, progress
 from flowpose.flow.field_file import pairs_of, write_flows
 from flowpose.raft.checkpoint import running_raft
-from flowpose.runtime.streams import Part
+from flowpose.runtime.streams import part_of
 from flowpose.video.frames_file import open_frames
 
 with job(snakemake) as provenance:
@@ -18,14 +18,13 @@ with job(snakemake) as provenance:
         pairs = pairs_of(snakemake.wildcards.get("window"), len(frames) - 1)
         flows = import_module(params.module).estimate_flow(
             raft.model,
-            Part(frames, range(pairs.start, pairs.stop + 1)),
+            part_of(frames, range(pairs.start, pairs.stop + 1)),
             updates=flow["updates"],
             precision=raft.precision,
         )
         write_flows(
             snakemake.output[0],
             progress(snakemake, "pair", len(pairs))(flows),
-            (len(pairs), *frames[0].shape[:2]),
             provenance,
             lossless=params.lossless,
             precision=raft.precision,

@@ -4,7 +4,7 @@ from functools import partial
 from importlib import import_module
 
 from jobs import job, progress, read_part
-from flowpose.video.frame_extraction import extract_frames
+from flowpose.video.frame_extraction import FrameSettings, extract_frames
 
 with job(snakemake) as provenance:
     params, crop, part = snakemake.params, snakemake.params.crop, None
@@ -25,9 +25,8 @@ with job(snakemake) as provenance:
         snakemake.output[0],
         params.video,
         provenance,
-        **params.frames,
+        FrameSettings(**params.frames, part=part),
         crop=crop,
-        part=part,
         fps=params.fps,
         jpeg=params.jpeg,
         images=next(iter(snakemake.input.images), None),

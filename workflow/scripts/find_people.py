@@ -1,13 +1,13 @@
 """Rule people: find everybody in the video with MediaPipe Pose."""
 
 from jobs import job, progress
-from flowpose.estimators.everybody import find_people
+from flowpose.estimators.everybody import draw_people, find_people, write_people_table
 from flowpose.estimators.instant_hmr import InstantHMR
 from flowpose.estimators.mediapipe_pose import MediaPipe
-from flowpose.estimators.overview import draw_people, write_people_table
 from flowpose.pose.people_file import write_people
 from flowpose.storage import stage_files
-from flowpose.video.images_file import ImageWriter, open_images
+from flowpose.video.frame_extraction import FrameSettings
+from flowpose.video.images_file import Images, ImageWriter
 
 with job(snakemake) as provenance:
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
@@ -16,7 +16,7 @@ with job(snakemake) as provenance:
             params.video,
             MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
             crop=params.crop,
-            frames=params.frames,
+            frames=FrameSettings(**params.frames),
             fps=params.fps,
             stronger=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
             images=ImageWriter(h5),
@@ -26,5 +26,4 @@ with job(snakemake) as provenance:
     write_people_table(
         output.table, people, output.people, video=params.video, crop=params.crop, fps=params.fps
     )
-    with open_images(output.images) as images:
-        draw_people(output.picture, people, images)
+    draw_people(output.picture, people, Images(output.images))

@@ -36,16 +36,14 @@ with job(snakemake) as provenance:
             frames,
             flows,
             read_pose(inputs.pose),
-            Course(flow["passes"], start, passes_file.write, bar),
+            Course(flow["passes"], start, passes_file.write, bar, snakemake.output.flow),
             pairs=pairs,
             precision=raft.precision,
-            output=snakemake.output.flow,
             updates=flow["updates"],
         )
         write_flows(
             snakemake.output.flow,
             progress(snakemake, "pair", len(pairs))(adapted),
-            (len(pairs), *frames[0].shape[:2]),
             provenance,
             lossless=params.lossless,
             precision=raft.precision,

@@ -19,10 +19,8 @@ with job(snakemake) as provenance, ExitStack() as files:
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", n_pairs)(flows),
-        (n_pairs, *first[0].shape[:2]),
         provenance,
         lossless=False,
-        # On a cluster, nodes may differ.
         precision="fast" if any(of.precision == "fast" for of in windows) else "exact",
         device=", ".join(sorted({of.device for of in windows})),
         loss=(

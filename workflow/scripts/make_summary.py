@@ -2,11 +2,11 @@
 
 from jobs import job
 from flowpose.evaluation.mean_tables import VariantScores, collect_ablation, write_ablation
-from flowpose.evaluation.sequence_scores import ScoreFiles
+from flowpose.evaluation.scores import ScoreFiles, files_by_name
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output
-    scores = ScoreFiles.of_sequences(params.sequences, inputs.poses, inputs.flows, params.earlier)
+    scores = files_by_name(params.sequences, inputs.poses, inputs.flows, params.earlier)
     cycles = [
         VariantScores(
             name=f"cycle {k}",

@@ -5,12 +5,12 @@ from pathlib import Path
 from jobs import job
 from flowpose.datasets.h36m_names import ACTIVITIES, activity_of
 from flowpose.evaluation.mean_tables import collect_by_action, write_by_action
-from flowpose.evaluation.sequence_scores import ScoreFiles
+from flowpose.evaluation.scores import files_by_name
 from flowpose.evaluation.sequence_table import collect, write
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    scores = ScoreFiles.of_sequences(
+    scores = files_by_name(
         params.sequences, snakemake.input.poses, snakemake.input.flows, params.earlier
     )
     table = collect(params.dataset, scores, left_out=params.left_out, recordings=params.recordings)

@@ -2,8 +2,7 @@
 
 from jobs import job
 from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.motion.measures import measure
-from flowpose.motion.tables import write_motion
+from flowpose.motion.measures import measure, write_motion
 
 with job(snakemake):
     pose = read_exported_pose(snakemake.input.before, snakemake.input.after)

@@ -1,7 +1,7 @@
 """Rule pose_scores: the errors of the poses of all cycles, and how plausible they are."""
 
 from jobs import job
-from flowpose.evaluation.pose_scores import read_marks, used_detections, write_pose_scores
+from flowpose.evaluation.pose_metrics import read_marks, write_pose_scores
 from flowpose.pose.pose_file import read_keypoints, read_pose, read_repairs
 from flowpose.pose.truth_file import read_truth
 
@@ -14,6 +14,6 @@ with job(snakemake) as provenance:
         [read_marks(path, len(truth.joints_3d)) for path in paths],
         truth,
         # All poses are compared with the detections that the last one was refined against.
-        used_detections(keypoints, read_repairs(paths[-1])),
+        keypoints.repaired(read_repairs(paths[-1])).known(),
         provenance,
     )

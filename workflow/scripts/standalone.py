@@ -29,7 +29,6 @@ _CONFIGS = {
     "compose_flow": _FAST,
     "join_flows": [*_FAST, "dataset=windows", "windows=2"],
     "tabulate_ablation": _ABLATION,
-    "draw_ablation": _ABLATION,
 }
 # Wildcards other than the sequence, the cycle and the window, which are the first ones.
 _WILDCARDS = {

@@ -2,7 +2,7 @@
 
 from jobs import job
 from flowpose.evaluation.mean_tables import VariantScores, collect_ablation, write_ablation
-from flowpose.evaluation.sequence_scores import ScoreFiles
+from flowpose.evaluation.scores import ScoreFiles
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output

@@ -1,4 +1,4 @@
-"""The types of arrays that pass between functions, with their shapes and units.
+"""The types that pass between functions, with the shapes and units of arrays.
 
 Unless a docstring says otherwise, these hold everywhere:
 
@@ -10,6 +10,7 @@ Unless a docstring says otherwise, these hold everywhere:
 """
 
 from collections.abc import Callable, Iterable
+from pathlib import Path
 
 import numpy as np
 from jaxtyping import Bool, Float, Int, UInt8
@@ -31,7 +32,9 @@ Pixels = Float[np.ndarray, "*n 2"]  # any number of 2D points
 Values = Float[np.ndarray, "n"]
 Indices = Int[np.ndarray, "n"]
 
+File = Path | str  # or a folder
 Size = tuple[int, int]  # width and height, px
+Box = tuple[int, int, int, int]  # x, y, width and height, px of the video
 Picture = UInt8[np.ndarray, "h w 3"]  # RGB
 Frame = UInt8[np.ndarray, "H W 3"]  # RGB, cropped and scaled
 Mask = Bool[np.ndarray, "H W"]

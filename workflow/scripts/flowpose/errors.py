@@ -20,12 +20,13 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
 
 
 @contextmanager
-def parsing(path: Path | str, expected: str) -> Iterator[None]:
-    """Raise an InputError in place of the many types of errors that a wrong file causes."""
-    check(Path(path).is_file(), path, "no such file")
+def parsing(path: Path | str, expected: str, remedy: str = "", name: str = "") -> Iterator[None]:
+    """Raise an InputError for the many types of errors of a wrong file, with its `name` or path."""
+    check(Path(path).is_file(), path, "no such file", remedy)
     try:
         yield
-    except InputError:
+    except FlowposeError:
         raise
     except Exception as error:
-        raise InputError(f"{path}: not {expected}: {error!r}") from error
+        reason = f"{type(error).__name__}: {error}".splitlines()[0]
+        check(False, name or path, f"not {expected}: {reason}", remedy)

@@ -13,16 +13,18 @@ import zlib
 from collections import OrderedDict
 from collections.abc import Callable
 from pathlib import Path
+from reprlib import repr as short
 from typing import IO, Any, ClassVar
 
 import numpy as np
 
+from flowpose.arrays import File
 from flowpose.errors import check, parsing
 
 Arrays = dict[str, np.ndarray]
 
 
-def read_npz(path: Path | str) -> Arrays:
+def read_npz(path: File) -> Arrays:
     """All arrays of an npz, except pickled objects, which could run code: these are errors."""
     with parsing(path, "a readable npz file of plain arrays"):
         data = np.load(path, allow_pickle=False)
@@ -31,28 +33,43 @@ def read_npz(path: Path | str) -> Arrays:
             return dict(data)
 
 
-def field(data: Arrays, path: Path | str, name: str) -> np.ndarray:
+def field(data: Arrays, path: File, name: str) -> np.ndarray:
     """An array of an npz."""
     check(name in data, path, f"expected an array {name}, found {', '.join(data)}")
     return data[name]
 
 
-def names(data: Arrays, path: Path | str, name: str) -> tuple[str, ...]:
+def numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.ndarray:
+    """An array of an npz, see `shaped`."""
+    return shaped(field(data, path, name), f"{path}: {name}", *shape)
+
+
+def shaped(value: Any, where: str, *shape: int | str) -> np.ndarray:
+    """An array of numbers as floats. Axes that the shape gives a name can have any length."""
+    expected = f"expected numbers of shape {shape}".replace("'", "")
+    check(isinstance(value, np.ndarray), where, f"{expected}, found {short(value)}")
+    fits = value.ndim == len(shape) and value.dtype.kind in "fiub"
+    fits = fits and all(isinstance(n, str) or n == value.shape[i] for i, n in enumerate(shape))
+    check(fits, where, f"{expected}, found {value.dtype} of shape {value.shape}")
+    return value if value.dtype.kind == "f" else value.astype(float)
+
+
+def names(data: Arrays, path: File, name: str) -> tuple[str, ...]:
     """The texts of an array of an npz, which may be stored as bytes."""
     found = field(data, path, name).ravel().tolist()
-    return tuple(
-        text.decode(errors="replace") if isinstance(text, bytes) else str(text) for text in found
-    )
+    return tuple(of.decode(errors="replace") if isinstance(of, bytes) else str(of) for of in found)
 
 
-def camera_index(data: Arrays, path: Path | str, camera: str) -> int:
-    """The index of a camera along the first axis of an npz's arrays."""
-    cameras = [str(name) for name in field(data, path, "cameras")]
+def of_camera(path: File, camera: str) -> Callable[..., np.ndarray]:
+    """A function that reads one camera's `numbers`, by name and shape, from an npz of several."""
+    data = read_npz(path)
+    cameras = names(data, path, "cameras")
     check(camera in cameras, path, f"expected camera {camera}, found {', '.join(cameras)}")
-    return cameras.index(camera)
+    n, index = len(cameras), cameras.index(camera)
+    return lambda name, *shape: numbers(data, path, name, n, *shape)[index]
 
 
-def read_pickled(path: Path | str, name: str) -> object:
+def read_pickled(path: File, name: str) -> Any:
     """The object that `np.savez(path, name=object)` stored, with its tensors on the CPU."""
     with parsing(path, "a readable npz file"), zipfile.ZipFile(path) as archive:
         members = [member.removesuffix(".npy") for member in archive.namelist()]
@@ -69,7 +86,7 @@ def read_pickled(path: Path | str, name: str) -> object:
     return pickled.item() if isinstance(pickled, np.ndarray) else pickled
 
 
-def read_joblib(path: Path | str) -> object:
+def read_joblib(path: File) -> object:
     """The object that `joblib.dump(object, path)` stored, uncompressed or by zlib."""
     with parsing(path, "a readable joblib file"):
         content = Path(path).read_bytes()
@@ -148,18 +165,13 @@ class _Unpickler(pickle._Unpickler):
     stack: list
     read: Callable[[int], bytes]
 
-    def __init__(self, stream: IO[bytes] | io.BufferedIOBase, path: Path | str) -> None:
+    def __init__(self, stream: IO[bytes] | io.BufferedIOBase, path: File) -> None:
         super().__init__(stream)
         self._path = path
 
     def find_class(self, module: str, name: str) -> Any:
-        check(
-            (module, name) in _ALLOWED,
-            f"{self._path}: refused",
-            f"the file names {module}.{name}, which is not part of arrays or tensors and could run "
-            "code",
-            "get the file from a source you trust",
-        )
+        problem = f"refused: the file names {module}.{name}, which is no array and could run code"
+        check((module, name) in _ALLOWED, self._path, problem, "get it from a source you trust")
         return _ALLOWED[module, name]
 
     def load_build(self) -> None:

@@ -21,6 +21,8 @@ UNCOUNTED = (
 )
 # Functions whose text arguments are messages, which are ignored as well.
 _SAYING = {"check", "parsing", "warn", "print", "info", "warning", "error"}
+# So are these variables.
+_MESSAGES = {"problem", "remedy"}
 _TEXTS = (ast.JoinedStr, ast.Constant)
 # A module's other files, such as a network's weights, have its name, and are in the same folder.
 _BESIDE = (".html", ".js", ".npz")
@@ -80,6 +82,8 @@ def _digest_and_imports(source: bytes) -> tuple[str, list[str]]:
             node.body = node.body or [ast.Pass()]
         elif isinstance(node, ast.Raise) and isinstance(node.exc, ast.Call):
             node.exc.args, node.exc.keywords = [], []
+        elif isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") in _MESSAGES:
+            node.value = ast.Constant("")
         elif isinstance(node, ast.Call):
             if getattr(node.func, "attr", getattr(node.func, "id", "")) in _SAYING:
                 node.args = [arg for arg in node.args if not isinstance(arg, _TEXTS)]

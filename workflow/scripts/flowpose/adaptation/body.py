@@ -3,8 +3,10 @@
 import numpy as np
 from jaxtyping import Float, Int16
 
+from flowpose.arrays import Pixels, Values
+from flowpose.pose.geometry import is_known, only, person_height
 from flowpose.pose.pose_file import Pose
-from flowpose.pose.skeletons import METRO_14, person_height
+from flowpose.pose.skeletons import METRO_14
 
 POINTS_PER_LIMB = 22
 # Avoids a division by 0 for limbs that point at the camera, px squared.
@@ -31,13 +33,9 @@ class Body:
     """
 
     def __init__(self, pose: Pose) -> None:
-        self._joints, self._px_per_m = pose.joints_2d.copy(), pose.px_per_m
-        self._joints[list(pose.missing)] = np.nan
-        self._places = self._joints
-        if pose.seen_2d is not None:
-            self._places = np.where(np.isfinite(self._joints), pose.seen_2d, np.nan)
-        # Without a 3D pose, all limbs are equally far away.
-        self._depth = np.nan_to_num(pose.joints_3d[..., 2])
+        self._joints, self._px_per_m = only(pose.joints_2d, pose.estimated[:, None]), pose.px_per_m
+        seen = self._joints if pose.seen_2d is None else pose.seen_2d
+        self._places, self._depth = only(seen, is_known(self._joints)), pose.joints_3d[..., 2]
         self.height_px = person_height(self._joints)
 
     def drawing(
@@ -46,7 +44,7 @@ class Body:
         """The `visible_limbs` of pair `t`, and the motion of the `limb_points`, px."""
         motion = limb_points(self._joints[t + 1]) - limb_points(self._joints[t])
         shown = visible_limbs(self._places[t], self._depth[t], size, float(self._px_per_m[t]))
-        shown[~np.isfinite(motion).all(-1)[shown]] = -1
+        shown[~is_known(motion)[shown]] = -1
         return shown, motion
 
 
@@ -66,10 +64,7 @@ def limb_points(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308 d
 
 
 def visible_limbs(
-    joints: Float[np.ndarray, "14 2"],
-    depth: Float[np.ndarray, "14"],
-    size: tuple[int, int],
-    px_per_m: float,
+    joints: Pixels, depth: Values, size: tuple[int, int], px_per_m: float
 ) -> Int16[np.ndarray, "H W"]:
     """For each pixel, the index of the nearest `limb_points` of the limb that it shows; -1: none.
 

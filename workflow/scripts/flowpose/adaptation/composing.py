@@ -6,6 +6,7 @@ from jaxtyping import Float, Int
 
 from flowpose.adaptation.body import Body
 from flowpose.arrays import Flow, Flows, Mask
+from flowpose.pose.geometry import norm
 from flowpose.pose.pose_file import Pose
 
 # In person heights: how far the real body, with hair and clothes, may reach beyond the drawn limbs;
@@ -33,16 +34,11 @@ class ComposedFlows:
 
 
 def composed_flow(flow: Flow, drawn_over: Flow, drawn: Mask, height: float) -> Flow:
-    """A flow with the motion of the body, also in pixels near the drawn limbs.
+    """The flow with the body's motion `drawn_over` it, also near a body of this `height`, px.
 
-    A pixel near the drawn body belongs either to the real body or to the background. The flow there
-    is compared with the flow at the nearest pixel of the drawn body, and at the nearest pixel far
-    from it. The pixel gets the motion of the more similar one: that of the pose, or of the
-    background. If both are equal, the flow there is kept.
-
-    Args:
-        drawn_over: the flow with the body's motion in the `drawn` pixels.
-        height: of the person, px.
+    A pixel near the `drawn` ones belongs either to the real body or to the background. Its flow is
+    compared with that of the nearest drawn pixel, and of the nearest one far from the body. It gets
+    the motion of the more similar one. If both are equal, its own flow is kept.
     """
     if not drawn.any():
         return flow
@@ -54,10 +50,10 @@ def composed_flow(flow: Flow, drawn_over: Flow, drawn: Mask, height: float) -> F
     _, background = _nearest(far)
     body, background, near = body[beside], background[beside], flow[beside]
     of_body, of_background = flow[tuple(body.T)], flow[tuple(background.T)]
-    distances = [np.linalg.norm(near - value, axis=-1) for value in (of_body, of_background)]
+    distances = [norm(near - value) for value in (of_body, of_background)]
     moved = drawn_over[tuple(body.T)]
     chosen = np.where((distances[0] < distances[1])[:, None], moved, of_background)
-    same = np.linalg.norm(of_body - of_background, axis=-1) < _SAME * height
+    same = norm(of_body - of_background) < _SAME * height
     composed = drawn_over.copy()
     composed[beside] = np.where(same[:, None], near, chosen)
     return composed

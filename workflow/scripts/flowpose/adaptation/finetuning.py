@@ -15,10 +15,11 @@ from jaxtyping import Float, Shaped
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.arrays import Progress
+from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, check
+from flowpose.raft.checkpoint import load_tensors
 from flowpose.runtime.streams import worked_behind
-from flowpose.storage.whole_files import check_zip, full_disk_named, replacing
+from flowpose.storage.whole_files import full_disk_named, replacing
 
 
 @dataclass(frozen=True)
@@ -37,7 +38,7 @@ class PassesFile:
     used if `belongs_to`, everything that the result depends on, is the same.
     """
 
-    def __init__(self, output: Path | str, belongs_to: Mapping[str, object]) -> None:
+    def __init__(self, output: File, belongs_to: Mapping[str, object]) -> None:
         self.path = Path(output).with_name(f".{Path(output).stem}.checkpoint")
         self._belongs_to = json.dumps(belongs_to, sort_keys=True)
 
@@ -47,8 +48,7 @@ class PassesFile:
             return None
         try:
             check(zipfile.is_zipfile(self.path), self.path, "not a zip archive")
-            check_zip(self.path)
-            found = torch.load(self.path, map_location="cpu", weights_only=True)
+            found = load_tensors(self.path)
             if found.pop("belongs_to") == self._belongs_to:
                 return PassesDone(**found)
             reason = "was made with other inputs, settings or code"
@@ -71,12 +71,10 @@ class Course:
     """The length of a finetuning, its checkpoints and its progress."""
 
     passes: int  # over all pairs of frames
-    # Checkpoint to continue from; the result is identical to an uninterrupted run.
-    start: PassesDone | None = None
-    # Called with a checkpoint after every pass. It must not keep the tensors, because the next step
-    # changes them.
-    save: Callable[[PassesDone], None] | None = None
-    progress: Progress = iter  # wraps the steps to show progress
+    start: PassesDone | None = None  # the result is identical to that of an uninterrupted run
+    save: Callable[[PassesDone], None] | None = None  # after every pass; must not keep the tensors
+    progress: Progress = iter
+    output: File | None = None  # temporary files are written beside it
 
 
 def train(
@@ -86,14 +84,14 @@ def train(
     n_pairs: int,
     read: Callable[[int], tuple[Tensor, ...]],
     loss_of: Callable[..., Tensor],
-    learning_rate: Callable[[float], float],
+    falling: bool = False,
 ) -> Float[np.ndarray, "{course.passes} {n_pairs}"]:
     """Take a step of Adam for each pair, in order, in each pass; returns the loss before each.
 
     Args:
         read: the arguments of `loss_of` for a pair. It runs during the previous step, and should
             not compute with PyTorch, which would start more threads than there are cores.
-        learning_rate: by the fraction of the steps that are done.
+        falling: whether the learning rate falls linearly to nearly 0.
     """
     device = next(model.parameters()).device
     # On the device, so that no step waits for a GPU.
@@ -107,7 +105,7 @@ def train(
     steps = range(done * n_pairs, course.passes * n_pairs)
     coming = worked_behind(read, (step % n_pairs for step in steps), threads=1)
     for step, tensors in zip(course.progress(steps), coming, strict=True):
-        adam.param_groups[0]["lr"] = learning_rate(step / steps.stop)
+        adam.param_groups[0]["lr"] = adam.defaults["lr"] * (1 - falling * step / steps.stop)
         loss = loss_of(*tensors)
         adam.zero_grad()
         loss.backward()
@@ -120,13 +118,9 @@ def train(
 
 
 def spooled(
-    arrays: Iterable[Shaped[np.ndarray, "*shape"]], n: int, output: Path | str | None = None
+    arrays: Iterable[Shaped[np.ndarray, "*shape"]], n: int, output: File | None = None
 ) -> Shaped[np.ndarray, "{n} *shape"]:
-    """Keep `n` arrays, which may take gigabytes, in a temporary file beside `output`.
-
-    Raises:
-        FlowposeError: the disk is full.
-    """
+    """Keep `n` arrays, which may take gigabytes, in a temporary file beside `output`."""
     path = Path(output or Path(tempfile.gettempdir(), "arrays"))
     with full_disk_named(path), tempfile.TemporaryFile(dir=path.parent) as spool:
         # Not written through the memory map: with a full disk, that would kill the process.

@@ -1,8 +1,4 @@
-"""The calibration of Human3.6M's four cameras, and their projection.
-
-The projection computes in float32 and in the same order as VideoPose3D (docs/reference.md, 11), so
-that the results are identical.
-"""
+"""Human3.6M's cameras. They project in float32, exactly as VideoPose3D (docs/reference.md, 11)."""
 
 from collections.abc import Sequence
 
@@ -13,45 +9,27 @@ from jaxtyping import Float, Float32, Num
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import check
 
-_MM_PER_M = 1000
+_Points = Float32[np.ndarray, "*n 3"]
 # The ratio of a point's coordinates to its depth is clipped: the distortion is valid only near 0.
 _WIDEST = 1.0
 # Multiplied with a unit quaternion, this gives its inverse.
 _CONJUGATE = np.array([1, -1, -1, -1], np.float32)
 
-# For each camera: width and height of the video, px; focal lengths and principal point, px; radial
-# distortion k1 k2 k3; tangential distortion p1 p2.
-_INTRINSICS = {
-    "54138969": (
-        (1000, 1002),
-        (1145.0494, 1143.7811),
-        (512.5415, 515.4515),
-        (-0.20709892, 0.24777518, -0.0030751503),
-        (-0.0009756989, -0.0014244716),
-    ),
-    "55011271": (
-        (1000, 1000),
-        (1149.6757, 1147.5917),
-        (508.84863, 508.0649),
-        (-0.19421363, 0.24040854, 0.0068199756),
-        (-0.0016190266, -0.0027408944),
-    ),
-    "58860488": (
-        (1000, 1000),
-        (1149.1407, 1148.799),
-        (519.81586, 501.40265),
-        (-0.20833819, 0.255488, -0.0024604974),
-        (0.001484387, -0.0007599993),
-    ),
-    "60457274": (
-        (1000, 1002),
-        (1145.5114, 1144.7739),
-        (514.9682, 501.88202),
-        (-0.19838409, 0.21832368, -0.008947807),
-        (-0.0005872056, -0.001813362),
-    ),
-}
 
+# For each of CAMERAS: width and height of the video, focal lengths and principal point, px.
+_INTRINSICS = (
+    ((1000, 1002), (1145.0494, 1143.7811), (512.5415, 515.4515)),
+    ((1000, 1000), (1149.6757, 1147.5917), (508.84863, 508.0649)),
+    ((1000, 1000), (1149.1407, 1148.799), (519.81586, 501.40265)),
+    ((1000, 1002), (1145.5114, 1144.7739), (514.9682, 501.88202)),
+)
+# Radial distortion k1 k2 k3, and tangential distortion p1 p2.
+_DISTORTIONS = (
+    ((-0.20709892, 0.24777518, -0.0030751503), (-0.0009756989, -0.0014244716)),
+    ((-0.19421363, 0.24040854, 0.0068199756), (-0.0016190266, -0.0027408944)),
+    ((-0.20833819, 0.255488, -0.0024604974), (0.001484387, -0.0007599993)),
+    ((-0.19838409, 0.21832368, -0.008947807), (-0.0005872056, -0.001813362)),
+)
 # By subject, for the cameras in this order: orientation in the world as a unit quaternion w x y z,
 # position in the world, mm. The world's z points up from the floor.
 _EXTRINSICS = {
@@ -102,31 +80,27 @@ SUBJECTS = tuple(_EXTRINSICS)
 
 
 class Camera:
-    """A camera during the recordings of a subject. Its x is right, y down, z forward.
-
-    Raises:
-        InputError: there is no such camera, or no published calibration for the subject.
-    """
+    """A camera during the recordings of a subject; or an InputError if it has no calibration."""
 
     def __init__(self, subject: str, name: str) -> None:
         cameras, subjects = ", ".join(CAMERAS), ", ".join(SUBJECTS)
         check(name in CAMERAS, f"camera {name}", f"expected one of Human3.6M's, {cameras}")
         check(subject in SUBJECTS, f"subject {subject}", f"expected one of {subjects}")
-        (width, height), focal, centre, radial, tangential = _INTRINSICS[name]
+        (width, height), focal, centre = _INTRINSICS[CAMERAS.index(name)]
         extrinsics = _single(_EXTRINSICS[subject][CAMERAS.index(name)])
         self.name, self.size = name, (width, height)
-        self.orientation, self.position = extrinsics[:4], extrinsics[4:] / _MM_PER_M
-        self.radial, self.tangential = _single(radial), _single(tangential)
+        self.orientation, self.position = extrinsics[:4], extrinsics[4:] / 1000
+        self.radial, self.tangential = map(_single, _DISTORTIONS[CAMERAS.index(name)])
         # These are in units of half the video's width.
         self._middle = np.array([1, height / width])
         self.focal = _single(focal) / width * 2
         self.centre = _single(_single(centre) / width * 2 - self._middle)
 
-    def from_world(self, points: Float[np.ndarray, "*n 3"]) -> Float32[np.ndarray, "*n 3"]:
+    def from_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
         """World points in camera coordinates, m."""
         return _rotate(self.orientation * _CONJUGATE, _single(points) - self.position)
 
-    def to_world(self, points: Float[np.ndarray, "*n 3"]) -> Float32[np.ndarray, "*n 3"]:
+    def to_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
         """Points in camera coordinates as world points, m."""
         return _rotate(self.orientation, _single(points)) + self.position
 
@@ -150,9 +124,7 @@ def _single(values: Sequence[float] | Num[np.ndarray, "..."]) -> Float32[np.ndar
     return np.asarray(values, np.float32)
 
 
-def _rotate(
-    quaternion: Float32[np.ndarray, "4"], points: Float32[np.ndarray, "*n 3"]
-) -> Float32[np.ndarray, "*n 3"]:
+def _rotate(quaternion: Float32[np.ndarray, "4"], points: _Points) -> _Points:
     """Rotate points by a unit quaternion."""
     # VideoPose3D uses PyTorch's cross product. NumPy's differs in the last digit.
     axis = torch.as_tensor(quaternion[1:]).expand(points.shape)

@@ -40,21 +40,14 @@ def canonical_action(name: str) -> str:
 def activity_of(action: str) -> str:
     """The activity of an action: `"Photo"` for `"TakingPhoto 1"`. InputError if there is none."""
     activity = canonical_action(action).split(" ", 1)[0]
-    check(
-        activity in ACTIVITIES,
-        f"action {action}",
-        f"expected one of {', '.join(ACTIVITIES)}, with or without a number",
-    )
+    problem = f"expected one of {', '.join(ACTIVITIES)}, with or without a number"
+    check(activity in ACTIVITIES, f"action {action}", problem)
     return activity
 
 
 def split_video_name(video: Path | str) -> tuple[str, str]:
     """Action and camera of a video like `TakingPhoto 1.60457274.mp4`; or an InputError."""
     action, _, camera = Path(video).stem.rpartition(".")
-    check(
-        camera in CAMERAS and bool(action),
-        video,
-        f"expected a name like 'Walking 1.{CAMERAS[-1]}.mp4', with one of the cameras "
-        f"{', '.join(CAMERAS)}",
-    )
+    expected = f"a name like 'Walking 1.{CAMERAS[-1]}.mp4', with one of the cameras"
+    check(action and camera in CAMERAS, video, f"expected {expected} {', '.join(CAMERAS)}")
     return canonical_action(action), camera

@@ -1,77 +1,45 @@
-"""The formats of true joints, except that of Human3.6M.
-
-Each reader raises an InputError if a file, array or camera is missing or is not as described.
-"""
+"""The formats of true joints (docs/own-estimates.md). Wrong files raise an InputError."""
 
 import json
+from dataclasses import replace
+from itertools import product
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
-from jaxtyping import Float
 
-from flowpose.arrays import Pixels
+from flowpose.arrays import File, Joints3D
 from flowpose.errors import check, parsing
-from flowpose.npz import Arrays, camera_index, field, names, read_npz
-from flowpose.pose.skeletons import METRO_14, Skeleton, convert
+from flowpose.npz import names, numbers, of_camera, read_npz
+from flowpose.pose.geometry import is_known, only
+from flowpose.pose.skeletons import METRO_14, Skeleton, convert, skeleton_of
 from flowpose.pose.truth_file import Labels
 
 _M_PER_MM = 1e-3
-_MM_PER_M = 1e3
-# Possible shapes of each calibration array, for one camera.
-_CALIBRATION: dict[str, tuple[tuple[int, ...], ...]] = {
-    "R": ((3, 3),),
-    "t_mm": ((3,),),
-    "K": ((3, 3),),
-    "distortion": ((4,), (5,), (8,), (12,), (14,)),
-    "video_to_calibration_scale": ((),),
-    "video_to_calibration_offset_px": ((2,),),
-}
-# The bodies of OpenSim's models whose origins are the centres of these joints.
-_BODIES = {
-    "ankle": "talus",
-    "knee": "tibia",
-    "hip": "femur",
-    "wrist": "hand",
-    "elbow": "ulna",
-    "shoulder": "humerus",
-}
-_OPENSIM = Skeleton.with_middles(
-    "opensim", tuple(f"{side}_{joint}" for side in "rl" for joint in _BODIES)
-)
 # If all joints are within this distance of the upper left corner, px, they are not in px.
 _FRACTIONS_END = 2.0
+# The origins of these bodies of OpenSim's models are the centres of those joints.
+_BODIES = "talus", "tibia", "femur", "hand", "ulna", "humerus"
+_JOINTS = "ankle", "knee", "hip", "wrist", "elbow", "shoulder"
+_OPENSIM = Skeleton.with_middles(tuple(map("_".join, product("rl", _JOINTS))))
 
 
-def read_multiview(file: Path | str, camera: str) -> Labels:
-    """Joints triangulated from several calibrated cameras, seen from one of them.
+def read_multiview(file: File, camera: str) -> Labels:
+    """Joints triangulated from calibrated cameras, seen from one: see resources/demo/README.md.
 
-    Args:
-        file: npz with `cameras` (C), `joints_world_mm` (F, 14, 3), `R` (C, 3, 3) and `t_mm`
-            (C, 3) with x_camera = R x_world + t, `K` (C, 3, 3), `distortion` (C, 4, 5, 8, 12 or 14;
-            OpenCV's k1 k2 p1 p2 k3 ...), and for each camera `video_to_calibration_offset_px` and
-            `video_to_calibration_scale`: px of the calibration = (px of the video + offset) *
-            scale. A joint that is NaN or exactly at the origin is unknown.
+    A joint that is NaN or exactly at the origin is unknown.
     """
-    data, source = read_npz(file), f"{file}: joints_world_mm"
-    world = field(data, file, "joints_world_mm").astype(np.float64)
-    expected = "expected (frames, 14, 3) for METRO's joints"
-    check(world.shape[1:] == (14, 3), source, f"{expected}, found {world.shape}")
+    source = f"{file}: joints_world_mm"
+    world = numbers(read_npz(file), file, "joints_world_mm", "frames", 14, 3).astype(float)
     world[(world == 0).all(-1)] = np.nan
     check(np.isfinite(world).any(), source, "no joint is known")
-    joints_3d, joints_2d = _seen_by(data, file, camera, world)
-    return Labels(source, joints_3d, METRO_14, joints_2d, METRO_14)
+    return _seen_by(file, camera, world, source)
 
 
-def read_opencap(file: Path | str, calibration: Path | str, camera: str) -> Labels:
-    """Joint centres from optical markers, as OpenCap's visualizer shows them; without the head.
-
-    Args:
-        file: JSON {"time": (T) s, "bodies": {"femur_r": {"translation": (T, 3) m, ...}, ...}}.
-        calibration: npz with the cameras, as `read_multiview` describes it, and with
-            `start_s` (C), the time in the JSON at which the video of each camera starts.
-    """
-    bodies = [f"{body}_{side}" for side in "rl" for body in _BODIES.values()]
+def read_opencap(file: File, calibration: File, camera: str) -> Labels:
+    """Joint centres in the JSON of OpenCap's visualizer: see resources/opencap/README.md."""
+    bodies = [f"{body}_{side}" for side in "rl" for body in _BODIES]
     with parsing(file, "the JSON of a motion that OpenCap's visualizer shows"):
         content = json.loads(Path(file).read_text())
         time = np.array(content["time"], np.float64)
@@ -79,85 +47,46 @@ def read_opencap(file: Path | str, calibration: Path | str, camera: str) -> Labe
         joints = np.array(origins, np.float64).reshape(len(bodies), len(time), 3).swapaxes(0, 1)
     check(np.isfinite(joints).all(), f"{file}: translation", "values that are not finite")
     check((np.diff(time) > 0).all(), f"{file}: time", "the times do not increase")
-    world = convert(joints, _OPENSIM, METRO_14)
-    cameras = read_npz(calibration)
-    start = field(cameras, calibration, "start_s")[camera_index(cameras, calibration, camera)]
-    joints_3d, joints_2d = _seen_by(cameras, calibration, camera, world * _MM_PER_M)
-    return Labels(str(file), joints_3d, METRO_14, joints_2d, METRO_14, time=time - start)
+    labels = _seen_by(calibration, camera, 1000 * convert(joints, _OPENSIM, METRO_14), str(file))
+    return replace(labels, time=time - of_camera(calibration, camera)("start_s"))
 
 
-def read_annotated(file: Path | str) -> Labels:
-    """Joints marked by hand in the images of a video. There are no 3D labels.
+def read_annotated(file: File) -> Labels:
+    """Joints marked by hand: an npz with the names `joints` (K), and `joints_2d` (F, K, 2), px.
 
-    Args:
-        file: npz with the names `joints` (K), as in METRO_14, and `joints_2d` (F, K, 2), px of the
-            video, for every frame of the video. Pixel centres are at whole numbers. NaN, or 0 in
-            the optional array `confidence` (F, K), means that a joint is not marked.
+    NaN, or 0 in the optional array `confidence` (F, K), means that a joint is not marked.
     """
     data, source = read_npz(file), f"{file}: joints_2d"
-    joints = names(data, file, "joints")
-    joints_2d = field(data, file, "joints_2d")
-    expected = f"expected (frames, {len(joints)}, 2) for the joints named"
-    check(joints_2d.shape[1:] == (len(joints), 2), source, f"{expected}, found {joints_2d.shape}")
-    numbers = np.issubdtype(joints_2d.dtype, np.number)
-    check(numbers, source, f"expected numbers, found {joints_2d.dtype}")
-    joints_2d = joints_2d.astype(np.float64)
+    skeleton = skeleton_of(names(data, file, "joints"), f"{file}: joints")
+    points = numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
     if "confidence" in data:
-        confidence = field(data, file, "confidence")
-        check(
-            confidence.shape == joints_2d.shape[:2] and confidence.dtype.kind in "fiub",
-            f"{file}: confidence",
-            f"expected numbers of shape {joints_2d.shape[:2]}, found {confidence.dtype} of shape "
-            f"{confidence.shape}",
-        )
-        joints_2d[~(confidence > 0)] = np.nan
-    check(len(set(joints)) == len(joints), f"{file}: joints", "a name occurs twice")
-    check(
-        set(joints) & set(METRO_14.joints),
-        f"{file}: joints",
-        f"none of {', '.join(joints)} is a joint of the poses",
-        f"name those that are: {', '.join(METRO_14.joints)}",
-    )
-    known = np.abs(joints_2d[np.isfinite(joints_2d)])
-    check(known.size > 0, source, "no joint is known")
-    check(
-        (known > _FRACTIONS_END).any(),
-        source,
-        f"all are within {_FRACTIONS_END:g} px of the corner",
-        "are they fractions of the image? Multiply x by the video's width, y by its height",
-    )
-    joints_3d = np.full((len(joints_2d), len(METRO_14), 3), np.nan)
-    return Labels(source, joints_3d, METRO_14, joints_2d, Skeleton("annotated", joints))
+        points = only(points, numbers(data, file, "confidence", *points.shape[:2]) > 0)
+    check(is_known(points).any(), source, "no joint is known")
+    problem = f"all are within {_FRACTIONS_END:g} px of the corner"
+    remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
+    check((np.abs(points[is_known(points)]) > _FRACTIONS_END).any(), source, problem, remedy)
+    return Labels(source, np.full((len(points), 14, 3), np.nan), METRO_14, points, skeleton)
 
 
 def read_no_labels() -> Labels:
     """The labels of a video without ground truth: no frame has joints."""
-    n = len(METRO_14)
-    return Labels(
-        "no truth", np.empty((0, n, 3)), METRO_14, np.empty((0, n, 2)), METRO_14, may_end_early=True
-    )
+    nothing = np.empty((0, len(METRO_14), 3))
+    return Labels("no truth", nothing, METRO_14, nothing[..., :2], METRO_14, may_end_early=True)
 
 
-def _seen_by(
-    cameras: Arrays, file: Path | str, camera: str, world_mm: Float[np.ndarray, "*n 3"]
-) -> tuple[Float[np.ndarray, "*n 3"], Pixels]:
-    """Points of the world in a camera's frame, m, and in its video, px."""
-    index = camera_index(cameras, file, camera)
-    rotation, translation, intrinsics, distortion, scale, offset = (
-        _of_camera(cameras, file, name, index) for name in _CALIBRATION
-    )
-    points = world_mm @ rotation.T + translation
-    pixels, _ = cv2.projectPoints(
-        points.reshape(-1, 3), np.zeros(3), np.zeros(3), intrinsics, distortion
-    )
-    return points * _M_PER_MM, pixels.reshape(*points.shape[:-1], 2) / scale - offset
+def _seen_by(file: File, camera: str, world_mm: Joints3D, source: str) -> Labels:
+    """Joints of the world in the axes of a camera, and in its video."""
+    calibration = of_camera(file, camera)
 
+    def read(name: str, *shape: int | str) -> Any:
+        values = calibration(name, *shape)
+        check(np.isfinite(values).all(), f"{file}: {name}", "values that are not finite")
+        return values
 
-def _of_camera(data: Arrays, file: Path | str, name: str, index: int) -> np.ndarray:
-    """The calibration of one camera, with its shape checked."""
-    array, shapes = field(data, file, name), _CALIBRATION[name]
-    where = f"{file}: {name}"
-    expected = " or ".join(str(("cameras", *shape)).replace("'", "") for shape in shapes)
-    check(array.shape[1:] in shapes, where, f"expected {expected}, found {array.shape}")
-    check(np.isfinite(array[index]).all(), where, "values that are not finite")
-    return np.asarray(array[index])
+    points, distortion = world_mm @ read("R", 3, 3).T + read("t_mm", 3), read("distortion", "n")
+    problem = f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}"
+    check(len(distortion) in (4, 5, 8, 12, 14), f"{file}: distortion", problem)
+    zero = np.zeros(3)
+    pixels, _ = cv2.projectPoints(points.reshape(-1, 3), zero, zero, read("K", 3, 3), distortion)
+    pixels = pixels / read("video_to_calibration_scale") - read("video_to_calibration_offset_px", 2)
+    return Labels(source, points * _M_PER_MM, METRO_14, pixels.reshape(-1, 14, 2), METRO_14)

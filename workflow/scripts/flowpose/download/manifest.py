@@ -3,11 +3,11 @@
 import shutil
 import zipfile
 import zlib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path, PurePath
 
 from flowpose.errors import FlowposeError, check
-from flowpose.storage.whole_files import replacing, sha256
+from flowpose.storage.whole_files import sha256, write_text
 
 # The manifest of a folder that was unpacked from a download.
 FOLDER_MANIFEST = "FOLDER.sha256"
@@ -17,8 +17,7 @@ def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
     """Write the manifest of files in its folder."""
     names = sorted(file.relative_to(manifest.parent).as_posix() for file in files)
     lines = [f"{sha256(manifest.parent / name)}  {name}\n" for name in names]
-    with replacing(manifest) as temporary:
-        temporary.write_text("".join(lines))
+    write_text(manifest, "".join(lines))
 
 
 def read_manifest(manifest: Path) -> dict[Path, str]:
@@ -36,19 +35,15 @@ def check_folder(manifest: Path) -> None:
 
 
 def take(manifest: Path, member: str, target: Path) -> list[Path]:
-    """Copy a file, or all files in a folder, to the same path in a target folder.
+    """Copy a file or folder of a download, or of a zip archive in it, to a target folder.
 
-    Args:
-        member: path in the download, or in a zip archive of it; `.`: everything.
-
-    Raises:
-        FlowposeError: there is no such file or folder, or an archive is damaged.
+    The member `.` is everything. Raises a FlowposeError if it is missing, or an archive is damaged.
     """
     copies = []
     for file in read_manifest(manifest):
         name = file.relative_to(manifest.parent)
         if file.suffix in (".zip", ".whl"):
-            copies += _unzip(file, member, target)
+            copies += unzip(file, target, lambda name: name.is_relative_to(member))
         elif name.is_relative_to(member):
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             copies.append(Path(shutil.copyfile(file, target / name)))
@@ -56,13 +51,12 @@ def take(manifest: Path, member: str, target: Path) -> list[Path]:
     return copies
 
 
-def _unzip(archive: Path, member: str, target: Path) -> list[Path]:
+def unzip(archive: Path, target: Path, wanted: Callable[[PurePath], bool]) -> list[Path]:
+    """Extract some files. This creates no links, and no files outside of the target folder."""
     try:
         with zipfile.ZipFile(archive) as zipped:
             files = (name for name in zipped.namelist() if not name.endswith("/"))
-            wanted = [name for name in files if PurePath(name).is_relative_to(member)]
-            # `extract` creates no links, and no files outside of the target folder.
-            return [Path(zipped.extract(name, target)) for name in wanted]
+            return [Path(zipped.extract(name, target)) for name in files if wanted(PurePath(name))]
     except (zipfile.BadZipFile, zlib.error) as error:
         raise FlowposeError(
             f"{archive}: damaged, or not a zip archive: {error} "

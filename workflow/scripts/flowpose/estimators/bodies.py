@@ -13,8 +13,10 @@ import numpy as np
 from jaxtyping import Bool, Float, UInt8
 
 from flowpose.arrays import Picture, Values
-from flowpose.estimators.mediapipe_pose import PEOPLE_SIDE, SIDE, MediaPipe
-from flowpose.pose.skeletons import FLOW_BONES, LENGTH_BONES, MEDIAPIPE_33, METRO_14, convert
+from flowpose.estimators.mediapipe_pose import PEOPLE_SIDE, SIDE, Circle, MediaPipe
+from flowpose.pose.geometry import bone_lengths, norm
+from flowpose.pose.skeletons import FLOW_BONES, HIPS, MEDIAPIPE_33, METRO_14, SHOULDERS, convert
+from flowpose.video.frames_file import warped
 
 # The network for landmarks sees a square around the person's circle, with this margin. MediaPipe's
 # own is 1.25; with less, the joints are more accurate in 3D. But the circle that the network then
@@ -56,8 +58,7 @@ _SLOW = 0.8
 _CUT = 0.15
 # Width of painted limbs, and radius of painted heads, in radii of the person's circle.
 _LIMB, _HEAD = 0.14, 0.16
-_STARTS, _ENDS = np.array(LENGTH_BONES).T
-_TORSO = [METRO_14.index[joint] for joint in ("l_shoulder", "r_shoulder", "r_hip", "l_hip")]
+_Mask = UInt8[np.ndarray, "h w"]
 
 
 @dataclass(frozen=True)
@@ -68,9 +69,7 @@ class Body:
     # In m, from the middle of the hips; x right, y down, z forward.
     joints_3d: Float[np.ndarray, "J 3"]
     confidence: Float[np.ndarray, "J"]  # 0 to 1
-    # The middle of the hips, and the point of the circle around the body that is in the direction
-    # of the head, px.
-    circle: Float[np.ndarray, "2 2"]
+    circle: Circle
     outline: Float[np.ndarray, "14 2"]  # METRO_14 joints, px
     bones: Float[np.ndarray, "15"]  # lengths of LENGTH_BONES, m
     partly_hidden: bool  # whether other people were painted over in the network's input
@@ -86,11 +85,11 @@ class Body:
 
     def distance(self, other: "Body") -> float:
         """The mean distance of the joints, px."""
-        return float(np.linalg.norm(self.outline - other.outline, axis=-1).mean())
+        return float(norm(self.outline - other.outline).mean())
 
-    def fills(self, circle: Float[np.ndarray, "2 2"]) -> bool:
+    def fills(self, circle: Circle) -> bool:
         """Whether a circle is nearly the same as that of this body."""
-        return bool(np.linalg.norm(self.circle - circle, axis=-1).mean() < _SAME * self.radius)
+        return bool(norm(self.circle - circle).mean() < _SAME * self.radius)
 
     def is_near(self, other: "Body") -> bool:
         """Whether another body has a similar place and size, so that it may be the same person."""
@@ -121,30 +120,18 @@ class Person:
     def expected(self, frame: int) -> Body:
         """The body in a later frame, if its motion stays the same."""
         way = self.motion * (frame - self.seen_at)
-        body = self.body
-        return replace(
-            body,
-            circle=body.circle + way,
-            outline=body.outline + way,
-            joints_2d=body.joints_2d + way,
-        )
+        names = "circle", "outline", "joints_2d"
+        return replace(self.body, **{name: getattr(self.body, name) + way for name in names})
 
 
 class Followers:
-    """Tracks everybody through a series of frames, with a number for each person."""
+    """Tracks everybody through `rate` frames per second, with a number for each person."""
 
     def __init__(self, networks: MediaPipe, rate: float) -> None:
-        """Start without people.
-
-        Args:
-            rate: number of frames per second.
-        """
         self._networks, self._rate = networks, rate
         self._detect_every = max(1, round(_DETECT_EVERY_S * rate))
-        self._detect_still = _DETECT_STILL_S * rate
         # For each part of the image: in which frame it was last searched, and its background then.
         self._searched: dict[tuple[int, int, int], tuple[int, np.ndarray]] = {}
-        self._patience = _PATIENCE_S * rate
         self._people: dict[int, Person] = {}
         self._bodies: dict[int, Body] = {}
         self._n_pictures = self._n_people = self._next_search = 0
@@ -155,9 +142,7 @@ class Followers:
         if self._is_cut(picture):
             self._people = {}
         self._bodies = {}
-        expected = {
-            number: person.expected(self._n_pictures) for number, person in self._people.items()
-        }
+        expected = {number: of.expected(self._n_pictures) for number, of in self._people.items()}
         for number, person in self._people.items():
             if not person.lost and not person.behind:
                 self._follow(number, expected, picture)
@@ -188,9 +173,7 @@ class Followers:
         # Some rows and columns are enough, and much faster.
         some = cv2.resize(picture, (128, 128), interpolation=cv2.INTER_NEAREST)
         self._thumbnail = cv2.resize(some, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
-        if before is None:
-            return False
-        return bool(np.abs(self._thumbnail - before).mean() > _CUT)
+        return before is not None and bool(np.abs(self._thumbnail - before).mean() > _CUT)
 
     def _is_new(self, body: Body) -> bool:
         return not any(map(body.is_same, self._bodies.values()))
@@ -208,9 +191,7 @@ class Followers:
                 del self._bodies[other]
         self._bodies[number] = body
 
-    def _welcome(
-        self, circle: Float[np.ndarray, "2 2"], expected: dict[int, Body], picture: Picture
-    ) -> None:
+    def _welcome(self, circle: Circle, expected: dict[int, Body], picture: Picture) -> None:
         """Add the person in a new circle, who may have been lost before."""
         if any(known.fills(circle) for known in self._bodies.values()):
             return
@@ -240,9 +221,8 @@ class Followers:
                 slow = slow and change < MOST_CHANGE / 2 and not before.trial
             others = [seen for other, seen in self._bodies.items() if other != number]
             behind = body.partly_hidden and any(map(body.overlaps, others))
-            person = self._people[number] = Person(
-                body, motion, self._n_pictures, slow, behind=behind
-            )
+            person = Person(body, motion, self._n_pictures, slow, behind=behind)
+            self._people[number] = person
             if not before and behind:
                 person.trial = [body.bones]
             elif not before:
@@ -252,36 +232,29 @@ class Followers:
                 person.trial = [*before.trial, body.bones]
         for number, person in list(self._people.items()):
             person.lost = number not in self._bodies
-            failed = person.trial and (
-                person.lost or change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
-            )
-            if failed or self._n_pictures - person.seen_at > self._patience:
+            false = person.trial and change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
+            failed = false or (person.trial and person.lost)
+            if failed or self._n_pictures - person.seen_at > _PATIENCE_S * self._rate:
                 del self._people[number]
 
     def _look(
         self,
         picture: Picture,
-        circle: Float[np.ndarray, "2 2"],
+        circle: Circle,
         in_front: Iterable[Body],
         rough: bool = False,
         expected: Body | None = None,
     ) -> Body | None:
         """The body in a circle; None if there is none, it is tiny, or most of it is hidden.
 
-        Args:
-            in_front: people to paint over, because they are in front.
-            rough: run the network only once.
-            expected: the body of the previous frame, moved to this one.
+        The people `in_front` are painted over. A `rough` look runs the network only once.
         """
-        turn, middle = _square(circle)
-        square = cv2.warpAffine(
-            picture,
-            np.column_stack([turn, middle]),
-            (SIDE, SIDE),
-            flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP,
-            # With a black surrounding, the network squeezes limbs that are outside into the image.
-            borderMode=cv2.BORDER_REPLICATE,
-        )
+        # A point p of the upright square around the circle is at turn @ p + middle in the image.
+        x, y = (circle[1] - circle[0]) * 2 * _MARGIN / SIDE
+        turn = np.array([[-y, -x], [x, -y]])
+        middle = circle[0] - turn @ [SIDE / 2, SIDE / 2]
+        # With a black surrounding, the network would squeeze limbs that are outside into the image.
+        square = warped(picture, np.column_stack([turn, middle]), (SIDE, SIDE))
         back, scale = np.linalg.inv(turn), np.sqrt(np.linalg.det(turn))
         hidden = np.zeros((SIDE, SIDE), np.uint8)
         for other in in_front:
@@ -297,27 +270,18 @@ class Followers:
         circle[1] = circle[0] + (circle[1] - circle[0]) / _SHRINKS
         if np.linalg.norm(circle[1] - circle[0]) < _SMALLEST * max(picture.shape):
             return None
-        seen = _outside(hidden, rows[:, :2])
         outline = convert(rows[:, :2], MEDIAPIPE_33, METRO_14)
         in_image = outline @ turn.T + middle
         inside = ((in_image >= 0) & (in_image < picture.shape[1::-1])).all(-1)
         if _outside(hidden, outline).mean() < _LEAST_SEEN or inside.sum() < _FEWEST_INSIDE:
             return None
-        joints = convert(rows[:, 2:5], MEDIAPIPE_33, METRO_14)
-        joints_2d = rows[:, :2] @ turn.T + middle
-        joints_3d = rows[:, 2:5].copy()
-        joints_3d[:, :2] = joints_3d[:, :2] @ (turn / scale).T
-        return Body(
-            joints_2d,
-            joints_3d,
-            np.where(seen, rows[:, 5], 0),
-            circle,
-            in_image,
-            np.linalg.norm(joints[_STARTS] - joints[_ENDS], axis=-1),
-            bool(hidden.any()),
-        )
+        pixels, joints = rows[:, :2] @ turn.T + middle, rows[:, 2:5].copy()
+        bones = bone_lengths(convert(joints, MEDIAPIPE_33, METRO_14))
+        joints[:, :2] = joints[:, :2] @ (turn / scale).T
+        confidence = rows[:, 5] * _outside(hidden, rows[:, :2])
+        return Body(pixels, joints, confidence, circle, in_image, bones, bool(hidden.any()))
 
-    def _new_circles(self, picture: Picture) -> list[Float[np.ndarray, "2 2"]]:
+    def _new_circles(self, picture: Picture) -> list[Circle]:
         """The circles of new people, found in the whole image and in parts of half its size."""
         height, width = picture.shape[:2]
         scale = 2 * PEOPLE_SIDE / max(height, width)
@@ -347,16 +311,12 @@ class Followers:
             return True
         (x, y, side), (frame, before) = tile, self._searched[tile]
         moved = np.abs(background - before)[y : y + side, x : x + side] > _MOVED_LEVEL
-        interval = self._detect_still if self._bodies else self._detect_every
+        interval = _DETECT_STILL_S * self._rate if self._bodies else self._detect_every
         return self._n_pictures - frame >= interval or bool(moved.mean() > _MOVED_SHARE)
 
 
 def change_of(bones: Float[np.ndarray, "T 15"], rate: float) -> float:
-    """By which part the lengths of bones change within 0.05 s; 0 if the frames are too few to tell.
-
-    Args:
-        rate: number of frames per second.
-    """
+    """By which part bones change within 0.05 s, at `rate` frames a second; 0 if too few."""
     apart = max(1, round(_WITHIN_S * rate))
     if rate < _SLOW_HZ or len(bones) < apart + 2:
         return 0.0
@@ -372,47 +332,24 @@ def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:
     return [(0, 0, 2 * PEOPLE_SIDE), *((x, y, PEOPLE_SIDE) for y in rows for x in columns)]
 
 
-def _cover(picture: Picture, mask: UInt8[np.ndarray, "h w"]) -> None:
+def _cover(picture: Picture, mask: _Mask) -> None:
     """Give the px of a mask the mean colour of the image."""
     if mask.any():
         picture[mask > 0] = cv2.mean(picture)[:3]
 
 
-def _square(
-    circle: Float[np.ndarray, "2 2"],
-) -> tuple[Float[np.ndarray, "2 2"], Float[np.ndarray, "2"]]:
-    """The map from px in the upright square around a circle to px of the image.
-
-    Returns:
-        A matrix A and a vector b: the square's point p is at A p + b.
-    """
-    up = (circle[1] - circle[0]) * 2 * _MARGIN / SIDE
-    turn = np.array([[-up[1], -up[0]], [up[0], -up[1]]])
-    return turn, circle[0] - turn @ [SIDE / 2, SIDE / 2]
-
-
-def _outside(
-    mask: UInt8[np.ndarray, "h w"], points: Float[np.ndarray, "n 2"]
-) -> Bool[np.ndarray, "n"]:
+def _outside(mask: _Mask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
     """Which points are outside a mask."""
     column, row = np.clip(points.round().astype(int), 0, SIDE - 1).T
     return np.asarray(mask[row, column] == 0)
 
 
-def _paint(
-    mask: UInt8[np.ndarray, "h w"], outline: Float[np.ndarray, "14 2"], radius: float
-) -> None:
+def _paint(mask: _Mask, outline: Float[np.ndarray, "14 2"], radius: float) -> None:
     """Draw a body into a mask."""
     # Points that are far outside would overflow OpenCV's integers.
     points = np.clip(outline, -10 * SIDE, 10 * SIDE).round().astype(np.int32)
-    cv2.fillConvexPoly(mask, cv2.convexHull(points[_TORSO]), 255)
-    for start, end in FLOW_BONES:
-        cv2.line(
-            mask,
-            tuple(map(int, points[start])),
-            tuple(map(int, points[end])),
-            255,
-            max(1, round(_LIMB * radius)),
-        )
-    head = tuple(map(int, points[METRO_14.index["head"]]))
-    cv2.circle(mask, head, max(1, round(_HEAD * radius)), 255, -1)
+    cv2.fillConvexPoly(mask, cv2.convexHull(points[SHOULDERS + HIPS]), 255)
+    cv2.polylines(mask, [*points[np.array(FLOW_BONES)]], False, 255, max(1, round(_LIMB * radius)))
+    cv2.circle(
+        mask, points[METRO_14.index["head"]].tolist(), max(1, round(_HEAD * radius)), 255, -1
+    )

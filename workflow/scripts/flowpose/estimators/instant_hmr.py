@@ -11,8 +11,8 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Picture
-from flowpose.errors import InputError, check
+from flowpose.arrays import File, Picture
+from flowpose.errors import check, parsing
 from flowpose.pose.skeletons import Skeleton
 
 # The joints that are used, by their numbers among the network's 70.
@@ -32,32 +32,23 @@ _FOCAL = 1.05
 class InstantHMR:
     """A network that finds the joints of the person in a square of an image."""
 
-    skeleton = Skeleton.with_middles("instant_hmr", tuple(_JOINTS))
+    skeleton = Skeleton.with_middles(tuple(_JOINTS))
 
-    def __init__(self, file: Path | str, threads: int = 1) -> None:
-        """Load the network.
-
-        Raises:
-            InputError: onnxruntime is not installed, or the file is not such a network.
-        """
+    def __init__(self, file: File, threads: int = 1) -> None:
+        """Raises an InputError if onnxruntime is missing, or the file is not such a network."""
         remedy = "type .venv/bin/pip install onnxruntime"
         check(find_spec("onnxruntime") is not None, "onnx_model", "needs onnxruntime", remedy)
         runtime = import_module("onnxruntime")
         options = runtime.SessionOptions()
         options.intra_op_num_threads = threads
-        try:
+        with parsing(file, "a network in ONNX"):
             self._network = runtime.InferenceSession(str(file), options, ["CPUExecutionProvider"])
-        except Exception as error:  # Its errors have no common type.
-            raise InputError(f"{file}: not a network in ONNX: {error}") from error
         inputs, outputs = self._network.get_inputs(), self._network.get_outputs()
         shapes = {of.name: of.shape[1:] for of in (*inputs, *outputs)}
-        check(
-            [of.name for of in inputs] == _INPUTS
-            and [shapes.get(name) for name in _OUTPUTS] == [[70, 2], [70, 3]],
-            file,
-            f"expected the inputs {_INPUTS}, and 70 joints in {_OUTPUTS}, found {shapes}",
-            "use a version of InstantHMR that returns 3D joints",
-        )
+        fits = [shapes.get(name) for name in _OUTPUTS] == [[70, 2], [70, 3]]
+        problem = f"expected the inputs {_INPUTS}, and 70 joints in {_OUTPUTS}, found {shapes}"
+        remedy = "use a version of InstantHMR that returns 3D joints"
+        check(fits and [of.name for of in inputs] == _INPUTS, file, problem, remedy)
         about, side = self._network.get_modelmeta().custom_metadata_map, shapes["image"][-1]
         self._side = side if isinstance(side, int) else int(about.get("image_size", 224))
         self._takes_angles = about.get("cliff_focal", "").lower() == "true"
@@ -66,12 +57,7 @@ class InstantHMR:
     def __call__(
         self, picture: Picture, middle: Float[np.ndarray, "2"], side: float
     ) -> tuple[Float[np.ndarray, "J 2"], Float[np.ndarray, "J 3"]]:
-        """The joints of `skeleton`: px, and m from the middle of the hips in the camera's axes.
-
-        Args:
-            middle: of the smallest square around the person, px.
-            side: of this square, px.
-        """
+        """The joints in the smallest square around a person (px): px, and m from the hips."""
         step = _MARGIN * side / self._side
         to_picture = np.column_stack([step * np.eye(2), middle - step * (self._side - 1) / 2])
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
@@ -83,9 +69,7 @@ class InstantHMR:
         if self._takes_angles:
             place = np.append(np.arctan(away / focal), side / focal)
         given = np.moveaxis((square / 255 - _MEAN) / _DEVIATION, -1, 0), place
-        inputs = {
-            name: of[None].astype(np.float32) for name, of in zip(_INPUTS, given, strict=True)
-        }
+        inputs = dict(zip(_INPUTS, (of[None].astype(np.float32) for of in given), strict=True))
         (points,), (joints,) = self._network.run(_OUTPUTS, inputs)
         used, hips = list(_JOINTS.values()), joints[[_JOINTS["l_hip"], _JOINTS["r_hip"]]].mean(0)
         return middle + points[used] * _MARGIN * side / 2, joints[used] - hips

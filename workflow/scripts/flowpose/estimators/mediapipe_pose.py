@@ -5,6 +5,7 @@ PoseDetectionCpu and PoseLandmarkByRoiCpu.
 """
 
 from concurrent.futures import ThreadPoolExecutor
+from itertools import product
 from pathlib import Path
 from queue import SimpleQueue
 
@@ -15,7 +16,9 @@ from ai_edge_litert.interpreter import Interpreter
 from ai_edge_litert.schema_py_generated import ModelT
 from jaxtyping import Float, UInt8
 
-from flowpose.errors import check
+from flowpose.arrays import File, Pixels
+from flowpose.errors import check, parsing
+from flowpose.pose.geometry import norm
 from flowpose.pose.skeletons import MEDIAPIPE_33
 
 # The sides of the square images in which people and joints are found, px.
@@ -30,33 +33,25 @@ _OF_DETECTOR, _OF_LANDMARKS = (2254 * 12, 2254), (39 * 5, 1, 64 * 64 * 39, 39 * 
 _REACH = 3
 # Two looks at the same pose differ by less than this on average, px.
 _ALIKE = 10
-# Joints with left and right exchanged.
-_MIRRORED = [
-    MEDIAPIPE_33.index["_".join({"l": "r", "r": "l"}.get(word, word) for word in joint.split("_"))]
-    for joint in MEDIAPIPE_33.joints
-]
+_MIRRORED = MEDIAPIPE_33.mirrored()
 _LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
-# x and y (px), x, y and z (m, from the middle of the hips) and the visibility (0 to 1) of each
-# landmark; the middle of the hips and the point of the circle around the body toward the head, px.
-Found = tuple[Float[np.ndarray, "33 6"], Float[np.ndarray, "2 2"]]
+# The middle of the hips, and the point of the circle around a body toward the head, px.
+Circle = Float[np.ndarray, "2 2"]
+# Each landmark has x and y (px), x, y and z (m from the hips), and its visibility (0 to 1).
+Found = tuple[Float[np.ndarray, "33 6"], Circle]
 
 
 class _Network:
     """A network in a file of TensorFlow Lite, which several threads can call at the same time."""
 
-    def __init__(self, file: Path | str, outputs: tuple[int, ...], threads: int) -> None:
-        try:
+    def __init__(self, file: File, outputs: tuple[int, ...], threads: int) -> None:
+        with parsing(file, "a network of TensorFlow Lite"):
             details = Interpreter(str(file)).get_output_details()
-        except (ValueError, RuntimeError) as error:
-            check(False, file, f"not a network of TensorFlow Lite: {error}")
         found = {int(np.prod(output["shape"])): output["index"] for output in details}
-        check(
-            found.keys() >= set(outputs),
-            file,
-            f"not this network of MediaPipe Pose: it has {(*found,)} outputs instead of {outputs}",
-            "mediapipe_model can be pose_landmark_lite.tflite, ..._full.tflite or ..._heavy.tflite",
-        )
+        problem = f"not this network of MediaPipe Pose: it has {(*found,)} outputs, not {outputs}"
+        remedy = "mediapipe_model can be pose_landmark_lite.tflite, or the full or heavy one"
+        check(found.keys() >= set(outputs), file, problem, remedy)
         self._outputs = [found[size] for size in outputs]
         model = Path(file).read_bytes()
         if len(found) > len(outputs):
@@ -97,35 +92,20 @@ def _only_for(outputs: list[int], network: bytes) -> bytes:
 
 
 class MediaPipe:
-    """The two networks of MediaPipe Pose.
+    """The networks that find people and their joints. Wrong files raise an InputError."""
 
-    Attributes:
-        name: name, licence and model.
-        map: like Python's `map`, in as many threads as can use the networks.
-    """
-
-    def __init__(self, detector: Path | str, landmarks: Path | str, threads: int = 1) -> None:
-        """Load the networks.
-
-        Args:
-            detector: file of the network that finds people.
-            landmarks: file of the network that finds the joints of a person.
-
-        Raises:
-            InputError: a file is not this network.
-        """
+    def __init__(self, detector: File, landmarks: File, threads: int = 1) -> None:
         self._detector = _Network(detector, _OF_DETECTOR, threads)
         self._landmarks = _Network(landmarks, _OF_LANDMARKS, min(threads, 2))
+        # As many threads as can use the networks.
         self.map = ThreadPoolExecutor(threads).map
-        self._cells = _cells()
+        # The middle of the cell for each of the detector's guesses, px.
+        grids = [(np.arange(side / 2, PEOPLE_SIDE, side), n) for side, n in _GRIDS]
+        self._cells = np.array([(x, y) for at, n in grids for y, x, _ in product(at, at, range(n))])
         self.name = f"MediaPipe Pose (Apache 2.0), model {Path(landmarks).stem}"
 
     def people(self, picture: UInt8[np.ndarray, "224 224 3"]) -> Float[np.ndarray, "n 2 2"]:
-        """The people in an image, as circles.
-
-        Returns:
-            For each, the middle of the hips and the point of the circle toward the head, px.
-        """
+        """The `Circle` of each person in an image."""
         rows, scores = self._detector(picture / np.float32(127.5) - 1)
         # A score above 0 is a probability above one half.
         likely = scores[:, 0] > 0
@@ -145,9 +125,7 @@ class MediaPipe:
         return rows, pixels[33:]
 
     def body_in_two_looks(
-        self,
-        picture: UInt8[np.ndarray, "256 256 3"],
-        expected: Float[np.ndarray, "33 2"] | None = None,
+        self, picture: UInt8[np.ndarray, "256 256 3"], expected: Pixels | None = None
     ) -> Found | None:
         """The mean of what `body` finds in an image and in the mirrored image.
 
@@ -164,29 +142,17 @@ class MediaPipe:
         rows = rows[_MIRRORED]
         if plain is None:
             return rows, circle
-        apart, exchanged = (
-            np.linalg.norm(plain[0][:, :2] - other[:, :2], axis=-1)
-            for other in (rows, rows[_MIRRORED])
-        )
+        apart, exchanged = (norm(plain[0][:, :2] - of[:, :2]) for of in (rows, rows[_MIRRORED]))
         # If only the legs are exchanged, their mean would be between them.
         if apart.mean() > _ALIKE or exchanged[_LEGS].sum() < apart[_LEGS].sum():
             near = plain[0][:, :2] if expected is None else expected
             looks = plain, (rows, circle)
-            return min(looks, key=lambda of: np.linalg.norm(of[0][:, :2] - near, axis=-1).sum())
+            return min(looks, key=lambda of: norm(of[0][:, :2] - near).sum())
         return (plain[0] + rows) / 2, (plain[1] + circle) / 2
 
 
 def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:
     return np.exp(-np.logaddexp(0, -x))
-
-
-def _cells() -> Float[np.ndarray, "2254 2"]:
-    """The middle of the cell for each of the detector's guesses, px."""
-    grids = []
-    for side, guesses in _GRIDS:
-        y, x = np.mgrid[side / 2 : PEOPLE_SIDE : side, side / 2 : PEOPLE_SIDE : side]
-        grids.append(np.repeat(np.column_stack([x.ravel(), y.ravel()]), guesses, axis=0))
-    return np.concatenate(grids)
 
 
 def _refined(
@@ -201,9 +167,7 @@ def _refined(
     rows, columns = y[:, :, None], x[:, None]
     weights = _sigmoid(heat[rows % side, columns % side, np.arange(len(cells))[:, None, None]])
     weights *= (rows % side == rows) & (columns % side == columns)
-    total = weights.sum((1, 2))
-    means = np.column_stack(
-        [(weights.sum(1) * x).sum(1) / total, (weights.sum(2) * y).sum(1) / total]
-    )
+    sums = np.column_stack([(weights.sum(1) * x).sum(1), (weights.sum(2) * y).sum(1)])
+    means = sums / weights.sum((1, 2))[:, None]
     sure = inside & (weights.max((1, 2)) >= 0.5)
     return np.where(sure[:, None], means / side * SIDE, pixels)

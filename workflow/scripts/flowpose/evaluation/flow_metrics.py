@@ -1,23 +1,19 @@
-"""Metrics of optical flow. docs/results.md defines each.
-
-Joints and pixels whose true motion is unknown are ignored.
-"""
+"""Metrics of optical flow. docs/results.md defines each."""
 
 from contextlib import nullcontext
-from pathlib import Path
 
 import cv2
 import numpy as np
-from jaxtyping import Float
 
-from flowpose.arrays import Flow, Flows, Joints2D, Mask, Points2D
-from flowpose.errors import InputError, check
+from flowpose.arrays import File, Flows, Joints2D, Mask, Points2D
+from flowpose.errors import check
 from flowpose.evaluation.metric import Metric, Scores, add_scores
 from flowpose.flow.field_file import open_flows
-from flowpose.flow.sampling import FlowPatches, sample_flow
+from flowpose.flow.sampling import flow_at
 from flowpose.flow.true_flow_file import TrueField, open_true_flow
+from flowpose.pose.geometry import is_known, norm, only, person_height
 from flowpose.pose.pose_file import Pose
-from flowpose.pose.skeletons import METRO_14, person_height
+from flowpose.pose.skeletons import METRO_14
 from flowpose.pose.truth_file import Truth
 from flowpose.runtime.streams import Stream
 from flowpose.storage import stage_files
@@ -55,24 +51,16 @@ FLOW_METRICS = (
 
 
 def write_flow_scores(
-    path: Path | str,
-    flows: Path | str,
+    path: File,
+    flows: File,
     truth: Truth,
     pose: Pose,
-    true_flow: Path | str | None,
+    true_flow: File | None,
     provenance: Provenance,
     as_reference: bool = False,
 ) -> None:
-    """Write flow_scores_k.h5, from flow_k.h5, the pose of cycle k, and true_flow.h5 if it exists.
-
-    Args:
-        as_reference: whether `errors_as_reference` computes `epe_reference`.
-
-    Raises:
-        InputError: a flow or the pose does not match the number of frames of the ground truth.
-    """
-    joints, projected = truth.joints_2d, pose.joints_2d.astype(np.float64)
-    projected[list(pose.missing)] = np.nan
+    """Write flow_scores_k.h5; raises an InputError if the numbers of frames differ."""
+    joints, projected = truth.joints_2d, only(pose.joints_2d, pose.estimated[:, None]).astype(float)
     but = f"but the ground truth has {len(joints)}"
     with (
         open_flows(flows) as fields,
@@ -96,100 +84,59 @@ def joint_scores(
 ) -> dict[str, Scores]:
     """The metrics at the true joints, and at those of a projected pose."""
     # Joints of both in one call, so that each flow field is read only once.
-    errors, n = end_point_errors(flows, np.concatenate([true, pose], axis=1)), true.shape[1]
-    at_truth = Scores(errors.values[:, :n], errors.valid[:, :n])
-    at_pose = Scores(errors.values[:, n:], errors.valid[:, n:])
-    if as_reference:
-        pixelwise = errors_as_reference(flows, true)
-    else:
-        pixelwise = pixelwise_errors(flows, true[:-1], np.diff(true, axis=0))
+    at_pose, at_truth = np.hsplit(end_point_errors(flows, np.hstack([pose, true])).values, [14])
     return {
-        "epe_px": at_truth,
-        "epe_height_percent": per_height(at_truth, true),
-        "epe_reference": pixelwise,
-        "pose_flow_px": at_pose,
-        "pose_flow_height_percent": per_height(at_pose, pose),
+        "epe_px": Scores(at_truth),
+        "epe_height_percent": Scores(100 * at_truth / person_height(true)),
+        "epe_reference": pixelwise_errors(flows, true, as_reference),
+        "pose_flow_px": Scores(at_pose),
+        "pose_flow_height_percent": Scores(100 * at_pose / person_height(pose)),
     }
 
 
 def end_point_errors(flows: Flows, joints: Points2D) -> Scores:
-    """End-point error at each joint, px: the distance between the flow and the joint's motion.
+    """The distance between the flow at each joint and the joint's motion, px. The mean is EPE."""
+    return Scores(norm(flow_at(joints, flows) - np.diff(joints, axis=0)))
 
-    The flow is interpolated bilinearly at the joint's position in the first frame. The mean is EPE.
-    Joints that are outside the image in the first frame, or unknown in either, are not valid.
+
+def pixelwise_errors(flows: Flows, joints: Points2D, as_reference: bool = False) -> Scores:
+    """The end-point error of each pair, px, as the authors count it (docs/reference.md, 9).
+
+    Of several joints at one pixel, only the last counts. Joints outside the image are ignored;
+    `as_reference`, they count from the opposite border if they can, or raise an InputError.
     """
-    points, motion = joints[:-1], np.diff(joints, axis=0)
-    flow, inside = sample_flow(FlowPatches(flows, points, margin=0), points)
-    values = np.linalg.norm(flow - motion, axis=-1)
-    return Scores(values, inside & np.isfinite(values))
-
-
-def per_height(errors: Scores, joints: Points2D) -> Scores:
-    """Errors in px as percent of the person's height. If this is unknown, none is valid."""
-    height = person_height(joints)
-    return Scores(100 * errors.values / height, errors.valid & (height > 0))
-
-
-def pixelwise_errors(
-    flows: Flows, points: Float[np.ndarray, "pairs K 2"], motion: Float[np.ndarray, "pairs K 2"]
-) -> Scores:
-    """The end-point error of each pair, px, as the authors of the paper compute it.
-
-    The flow is that of the nearest pixel. If several joints are at one pixel, only the last one
-    counts. The sum is divided by REFERENCE_JOINTS, however many joints there are. Joints that are
-    unknown or outside the image are ignored.
-
-    Args:
-        points: x, y of the joints in the first frame of each pair, px.
-        motion: the motion of the joints to the second frame, px.
-    """
-    height, width = flows[0].shape[:2]
-    values = np.full(len(flows), np.nan)
-    for t, known in enumerate(np.isfinite(points + motion).all(-1)):
+    (height, width), values = flows[0].shape[:2], np.full(len(flows), np.nan)
+    for t, motion in enumerate(np.diff(joints, axis=0)):
         moved = {}
-        for joint in np.flatnonzero(known):
-            column, row = (round(float(coordinate)) for coordinate in points[t, joint])
-            if 0 <= row < height and 0 <= column < width:
-                moved[row, column] = motion[t, joint]
+        for joint in np.flatnonzero(is_known(motion)):
+            x, y = map(round, joints[t, joint].tolist())
+            if as_reference:
+                problem = f"joint {joint} at ({x}, {y}) outside {width} x {height} px"
+                remedy = "the reference cannot count such a joint: use mode: default"
+                check(-width <= x < width and -height <= y < height, "truth", problem, remedy)
+            if as_reference or (0 <= x < width and 0 <= y < height):
+                moved[y % height, x % width] = motion[joint]
         if moved:
             flow = flows[t]
-            errors = [np.hypot(*(by - flow[pixel])) for pixel, by in moved.items()]
-            values[t] = sum(errors) / REFERENCE_JOINTS
-    return Scores(values, np.isfinite(values))
+            values[t] = sum(np.hypot(*(by - flow[at])) for at, by in moved.items())
+    return Scores(values / REFERENCE_JOINTS)
 
 
 def dense_scores(flows: Flows, truth: Stream[TrueField] | None) -> dict[str, Scores]:
     """DENSE_METRICS. As in the benchmarks, each is one mean over the pixels of all pairs."""
-    names = [metric.name for metric in DENSE_METRICS]
-    sums, counts = dict.fromkeys(names, 0.0), dict.fromkeys(names, 0)
-    if truth is not None:
-        for t in range(len(flows)):
-            for name, values in _pixel_errors(flows[t], truth[t]).items():
-                sums[name] += float(values.sum(dtype=np.float64))
-                counts[name] += values.size
-    means = {name: sums[name] / counts[name] if counts[name] else np.nan for name in names}
-    return {name: Scores(np.array([mean]), np.isfinite([mean])) for name, mean in means.items()}
-
-
-def _pixel_errors(flow: Flow, field: TrueField) -> dict[str, np.ndarray]:
-    """For each dense metric, the values of the pixels that count in a pair."""
-    errors = np.linalg.norm(flow - field.flow, axis=-1)
-    known = np.isfinite(errors)
-    values = {f"epe_{region}_px": errors[mask & known] for region, mask in regions(field).items()}
-    errors, motion = errors[known], np.linalg.norm(field.flow[known], axis=-1)
-    for px in (1, 3, 5):
-        values[f"epe_below_{px}_percent"] = 100.0 * (errors < px)
-    values["fl_percent"] = 100.0 * ((errors > _OUTLIER_PX) & (errors > _OUTLIER_SHARE * motion))
-    return values
+    totals = {metric.name: np.zeros(2) for metric in DENSE_METRICS}
+    for t, field in enumerate(iter(truth or ())):
+        errors, known = norm(flows[t] - field.flow), is_known(field.flow)
+        values = {f"epe_{of}_px": errors[mask & known] for of, mask in regions(field).items()}
+        values |= {f"epe_below_{px}_percent": 100 * (errors[known] < px) for px in (1, 3, 5)}
+        outliers = (errors > _OUTLIER_PX) & (errors > _OUTLIER_SHARE * norm(field.flow))
+        for name, of in (values | {"fl_percent": 100 * outliers[known]}).items():
+            totals[name] += of.sum(dtype=float), of.size
+    return {name: Scores(np.array([total / (n or np.nan)])) for name, (total, n) in totals.items()}
 
 
 def regions(field: TrueField) -> dict[str, Mask]:
-    """Masks of the parts of the image. Those that need an unknown mask are left out.
-
-    The border is on both sides of the person's outline, at most `_BORDER` of the person's height
-    away from it, or 1 px; the height is the longer side of the box around the person's pixels.
-    Unmatched pixels are those that the second frame does not show.
-    """
+    """Masks of the parts of the image. Those that need an unknown mask are left out."""
     found = {"everywhere": np.ones(field.flow.shape[:2], bool)}
     if (person := field.person) is not None:
         border = _border(person) if person.any() else np.zeros_like(person)
@@ -208,26 +155,3 @@ def _border(person: Mask) -> Mask:
         distance = cv2.distanceTransform(side.astype(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
         near |= side & (distance <= reach)
     return near
-
-
-def errors_as_reference(flows: Flows, joints: Points2D) -> Scores:
-    """Like `pixelwise_errors`, but negative coordinates count from the opposite border.
-
-    The authors' code does this (docs/reference.md, 9).
-
-    Raises:
-        InputError: a joint is right of the image or below it, or more than the image's size left of
-            it or above it.
-    """
-    height, width = flows[0].shape[:2]
-    size = np.array([width, height])
-    pixels, motion = np.round(joints[:-1]), np.diff(joints, axis=0)
-    outside = ((pixels < -size) | (pixels >= size)).any(-1) & np.isfinite(motion).all(-1)
-    if outside.any():
-        t, joint = np.argwhere(outside)[0]
-        column, row = pixels[t, joint].astype(int)
-        raise InputError(
-            f"truth: joint {joint} at ({column}, {row}) outside {width} x {height} px: the "
-            "reference cannot count such a joint (use mode: default)"
-        )
-    return pixelwise_errors(flows, np.where(pixels < 0, pixels + size, pixels), motion)

@@ -2,31 +2,22 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
+from functools import partial
+from itertools import chain, product
 
 import numpy as np
 import pandas as pd
 from jaxtyping import Float
 from scipy.special import stdtrit
+from tabulate import LATEX_ESCAPE_RULES
 
 from flowpose import __version__
+from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.evaluation.metric import Scores
-from flowpose.evaluation.paper_table import (
-    LATEX,
-    MARKDOWN,
-    TextStyle,
-    latex_table,
-    markdown_table,
-    write_csv,
-    write_text,
-)
-from flowpose.evaluation.sequence_scores import (
-    BY_NAME,
-    ScoreFiles,
-    read_sequence_scores,
-    table_metrics,
-)
+from flowpose.evaluation.metric import Metric, Scores
+from flowpose.evaluation.paper_table import markdown_table, write_csv
+from flowpose.evaluation.scores import BY_NAME, ScoreFiles, read_sequence_scores, table_metrics
+from flowpose.storage.whole_files import write_text
 
 # The metrics in the table of variants. It has those without ground truth only if no other is known.
 _WITH_TRUTH = (
@@ -42,13 +33,70 @@ _OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
 _LEVEL = 0.95
 # With two sequences, the interval would be 13 times as wide as the difference between them.
 _FEWEST_SEQUENCES = 3
+# LaTeX tables with more columns are scaled to the width of the page.
+_MOST_COLUMNS = 5
+_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | {"±": r"$\pm$", "²": "$^2$", "³": "$^3$"})
+
+
+@dataclass(frozen=True)
+class TextStyle:
+    """Formats of ± half the width of an interval, its bounds and bold text; and the minus sign."""
+
+    half_width: str
+    bounds: str
+    bold: str
+    minus: str
+
+    def means(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
+        """Cells for rows of a mean and its bounds. The best are bold, and NaN is left out."""
+        rounded = pd.Series([mean for mean, _, _ in rows]).round(metric.digits)
+        best = rounded.min() if metric.better == "lower" else rounded.max()
+        cells = []
+        for (mean, low, high), is_best in zip(rows, rounded == best, strict=True):
+            text = self._number(mean, metric)
+            text = self.bold.format(text) if is_best else text
+            if not np.isnan(low):
+                text += self.half_width.format(self._number((high - low) / 2, metric))
+            cells.append(text)
+        return cells
+
+    def differences(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
+        """The same for differences. They are bold if their interval excludes 0."""
+        cells = []
+        for difference, low, high in rows:
+            text, *bounds = (self._number(value, metric, "+") for value in (difference, low, high))
+            text = self.bold.format(text) if low > 0 or high < 0 else text
+            cells.append(text if np.isnan(low) else text + self.bounds.format(*bounds))
+        return cells
+
+    def _number(self, value: float, metric: Metric, sign: str = "") -> str:
+        text = f"{value:{sign}z.{metric.digits}f}"
+        return "" if np.isnan(value) else text.replace("-", self.minus)
+
+
+MARKDOWN = TextStyle(" ± {}", " [{}, {}]", "**{}**", "−")
+LATEX = TextStyle(
+    r" {{\scriptsize $\pm$ {}}}", r" {{\scriptsize [{}, {}]}}", r"\textbf{{{}}}", "$-$"
+)
+
+
+def latex_table(cells: pd.DataFrame, names: Sequence[str], caption: str, label: str) -> str:
+    """A `table*` for booktabs and graphicx. The caption and the columns `names` are escaped."""
+    cells = cells.assign(**{name: [of.translate(_ESCAPES) for of in cells[name]] for name in names})
+    align = "l" * len(names) + "r" * (cells.shape[1] - len(names))
+    cells.columns = cells.columns.str.translate(_ESCAPES)
+    rows = cells.to_latex(index=False, column_format=align).strip()
+    if cells.shape[1] > _MOST_COLUMNS:
+        rows = r"\resizebox{\textwidth}{!}{%" + f"\n{rows}}}"
+    lines = [r"\begin{table*}[t]", r"\centering", rf"\caption{{{caption.translate(_ESCAPES)}}}"]
+    lines += [rf"\label{{{label}}}", r"\footnotesize\setlength{\tabcolsep}{3pt}", rows]
+    return "\n".join([*lines, r"\end{table*}", ""])
 
 
 def interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]:
     """Mean over sequences and the bounds of its interval (Student's t), or NaN if they are too few.
 
-    The sample is the mean of each sequence, not its frames: these show the same person in the same
-    motion, so they are not independent.
+    The frames of a sequence are not independent, so they are not the sample.
     """
     mean, n = float(means.mean()), len(means)
     if n < _FEWEST_SEQUENCES:
@@ -62,8 +110,7 @@ class VariantScores:
     """A variant of the method, which is a row of the table."""
 
     name: str
-    # Name of the variant that the differences refer to. None: no differences.
-    compared_with: str | None
+    compared_with: str | None  # the variant that the differences refer to
     cycle: int  # number of the cycle whose pose and flow are evaluated
     # The files of each sequence. `flows` has only the file of this cycle.
     files: Mapping[str, ScoreFiles]
@@ -72,35 +119,23 @@ class VariantScores:
 def collect_ablation(variants: Sequence[VariantScores]) -> pd.DataFrame:
     """A row for each variant, with the columns `MEAN` and `DIFFERENCE` of each metric.
 
-    All variants have the same sequences. Differences are paired, so it does not matter that some
-    sequences are harder than others.
-
-    Raises:
-        InputError: no metric is known for any sequence.
+    Differences are paired by sequence. Raises an InputError if no metric is known at all.
     """
     means = {variant.name: _sequence_means(variant) for variant in variants}
     known = pd.concat(means).notna().any()
     shown = [name for name in _WITH_TRUTH if known[name]]
     shown = shown or [name for name in WITHOUT_TRUTH if known[name]]
-    check(
-        shown,
-        "scores",
-        f"no metric has a value for any variant of {', '.join(variants[0].files)}",
-        "add 2D keypoints or ground truth for the frames that are used",
-    )
+    problem = f"no metric has a value for any variant of {', '.join(variants[0].files)}"
+    check(shown, "scores", problem, "add 2D keypoints or ground truth for the frames that are used")
     rows = []
     for variant in variants:
-        own = means[variant.name]
-        row: dict[str, object] = {
-            "variant": variant.name,
-            "compared_with": variant.compared_with,
-            "n_sequences": len(own),
-            "n_frames": int(own["n_frames"].sum()),
-        }
-        for name in shown:
-            row |= _columns(name, MEAN, own[name])
-            if variant.compared_with:
-                row |= _columns(name, DIFFERENCE, own[name] - means[variant.compared_with][name])
+        own, other = means[variant.name], variant.compared_with
+        row: dict[str, object] = {"variant": variant.name, "compared_with": other}
+        row |= {"n_sequences": len(own), "n_frames": int(own["n_frames"].sum())}
+        samples = {MEAN: own} | ({DIFFERENCE: own - means[other]} if other else {})
+        for name, (ends, sample) in product(shown, samples.items()):
+            if len(values := sample[name].dropna().to_numpy()):
+                row |= {name + end: of for end, of in zip(ends, interval(values), strict=True)}
         rows.append(row)
     return pd.DataFrame(rows)
 
@@ -116,114 +151,68 @@ def _sequence_means(variant: VariantScores) -> pd.DataFrame:
     return pd.DataFrame(rows, index=list(variant.files))
 
 
-def _columns(name: str, suffixes: Sequence[str], means: pd.Series) -> dict[str, float]:
-    """The columns with the mean over sequences and its interval. There are none if all are NaN."""
-    if means.isna().all():
-        return {}
-    numbers = interval(means.dropna().to_numpy())
-    return {name + suffix: number for suffix, number in zip(suffixes, numbers, strict=True)}
-
-
 def write_ablation(
-    table: pd.DataFrame, dataset: str, paths: Sequence[Path | str], title: str = "Ablation"
+    table: pd.DataFrame, dataset: str, paths: Sequence[File], title: str = "Ablation"
 ) -> None:
     """Write the table of variants as CSV, and as two tables in Markdown and in LaTeX."""
     csv, markdown, latex = paths
     write_csv(table, csv)
-    of_means, of_differences = _about(table, dataset)
-    paragraphs, environments = [f"# {title} of {dataset}"], []
-    for kind, cells, names, caption in (
-        ("means", _mean_cells, ["variant"], of_means),
-        ("differences", _difference_cells, ["variant", "compared with"], of_differences),
-    ):
-        paragraphs += [markdown_table(cells(table, MARKDOWN), len(names)), caption]
-        label = f"tab:{title.lower()}-{kind}"
-        environments.append(latex_table(cells(table, LATEX), names, caption, label))
-    write_text("\n\n".join(paragraphs) + "\n", markdown)
-    write_text("\n".join(environments), latex)
-
-
-def _mean_cells(table: pd.DataFrame, style: TextStyle) -> pd.DataFrame:
-    cells = table[["variant"]].copy()
-    for metric in MAIN_METRICS:
-        if metric.name in table:
-            numbers = table[[metric.name + end for end in MEAN]]
-            cells[metric.heading] = style.means(numbers.to_numpy().tolist(), metric)
-    return cells
-
-
-def _difference_cells(table: pd.DataFrame, style: TextStyle) -> pd.DataFrame:
-    table = table.dropna(subset="compared_with")
-    cells = pd.DataFrame({"variant": table["variant"], "compared with": table["compared_with"]})
-    for metric in MAIN_METRICS:
-        columns = [metric.name + end for end in DIFFERENCE]
-        if columns[0] in table:
-            rows = table[columns].to_numpy().tolist()
-            cells[metric.heading] = [style.difference(row, metric) for row in rows]
-    return cells
-
-
-def _about(table: pd.DataFrame, dataset: str) -> tuple[str, str]:
-    """The captions of both tables."""
     n, frames = table[["n_sequences", "n_frames"]].iloc[0]
-    sequences = "sequence" if n == 1 else "sequences"
-    data = f"{dataset}, flowpose {__version__}, {n} {sequences}, {frames} frames"
-    means = (
-        f"{data}: mean over sequences ± half the width of its 95 % interval. The best value of "
-        "each metric is bold."
-    )
-    differences = (
-        f"{data}: difference to the variant in the second column on the same frames, and its 95 % "
-        "interval. It is bold if the interval does not contain 0."
-    )
+    data = f"{dataset}, flowpose {__version__}, {n} sequence{'s' * int(n > 1)}, {frames} frames"
+    of_means = "mean over sequences ± half the width of its 95 % interval. The best value is bold."
     if not any(name in table for name in _WITH_TRUTH):
-        means += (
-            " Without ground truth, the metrics say how plausible the poses are, not how accurate."
-        )
-    return means, differences
+        of_means += " Without ground truth, the metrics say only how plausible the poses are."
+    of_differences = (
+        "difference to the variant in the second column on the same frames, and its 95 % interval. "
+        "It is bold if the interval does not contain 0."
+    )
+    table = table.rename(columns={"compared_with": "compared with"})
+    paragraphs, environments = [f"# {title} of {dataset}"], []
+    for kind, ends, names, caption in (
+        ("means", MEAN, ["variant"], f"{data}: {of_means}"),
+        ("differences", DIFFERENCE, ["variant", "compared with"], f"{data}: {of_differences}"),
+    ):
+        cells, label = partial(_cells, table, names, ends), f"tab:{title.lower()}-{kind}"
+        paragraphs += [markdown_table(cells(MARKDOWN), len(names)), caption]
+        environments.append(latex_table(cells(LATEX), names, caption, label))
+    write_text(markdown, "\n\n".join(paragraphs) + "\n")
+    write_text(latex, "\n".join(environments))
+
+
+def _cells(table: pd.DataFrame, names: list[str], ends: tuple, style: TextStyle) -> pd.DataFrame:
+    """The columns `names`, and the `MEAN` or the `DIFFERENCE` of each metric as text."""
+    cells, written = table[names].dropna(), style.means if ends == MEAN else style.differences
+    for metric in MAIN_METRICS:
+        if metric.name + ends[0] in table:
+            numbers = table.loc[cells.index, [metric.name + end for end in ends]]
+            cells[metric.heading] = written(numbers.to_numpy(), metric)
+    return cells
 
 
 def collect_by_action(
     scores: Mapping[str, ScoreFiles], actions: Mapping[str, str], order: Sequence[str]
 ) -> pd.DataFrame:
-    """The usual table for Human3.6M: each metric by action, in the first cycle and in the last.
+    """The usual table for Human3.6M: each metric by the sequences' `actions`, before and after.
 
-    The mean of an action is over all frames of its sequences. There are two means over everything:
-    over all frames, as METRO and the authors' code compute it, and over the means of the actions.
-    `low` and `high` are the bounds of the latter's interval.
-
-    Args:
-        actions: the action of each sequence.
-        order: all actions, in the order of their columns.
+    An action's mean is over all of its frames. METRO and the authors' code report the mean over all
+    frames. `low` and `high` are the bounds of the interval of the mean over the actions.
     """
     cycles = {name: read_sequence_scores(files).cycles() for name, files in scores.items()}
-    present = {actions[name] for name in cycles}
-    known = {
-        name: [of[name].valid.any() for scored in cycles.values() for of in scored]
-        for name in BY_NAME
-    }
+    names = {action: [name for name in cycles if actions[name] == action] for action in order}
+    groups = {action: of for action, of in names.items() if of} | {_OVER_FRAMES: list(cycles)}
+    known = {name: [of[name].valid.any() for of in chain(*cycles.values())] for name in BY_NAME}
     rows = []
-    for metric in table_metrics(known):
-        for when, cycle in (("before", 0), ("after", -1)):
-            of = {name: scored[cycle][metric.name] for name, scored in cycles.items()}
-            means = {
-                action: _pooled([of[name] for name in of if actions[name] == action])
-                for action in order
-                if action in present
-            }
-            mean, low, high = interval(np.array(list(means.values())))
-            means |= {_OVER_FRAMES: _pooled(list(of.values())), _OVER_ACTIONS: mean}
-            rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
+    for metric, (when, k) in product(table_metrics(known), [("before", 0), ("after", -1)]):
+        means = {}
+        for column, group in groups.items():
+            values = np.concatenate([cycles[of][k][metric.name].values for of in group], axis=None)
+            means[column] = Scores(values).mean()
+        means[_OVER_ACTIONS], low, high = interval(np.array(list(means.values())[:-1]))
+        rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
     return pd.DataFrame(rows)
 
 
-def _pooled(scores: Sequence[Scores]) -> float:
-    """The mean of all valid values of several sequences; NaN if there are none."""
-    values = np.concatenate([score.values[score.valid] for score in scores])
-    return float(values.mean()) if len(values) else float("nan")
-
-
-def write_by_action(table: pd.DataFrame, dataset: str, paths: Sequence[Path | str]) -> None:
+def write_by_action(table: pd.DataFrame, dataset: str, paths: Sequence[File]) -> None:
     """Write the table by action as CSV, Markdown and LaTeX."""
     csv, markdown, latex = paths
     write_csv(table, csv)
@@ -233,8 +222,8 @@ def write_by_action(table: pd.DataFrame, dataset: str, paths: Sequence[Path | st
     )
     names = ["metric", "when"]
     rows = markdown_table(_action_cells(table, MARKDOWN), len(names))
-    write_text(f"{rows}\n\n{caption}\n", markdown)
-    write_text(latex_table(_action_cells(table, LATEX), names, caption, "tab:by-action"), latex)
+    write_text(markdown, f"{rows}\n\n{caption}\n")
+    write_text(latex, latex_table(_action_cells(table, LATEX), names, caption, "tab:by-action"))
 
 
 def _action_cells(table: pd.DataFrame, style: TextStyle) -> pd.DataFrame:
@@ -245,5 +234,5 @@ def _action_cells(table: pd.DataFrame, style: TextStyle) -> pd.DataFrame:
             numbers = rows[[column, "low", "high"]]
             if column != _OVER_ACTIONS:
                 numbers = numbers.assign(low=np.nan, high=np.nan)
-            cells.loc[rows.index, column] = style.means(list(numbers.to_numpy()), BY_NAME[name])
+            cells.loc[rows.index, column] = style.means(numbers.to_numpy(), BY_NAME[name])
     return cells

@@ -8,8 +8,7 @@ import h5py
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import JointMask, Values
-from flowpose.pose.skeletons import HIPS
+from flowpose.arrays import Values
 from flowpose.storage import stage_files
 
 
@@ -35,32 +34,31 @@ class Metric:
 
 @dataclass(frozen=True)
 class Scores:
-    """The values of a metric."""
+    """The values of a metric; those that do not count are NaN.
 
-    # (n, joints), or (n,) if the metric has one value per frame. Row t is computed from frame t
-    # and, if the metric needs several frames, the frames after it. A metric of the whole sequence
-    # has one row.
+    Row t is computed from frame t, and maybe later ones. A metric of all frames has one row.
+    """
+
     values: Float[np.ndarray, "n *J"]
-    valid: Bool[np.ndarray, "n *J"]  # which values count. The others are ignored in all means
+
+    @property
+    def valid(self) -> Bool[np.ndarray, "n *J"]:
+        """Which values count."""
+        return np.isfinite(self.values)
 
     def mean(self) -> float:
         """Mean of all valid values; NaN if there are none."""
         return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
     def frame_means(self) -> Values:
-        """Mean of the valid values in each row; NaN for rows without any."""
-        n = len(self.values)
-        frames = zip(self.values.reshape(n, -1), self.valid.reshape(n, -1), strict=True)
-        return np.array([Scores(*frame).mean() for frame in frames])
+        """The same for each row."""
+        return np.array([Scores(np.ravel(row)).mean() for row in self.values])
 
 
 def add_scores(
     group: h5py.Group, metric: Metric, scores: Scores, joints: Sequence[str], axes: tuple[str, str]
 ) -> None:
-    """Write the values of a metric, and as `valid_<name>` which of them count.
-
-    `joints` names the joints or bones along the second of `axes`, if the values have this axis.
-    """
+    """Write the values of a metric for some joints or bones, and `valid_<name>`."""
     n = scores.values.ndim
     named, joints = " ".join(axes[:n]), joints if n > 1 else ()
     stage_files.add(group, metric.name, scores.values, axes=named, unit=metric.unit, joints=joints)
@@ -69,23 +67,4 @@ def add_scores(
 
 def read_scores(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, Scores]:
     """Read the values of metrics, by their names."""
-    return {
-        name: Scores(stage_files.read(group, name), stage_files.read(group, f"valid_{name}"))
-        for name in (metric.name for metric in metrics)
-    }
-
-
-def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
-    """METRO_14 joints relative to the middle of the hips."""
-    return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
-
-
-def rooted(known: Bool[np.ndarray, "T 14"]) -> Bool[np.ndarray, "T 14"]:
-    """Which joints are known, in frames in which both hips are known."""
-    return known & known[:, HIPS].all(-1, keepdims=True)
-
-
-def consecutive(valid: JointMask, n: int) -> Bool[np.ndarray, "_ J"]:
-    """Which joints are valid in n consecutive frames. Row t is about frames t to t + n - 1."""
-    length = max(len(valid) - n + 1, 0)
-    return np.all([valid[i : i + length] for i in range(n)], axis=0)
+    return {metric.name: Scores(stage_files.read(group, metric.name)) for metric in metrics}

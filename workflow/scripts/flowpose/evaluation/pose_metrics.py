@@ -1,17 +1,22 @@
-"""Metrics that compare a pose with the ground truth, or say how plausible it is without one.
+"""Metrics of a pose, with and without ground truth. docs/results.md defines each."""
 
-docs/results.md defines each. 3D joints are taken relative to the middle of the hips.
-"""
-
-import math
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import JointMask, Points2D, Points3D, Times
-from flowpose.evaluation.metric import Metric, Scores, consecutive, root_relative, rooted
+from flowpose.arrays import File, Marks, Points2D, Points3D, Times
+from flowpose.errors import check
+from flowpose.evaluation.metric import Metric, Scores, add_scores
+from flowpose.pose import geometry
+from flowpose.pose.geometry import centred, is_known, norm, only, person_height, root_relative
 from flowpose.pose.joint_angles import angle_differences, joint_angles
-from flowpose.pose.skeletons import HIPS, LENGTH_BONES, person_height
+from flowpose.pose.pose_file import Pose, read_repairs
+from flowpose.pose.skeletons import HIPS, LENGTH_BONES, METRO_14
+from flowpose.pose.truth_file import Truth
+from flowpose.storage import stage_files
+from flowpose.storage.provenance import Provenance
+from flowpose.video.frames_file import frame_rate
 
 # In the order of the table's columns.
 POSE_METRICS = (
@@ -43,158 +48,151 @@ _MM_PER_M = 1000.0
 _MIN_ALIGNED_JOINTS = 3
 # PCK and AUC are those of Mehta et al. (3DV 2017). AUC is the mean of PCK at several thresholds.
 _PCK_MM = 150
-_AUC_THRESHOLDS_MM = np.arange(0, _PCK_MM + 1, 5)
 # A 2D joint is correct within this fraction of the person's height (Yang and Ramanan, PAMI 2013).
 _PCK_2D = 0.1
 
-Errors = Float[np.ndarray, "T J"]
+Errors = Float[np.ndarray, "T J"]  # mm
+# If the true person is larger or smaller in the image than the detected one by more than this
+# factor, the ground truth is for images of another size.
+_OTHER_SIZE = 1.33
+_BONES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
 
 
-def scores_3d(
-    predicted: Points3D, estimated: JointMask, true: Points3D, time: Times
-) -> dict[str, Scores]:
-    """The metrics that need 3D ground truth. Only joints that were `estimated` count."""
-    known = np.isfinite(true).all(-1) & estimated
-    valid = rooted(known)
-    alignable = known & (known.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS)
-    errors = joint_errors(predicted, true)
-    accel = speeds_of_change(predicted.astype(np.float64) - true, _in_frames(time), 2)
-    has_angle = np.isfinite(_flexion_errors(predicted, np.where(known[..., None], true, np.nan)))
-    within_thresholds = errors[..., None] <= _AUC_THRESHOLDS_MM
+def scores_3d(predicted: Points3D, true: Points3D, time: Times) -> dict[str, Scores]:
+    """The metrics that need 3D ground truth."""
+    off, errors = predicted.astype(float) - true, joint_errors(predicted, true)
+    # Both paths get the same mean: the distance is not known exactly without the person's size.
+    path = centred(off[:, HIPS].mean(1, keepdims=True), 0)
+    flexions = (joint_angles(joints)["flexion"] for joints in (predicted, true))
     return {
-        "mpjpe_mm": Scores(errors, valid),
-        "pa_mpjpe_mm": Scores(aligned_joint_errors(predicted, true, alignable), alignable),
-        "n_mpjpe_mm": Scores(scaled_joint_errors(predicted, true, valid), valid),
-        "accel_mm": Scores(_MM_PER_M * accel, consecutive(valid, 3)),
-        "accel_m_s2": _derivative(predicted - true, known, time, order=2),
-        "path_mm": Scores(path_errors(predicted, true, valid), valid),
-        "pck_150_percent": Scores(100.0 * (errors <= _PCK_MM), valid),
-        "auc_150_percent": Scores(100.0 * within_thresholds.mean(-1), valid),
-        "flexion_deg": Scores(_flexion_errors(predicted, true), has_angle),
+        "mpjpe_mm": Scores(errors),
+        "pa_mpjpe_mm": Scores(aligned_joint_errors(predicted, true)),
+        "n_mpjpe_mm": Scores(scaled_joint_errors(predicted, true)),
+        "accel_mm": Scores(_MM_PER_M * speeds_of_change(off, time * frame_rate(time), 2)),
+        "accel_m_s2": Scores(speeds_of_change(off, time, 2)),
+        "path_mm": Scores(np.where(np.isnan(errors), np.nan, _MM_PER_M * norm(path))),
+        "pck_150_percent": _percent_within(errors, _PCK_MM),
+        "auc_150_percent": _percent_within(errors, *range(0, _PCK_MM + 1, 5)),
+        "flexion_deg": Scores(angle_differences(*flexions)),
     }
 
 
 def scores_2d(predicted: Points2D, true: Points2D, detections: Points2D) -> dict[str, Scores]:
     """The metrics that compare the projected pose with the ground truth and the 2D keypoints."""
-    predicted = predicted.astype(np.float64)
-    errors = np.linalg.norm(predicted - true, axis=-1)
-    known, height = np.isfinite(errors), person_height(true)
-    motion_errors = np.linalg.norm(np.diff(predicted - true, axis=0), axis=-1)
-    from_detections = np.linalg.norm(predicted - detections, axis=-1)
+    off = predicted.astype(float) - true
     return {
-        "motion_px": Scores(motion_errors, consecutive(known, 2)),
-        "error_2d_px": Scores(errors, known),
-        "pck_2d_percent": Scores(100.0 * (errors <= _PCK_2D * height), known & (height > 0)),
-        "pose_detections_px": Scores(from_detections, np.isfinite(from_detections)),
+        "motion_px": Scores(norm(np.diff(off, axis=0))),
+        "error_2d_px": Scores(norm(off)),
+        "pck_2d_percent": _percent_within(norm(off), _PCK_2D * person_height(true)),
+        "pose_detections_px": Scores(norm(predicted.astype(float) - detections)),
     }
 
 
-def plausibility_scores(joints: Points3D, estimated: JointMask, time: Times) -> dict[str, Scores]:
-    """The metrics of a 3D pose alone. Only joints that were `estimated` count."""
+def plausibility_scores(joints: Points3D, time: Times) -> dict[str, Scores]:
+    """The metrics of a 3D pose alone."""
+    lengths = np.ma.masked_invalid(_MM_PER_M * geometry.bone_lengths(joints.astype(float)))
     return {
-        "bone_sd_mm": bone_deviations(joints, estimated),
-        "pose_accel_m_s2": _derivative(joints, estimated, time, order=2),
-        "pose_jerk_m_s3": _derivative(joints, estimated, time, order=3),
+        "bone_sd_mm": Scores(np.where(lengths.count(0) > 1, lengths.std(0), np.nan)[None]),
+        "pose_accel_m_s2": Scores(speeds_of_change(joints, time, 2)),
+        "pose_jerk_m_s3": Scores(speeds_of_change(joints, time, 3)),
     }
 
 
 def joint_errors(predicted: Points3D, true: Points3D) -> Errors:
-    """Distance of each joint from the ground truth, mm. The mean is MPJPE."""
-    return _distance_mm(root_relative(predicted), root_relative(true))
+    """Distance of each joint from the ground truth, relative to the hips. The mean is MPJPE."""
+    return _MM_PER_M * norm(root_relative(predicted).astype(float) - root_relative(true))
 
 
-def scaled_joint_errors(predicted: Points3D, true: Points3D, valid: JointMask) -> Errors:
-    """Distance of each joint after scaling the pose of each frame, mm. The mean is N-MPJPE.
-
-    The scale s minimises the sum of |s x - y|^2 over valid joints (Rhodin et al., CVPR 2018). A
-    pose whose joints are all at one point is not scaled.
-    """
-    x, y = root_relative(predicted), root_relative(true)
-    weight = valid[..., None]
-    norm = (np.where(weight, x, 0) ** 2).sum((1, 2))
-    dot = np.where(weight, x * y, 0).sum((1, 2))
-    scale = np.divide(dot, norm, out=np.ones_like(dot), where=norm > 0)
-    return _distance_mm(scale[:, None, None] * x, y)
+def scaled_joint_errors(predicted: Points3D, true: Points3D) -> Errors:
+    """The same after the least-squares scale of each frame: N-MPJPE (Rhodin et al., CVPR 2018)."""
+    x, y = only(root_relative(predicted), is_known(true)), root_relative(true)
+    squares, dot = (np.nansum(x * of, (1, 2), keepdims=True) for of in (x, y))
+    return joint_errors(x * dot / np.where(squares > 0, squares, 1), true)
 
 
-def aligned_joint_errors(predicted: Points3D, true: Points3D, valid: JointMask) -> Errors:
-    """Distance of each joint after aligning the pose of each frame, mm. The mean is PA-MPJPE.
-
-    The rotation, scale and translation that fit best over the valid joints are those of Umeyama
-    (1991), without reflection.
-    """
-    weight = valid[..., None].astype(np.float64)
-    count = np.maximum(weight.sum(1, keepdims=True), 1)
-
-    def centred(points: np.ndarray) -> np.ndarray:
-        points = np.where(weight > 0, points, 0).astype(np.float64)
-        return (points - points.sum(1, keepdims=True) / count) * weight
-
-    x, y = centred(predicted), centred(true)
-    u, singular, vt = np.linalg.svd(np.einsum("tji,tjk->tik", x, y))
-    sign = np.ones_like(singular)
-    sign[:, -1] = np.where(np.linalg.det(u @ vt) < 0, -1, 1)
-    rotation = (u * sign[:, None]) @ vt
-    norm = (x**2).sum((1, 2))
-    scale = np.divide((singular * sign).sum(1), norm, out=np.zeros_like(norm), where=norm > 0)
-    return _distance_mm(scale[:, None, None] * (x @ rotation), y)
-
-
-def path_errors(predicted: Points3D, true: Points3D, valid: JointMask) -> Errors:
-    """How far the hips are from their true path, mm, with the same value for all joints.
-
-    Both paths are moved so that their means over the valid frames are equal: the distance from the
-    camera cannot be known exactly without the person's size.
-    """
-    frames = valid.any(1)
-    if not frames.any():
-        return np.full(valid.shape, np.nan)
-    off = (predicted - true).astype(np.float64)[:, HIPS].mean(1)
-    off = off - off[frames].mean(0)
-    return np.tile(_MM_PER_M * np.linalg.norm(off, axis=-1, keepdims=True), (1, valid.shape[1]))
-
-
-def bone_deviations(joints: Points3D, estimated: JointMask) -> Scores:
-    """Standard deviation over time of the length of each of LENGTH_BONES, mm, in one row."""
-    starts, ends = np.array(LENGTH_BONES).T
-    known = estimated[:, starts] & estimated[:, ends]
-    lengths = np.linalg.norm((joints[:, starts] - joints[:, ends]).astype(np.float64), axis=-1)
-    deviations = np.ma.masked_array(_MM_PER_M * lengths, ~known).std(0, keepdims=True)
-    return Scores(np.ma.filled(deviations, np.nan), known.sum(0, keepdims=True) > 1)
+def aligned_joint_errors(predicted: Points3D, true: Points3D) -> Errors:
+    """The same after the best rotation, scale and shift of each frame: PA-MPJPE (Umeyama 1991)."""
+    valid = is_known(predicted) & is_known(true)
+    valid &= valid.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS
+    x, y = (np.nan_to_num(centred(only(of.astype(float), valid), 1)) for of in (predicted, true))
+    u, singular, vt = np.linalg.svd(x.mT @ y)
+    # The pose must not be mirrored.
+    sign = np.where(np.linalg.det(u @ vt)[:, None] < 0, [1, 1, -1], 1)
+    squares = (x**2).sum((1, 2))
+    scale = (singular * sign).sum(1) / np.where(squares > 0, squares, 1)
+    return _MM_PER_M * norm(only(scale[:, None, None] * x @ (u * sign[:, None]) @ vt - y, valid))
 
 
 def speeds_of_change(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
-    """Magnitude of a derivative of the joints, relative to the hips, by time, m/s^order.
+    """Magnitude of a derivative by time of the joints relative to the hips, m/s^order.
 
-    It is computed from order + 1 consecutive frames (as a divided difference times the factorial of
-    the order), which need not be equally far apart in time. Row t is that of frames t to t + order.
-    It is NaN where times do not increase.
+    Row t is from the divided difference of frames t to t + order, whose times may be uneven.
     """
     change = root_relative(joints.astype(np.float64))
     for k in range(1, order + 1):
-        span = time[k:] - time[:-k]
-        change = np.diff(change, axis=0) / np.where(span > 0, span, np.nan)[:, None, None]
-    return math.factorial(order) * np.linalg.norm(change, axis=-1)
+        change = k * np.diff(change, axis=0) / (time[k:] - time[:-k])[:, None, None]
+    return norm(change)
 
 
-def _derivative(joints: Points3D, known: JointMask, time: Times, order: int) -> Scores:
-    """`speeds_of_change` as scores. If the times do not always increase, none is valid."""
-    valid = consecutive(rooted(known), order + 1) & (np.diff(time) > 0).all()
-    return Scores(speeds_of_change(joints, time, order), valid)
+def _percent_within(errors: Errors, *limits: float) -> Scores:
+    """100 for errors up to a limit, else 0, as the mean over the limits."""
+    return Scores(100 * np.heaviside(np.array(limits) - errors[..., None], 1).mean(-1))
 
 
-def _in_frames(time: Times) -> Float[np.ndarray, "T"]:
-    """When each frame is shown, in frames of the mean length: 0, 1, 2 ... if they are even."""
-    if len(time) < 2 or not (np.diff(time) > 0).all():
-        return np.arange(len(time), dtype=float)
-    fps = (len(time) - 1) / float(time[-1] - time[0])
-    return (time - time[0]) * fps
+def read_marks(path: File, n_frames: int) -> dict[str, Marks]:
+    """Which frames of pose_k.h5 have each of MARKS, for any of their joints."""
+    if repairs := read_repairs(path):
+        return {"repaired": repairs.repaired, "masked": np.any(repairs.masked, axis=1)}
+    return dict.fromkeys(MARKS, np.zeros(n_frames, bool))
 
 
-def _flexion_errors(predicted: Points3D, true: Points3D) -> Errors:
-    """Absolute error of the flexion of hips, knees and elbows, degrees; NaN for other joints."""
-    return angle_differences(joint_angles(predicted)["flexion"], joint_angles(true)["flexion"])
+def write_pose_scores(
+    path: File,
+    poses: Sequence[Pose],
+    marks: Sequence[Mapping[str, Marks]],
+    truth: Truth,
+    detections: Points2D,
+    provenance: Provenance,
+) -> None:
+    """Write pose_scores.h5, with the metrics and `read_marks` of the pose of each cycle.
+
+    The joints of the first estimate count. Raises an InputError if a later pose lacks them, or if
+    the ground truth has another number of frames, or is for images of another size.
+    """
+    there = poses[0].estimated[:, None]
+    estimated = is_known(poses[0].joints_3d) & there
+    estimated_2d = is_known(poses[0].joints_2d) & there
+    for k, pose in enumerate(poses):
+        which = f"the pose of cycle {k}"
+        shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
+        problem = f"{which} has the shape {shape}, but the ground truth has {true_shape}"
+        check(shape == true_shape, path, problem)
+        complete = is_known(pose.joints_2d[estimated_2d]).all()
+        complete &= is_known(pose.in_space[estimated]).all()
+        check(complete, path, f"{which} lacks joints that the first estimate has")
+    known = is_known(truth.joints_3d) & estimated
+    true_2d = truth.metro_joints_2d()
+    _check_size(true_2d, detections)
+    with stage_files.create(path, provenance) as h5:
+        stage_files.add(h5, "scored", np.all(known[:, HIPS], axis=1), axes="frame")
+        for k, pose in enumerate(poses):
+            group = h5.create_group(f"pose_{k}")
+            for mark, frames in marks[k].items():
+                stage_files.add(group, mark, frames, axes="frame")
+            joints = only(pose.in_space, estimated)
+            scores = scores_3d(joints, truth.joints_3d, truth.time)
+            scores |= scores_2d(only(pose.joints_2d, estimated_2d), true_2d, detections)
+            scores |= plausibility_scores(joints, truth.time)
+            for metric in POSE_METRICS:
+                names = METRO_14.joints if metric.span else _BONES
+                axes = ("frame", "joint") if metric.span else ("sequence", "bone")
+                add_scores(group, metric, scores[metric.name], names, axes)
 
 
-def _distance_mm(a: np.ndarray, b: np.ndarray) -> np.ndarray:
-    return _MM_PER_M * np.linalg.norm(a.astype(np.float64) - b.astype(np.float64), axis=-1)
+def _check_size(true: Points2D, detected: Points2D) -> None:
+    """Raise an InputError if the ground truth is for images of another size than the video's."""
+    both = is_known(true + detected)
+    ratio = person_height(only(true, both)) / person_height(only(detected, both))
+    problem = f"in the image, the true person is {ratio:.2g} times as large as the detected one"
+    remedy = "is it, or its calibration, for a smaller or larger copy of the video?"
+    check(np.isnan(ratio) or 1 / _OTHER_SIZE < ratio < _OTHER_SIZE, "truth", problem, remedy)

@@ -3,26 +3,36 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from pathlib import Path
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float
 from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose.arrays import JointMask, Marks, Points2D, Points3D, VideoTimes
+from flowpose.arrays import File, JointMask, Marks, Points2D, Points3D, Times, Values
 from flowpose.errors import check
-from flowpose.exports.ground import on_ground
 from flowpose.pose.camera import Camera
 from flowpose.pose.gaps import at_times, smoothly_at_times
+from flowpose.pose.geometry import axes_of, is_known, norm, only, unit
 from flowpose.pose.joint_angles import joint_angles, without_jumps
 from flowpose.pose.pose_file import Pose, read_pose
-from flowpose.pose.skeletons import ANKLE_OF, HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.pose.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14, NECK, WITH_FEET, Skeleton
 from flowpose.video.frames_file import FramesHeader, read_header
 
 # A joint is seen if its confidence is at least this for most of the time around the frame, s. So a
 # limb that passes behind another one leaves no gap.
 _SURE, _AROUND_S = 0.5, 0.4
-_HIPS_AND_ANKLES = ("r_hip", "l_hip", "r_ankle", "l_ankle")
+# Height of the ankle joint above the ground, m.
+_ANKLE_M = 0.08
+# A foot stands if its ankle is slower than this, m/s, and at most this much above the other, m.
+_SLOW, _ABOVE_M = 0.3, 0.08
+# Feet in the same square of this size, m, are at the same place.
+_PLACE_M = 0.3
+# The usual errors of an ankle's height, m, and of the camera's tilt, as a slope.
+_ERROR_M, _SLOPE = 0.05, 0.1
+_STEEPEST = 2.5 * _SLOPE
+# A body is straight if the cosine between legs and trunk is above this. It stands if it leans by
+# less than these slopes in the image, and toward the camera.
+_STRAIGHT, _ASIDE, _TOWARD = 0.94, 0.2, 0.8
 
 
 @dataclass(frozen=True)
@@ -78,7 +88,7 @@ class ExportedPose:
         known = self.seen.copy()
         # If the shoulders are seen, the trunk's direction is good enough for their angles.
         known[:, HIPS] = True
-        angles = joint_angles(np.where(known[..., None], placed.joints_3d, np.nan))
+        angles = joint_angles(only(placed.joints_3d, known))
         of_arms = [joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints]
         counts = self.seen[:, HIPS].any(1, keepdims=True) | np.array(of_arms)
         return {
@@ -86,34 +96,31 @@ class ExportedPose:
             for name, values in angles.items()
         }
 
-    def markers(self, path: Path | str) -> Float[np.ndarray, "F J 3"]:
-        """The joints of `on_ground`, with NaN for those that were not seen."""
-        joints, time = self.on_ground(path), self.header.time
-        seen = at_times(self.seen.astype(float), time, even_times(self.header, path)) >= 0.5
-        return np.where(seen[..., None], joints, np.nan)
+    def markers(self, path: File) -> Points3D:
+        """The joints of `on_ground` that were seen."""
+        seen = at_times(self.seen.astype(float), self.header.time, self.even_times) >= 0.5
+        return only(self.on_ground(path), seen)
 
-    def on_ground(
-        self, path: Path | str, needed: Sequence[str] = _HIPS_AND_ANKLES
-    ) -> Float[np.ndarray, "F J 3"]:
-        """The refined joints on the ground, m, y up, at `even_times`.
-
-        Raises:
-            InputError: a joint that the file `path` needs is not known, or there are no times.
-        """
+    def on_ground(self, path: File, needed: Sequence[int] = (*HIPS, *ANKLES)) -> Points3D:
+        """The refined joints at `even_times`, y up; an InputError if `needed` ones are NaN."""
         joints, time = self.after.joints_3d.astype(np.float64), self.header.time
-        known = np.isfinite(joints)
-        lacking = [joint for joint in needed if not known[:, METRO_14.index[joint]].all()]
-        check(
-            not lacking,
-            path,
-            f"the 3D positions of {', '.join(lacking)} are not known, but needed",
-            "export pose.csv, pose.npz, pose.coco.json or openpose",
-        )
-        wanted = even_times(self.header, path)
-        return smoothly_at_times(on_ground(joints, time), time, wanted)
+        lacking = ", ".join(METRO_14.joints[j] for j in needed if not is_known(joints[:, j]).all())
+        remedy = "export pose.csv, pose.npz, pose.coco.json or openpose"
+        check(not lacking, path, f"the 3D positions of {lacking} are not known, but needed", remedy)
+        return smoothly_at_times(on_ground(joints, time), time, self.even_times)
+
+    @property
+    def rate(self) -> float:
+        """The video's frames per second, from the first frame that is used to the last."""
+        return float(np.ptp(self.header.index) / np.ptp(self.header.time))
+
+    @property
+    def even_times(self) -> Values:
+        """Times at this rate, s. The true ones may be uneven: phones film slower in the dark."""
+        return self.header.time[0] + np.arange(np.ptp(self.header.index) + 1) / self.rate
 
 
-def read_exported_pose(before: Path | str, after: Path | str) -> ExportedPose:
+def read_exported_pose(before: File, after: File) -> ExportedPose:
     """Read pose_0.h5, which also has the frames' header, and the last pose_k.h5."""
     return exported_pose(read_pose(before), read_pose(after), read_header(before))
 
@@ -133,19 +140,44 @@ def in_the_picture(points: Points2D, header: FramesHeader) -> Points2D:
     return np.where(inside.all(-1, keepdims=True), points, np.nan)
 
 
-def video_rate(header: FramesHeader, path: Path | str) -> float:
-    """The video's frames per second, from the first frame that is used to the last.
+def on_ground(joints: Points3D, time: Times) -> Points3D:
+    """Joints with y up, on a level ground at y = 0, m.
 
-    Raises:
-        InputError: the frames have no times.
+    The ground is the plane on which the feet stand. A person who stays in place shows only its
+    height. Then the camera is assumed to be tilted so that the person stands upright.
+
+    x is right as the camera sees it, and z toward the camera. The person starts at x = z = 0.
     """
-    check(header.fps > 0, path, "the video has no times", "export pose.npz or pose.csv")
-    return float(np.ptp(header.index) / np.ptp(header.time))
+    ankles = joints[:, ANKLES]
+    speed = norm(np.gradient(ankles, time, axis=0))
+    stands = (speed < _SLOW) & (ankles[..., 1] > ankles[..., 1].max(1, keepdims=True) - _ABOVE_M)
+    feet = ankles[stands] if stands.any() else ankles[range(len(ankles)), ankles[..., 1].argmax(1)]
+    # A foot that stands has the same error in all frames, for example because its heel is up. So
+    # each place counts once.
+    _, place = np.unique((feet[:, [0, 2]] / _PLACE_M).round(), axis=0, return_inverse=True)
+    weights = 1 / np.bincount(place)[place]
+    # The plane y = a x + b z + c, by ridge regression of the slopes a and b. With the median, jumps
+    # and single errors do not matter for c.
+    off = feet - np.average(feet, axis=0, weights=weights)
+    across, ridge = off[:, [0, 2]], (_ERROR_M / _SLOPE) ** 2 * np.eye(2)
+    weighted = weights * across.T
+    upright = np.array([0, _tilt(joints, stands)])
+    slopes = np.linalg.solve(weighted @ across + ridge, weighted @ off[:, 1] + ridge @ upright)
+    # A steeper plane is a staircase or a hill.
+    if np.linalg.norm(slopes - upright) > _STEEPEST:
+        slopes = upright
+    up, right, away = axes_of(np.array([[slopes[0], -1, slopes[1]]]), np.eye(1, 3))[0]
+    level = joints @ np.column_stack([right, up, -away])
+    level[..., 1] += _ANKLE_M - np.median(feet @ up)
+    level[..., [0, 2]] -= level[0, HIPS].mean(0)[[0, 2]]
+    return level
 
 
-def even_times(header: FramesHeader, path: Path | str) -> VideoTimes:
-    """A time for each of these frames of the video, s, for formats that have only one rate.
-
-    The true times may be uneven: phones film fewer frames in the dark.
-    """
-    return header.time[0] + np.arange(np.ptp(header.index) + 1) / video_rate(header, path)
+def _tilt(joints: Points3D, stands: Bool[np.ndarray, "T 2"]) -> float:
+    """How far the person leans away from the camera when they stand, as a slope; 0: not known."""
+    ankles, hips = joints[:, ANKLES].mean(1), joints[:, HIPS].mean(1)
+    neck = joints[:, NECK]
+    straight = (unit(hips - ankles) * unit(neck - hips)).sum(-1) > _STRAIGHT
+    x, y, z = (neck - ankles).T
+    upright = straight & stands.any(1) & (np.abs(x) < _ASIDE * -y) & (np.abs(z) < _TOWARD * -y)
+    return float(np.median(z[upright] / -y[upright])) if upright.any() else 0.0

@@ -1,13 +1,11 @@
 """Flow fields in the formats of other tools, see docs/exports.md."""
 
 import struct
-from collections.abc import Callable
-from pathlib import Path
 
 import cv2
 import numpy as np
 
-from flowpose.arrays import Flow, Progress
+from flowpose.arrays import File, Flow, Progress
 from flowpose.flow.field_file import FlowReader
 from flowpose.flow.sampling import steady_flow
 from flowpose.storage.whole_files import replacing
@@ -33,14 +31,10 @@ FORMATS = {"flo": (".flo", encode_flo), "kitti": (".png", encode_kitti)}
 
 
 def write_flow_folder(
-    path: Path | str,
-    flows: FlowReader,
-    header: FramesHeader,
-    suffix: str,
-    encode: Callable[[Flow], bytes],
-    progress: Progress = iter,
+    path: File, flows: FlowReader, header: FramesHeader, form: str, progress: Progress = iter
 ) -> None:
     """Write each field to a file named `<frame>_<frame><suffix>`, px of the frames."""
+    suffix, encode = FORMATS[form]
     with replacing(path) as temporary:
         temporary.mkdir()
         for t in progress(range(len(flows))):

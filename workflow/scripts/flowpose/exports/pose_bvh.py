@@ -1,18 +1,18 @@
 """Poses as BVH, for animation tools: rotations of bones of constant length, see docs/exports.md."""
 
 import logging
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
-from pathlib import Path
 
 import numpy as np
 from jaxtyping import Float
 from scipy.spatial.transform import Rotation
 
-from flowpose.arrays import Points3D, Vectors
-from flowpose.exports.exported_pose import ExportedPose, video_rate
-from flowpose.pose.skeletons import HIPS, METRO_14, WITH_FEET
-from flowpose.storage.whole_files import replacing
+from flowpose.arrays import File, Points3D, Vectors
+from flowpose.exports.exported_pose import ExportedPose
+from flowpose.pose.geometry import axes_of, norm, rightward, unit
+from flowpose.pose.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
+from flowpose.storage.whole_files import write_text
 
 _log = logging.getLogger(__name__)
 # Order of a node's rotations, the outermost first. Its gimbal lock is far from usual poses.
@@ -73,11 +73,6 @@ class RigidBody:
     offsets: Mapping[str, Float[np.ndarray, "3"]]  # from the parent, in the rest pose
     rotations: Mapping[str, Rotation]  # T for each bone, from the rest pose, in world coordinates
 
-    def local_rotation(self, bone: Bone) -> Rotation:
-        """The rotations of a bone relative to its parent."""
-        rotation = self.rotations[bone.name]
-        return self.rotations[bone.parent].inv() * rotation if bone.parent else rotation
-
     def distances(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
         """Distances of its METRO_14 joints from those of a pose, m."""
         places = {"Hips": self.root}
@@ -86,20 +81,14 @@ class RigidBody:
             places[bone.name] = places[bone.parent] + offset
         by_joint = {bone.joint: places[bone.name] for bone in self.bones}
         found = np.stack([by_joint[joint] for joint in METRO_14.joints], axis=1)
-        return np.linalg.norm(found - joints[:, : len(METRO_14)], axis=-1)
+        return norm(found - joints[:, : len(METRO_14)])
 
 
 def fit_rigid_body(joints: Points3D, unknown: Collection[str] = ()) -> RigidBody:
-    """Fit a rigid body with the mean bone lengths to a pose.
+    """Fit a rigid body with the mean bone lengths to a pose with y up.
 
-    Joints do not define the rotation of a limb about its own axis. So each limb has the smallest
-    rotation, relative to its parent, that gives its direction. The pelvis is aligned with the line
-    between the hips, then toward the neck; the spine points to the neck and turns with the
-    shoulders.
-
-    Args:
-        joints: METRO_14 or WITH_FEET, m, y up.
-        unknown: joints that are only guessed. The limbs that end there stay in the rest pose.
+    Joints do not show how a limb rotates about its own axis, so it gets the smallest rotation
+    relative to its parent. Limbs that end at `unknown` joints stay in the rest pose.
     """
     places = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
     places[""] = joints[:, list(HIPS)].mean(1)
@@ -107,13 +96,12 @@ def fit_rigid_body(joints: Points3D, unknown: Collection[str] = ()) -> RigidBody
     at = {bone.name: places[bone.joint] for bone in bones}
     offsets = {"Hips": np.zeros(3)}
     for bone in bones[1:]:
-        length = np.linalg.norm(at[bone.name] - at[bone.parent], axis=-1).mean()
+        length = norm(at[bone.name] - at[bone.parent]).mean()
         offsets[bone.name] = length * np.array(bone.direction)
     spine = places["neck"] - places[""]
-    x, y = _orthogonal(places["l_hip"] - places["r_hip"], spine)
-    rotations = {"Hips": _with_axes(x, y)}
-    y, x = _orthogonal(spine, places["l_shoulder"] - places["r_shoulder"])
-    rotations["Spine"] = _with_axes(x, y)
+    pelvis = _axes(-rightward(joints, HIPS), spine)
+    thorax = _axes(spine, -rightward(joints, SHOULDERS))[..., [1, 0, 2]] * [1, 1, -1]
+    rotations = {"Hips": Rotation.from_matrix(pelvis), "Spine": Rotation.from_matrix(thorax)}
     for bone in bones:
         if bone.name not in rotations:
             parent = rotations[bone.parent]
@@ -127,85 +115,55 @@ def fit_rigid_body(joints: Points3D, unknown: Collection[str] = ()) -> RigidBody
 
 
 def smallest_rotation(rest: Float[np.ndarray, "3"], to: Vectors) -> Rotation:
-    """The smallest rotations from a unit vector to directions.
-
-    For the opposite direction, this is half a turn about a fixed axis; for a zero vector, none.
-    """
-    length = np.linalg.norm(to, axis=-1, keepdims=True)
-    to = np.where(length > 0, to / np.where(length > 0, length, 1), rest)
+    """The smallest rotations from a unit vector to directions; none for a zero vector."""
+    to = np.where(to.any(-1, keepdims=True), unit(to), rest)
     quaternions = np.column_stack([np.cross(rest, to), 1 + to @ rest])
     aside = np.eye(3)[np.abs(rest).argmin()]
     half_turn = np.append(np.cross(rest, aside), 0)
-    quaternions[np.linalg.norm(quaternions, axis=-1) < _OPPOSITE] = half_turn
+    quaternions[norm(quaternions) < _OPPOSITE] = half_turn
     return Rotation.from_quat(quaternions)
 
 
-def _orthogonal(first: Vectors, second: Vectors) -> tuple[Vectors, Vectors]:
-    """Unit vectors in the direction of the first, and perpendicular to it toward the second.
-
-    If these are parallel, or one is zero, the vectors of the nearest frame in which they are not;
-    if there is no such frame, fixed ones.
-    """
-    lengths = np.linalg.norm(first, axis=-1) * np.linalg.norm(second, axis=-1)
-    told = np.flatnonzero(np.linalg.norm(np.cross(first, second), axis=-1) > _IN_LINE * lengths)
+def _axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
+    """`axes_of` as columns. Where they are undefined: those of the nearest frame, or fixed ones."""
+    lengths = norm(first) * norm(second)
+    told = np.flatnonzero(norm(np.cross(first, second)) > _IN_LINE * lengths)
     if len(told):
         nearest = told[np.searchsorted((told[1:] + told[:-1]) / 2, np.arange(len(first)))]
         first, second = first[nearest], second[nearest]
     else:
         first = np.where(first.any(-1, keepdims=True), first, np.array(_UP))
         second = np.eye(3)[np.abs(first).argmin(-1)]
-    first = first / np.linalg.norm(first, axis=-1, keepdims=True)
-    across = second - (second * first).sum(-1, keepdims=True) * first
-    return first, across / np.linalg.norm(across, axis=-1, keepdims=True)
+    return axes_of(first, second).mT
 
 
-def _with_axes(x: Vectors, y: Vectors) -> Rotation:
-    """The rotations of the axes x and y to these vectors."""
-    return Rotation.from_matrix(np.stack([x, y, np.cross(x, y)], axis=-1))
-
-
-def write_bvh(path: Path | str, pose: ExportedPose) -> None:
+def write_bvh(path: File, pose: ExportedPose) -> None:
     """Write pose.bvh: the pose after the method, m and degrees, y up."""
-    rate = video_rate(pose.header, path)
-    joints = pose.on_ground(path, METRO_14.joints)
+    joints = pose.on_ground(path, range(len(METRO_14)))
     outside = np.array(pose.skeleton.joints)[pose.inside.mean(0) < _RARELY]
     body = fit_rigid_body(joints, unknown=outside.tolist())
     moved_mm = 1000 * body.distances(joints)
     amount = f"{moved_mm.mean():.2f} mm on average, at most {moved_mm.max():.2f} mm"
     _log.info("%s: bones have a constant length, which moves joints by %s", path, amount)
-    angles = [
-        body.local_rotation(bone).as_euler(_ORDER, degrees=True, suppress_warnings=True)
-        for bone in body.bones
-    ]
-    channels = np.column_stack([body.root, *map(_without_jumps, angles)])
-    lines = [
-        "HIERARCHY",
-        *_hierarchy(body, "Hips"),
-        "MOTION",
-        f"Frames: {len(body.root)}",
-        f"Frame Time: {1 / rate:.8f}",
-        *(" ".join(f"{value:.6f}" for value in row) for row in channels),
-    ]
-    with replacing(path) as temporary:
-        temporary.write_text("\n".join(lines) + "\n")
+    channels, world = [body.root], {"": Rotation.identity(), **body.rotations}
+    for bone in body.bones:
+        own = world[bone.parent].inv() * world[bone.name]
+        channels.append(_without_jumps(own.as_euler(_ORDER, degrees=True, suppress_warnings=True)))
+    lines = ["HIERARCHY", *_hierarchy(body, "Hips")]
+    lines += ["MOTION", f"Frames: {len(body.root)}", f"Frame Time: {1 / pose.rate:.8f}"]
+    lines += [" ".join(f"{value:.6f}" for value in row) for row in np.hstack(channels)]
+    write_text(path, "\n".join(lines) + "\n")
 
 
-def _hierarchy(body: RigidBody, name: str, depth: int = 0) -> Iterator[str]:
+def _hierarchy(body: RigidBody, name: str) -> list[str]:
     """The lines of a node and its descendants."""
-    space, within = "  " * depth, "  " * (depth + 1)
+    kind, channels = ("ROOT", "6 Xposition Yposition Zposition") if name == "Hips" else ("JOINT", 3)
     offset = " ".join(f"{value:.6f}" for value in body.offsets[name])
-    yield f"{space}{'JOINT' if depth else 'ROOT'} {name}"
-    yield space + "{"
-    yield f"{within}OFFSET {offset}"
-    positions = "" if depth else "Xposition Yposition Zposition "
-    yield f"{within}CHANNELS {3 if depth else 6} {positions}{_ROTATIONS}"
-    children = [bone.name for bone in body.bones if bone.parent == name]
-    for child in children:
-        yield from _hierarchy(body, child, depth + 1)
-    if not children:
-        # BVH needs an end point for each chain. Hands, toes and head have length 0.
-        yield from (f"{within}End Site", within + "{", f"{within}  OFFSET 0 0 0", within + "}")
-    yield space + "}"
+    below = [line for of in body.bones if of.parent == name for line in _hierarchy(body, of.name)]
+    # BVH needs an end point for each chain. Hands, toes and head have length 0.
+    below = below or ["End Site", "{", "  OFFSET 0 0 0", "}"]
+    lines = [f"OFFSET {offset}", f"CHANNELS {channels} {_ROTATIONS}", *below]
+    return [f"{kind} {name}", "{", *(f"  {line}" for line in lines), "}"]
 
 
 def _without_jumps(angles: Vectors) -> Vectors:
@@ -219,5 +177,5 @@ def _without_jumps(angles: Vectors) -> Vectors:
         z, x, y = angles[t]
         ways = np.array([[z, x, y], [z + 180, 180 - x, y + 180]])
         changes = (ways - near[t - 1] + 180) % 360 - 180
-        near[t] += changes[np.abs(changes).sum(1).argmin()] + near[t - 1] - near[t]
+        near[t] = near[t - 1] + changes[np.abs(changes).sum(1).argmin()]
     return near

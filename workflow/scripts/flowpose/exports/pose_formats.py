@@ -3,37 +3,32 @@
 import json
 import warnings
 from pathlib import Path
+from typing import Any
 
 import c3d
 import numpy as np
-from jaxtyping import Float
 
+from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.exports.exported_pose import ExportedPose, even_times, in_the_picture, video_rate
+from flowpose.exports.exported_pose import ExportedPose, in_the_picture
 from flowpose.pose.camera import video_focal
+from flowpose.pose.geometry import is_known
 from flowpose.pose.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert
 from flowpose.readers.keypoints import BODY_25
-from flowpose.storage.whole_files import replacing
+from flowpose.storage.whole_files import replacing, write_text
 
 # C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
 _MAX_C3D_FRAMES = 2**16 - 2
 _COCO_VISIBLE = 2
 
 
-def write_npz(path: Path | str, pose: ExportedPose) -> None:
+def write_npz(path: File, pose: ExportedPose) -> None:
     """Write pose.npz: `PlacedPose` and `joint_angles` as plain arrays."""
     header = pose.header
-    arrays = {
-        "joints": np.array(pose.skeleton.joints),
-        "frame": header.index,
-        "time_s": header.time,
-        "fps": np.array(header.fps),
-        "video_size_px": np.array(header.video.size),
-        "focal_length_px": np.array(video_focal(header.video)),
-        "estimated": pose.estimated,
-        "confidence": pose.confidence,
-        "seen": pose.seen,
-    }
+    arrays: dict[str, Any] = {"joints": pose.skeleton.joints, "frame": header.index}
+    arrays |= {"time_s": header.time, "fps": header.fps, "video_size_px": header.video.size}
+    arrays |= {"focal_length_px": video_focal(header.video), "estimated": pose.estimated}
+    arrays |= {"confidence": pose.confidence, "seen": pose.seen}
     for when, placed in (("before", pose.before), ("after", pose.after)):
         arrays |= {f"joints_3d_{when}": placed.joints_3d, f"joints_2d_{when}": placed.joints_2d}
         angles = pose.angles(placed)
@@ -42,7 +37,7 @@ def write_npz(path: Path | str, pose: ExportedPose) -> None:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
 
-def write_csv(path: Path | str, pose: ExportedPose) -> None:
+def write_csv(path: File, pose: ExportedPose) -> None:
     """Write pose.csv: a row for each frame and joint, with units in the column names."""
     columns = {"confidence": pose.confidence, "seen": pose.seen}
     for when, placed in (("before", pose.before), ("after", pose.after)):
@@ -59,15 +54,15 @@ def write_csv(path: Path | str, pose: ExportedPose) -> None:
                 stream.write((line % (*frame, joint, pose.estimated[t], *row)).replace("nan", ""))
 
 
-def write_trc(path: Path | str, pose: ExportedPose) -> None:
+def write_trc(path: File, pose: ExportedPose) -> None:
     """Write pose.trc: the pose after the method, m, y up."""
-    rate = f"{video_rate(pose.header, path):.6f}"
+    rate = f"{pose.rate:.6f}"
     joints = pose.markers(path)
     n_frames, n_joints = joints.shape[:2]
     head = {"DataRate": rate, "CameraRate": rate, "NumFrames": n_frames, "NumMarkers": n_joints}
     head |= {"Units": "m", "OrigDataRate": rate, "OrigDataStartFrame": 1, "OrigNumFrames": n_frames}
     numbers = [f"{axis}{j}" for j in range(1, n_joints + 1) for axis in "XYZ"]
-    rows = np.column_stack([even_times(pose.header, path), joints.reshape(n_frames, -1)])
+    rows = np.column_stack([pose.even_times, joints.reshape(n_frames, -1)])
     lines = [
         ["PathFileType", "4", "(X/Y/Z)", Path(path).name],
         list(head),
@@ -75,52 +70,37 @@ def write_trc(path: Path | str, pose: ExportedPose) -> None:
         ["Frame#", "Time", *(f"{joint}\t\t" for joint in pose.skeleton.joints)],
         ["", "", *numbers],
         [],
-        # An unknown marker has empty cells.
-        *(
-            [str(t), *("" if np.isnan(value) else f"{value:.6f}" for value in row)]
-            for t, row in enumerate(rows, 1)
-        ),
     ]
-    with replacing(path) as temporary:
-        temporary.write_text("".join("\t".join(line) + "\n" for line in lines))
+    for t, row in enumerate(rows, 1):
+        lines.append([str(t), *("" if np.isnan(value) else f"{value:.6f}" for value in row)])
+    write_text(path, "".join("\t".join(line) + "\n" for line in lines))
 
 
-def write_c3d(path: Path | str, pose: ExportedPose) -> None:
+def write_c3d(path: File, pose: ExportedPose) -> None:
     """Write pose.c3d: the pose after the method, mm, y up."""
-    n_frames = len(even_times(pose.header, path))
-    check(
-        n_frames <= _MAX_C3D_FRAMES,
-        path,
-        f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}",
-        "export pose.trc, or use a part of the video: frames.start, frames.end",
-    )
-    writer = c3d.Writer(point_rate=video_rate(pose.header, path), point_units="mm")
+    n_frames = len(pose.even_times)
+    problem = f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}"
+    remedy = "export pose.trc, or use a part of the video: frames.start, frames.end"
+    check(n_frames <= _MAX_C3D_FRAMES, path, problem, remedy)
+    writer = c3d.Writer(point_rate=pose.rate, point_units="mm")
     writer.set_point_labels(pose.skeleton.joints)
     writer.set_screen_axis("+X", "+Y")
     points = 1000 * pose.markers(path)
     # The residual is 0 for a known point, and -1 for an unknown one.
-    residuals = np.where(np.isfinite(points).all(-1), 0, -1)
+    residuals = np.where(is_known(points), 0, -1)
     rows = np.dstack([points, residuals, 0 * residuals]).astype(np.float32)
     writer.add_frames([(row, np.empty((0, 0))) for row in rows])
-    with (
-        replacing(path) as temporary,
-        temporary.open("wb") as stream,
-        # There are no analog data.
-        warnings.catch_warnings(action="ignore", category=UserWarning),
-    ):
+    # It warns that there are no analog data.
+    quiet = warnings.catch_warnings(action="ignore", category=UserWarning)
+    with replacing(path) as temporary, temporary.open("wb") as stream, quiet:
         writer.write(stream)
 
 
-def write_openpose(path: Path | str, pose: ExportedPose) -> None:
-    """Write a file for each frame: the pose after the method, px of the video, as BODY_25.
-
-    Joints that the pose lacks, or that are outside of the image, are written as not detected (0, 0,
-    0); all others have confidence 1. Frames in which the pose is interpolated, or outside of the
-    image, have no person.
-    """
+def write_openpose(path: File, pose: ExportedPose) -> None:
+    """Write BODY_25 for each frame: the joints that are in the image and not interpolated, px."""
     joints = pose.after.joints_2d
     names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
-    points = convert(joints, Skeleton("exported", names), BODY_25)
+    points = convert(joints, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints[:, HIPS].mean(1)
     points = in_the_picture(points, pose.header)
     known = np.isfinite(points).all(-1, keepdims=True)
@@ -135,43 +115,23 @@ def write_openpose(path: Path | str, pose: ExportedPose) -> None:
             (temporary / name).write_text(json.dumps(content))
 
 
-def write_coco(path: Path | str, pose: ExportedPose) -> None:
-    """Write pose.coco.json: the 2D pose after the method, px of the video.
-
-    The id of an image is the number of the frame. Frames in which the pose is interpolated, or
-    outside of the image, have no annotation. Joints outside of the image are not labelled.
-    """
+def write_coco(path: File, pose: ExportedPose) -> None:
+    """Write pose.coco.json with the same joints. The id of an image is the number of the frame."""
     frames = pose.header.index.tolist()
-    width, height = pose.header.video.size
+    size = dict(zip(("width", "height"), pose.header.video.size, strict=True))
     points = convert(in_the_picture(pose.after.joints_2d, pose.header), METRO_14, COCO_17)
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
-    content = {
-        "images": [
-            {"id": frame, "file_name": f"{frame:06}.png", "width": width, "height": height}
-            for frame in frames
-        ],
-        "annotations": [
+    images, annotations = [], []
+    for t, (frame, known) in enumerate(zip(frames, is_known(points), strict=True)):
+        images.append({"id": frame, "file_name": f"{frame:06}.png", **size})
+        if pose.estimated[t] and known.any():
+            rows = np.column_stack([np.nan_to_num(points[t]), _COCO_VISIBLE * known]).round(3)
+            box = np.r_[points[t, known].min(0), np.ptp(points[t, known], axis=0)]
             # COCO's evaluation treats the id 0 as no annotation.
-            {"id": t + 1, "image_id": frame, "category_id": 1, "iscrowd": 0}
-            | _annotation(points[t])
-            for t, frame in enumerate(frames)
-            if pose.estimated[t] and np.isfinite(points[t]).any()
-        ],
-        "categories": [{"id": 1, "name": "person", "keypoints": names}],
-    }
-    with replacing(path) as temporary:
-        temporary.write_text(json.dumps(content))
-
-
-def _annotation(points: Float[np.ndarray, "17 2"]) -> dict[str, object]:
-    """Keypoints and their bounding box; NaN: unknown."""
-    known = np.isfinite(points).all(-1)
-    flags = np.where(known, _COCO_VISIBLE, 0)
-    low, high = points[known].min(0), points[known].max(0)
-    width, height = (high - low).tolist()
-    return {
-        "keypoints": np.column_stack([np.nan_to_num(points), flags]).round(3).ravel().tolist(),
-        "num_keypoints": int(known.sum()),
-        "bbox": [*low.round(3).tolist(), round(width, 3), round(height, 3)],
-        "area": round(width * height, 3),
-    }
+            person = {"id": t + 1, "image_id": frame, "category_id": 1, "iscrowd": 0}
+            person |= {"keypoints": rows.ravel().tolist(), "num_keypoints": int(known.sum())}
+            person |= {"bbox": box.round(3).tolist(), "area": box[2:].prod().round(3)}
+            annotations.append(person)
+    categories = [{"id": 1, "name": "person", "keypoints": names}]
+    content = {"images": images, "annotations": annotations, "categories": categories}
+    write_text(path, json.dumps(content))

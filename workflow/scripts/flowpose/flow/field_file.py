@@ -2,126 +2,87 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from pathlib import Path
 
+import cv2
 import h5py
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Flow, Miss
+from flowpose.arrays import File, Flow, Miss
 from flowpose.errors import check
-from flowpose.runtime.streams import Stream
+from flowpose.runtime.streams import Lazy, Stream
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
-from flowpose.storage.whole_files import damage_named
 
 # Flow is rounded to multiples of this, px, if they fit into 16 bits.
 _UNIT = 1 / 128
-_INT16_MAX = np.iinfo(np.int16).max
 # Pairs of frames that a window shares with the next one.
 _OVERLAP = 10
-
-# A flow field, and its forward-backward error as the mean over equal cells; px.
 CheckedFlow = tuple[Flow, Miss]
+# Forward-backward errors are means over cells of this size, px, like those of RAFT.
+_CELL = 8
 
 
-class _Fields:
-    """The fields of a dataset, read one at a time as float32."""
-
-    def __init__(self, dataset: h5py.Dataset) -> None:
-        self._dataset, self._file = dataset, dataset.file.filename
-
-    def __len__(self) -> int:
-        return len(self._dataset)
-
-    def __getitem__(self, t: int) -> Float[np.ndarray, "..."]:
-        with damage_named(self._file):
-            return self._dataset[t].astype(np.float32)
-
-
-class FlowReader(_Fields):
-    """The fields of an open flow_k.h5, px, read one at a time.
-
-    Attributes:
-        precision: precision of RAFT, `exact` or `fast`.
-        device: device that computed them.
-        misses: forward-backward error, px, as the mean over equal cells; None: not computed.
-        loss: of each pair in each pass of the finetuning, px; None: not finetuned.
-    """
+class FlowReader:
+    """The fields of an open flow_k.h5, read one at a time, and what else `write_flows` stores."""
 
     def __init__(self, h5: h5py.File) -> None:
-        super().__init__(h5["flow"])
-        self.precision = stage_files.text(h5, "precision")
-        self.device = stage_files.text(h5, "device")
-        self.misses = _Fields(h5["miss"]) if "miss" in h5 else None
+        self.precision, self.device = (stage_files.text(h5, of) for of in ("precision", "device"))
+        self._flows = stage_files.read_stream(h5, "flow")
+        self._unit = stage_files.read(h5, "flow_unit")
         self.loss = stage_files.read(h5, "loss") if "loss" in h5 else None
-        self._unit = stage_files.read(h5, "flow_unit", (len(self),))
+        halves = stage_files.read_stream(h5, "miss") if "miss" in h5 else None
+        self.misses = halves and Lazy(lambda t: halves[t].astype(np.float32), range(len(self)))
+
+    def __len__(self) -> int:
+        return len(self._flows)
 
     def __getitem__(self, t: int) -> Flow:
-        return super().__getitem__(t) * np.float32(self._unit[t])
+        return self._flows[t].astype(np.float32) * np.float32(self._unit[t])
 
 
 @contextmanager
-def open_flows(path: Path | str) -> Iterator[FlowReader]:
+def open_flows(path: File) -> Iterator[FlowReader]:
     """The fields of flow_k.h5, to read one at a time."""
     with stage_files.opened(path) as h5:
         yield FlowReader(h5)
 
 
 def write_flows(
-    path: Path | str,
+    path: File,
     flows: Iterable[Flow | CheckedFlow],
-    shape: tuple[int, int, int],
     provenance: Provenance,
     *,
     lossless: bool = False,
     precision: str = "exact",
     device: str = "cpu",
-    loss: Float[np.ndarray, "passes {shape[0]}"] | None = None,
+    loss: Float[np.ndarray, "passes pairs"] | None = None,
 ) -> None:
-    """Write flow_k.h5 while the flows (px) are computed. `FlowReader` explains what is stored.
+    """Write flow_k.h5 while the flows are computed; raises an InputError if one is not finite.
 
     Args:
-        shape: number of fields, and their height and width.
-        lossless: store float32. Otherwise fields are rounded to multiples of 1/128 px, or coarser
-            if they have values above 255 px.
-
-    Raises:
-        InputError: a field has values that are not finite.
+        lossless: store float32, instead of multiples of 1/128 px (coarser above 255 px).
+        precision: that of RAFT on its `device`.
+        loss: of each pair in each pass of the finetuning, px.
     """
     with stage_files.create(path, provenance) as h5:
-        dtype, axes = "float32" if lossless else "int16", "pair row column xy"
-        dataset = stage_files.add_stream(
-            h5, "flow", (*shape, 2), dtype, axes=axes, unit="flow_unit px"
-        )
-        units = np.ones(shape[0])
-        for t, found in zip(range(shape[0]), flows, strict=True):
+        units = []
+        for t, found in enumerate(flows):
             flow, miss = found if isinstance(found, tuple) else (found, None)
-            finite = bool(np.isfinite(flow).all())
-            advice = "the finetuning diverged: set flow.adaptation to fuse"
-            check(finite, path, f"the flow of pair {t} is not finite", advice)
-            if not lossless:
-                units[t] = _unit(flow)
-                flow = np.rint(flow / float(units[t]))
-            stage_files.write_frame(dataset, t, flow)
+            remedy = "the finetuning diverged: set flow.adaptation to fuse"
+            check(np.isfinite(flow).all(), path, f"the flow of pair {t} is not finite", remedy)
+            units.append(1.0 if lossless else _UNIT)
+            while not lossless and np.abs(flow).max() > units[t] * np.iinfo(np.int16).max:
+                units[t] *= 2
+            stored = flow.astype("f4") if lossless else np.rint(flow / units[t]).astype("i2")
+            stage_files.append(h5, "flow", stored, "pair row column xy", "flow_unit px")
             if miss is not None:
-                if t == 0:
-                    cells, axes = (shape[0], *miss.shape), "pair row column"
-                    misses = stage_files.add_stream(h5, "miss", cells, "f2", axes=axes, unit="px")
-                misses[t] = miss.astype(np.float16)
+                stage_files.append(h5, "miss", miss.astype("f2"), "pair row column", "px")
         stage_files.add(h5, "flow_unit", units, axes="pair", unit="px")
         stage_files.set_text(h5, "precision", precision)
         stage_files.set_text(h5, "device", device)
         if loss is not None:
             stage_files.add(h5, "loss", loss, axes="pass pair", unit="px")
-
-
-def _unit(flow: Flow) -> float:
-    """The smallest unit in which a field fits into 16 bits, px."""
-    unit = _UNIT
-    while np.abs(flow).max() > unit * _INT16_MAX:
-        unit *= 2
-    return unit
 
 
 def pairs_of(window: str | None, n_pairs: int) -> range:
@@ -152,3 +113,14 @@ def blended(
         for value, weight in zip(others, weights[1:], strict=True):
             mean = mean + np.float32(weight / sum(weights)) * (value - first)
         yield mean
+
+
+def forward_backward_error(forward: Flow, backward: Flow) -> Miss:
+    """Distance between a point and where it ends after both flows, px, as the mean over cells."""
+    height, width = forward.shape[:2]
+    columns, rows = np.indices((height, width), np.float32, sparse=True)[::-1]
+    ends = forward[..., 0] + columns, forward[..., 1] + rows
+    back = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    miss = cv2.magnitude(*cv2.split(forward + back))
+    size = max(width // _CELL, 1), max(height // _CELL, 1)
+    return cv2.resize(miss, size, interpolation=cv2.INTER_AREA)

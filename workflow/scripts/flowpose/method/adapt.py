@@ -1,7 +1,6 @@
 """Adapting the flow of a video to the motion of a pose (paper section 3.2)."""
 
 from collections.abc import Iterator
-from pathlib import Path
 
 import numpy as np
 import torch
@@ -17,7 +16,7 @@ from flowpose.pose.pose_file import Pose
 from flowpose.raft.inference import Encoded, map_pairs, read_out, run_updates
 from flowpose.raft.padding import as_array, padded, unpadded, upload
 from flowpose.runtime.devices import Precision
-from flowpose.runtime.streams import Part
+from flowpose.runtime.streams import part_of
 
 # Of Adam's first step. It falls linearly to nearly 0 at the last.
 LEARNING_RATE = 1e-3
@@ -35,24 +34,16 @@ def adapt(
     pairs: range,
     updates: int,
     precision: Precision = "exact",
-    output: Path | str | None = None,
 ) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
-    """Finetune RAFT toward the motion of a pose, and compose its flow with this motion.
+    """Finetune RAFT in place toward the motion of a pose, and compose its flow with this motion.
 
-    Args:
-        model: RAFT, finetuned in place.
-        frames: of the whole sequence, like `flow` and `pose`.
-        pairs: the pairs of frames whose flow is adapted.
-        updates: only `flowpose.reference.adapt` uses it.
-        output: the file of the new flows; temporary files are written to its folder.
-
-    Returns:
-        The loss of every pair in each pass, px; and the adapted flows of the pairs, px.
+    Returns the loss of the `pairs` of frames in each pass, px, and their adapted flows. Only
+    `flowpose.reference.adapt` uses `updates`.
     """
-    shown = Part(frames, range(pairs.start, pairs.stop + 1))
+    shown = part_of(frames, range(pairs.start, pairs.stop + 1))
     composed = ComposedFlows(flow, pose)
     loss, adapted = finetune_read_out(
-        model, shown, Part(flow, pairs), Part(composed, pairs), course, precision, output
+        model, shown, part_of(flow, pairs), part_of(composed, pairs), course, precision
     )
     return loss, (composed.compose(t, field) for t, field in zip(pairs, adapted, strict=True))
 
@@ -64,7 +55,6 @@ def finetune_read_out(
     targets: Flows,
     course: Course,
     precision: Precision = "exact",
-    output: Path | str | None = None,
 ) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
     """Finetune the flow head and the upsampling mask; returns the losses and the new flows, px.
 
@@ -81,20 +71,16 @@ def finetune_read_out(
     def flow_of(state: Float[Tensor, "1 n r c"]) -> Float[Tensor, "1 2 H W"]:
         return unpadded(read_out(model, state[:, :-2], state[:, -2:], precision), size)
 
+    def read(t: int) -> tuple[Tensor, Tensor]:
+        return upload(states[t], device), upload(targets[t], device)
+
     def loss_of(state: Float[Tensor, "1 n r c"], target: Float[Tensor, "H W 2"]) -> Tensor:
         return smooth_l1_loss(flow_of(state), target.permute(2, 0, 1)[None], beta=KNEE_PX)
 
-    states = spooled(map_pairs(state_of, model, frames, precision), n_pairs, output)
-    targets = spooled((targets[t] for t in range(n_pairs)), n_pairs, output)
+    states = spooled(map_pairs(state_of, model, frames, precision), n_pairs, course.output)
+    targets = spooled((targets[t] for t in range(n_pairs)), n_pairs, course.output)
     heads = torch.nn.ModuleList([model.update_block.flow_head, model.mask_predictor])
-    loss = train(
-        model,
-        torch.optim.Adam(heads.parameters(), fused=True),
-        course,
-        n_pairs,
-        read=lambda t: (upload(states[t], device), upload(targets[t], device)),
-        loss_of=loss_of,
-        learning_rate=lambda done: LEARNING_RATE * (1 - done),
-    )
+    adam = torch.optim.Adam(heads.parameters(), LEARNING_RATE, fused=True)
+    loss = train(model, adam, course, n_pairs, read, loss_of, falling=True)
     finetuned = torch.no_grad()(flow_of)
     return loss, (as_array(finetuned(upload(state, device))) for state in states)

@@ -10,12 +10,9 @@ import cv2
 import numpy as np
 from jaxtyping import UInt8
 
-from flowpose.arrays import Flow, Frames, Miss
-from flowpose.flow.field_file import CheckedFlow
+from flowpose.arrays import Frames
+from flowpose.flow.field_file import CheckedFlow, forward_backward_error
 from flowpose.runtime.streams import worked_behind
-
-# Forward-backward errors are means over cells of this size, px, like those of RAFT.
-_CELL = 8
 
 
 def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[CheckedFlow]:
@@ -36,15 +33,4 @@ def _both_ways(pair: tuple[UInt8[np.ndarray, "H W"], UInt8[np.ndarray, "H W"]]) 
         search.calc(first, second, np.zeros((*first.shape, 2), np.float32))
         for first, second in (pair, pair[::-1])
     )
-    return forward, _miss(forward, backward)
-
-
-def _miss(forward: Flow, backward: Flow) -> Miss:
-    """Distance between a point and where it ends after both flows, px, as the mean over cells."""
-    height, width = forward.shape[:2]
-    columns, rows = np.indices((height, width), np.float32, sparse=True)[::-1]
-    ends = forward[..., 0] + columns, forward[..., 1] + rows
-    back = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    miss = cv2.magnitude(*cv2.split(forward + back))
-    size = max(width // _CELL, 1), max(height // _CELL, 1)
-    return cv2.resize(miss, size, interpolation=cv2.INTER_AREA)
+    return forward, forward_backward_error(forward, backward)

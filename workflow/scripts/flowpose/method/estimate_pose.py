@@ -5,24 +5,25 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
 from zipfile import ZipFile
 
 import pooch
 from tqdm import tqdm
 
-from flowpose.arrays import Frame
+from flowpose.arrays import File, Frame
 from flowpose.download.sources import fetch
 from flowpose.errors import check
 from flowpose.estimators.everybody import find_people
 from flowpose.estimators.mediapipe_pose import MediaPipe
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
+from flowpose.pose.people_file import write_people
 from flowpose.pose.person_crop import person_view
 from flowpose.pose.pose_file import Keypoints, Pose
+from flowpose.readers.people import read_detections, read_joints
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
-from flowpose.video.frame_extraction import extract_frames
+from flowpose.video.frame_extraction import FrameSettings, extract_frames
 from flowpose.video.frames_file import FramesHeader, open_frames, read_header
 from flowpose.video.images_file import ImageWriter
 
@@ -34,7 +35,7 @@ _MAX_SIDE = 320
 
 
 def estimate_pose(
-    video: Path | str,
+    video: File,
     *,
     person: int = 1,
     rate: float = 30,
@@ -47,37 +48,33 @@ def estimate_pose(
     Args:
         person: 1 is the largest, 2 the next, and so on.
         rate: approximate number of frames that are used per second.
-        start: use only frames from this time on, s.
-        end: use only frames before this time, s.
+        start, end: use only frames from the first time on, and before the second, s.
         focal_length: such as "26 mm" or "1500 px"; None: that of the file, or a usual one.
 
     Returns:
         The 3D pose, the 2D keypoints, the frames around the person, and their times and crop.
         The frames of a minute take 300 MB of memory; use the workflow for long videos.
 
-    Raises:
-        InputError: an argument is wrong, the video is missing or damaged, or has no such person.
+    Raises an InputError if an argument is wrong, the video is missing or damaged, or has no such
+    person.
     """
     has_unit = re.fullmatch(r"None|[1-9]\d*(\.\d+)? ?(mm|px)", str(focal_length))
     check(has_unit, f"focal_length: {focal_length}", 'expected a text such as "26 mm" or "1500 px"')
     check(rate > 0, f"rate: {rate}", "must be above 0")
-    used: dict[str, Any] = {"first": 0, "step": None, "rate": rate, "start": start, "end": end}
+    used = FrameSettings(rate=rate, start=start, end=end, max_side=_MAX_SIDE)
     provenance = Provenance("estimate_pose", {}, threads=2, code="", inputs={})
     with TemporaryDirectory() as folder:
-        images, file = Path(folder, "images.h5"), Path(folder, "frames.h5")
+        images, found, file = (Path(folder, name) for name in ("images", "people", "frames"))
         with stage_files.create(images, provenance) as h5:
             networks, kept = _networks(folder), ImageWriter(h5)
-            people = find_people(
-                video, networks, crop=None, frames=used, images=kept, progress=tqdm
-            )
+            people = find_people(video, networks, frames=used, images=kept, progress=tqdm)
         check(person in people.numbers, f"person: {person}", f"{video} has {people.numbers.max()}")
-        people = people.of(person)
-        landmarks = people.landmarks()
-        detections, joints = landmarks.detections(str(video)), landmarks.joints(str(video))
-        used |= {"count": None, "part": range(people.frames[0], people.frames[-1] + 1)}
-        used |= {"width": None, "max_side": _MAX_SIDE}
+        write_people(found, people, provenance)
+        detections = replace(read_detections(found, person), source=str(video))
+        joints = replace(read_joints(found, person), source=str(video))
         crop = partial(person_view, detections, max_side=_MAX_SIDE)
-        extract_frames(file, video, provenance, **used, crop=crop, jpeg=False, images=images)
+        used = replace(used, part=detections.part)
+        extract_frames(file, video, provenance, used, crop=crop, images=images)
         with open_frames(file) as stored:
             frames, header = [stored[t] for t in range(len(stored))], read_header(file)
     if focal_length:
@@ -89,7 +86,5 @@ def _networks(folder: str) -> MediaPipe:
     """MediaPipe's networks from the user's cache, unpacked into a folder."""
     (package,) = fetch(pooch.os_cache("flowpose"), requirement=_PACKAGE, sha256=_SHA256)
     with ZipFile(package) as archive:
-        detector, landmarks = (
-            archive.extract(f"mediapipe/modules/{of}", folder) for of in _NETWORKS
-        )
-    return MediaPipe(detector, landmarks, threads=2)
+        files = [archive.extract(f"mediapipe/modules/{of}", folder) for of in _NETWORKS]
+    return MediaPipe(files[0], files[1], threads=2)

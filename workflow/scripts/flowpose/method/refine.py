@@ -2,23 +2,25 @@
 
 import logging
 from dataclasses import replace
-from pathlib import Path
+from functools import partial
 
 import numpy as np
-from jaxtyping import Float
 
-from flowpose.arrays import Flows, Joints2D, Miss, Progress, Times
+from flowpose.arrays import File, Flows, Joints2D, Joints3D, Miss, Progress, Times, Vectors, Weights
 from flowpose.errors import check
-from flowpose.pose.camera import Camera
+from flowpose.flow.sampling import flow_at
+from flowpose.pose.camera import Camera, place, turned_toward
 from flowpose.pose.feet import with_feet
+from flowpose.pose.geometry import is_known, norm, root_relative
+from flowpose.pose.joint_centres import joint_centres
+from flowpose.pose.lifting import WEIGHTS, lifted
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
-from flowpose.pose.skeletons import HIPS
+from flowpose.pose.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, orders_of
 from flowpose.refinement.energy import Evidence
 from flowpose.refinement.minimising import minimise
-from flowpose.refinement.repair import find_errors, repaired
+from flowpose.refinement.repair import find_errors
 from flowpose.refinement.smoothing import smoothed
-from flowpose.refinement.start import start_of
-from flowpose.refinement.trust import flow_at, resting, trust_in_flow
+from flowpose.refinement.trust import resting, trust_in_flow
 from flowpose.runtime.streams import Stream
 
 # Trust in the estimate where it was interpolated or repaired: an estimator that exchanges left and
@@ -28,6 +30,9 @@ _DOUBTFUL = 0.3
 _LEAST_CONFIDENCE = 0.05
 
 _log = logging.getLogger(__name__)
+# Thighs, shins and trunk (from the middle of the hips to the neck), as a part of the body height:
+# the mean of men and women (de Leva, J. Biomech. 1996).
+_PART_OF_HEIGHT = 0.768
 
 
 def refine(
@@ -39,7 +44,7 @@ def refine(
     *,
     misses: Stream[Miss] | None = None,
     height: float | None = None,
-    network: bool | Path | str = True,
+    network: bool | File = True,
     repair: bool = True,
     follow_flow: bool = True,
     smooth: str | None = None,
@@ -48,74 +53,104 @@ def refine(
     """Repair an estimated pose, and refine it against the detections and the flow.
 
     Args:
-        flow: from each frame to the next, px.
-        camera: of the video, in px of the frames.
-        time: of each frame, s.
-        misses: forward-backward error of the flow, px, as the mean over equal cells; None: the flow
-            is trusted everywhere.
+        misses: None: the flow is trusted everywhere.
         height: of the person, m; None: the estimate has the right size.
         network: whether our network corrects the depth of MediaPipe's poses; or a file with other
             weights for it (docs/lifter.md).
         repair: look for exchanged sides and detections that jump.
         follow_flow: whether the joints should move as the flow does.
         smooth: only smooth the estimate, by one of `smoothing.FILTERS`.
-        progress: wraps the parts in which long sequences are refined.
 
-    Raises:
-        InputError: the times of the frames do not increase.
+    Raises an InputError if the times of the frames do not increase.
     """
-    check(
-        bool((np.diff(time) > 0).all()),
-        "frames",
-        "their times are not known, or do not increase",
-        "does the video say its frame rate? If not, set fps",
-    )
+    check((np.diff(time) > 0).all(), "frames", "their times are not known, or do not increase")
     if smooth is not None:
         return Refined(smoothed(estimate, time, camera, smooth))
-    px_per_m, size = estimate.px_per_m, flow[0].shape[:2]
-
-    def trust(places: Joints2D) -> Float[np.ndarray, "T-1 14"]:
-        if misses is None:
-            return np.isfinite(places[:-1]).all(-1).astype(float)
-        return trust_in_flow(places, misses, size, px_per_m)
-
+    size, px_per_m = flow[0].shape[:2], estimate.px_per_m
+    trust = partial(trust_in_flow, misses=misses, size=size, px_per_m=px_per_m)
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
-    pose = replace(
-        estimate, joints_3d=estimate.joints_3d - hips[:, None], origin=estimate.origin + hips
-    )
-    sure, repairs = np.ones(pose.joints_3d.shape[:2]), None
-    sure[list(pose.missing)] = _DOUBTFUL
+    joints, repairs = estimate.joints_3d - hips[:, None], None
+    sure = np.tile(np.where(estimate.estimated, 1, _DOUBTFUL)[:, None], len(METRO_14))
     if repair:
-        repairs = find_errors(
-            pose.joints_3d, keypoints.known(), flow, trust(keypoints.known()), camera
-        )
+        repairs = find_errors(joints, keypoints.known(), flow, trust(keypoints.known()), camera)
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
-        joints, keypoints = repaired(pose.joints_3d, keypoints, repairs)
-        pose = replace(pose, joints_3d=joints)
+        joints = np.take_along_axis(joints, orders_of(repairs.pose_exchanged)[..., None], axis=1)
+        keypoints = keypoints.repaired(repairs)
         sure[repairs.masked | repairs.pose_exchanged.any(1, keepdims=True)] = _DOUBTFUL
 
-    detections, confidence = keypoints.known(), keypoints.confidence
+    seen, confidence = keypoints.known(), keypoints.confidence
     weights = np.where(confidence > 0, np.clip(confidence, _LEAST_CONFIDENCE, 1), 0)
-    joints, origin = start_of(pose, detections, weights, camera, time, height, network)
-    pose = replace(
-        pose, joints_3d=np.asarray(joints, float), origin=origin, of_crop=False, rough_depth=False
-    )
+    pose = replace(estimate, joints_3d=joints, origin=estimate.origin + hips)
+    joints, origin = start_of(pose, seen, weights, camera, time, height, network)
 
-    def evidence() -> Evidence:
-        places = np.where(np.isfinite(detections), detections, camera.project(pose.in_space))
-        moved = flow_at(places, flow)
-        # Where a joint was not detected, somebody or something may be in front of it.
-        trusted = trust(places) * (np.isfinite(moved).all(-1) & (weights[:-1] * weights[1:] > 0))
-        rests = resting(places, moved, trusted, origin, camera, time)
-        return Evidence(
-            time, detections, weights, np.nan_to_num(moved), follow_flow * trusted, rests
-        )
-
-    joints, origin, loss = minimise(pose.joints_3d, origin, evidence(), camera, sure, progress)
-    # Joints that were never detected stay unknown.
-    joints[~np.isfinite(estimate.joints_3d)] = np.nan
-    pose = replace(
-        pose, joints_3d=joints, origin=origin, joints_2d=camera.project(joints + origin[:, None])
-    )
-    pose = with_feet(pose, keypoints, camera, time).with_detections(detections, weights)
+    places = np.where(np.isfinite(seen), seen, camera.project(joints + origin[:, None]))
+    moved = flow_at(places, flow)
+    # Where a joint was not detected, somebody or something may be in front of it.
+    trusted = trust(places) * (is_known(moved) & (weights[:-1] * weights[1:] > 0))
+    rests = resting(places, moved, trusted, origin, camera, time)
+    evidence = Evidence(time, seen, weights, np.nan_to_num(moved), follow_flow * trusted, rests)
+    joints, origin, loss = minimise(joints.astype(float), origin, evidence, camera, sure, progress)
+    pose = replace(estimate.moved_to(joints, origin, camera), of_crop=False, rough_depth=False)
+    pose = with_feet(pose, keypoints, camera, time).with_detections(seen, weights)
     return Refined(pose, repairs, loss)
+
+
+def start_of(
+    estimate: Pose,
+    detections: Joints2D,
+    weights: Weights,
+    camera: Camera,
+    time: Times,
+    height: float | None,
+    network: bool | File,
+) -> tuple[Joints3D, Vectors]:
+    """The joints from which the refinement starts, relative to the hips, and the place of these, m.
+
+    The estimate is corrected if it is MediaPipe's, turned toward the person if its estimator has
+    seen only a crop, and scaled to the person's height.
+    """
+    joints, origin = estimate.joints_3d, estimate.origin
+    only_2d = estimate.scored_2d is not None
+
+    def placed() -> Vectors:
+        found = place(joints, detections, weights, camera)
+        return np.where(np.isfinite(found), found, origin)
+
+    # With 2D joints alone, there is no pose without the network.
+    if estimate.rough_depth and (network or only_2d):
+        file = WEIGHTS if isinstance(network, bool) else network
+        joints = lifted(detections, weights, camera, time, None if only_2d else joints, file)
+    if estimate.of_crop:
+        origin = placed()
+        joints = turned_toward(joints, origin)
+    if estimate.rough_depth and not only_2d:
+        joints = joint_centres(joints)
+    if estimate.rough_depth:
+        joints = with_constant_lengths(joints)
+    if height is not None:
+        joints = joints * scale_to_height(joints, height)
+    return joints, placed()
+
+
+def with_constant_lengths(joints: Joints3D) -> Joints3D:
+    """The same pose with constant lengths of the limbs, and widths of hips and shoulders.
+
+    Estimators make people smaller when they sit, which would look like a change of distance.
+    Each bone keeps its direction, and gets the median length of both sides.
+    """
+    rigid = joints.copy()
+    for pairs in LIMBS:
+        old = new = joints[:, pairs[0]].mean(1, keepdims=True)
+        for pair in pairs:
+            bones = joints[:, pair] - old
+            lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), 1e-9)
+            old, new = joints[:, pair], new + bones * np.median(lengths) / lengths
+            rigid[:, pair] = new
+    return rigid
+
+
+def scale_to_height(joints: Joints3D, height: float) -> float:
+    """The factor that gives a pose the size of a person of this height, m."""
+    legs = norm(np.diff(joints[:, LIMBS[0]], axis=1)).sum(1).mean(1)
+    length = legs + norm(root_relative(joints)[:, SHOULDERS].mean(1))
+    return _PART_OF_HEIGHT * height / float(np.median(length))

@@ -9,7 +9,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Angle, Times, Values
 from flowpose.pose.gaps import runs
-from flowpose.pose.joint_angles import unit
+from flowpose.pose.geometry import unit
 
 # In a repetition, an angle goes out and back by at least this, degrees, and by this part of its
 # usual swing.
@@ -42,12 +42,7 @@ class Repetition:
 
 
 def find_repetitions(angles: Mapping[str, Angle], time: Times) -> dict[str, list[Repetition]]:
-    """The repetitions of each angle that has two or more. The angle that shows them best is first.
-
-    Args:
-        angles: degrees, by their names; NaN where they are not known.
-        time: of each frame, s.
-    """
+    """The repetitions of each angle that has two or more. The one that shows them best is first."""
     every = np.column_stack(list(angles.values()))
     found = {name: _alike(_of_angle(angle, time), every) for name, angle in angles.items()}
     sizes = {name: [one.size for one in of] for name, of in found.items()}

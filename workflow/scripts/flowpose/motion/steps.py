@@ -12,8 +12,9 @@ from jaxtyping import Float
 
 from flowpose.arrays import Indices, Marks, Points3D, Times, Values
 from flowpose.pose.gaps import at_times, low_pass, runs
-from flowpose.pose.joint_angles import joint_angles, unit
-from flowpose.pose.skeletons import HIPS, WITH_FEET
+from flowpose.pose.geometry import norm, rightward, unit
+from flowpose.pose.joint_angles import joint_angles
+from flowpose.pose.skeletons import HIPS, KNEES, WITH_FEET
 
 # A leg leads if it is so far ahead of the other one, m. In a step, it gets at least that far.
 _LEADS_M, _STEP_M = 0.02, 0.1
@@ -62,12 +63,9 @@ class Walk:
 
 
 def find_walks(joints: Points3D, time: Times, seen: Marks) -> list[Walk]:
-    """The parts of a sequence in which the person makes two steps or more.
+    """The parts with two steps or more, of the frames in which the legs are `seen`.
 
-    Args:
-        joints: METRO_14 or WITH_FEET, m, y up. Without feet, the ankles are used in their place.
-        time: of each frame, s.
-        seen: the frames in which the legs are seen.
+    The joints have y up. If they have no feet, the ankles are used in their place.
     """
     legs = _Legs(joints, time)
     lead = (legs.ahead("ankle") + legs.ahead("knee")) @ [0.5, -0.5]
@@ -83,14 +81,7 @@ def find_walks(joints: Points3D, time: Times, seen: Marks) -> list[Walk]:
         if now.side == last.side or time[now.frames.start] - time[last.frames.stop - 1] > _PAUSE_S:
             groups.append([])
         groups[-1].append(now)
-    walks = (legs.walk(group) for group in groups if len(group) > 1)
-    return [walk for walk in walks if walk and _adds_up(walk)]
-
-
-def _adds_up(walk: Walk) -> bool:
-    """Whether the steps explain the speed. Those of a dancer or a climber do not."""
-    by_steps = np.nanmean([step.length for step in walk.steps]) * walk.cadence / 60
-    return bool(abs(by_steps - walk.speed) < walk.speed / 3)
+    return [walk for group in groups if len(group) > 1 and (walk := legs.walk(group))]
 
 
 @dataclass(frozen=True)
@@ -107,18 +98,17 @@ class _Legs:
     def __init__(self, joints: Points3D, time: Times) -> None:
         self.joints, self.time = joints, time
         self.hips = joints[:, HIPS].mean(1)
-        right = low_pass(joints[:, HIPS[0]] - joints[:, HIPS[1]], _HEADING_S, time)
+        right = low_pass(rightward(joints, HIPS), _HEADING_S, time)
         self.forward = unit(np.cross([0, 1, 0], right))
         # Forward velocities relative to the hips, m/s.
         self.heel, self.toe = (np.gradient(self.ahead(of), time, axis=0) for of in ("heel", "toe"))
-        knees = [WITH_FEET.index[f"{side}_knee"] for side in "rl"]
-        self.knee = joint_angles(joints)["flexion"][:, knees]
+        self.knee = joint_angles(joints)["flexion"][:, KNEES]
         below = self.hips[:, 1:2] - self.pair("knee")[..., 1]
         self.thigh = np.degrees(np.arctan2(self.ahead("knee"), below))
 
     def pair(self, joint: str) -> Float[np.ndarray, "T 2 3"]:
         """A joint of both legs, m."""
-        both = [WITH_FEET.index[f"{side}_{joint}"] for side in "rl"]
+        both = WITH_FEET.sides(joint)
         return self.joints[:, both] if both[0] < self.joints.shape[1] else self.pair("ankle")
 
     def ahead(self, joint: str) -> Float[np.ndarray, "T 2"]:
@@ -144,14 +134,12 @@ class _Legs:
         if np.isnan(durations[0]).all():
             return None
         contacts = np.append(lifts[1:], np.nan) - lands
-        middles = np.where(
-            np.isnan(contacts[:-1]), self.time[passes], (lands + _FLAT * contacts)[:-1]
-        )
+        flat = (lands + _FLAT * contacts)[:-1]
+        middles = np.where(np.isnan(flat), self.time[passes], flat)
         ground = self.ground(middles, sides[:-1], float(np.nanmedian(durations)))
         along = np.median((ground * self.forward[passes]).sum(-1))
-        moves = abs(along) > (_MOVES_IF_RUNNING if running else _MOVES) * np.median(
-            -self.heel[stands]
-        )
+        least = _MOVES_IF_RUNNING if running else _MOVES
+        moves = bool(abs(along) > least * np.median(-self.heel[stands]))
         # From each landing to the next, and from each lift-off: how far ground and hips move, m.
         # A walker's standing foot always counts, because a wrong focal length makes it slide.
         slid = (moves or not running) * ground * durations[..., None]
@@ -161,14 +149,13 @@ class _Legs:
         lengths = ((np.diff(heels, axis=0) - slid[0]) * unit(ways[0])).sum(-1)
         rows = np.array([lands, contacts, [np.nan, *durations[0]], [np.nan, *lengths]]).T.tolist()
         steps = [Step(("right", "left")[side], *row) for side, row in zip(sides, rows, strict=True)]
-        return Walk(
-            [step for step in steps if np.isfinite(step.time)],
-            slice(leads[0].frames.start, leads[-1].frames.stop),
-            float(60 / np.nanmean(durations)),
-            float(np.nansum(np.linalg.norm(ways, axis=-1)) / np.nansum(durations)),
-            running,
-            bool(moves),
-        )
+        cadence, speed = 60 / np.nanmean(durations), np.nansum(norm(ways)) / np.nansum(durations)
+        # The steps of a dancer or a climber do not explain the speed.
+        if not abs(np.nanmean(lengths) * cadence / 60 - speed) < speed / 3:
+            return None
+        span = slice(leads[0].frames.start, leads[-1].frames.stop)
+        landed = [step for step in steps if np.isfinite(step.time)]
+        return Walk(landed, span, cadence, speed, running, moves)
 
     def events(self, lead: _Lead, running: bool) -> tuple[float, float]:
         """When the leading foot lands, and when the other one lifts off, s; NaN: not seen."""
@@ -183,11 +170,7 @@ class _Legs:
         return _falls(heel, time), _falls(-self.toe[frames, other], time)
 
     def ground(self, times: Values, sides: Indices, step: float) -> Float[np.ndarray, "n 3"]:
-        """The horizontal velocity of feet in the middle of their contacts, m/s.
-
-        Args:
-            step: the usual duration of a step, s.
-        """
+        """The horizontal velocity of feet around these times, m/s, if a `step` takes so long, s."""
         half = step / 6
         before, after = (at_times(self.pair("toe"), self.time, times + by) for by in (-half, half))
         return (after - before)[np.arange(len(sides)), sides] * [1, 0, 1] / (2 * half)

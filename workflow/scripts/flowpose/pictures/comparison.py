@@ -2,8 +2,6 @@
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from itertools import islice
 from pathlib import Path
 
 import cv2
@@ -12,130 +10,52 @@ import numpy as np
 from jaxtyping import Float
 from PIL import Image, ImageDraw, ImageFont
 
-from flowpose.arrays import Flow, Frame, Joints2D, Joints3D, Marks, Progress, Size
-from flowpose.errors import check
-from flowpose.evaluation.metric import root_relative
+from flowpose.arrays import File, Flow, Picture, Size
 from flowpose.flow.field_file import open_flows
 from flowpose.flow.sampling import steady_flow
-from flowpose.pictures.palette import (
-    BLACK,
-    COLOURS,
-    WIDTHS,
-    flow_colours,
-    label,
-    rgb,
-    rim_of,
-    wheel,
-)
-from flowpose.pose.pose_file import PARTS, Repairs, read_pose, read_repairs
-from flowpose.pose.skeletons import FLOW_BONES, METRO_14
-from flowpose.pose.truth_file import read_truth
-from flowpose.video.decoding import open_video
-from flowpose.video.encoding import create_video, slowdown
-from flowpose.video.frames_file import FramesHeader, View, read_header
+from flowpose.pictures import palette
+from flowpose.pictures.palette import BLACK, COLOURS, ORANGE, WHITE, WIDTHS, draw_lines
+from flowpose.pictures.scene import Scene
+from flowpose.pose.geometry import norm
+from flowpose.pose.skeletons import FLOW_BONES, LIMBS
+from flowpose.video.encoding import Recording, create_video, slowdown
+from flowpose.video.frames_file import View
 
 # The range of the video's longer side as it is shown, px, so that text and lines fit.
 _SHORTEST, _LONGEST = 640, 1920
 # Seconds per turn of the 3D view, and its angle above the ground.
 _PERIOD_S, _RAISED = 8.0, np.deg2rad(15)
 _FONT = Path(matplotlib.get_data_path(), "fonts", "ttf", "DejaVuSans.ttf")
-_WHITE, _MARKED = (255, 255, 255), (230, 159, 0)
-# OpenCV takes coordinates of 32 bits in units of 1 / 2^4 px. Points beyond _FAR px are not drawn.
-_BITS, _FAR = 4, 1e6
-
-
-@dataclass(frozen=True)
-class Scene:
-    """The poses "truth", "before" and "after", as far as they are known, in the frames used."""
-
-    header: FramesHeader
-    joints_2d: Mapping[str, Joints2D]  # px of the video
-    joints_3d: Mapping[str, Joints3D]  # m from the middle of the hips
-    remarks: tuple[str, ...]
-
-
-def read_scene(poses: Sequence[Path | str], truth: Path | str) -> Scene:
-    """Read pose_0.h5, the last pose_k.h5 if there is one, and truth.h5."""
-    header, true = read_header(poses[0]), read_truth(truth)
-    check(header.fps > 0, poses[0], "the video has no times, which the comparison needs")
-    estimates = dict(zip(("before", "after"), map(read_pose, poses), strict=False))
-    joints_2d, joints_3d = {"truth": true.metro_joints_2d()}, {"truth": true.joints_3d}
-    for who, pose in estimates.items():
-        joints_2d[who], joints_3d[who] = pose.joints_2d.astype(float), pose.joints_3d.astype(float)
-    return Scene(
-        header,
-        {who: header.view.to_video(of) for who, of in joints_2d.items() if np.isfinite(of).any()},
-        {who: root_relative(of) for who, of in joints_3d.items() if np.isfinite(of).any()},
-        remarks_of(estimates["before"].estimated, read_repairs(poses[-1])),
-    )
-
-
-def remarks_of(estimated: Marks, repairs: Repairs | None) -> tuple[str, ...]:
-    """What was interpolated, repaired or ignored in each frame."""
-    remarks = [[] if known else ["no estimate: pose interpolated"] for known in estimated]
-    if repairs is not None:
-        for what, names, marked in (
-            ("left and right keypoints repaired", list(PARTS), repairs.detections_exchanged),
-            ("left and right of the pose repaired", list(PARTS), repairs.pose_exchanged),
-            ("keypoints ignored", METRO_14.joints, repairs.masked),
-        ):
-            for t in np.flatnonzero(marked.any(1)):
-                remarks[t].append(f"{what}: {', '.join(np.array(names)[marked[t]])}")
-    return tuple("; ".join(of) for of in remarks)
 
 
 def write_comparison(
-    path: Path | str,
-    video: Path | str,
-    scene: Scene,
-    flows: Sequence[Path | str],
-    *,
-    title: str,
-    cycles: int,
-    fps: float | None = None,
-    threads: int = 1,
-    progress: Progress = iter,
+    path: File, video: Recording, scene: Scene, flows: Sequence, title: str, cycles: int
 ) -> None:
-    """Write all frames of the video from the first to the last that is used.
-
-    Raises:
-        InputError: a file is missing or damaged, or the poses belong to another video.
-    """
+    """Write all frames from the first to the last that is used, with the flows of two files."""
     index, info, view = scene.header.index, scene.header.video, scene.header.view
     frames = range(int(index[0]), int(index[-1]) + 1)
     time = np.interp(frames, index, scene.header.time)
     places = np.interp(frames, index, np.arange(len(index)))
     slower = slowdown(info.fps)
     played = slower * (np.append(time, time[-1] + 1 / info.fps) - time[0])
-    canvas, remedy = Canvas(info.size, info.aspect), "is it another video than the poses are of?"
-    radius = max((_radius(joints) for joints in scene.joints_3d.values()), default=1)
-    with (
-        open_flows(flows[0]) as before,
-        open_flows(flows[-1]) as after,
-        open_video(video, threads, fps) as source,
-        create_video(path, canvas.size, info.fps / slower, title=title, threads=threads) as add,
-    ):
-        sizes = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
-        check(source.size == info.size, video, sizes, remedy)
-        rim = rim_of(steady_flow(of[t], view, t) for of in (before, after) for t in range(len(of)))
+    canvas, rate = Canvas(info.size, info.aspect), info.fps / slower
+    poses = {who: canvas.view.to_frame(view.to_video(of)) for who, of in scene.joints_2d.items()}
+    # How far joints are from the hips, m, but for a few outliers.
+    radius = max(1, np.nanpercentile([*map(norm, scene.joints_3d.values())], 99))
+    writing = create_video(path, canvas.size, rate, title=title, threads=video.threads)
+    with open_flows(flows[0]) as before, open_flows(flows[-1]) as after, writing as add:
+        rim = palette.rim_of(
+            steady_flow(of[t], view, t) for of in (before, after) for t in range(len(of))
+        )
         canvas.show_legend(scene, cycles, rim)
-        pair = n = -1
-        for n, (frame, image) in enumerate(progress(islice(source.pictures(frames), len(frames)))):
-            if pair < (now := min(int(places[n]), len(index) - 2)):
-                pair = now
-                canvas.show_flows(
-                    [steady_flow(of[pair], view, pair) for of in (before, after)], rim
-                )
-            canvas.write(canvas.head, f"{title}: {time[n]:.2f} s, frame {frame}")
-            canvas.show_frame(image, scene, places[n])
+        pairs = np.minimum(places, len(index) - 2).astype(int).tolist()
+        for n, image in enumerate(video.pictures(info, frames, canvas.view.size)):
+            if (t := pairs[n]) != pairs[n - 1] or n == 0:
+                canvas.show_flows([steady_flow(of[t], view, t) for of in (before, after)], rim)
+            canvas.write(canvas.head, f"{title}: {time[n]:.2f} s, frame {frames[n]}")
+            canvas.show_frame(image, between(poses, places[n]), scene, int(places[n] + 0.5))
             canvas.show_space(between(scene.joints_3d, places[n]), radius, time[n] - time[0])
             add(canvas.pixels, played[n], played[n + 1])
-        check(n + 1 == len(frames), video, f"it ends before frame {frames[-1]}", remedy)
-
-
-def _radius(joints: Joints3D) -> float:
-    """How far joints are from the hips, m, but for a few outliers; at least 1."""
-    return max(1.0, float(np.percentile(np.linalg.norm(np.nan_to_num(joints), axis=-1), 99)))
 
 
 def between(poses: Mapping[str, np.ndarray], place: float) -> dict[str, Float[np.ndarray, "14 d"]]:
@@ -166,12 +86,11 @@ class Canvas:
         self.head, body, self.foot = np.split(self.pixels, [line, -line])
         self.picture = body[:height, :width]
         self.panels = [body[y + line : y + side, x + 4 : x + side] for x, y in corners]
-        for (x, y), name in zip(
-            corners, ("Flow before", "Flow after", "3D, turning"), strict=False
-        ):
+        names = "Flow before", "Flow after", "3D, turning", ""
+        for (x, y), name in zip(corners, names, strict=True):
             self.write(body[y:, x : x + side], name)
 
-    def write(self, part: np.ndarray, text: str, ink: str = BLACK, paper: tuple = _WHITE) -> None:
+    def write(self, part: np.ndarray, text: str, ink: str = BLACK, paper: str = WHITE) -> None:
         """Replace the first line of a part with a text, which is squeezed if it is too long."""
         width, margin = part.shape[1], 4
         needed = max(width, round(self._font.getlength(text)) + 2 * margin)
@@ -181,43 +100,41 @@ class Canvas:
 
     def show_legend(self, scene: Scene, cycles: int, rim: float) -> None:
         """Name the colours of the poses, and draw the colour wheel with the speed at its rim."""
-        lines = {f"▬ {label(who, cycles)}": COLOURS[who] for who in scene.joints_2d}
+        lines = {f"▬ {palette.label(who, cycles)}": COLOURS[who] for who in scene.joints_2d}
         speed = f"rim: {rim:.3g} px in {np.median(np.diff(scene.header.time)):.2g} s"
         rest = self.panels[3]
         for text, colour in (lines | {"left joints are hollow": BLACK, speed: BLACK}).items():
             self.write(rest, text, colour)
             rest = rest[self._line :]
-        rest[:, : len(rest)] = wheel(len(rest))
+        rest[:, : len(rest)] = palette.wheel(len(rest))
 
     def show_flows(self, flows: Sequence[Flow], rim: float) -> None:
         """Draw the flows before and after, which stay until they are replaced."""
         for panel, flow in zip(self.panels, flows, strict=False):
             scale = min(np.divide(panel.shape[:2], flow.shape[:2]))
             height, width = (max(1, int(scale * side)) for side in flow.shape[:2])
-            panel[:height, :width] = cv2.resize(flow_colours(flow, rim), (width, height))
+            small = cv2.resize(flow, (width, height)) if scale < 1 else flow
+            panel[:height, :width] = cv2.resize(palette.wheel_colours(small / rim), (width, height))
 
-    def show_frame(self, image: Frame, scene: Scene, place: float) -> None:
+    def show_frame(self, image: Picture, poses: Mapping, scene: Scene, nearest: int) -> None:
         """Draw a frame with its poses, a box around the part that is used, and the remark."""
-        self.picture[...] = self.view.cut(image)
-        nearest, scale = int(place + 0.5), self._font.size / 9
+        self.picture[...] = image
+        scale = self._font.size / 9
         x, y, width, height = scene.header.view.at(nearest).crop
         if (width, height) != scene.header.video.size:
             corners = self.view.to_frame(np.array([[x, y], [x + width, y + height]]) - 0.5)
             first, last = corners.round().astype(int).tolist()
-            cv2.rectangle(self.picture, first, last, rgb(BLACK), 3 * int(scale))
-            cv2.rectangle(self.picture, first, last, _WHITE, int(scale))
-        poses = {who: self.view.to_frame(of) for who, of in between(scene.joints_2d, place).items()}
+            cv2.rectangle(self.picture, first, last, palette.rgb(BLACK), 3 * int(scale))
+            cv2.rectangle(self.picture, first, last, palette.rgb(WHITE), int(scale))
         draw_skeletons(self.picture, poses, scale)
         remark, step = scene.remarks[nearest], int(np.median(np.diff(scene.header.index)))
         used = f"one frame in {step} is used, poses in between are interpolated" if step > 1 else ""
-        self.write(self.foot, remark or used, paper=_MARKED if remark else _WHITE)
+        self.write(self.foot, remark or used, paper=ORANGE if remark else WHITE)
 
     def show_space(self, poses: Mapping[str, np.ndarray], radius: float, time: float) -> None:
         """Draw 3D poses of a radius, m, from a viewpoint that starts at the camera and turns."""
         panel = self.panels[2]
         panel[...] = 255
-        if not poses:
-            self.write(panel, "not known")
         angle = 2 * np.pi * time / _PERIOD_S
         sin, cos, tilt = np.sin(angle), np.cos(angle), np.sin(_RAISED)
         # The directions in space that point right and down in the panel.
@@ -230,17 +147,8 @@ class Canvas:
 def draw_skeletons(picture: np.ndarray, poses: Mapping[str, np.ndarray], scale: float) -> None:
     """Draw METRO_14 joints, px, with lines of `scale` times their WIDTHS; NaN: unknown."""
     # All white outlines first, so that they hide no colours.
-    strokes: list[tuple[str, tuple, float]] = [(who, _WHITE, WIDTHS[who] + 1.5) for who in poses]
-    strokes += [(who, rgb(COLOURS[who]), WIDTHS[who]) for who in poses]
-    for who, colour, relative in strokes:
-        width = max(1, round(scale * relative))
-        known = np.flatnonzero((np.abs(poses[who]) < _FAR).all(-1)).tolist()
-        points = {j: (poses[who][j] * 2**_BITS).round().astype(int).tolist() for j in known}
-        for a, b in FLOW_BONES:
-            if a in points and b in points:
-                cv2.line(picture, points[a], points[b], colour, width, cv2.LINE_AA, _BITS)
-        radius = round((width / 2 + 1) * 2**_BITS)
-        for joint, point in points.items():
-            cv2.circle(picture, point, radius, colour, cv2.FILLED, cv2.LINE_AA, _BITS)
-            if METRO_14.joints[joint].startswith("l_"):
-                cv2.circle(picture, point, radius // 2, _WHITE, cv2.FILLED, cv2.LINE_AA, _BITS)
+    strokes = [(who, WHITE, scale * (WIDTHS[who] + 1.5)) for who in poses]
+    for who, colour, width in strokes + [(who, COLOURS[who], scale * WIDTHS[who]) for who in poses]:
+        draw_lines(picture, poses[who][np.array(FLOW_BONES)], colour, width)
+        draw_lines(picture, poses[who][:, None], colour, width + 2)
+        draw_lines(picture, poses[who][LIMBS[..., 1].ravel(), None], WHITE, width / 2)

@@ -1,13 +1,11 @@
-"""Matplotlib's figures: overview, joint angles and error maps of a sequence, and an ablation."""
+"""Matplotlib's figures of a sequence: what the method has changed, and the joint angles."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from itertools import cycle
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-import pandas as pd
 from jaxtyping import Float
 from matplotlib import rc_context
 from matplotlib.axes import Axes
@@ -15,29 +13,19 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 
-from flowpose.arrays import Angle, Flow, Joints3D, Times, Values
-from flowpose.evaluation.mean_tables import DIFFERENCE, MAIN_METRICS
+from flowpose.arrays import Angle, File, Flow, Frame, Joints3D, Pixels, Values
 from flowpose.evaluation.metric import Metric
-from flowpose.evaluation.sequence_scores import PICTURED, SequenceScores
+from flowpose.evaluation.scores import PICTURED, SequenceScores
 from flowpose.exports.exported_pose import ExportedPose
+from flowpose.flow.sampling import sampled
+from flowpose.pictures import palette
 from flowpose.pictures.excerpts import Moment
-from flowpose.pictures.palette import (
-    BLACK,
-    BLUE,
-    COLOURS,
-    GREEN,
-    PURPLE,
-    SKY_BLUE,
-    VERMILION,
-    WIDTHS,
-    flow_colours,
-    joint_name,
-    label,
-    wheel,
-)
+from flowpose.pictures.palette import COLOURS, SKY_BLUE, WIDTHS, label
+from flowpose.pictures.scene import Scene
+from flowpose.pose.geometry import is_known, norm
 from flowpose.pose.joint_angles import angle_differences, joint_angles, without_jumps
 from flowpose.pose.skeletons import FLOW_BONES, METRO_14
-from flowpose.storage.whole_files import damage_named, replacing
+from flowpose.storage.whole_files import replacing
 
 # The side of the part of a frame that is shown, relative to the extent of the person.
 _MARGIN = 1.35
@@ -67,9 +55,7 @@ _STYLE: dict[Any, Any] = {
 
 
 @contextmanager
-def drawing(
-    paths: Sequence[Path | str], title: str, inches: tuple[float, float]
-) -> Iterator[Figure]:
+def drawing(paths: Sequence[File], title: str, inches: tuple[float, float]) -> Iterator[Figure]:
     """A figure with 100 px per inch to draw on, which is saved at the end."""
     with rc_context(_STYLE):
         figure = Figure(inches, dpi=100, layout="constrained")
@@ -78,7 +64,7 @@ def drawing(
         save(figure, *paths)
 
 
-def save(figure: Figure, *paths: Path | str) -> None:
+def save(figure: Figure, *paths: File) -> None:
     """Write a figure to files, in the formats of their suffixes."""
     for path in paths:
         kind = Path(path).suffix[1:]
@@ -91,30 +77,32 @@ def save(figure: Figure, *paths: Path | str) -> None:
 
 
 def draw_figure(
-    moment: Moment, scores: SequenceScores, time: Times, *paths: Path | str, title: str
+    moment: Moment, scene: Scene, scores: SequenceScores, *paths: File, title: str
 ) -> None:
     """Draw the poses and flows of a pair of frames, and below them the scores over time."""
-    known = [who for who, motion in moment.motions.items() if np.isfinite(motion).any()]
-    if "pose" in known:
+    image, poses = moment.picture, {who: of[moment.pair] for who, of in scene.joints_2d.items()}
+    whose = "truth" if "truth" in poses and is_known(poses["truth"]).any() else list(poses)[-1]
+    fields = {"before": moment.flow_before, "after": moment.flow_after}
+    motions = {"truth" if whose == "truth" else "pose": scene.motion(whose, moment.pair)}
+    motions |= {when: sampled(flow, poses[whose]) for when, flow in fields.items()}
+    if whose != "truth":
         title += ", where the distance between pose and flow changed most"
-    elif "truth" in known and not np.array_equal(*moment.flows):
+    elif not np.array_equal(moment.flow_before, moment.flow_after):
         title += ", where the flow's error changed most"
     with drawing(paths, title, (16, 10)) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False).flat
-        poses, motions, *flows = upper.subplots(1, 4)
+        of_poses, of_motions, *flows = upper.subplots(1, 4)
         *curves, change = lower.subplots(1, len(PICTURED) + 1)
-        rows, columns = part = _around_person(moment)
-        _draw_poses(poses, moment)
-        _draw_motions(motions, moment, max(moment.picture[part].shape))
-        for panel in (poses, motions):
-            panel.set_xlim(columns.start - 0.5, columns.stop - 0.5)
-            panel.set_ylim(rows.stop - 0.5, rows.start - 0.5)
-        before, after = (flow[part] for flow in moment.flows)
+        rows, columns = part = _draw_poses(of_poses, image, poses)
+        _draw_motions(of_motions, image, poses[whose], motions, max(image[part].shape))
+        for panel in (of_poses, of_motions):
+            panel.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
+        before, after = (flow[part] for flow in fields.values())
         _draw_flows(flows, before, after)
-        _draw_map(change, "Change of the flow", np.linalg.norm(after - before, axis=-1), "Greys")
+        draw_change(change, moment, part)
         for panel, metrics in zip(curves, PICTURED, strict=True):
-            draw_scores(panel, metrics, scores, time, moment.pair)
-        _add_legend(figure, moment.motions, len(scores.flows) - 1)
+            draw_scores(panel, metrics, scores, scene.header.time, moment.pair)
+        _add_legend(figure, motions, len(scores.flows) - 1)
 
 
 def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
@@ -123,88 +111,58 @@ def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
     figure.legend(lines, [label(who, cycles) for who in names], loc="outside lower center", ncols=3)
 
 
-def _around_person(moment: Moment) -> tuple[slice, slice]:
-    """The rows and columns of a square around all poses, limited to the frame."""
-    points = np.concatenate(list(moment.poses.values()))
-    known, size = points[np.isfinite(points).all(-1)], np.array(moment.picture.shape[1::-1])
-    low, high = (known.min(0), known.max(0)) if len(known) else (np.zeros(2), size)
-    sides = np.clip(np.ceil(_MARGIN * (high - low).max()), 2, size).astype(int)
-    left, top = np.clip((low + high - sides) / 2, 0, size - sides).astype(int)
-    return slice(top, top + sides[1]), slice(left, left + sides[0])
-
-
 def _draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
     axes.imshow(image, alpha=opacity)
     axes.set(title=title, xticks=[], yticks=[], anchor="N")
     axes.spines[:].set(visible=True, color="0.8")
 
 
-def _draw_poses(axes: Axes, moment: Moment) -> None:
-    _draw_image(axes, "Poses", moment.picture, opacity=0.7)
-    for who, colour in COLOURS.items():
-        if who in moment.poses:
-            x, y = moment.poses[who][np.array(FLOW_BONES)].T
-            axes.plot(x, y, color=colour, linewidth=WIDTHS[who], solid_capstyle="round")
+def _draw_poses(axes: Axes, picture: Frame, poses: Mapping[str, Pixels]) -> tuple[slice, slice]:
+    """Draw poses; returns the rows and columns of a square around them, limited to the frame."""
+    _draw_image(axes, "Poses", picture, opacity=0.7)
+    for who, joints in poses.items():
+        x, y = joints[np.array(FLOW_BONES)].T
+        axes.plot(x, y, color=COLOURS[who], linewidth=WIDTHS[who], solid_capstyle="round")
+    points, size = np.concatenate(list(poses.values())), np.array(picture.shape[1::-1])
+    low, high = np.nanmin(points, axis=0), np.nanmax(points, axis=0)
+    sides = np.clip(np.ceil(_MARGIN * (high - low).max()), 2, size).astype(int)
+    left, top = np.clip((low + high - sides) / 2, 0, size - sides).astype(int)
+    return slice(top, top + sides[1]), slice(left, left + sides[0])
 
 
-def _draw_motions(axes: Axes, moment: Moment, side: float) -> None:
-    longest = max(np.nanmax(np.hypot(*motion.T), initial=0) for motion in moment.motions.values())
+def _draw_motions(axes: Axes, picture: Frame, start: Pixels, motions: Mapping, side: int) -> None:
+    longest = max(np.nanmax(norm(motion), initial=0) for motion in motions.values())
     factor = max(f for f in _ARROW_FACTORS if f == 1 or 0 < f * longest <= _ARROW_PART * side)
-    _draw_image(axes, f"Motion of the joints, drawn {factor}x", moment.picture, opacity=0.35)
+    _draw_image(axes, f"Motion of the joints, drawn {factor}x", picture, opacity=0.35)
     style: dict[str, Any] = {"angles": "xy", "scale_units": "xy", "scale": 1 / factor}
     style |= {"units": "dots", "path_effects": [withStroke(linewidth=1, foreground="white")]}
-    for who, colour in COLOURS.items():
-        if who in moment.motions:
-            arrows = np.hstack([moment.start, moment.motions[who]])
-            known = arrows[np.isfinite(arrows).all(-1)]
-            axes.quiver(*known.T, color=colour, width=WIDTHS[who], **style)
+    for who, motion in motions.items():
+        arrows = np.hstack([start, motion])[is_known(motion)]
+        axes.quiver(*arrows.T, color=COLOURS[who], width=WIDTHS[who], **style)
 
 
 def _draw_flows(axes: Sequence[Axes], *flows: Flow) -> None:
-    rim = float(np.linalg.norm(flows, axis=-1).max()) or 1
+    rim = float(norm(np.array(flows)).max()) or 1
     for panel, flow, when in zip(axes, flows, ("before", "after"), strict=True):
-        _draw_image(panel, f"Flow {when}", flow_colours(flow, rim))
-    _draw_image(axes[1].inset_axes((0.78, 0, 0.22, 0.22)), "", wheel(201))
+        _draw_image(panel, f"Flow {when}", palette.wheel_colours(flow / rim))
+    _draw_image(axes[1].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.wheel(201))
     axes[1].set_xlabel(f"rim of the wheel: {rim:.1f} px", loc="right")
 
 
-def _draw_map(
-    axes: Axes, title: str, values: np.ndarray, colours: str, low: float = 0, high: float = 0
-) -> None:
-    """Draw a value for each pixel, px, with a colour bar. Unknown values are grey."""
-    _draw_image(axes, title, values)
+def draw_change(axes: Axes, moment: Moment, part: tuple[slice, slice]) -> None:
+    """Draw how the error of each pixel has changed; without a true flow, how far its flow has."""
+    before, after, true = moment.flow_before, moment.flow_after, moment.true_flow
+    title, values, colours, low = "Change of the flow", norm(after - before), "Greys", 0
+    if true is not None:
+        values = norm(after - true) - norm(before - true)
+        title, colours, low = "Change of the error: blue is better", "RdBu_r", -1
+    _draw_image(axes, title, values[part])
     axes.set_facecolor("0.85")
-    axes.images[0].set(cmap=colours, clim=(low, high or _limit(values)))
-    below = axes.inset_axes((0, -0.07, 1, 0.03))
-    extend = "both" if low else "max"
+    # The scale ignores a few outliers.
+    limit = np.quantile(np.nan_to_num(np.abs(values[part])), 0.995) or 1
+    axes.images[0].set(cmap=colours, clim=(low * limit, limit))
+    below, extend = axes.inset_axes((0, -0.07, 1, 0.03)), "both" if low else "max"
     axes.figure.colorbar(axes.images[0], below, location="bottom", label="px", extend=extend)
-
-
-def _limit(values: np.ndarray) -> float:
-    """The end of a colour scale, which ignores a few outliers."""
-    known = np.abs(values[np.isfinite(values)])
-    return float(np.quantile(known, 0.995) or known.max()) if known.any() else 1.0
-
-
-def draw_error_maps(moment: Moment, *paths: Path | str, title: str) -> None:
-    """Draw the end-point errors of both flows; without a true flow, the distance between them."""
-    true, (height, width) = moment.true_flow, moment.picture.shape[:2]
-    n_panels = 2 if true is None else 4
-    with drawing(paths, title, (5 * n_panels, np.clip(5 * height / width, 2, 12) + 1.8)) as figure:
-        picture, *maps = figure.subplots(1, n_panels)
-        _draw_image(picture, "First frame", moment.picture)
-        if true is None:
-            change = np.linalg.norm(moment.flows[1] - moment.flows[0], axis=-1)
-            _draw_map(maps[0], "Change of the flow", change, "cividis")
-            return
-        before, after = (np.linalg.norm(flow - true.flow, axis=-1) for flow in moment.flows)
-        high, most = max(_limit(before), _limit(after)), _limit(after - before)
-        _draw_map(maps[0], "End-point error before", before, "cividis", 0, high)
-        _draw_map(maps[1], "End-point error after", after, "cividis", 0, high)
-        _draw_map(maps[2], "Difference: blue is better", after - before, "RdBu_r", -most, most)
-        if true.person is not None and true.person.any() and not true.person.all():
-            for panel, colour in zip(maps, ("white", "white", "black"), strict=True):
-                panel.contour(true.person, levels=[0.5], colors=colour, linewidths=0.8)
 
 
 def draw_scores(
@@ -248,7 +206,7 @@ def _draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, name: str
 
 
 def draw_angle_curves(
-    pose: ExportedPose, truth: Joints3D, *paths: Path | str, title: str, cycles: int
+    pose: ExportedPose, truth: Joints3D, *paths: File, title: str, cycles: int
 ) -> None:
     """Draw a panel for each angle. The true joints are in the camera's frame; NaN: unknown."""
     angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}
@@ -267,7 +225,9 @@ def draw_angle_curves(
         for panel, (name, joint) in zip(panels.flat, shown, strict=True):
             curves = {who: of[name][:, METRO_14.index[joint]] for who, of in angles.items()}
             draw_angle(panel, pose.header.time, curves)
-            part = "trunk (if the camera is level)" if joint == "neck" else joint_name(joint)
+            part = (
+                "trunk (if the camera is level)" if joint == "neck" else palette.joint_name(joint)
+            )
             angle = "dorsiflexion" if "ankle" in joint else name.replace("_", " ")
             panel.set_title(f"{part}: {angle}")
         for panel in panels[:, 0]:
@@ -291,53 +251,3 @@ def draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> Non
         if all(np.isfinite(of).any() for of in errors):
             means = " to ".join(f"{np.nanmean(of):.1f}°" for of in errors)
             axes.set_title(f"mean error {means}", loc="right", fontsize=12, color="0.3")
-
-
-def read_ablation(path: Path | str) -> pd.DataFrame:
-    """Read the table of an ablation (csv)."""
-    with damage_named(path):
-        # Names may look like numbers.
-        table = pd.read_csv(path, converters=dict.fromkeys(("variant", "compared_with"), str))
-    return table.fillna({"compared_with": ""})
-
-
-def draw_ablation(table: pd.DataFrame, *paths: Path | str, title: str) -> None:
-    """Draw the means of all variants with their intervals, in a panel for each metric."""
-    metrics = [metric for metric in MAIN_METRICS if metric.name in table]
-    title += ": means over sequences"
-    if any(table[f"{metric.name}_low"].notna().any() for metric in metrics):
-        title += ", 95 % intervals"
-    # Rows that are compared with the same row share a colour.
-    baselines = [name for name in table["compared_with"].unique() if name]
-    colour_of = dict(zip(baselines, cycle((VERMILION, BLUE, GREEN, PURPLE))))
-    colours = [colour_of.get(name, BLACK) for name in table["compared_with"]]
-    with drawing(paths, title, (4 + 3 * max(2, len(metrics)), 2.6 + 0.38 * len(table))) as figure:
-        panels = figure.subplots(1, max(1, len(metrics)), sharey=True, squeeze=False)[0]
-        panels[0].set_yticks(range(len(table)), table["variant"])
-        panels[0].set_ylim(len(table) - 0.5, -0.5)
-        for panel, metric in zip(panels, metrics, strict=False):
-            _draw_metric(panel, table, metric, colours)
-        figure.legend(
-            [Line2D([], [], color=of, linestyle=":", marker="o") for of in colour_of.values()],
-            [f"compared with: {name} (dotted)" for name in baselines],
-            title="Filled dots: the interval of its difference on the same frames excludes 0.",
-            loc="outside lower center",
-            ncols=2,
-        )
-
-
-def _draw_metric(axes: Axes, table: pd.DataFrame, metric: Metric, colours: Sequence[str]) -> None:
-    """Draw means with intervals, and the mean of the row with which each is compared."""
-    means = dict(zip(table["variant"], table[metric.name], strict=True))
-    for y, (colour, row) in enumerate(zip(colours, table.to_dict("records"), strict=True)):
-        if y % 2:
-            axes.axhspan(y - 0.5, y + 0.5, color="0.96", zorder=0, linewidth=0)
-        if (other := means.get(row["compared_with"])) is not None:
-            axes.vlines(other, y - 0.5, y + 0.5, colors=colour, linestyles=":")
-        axes.hlines(y, row[f"{metric.name}_low"], row[f"{metric.name}_high"], colors=colour)
-        low, high = (row.get(f"{metric.name}{end}", np.nan) for end in DIFFERENCE[1:])
-        face = colour if not row["compared_with"] or low > 0 or high < 0 else "white"
-        axes.plot(row[metric.name], y, "o", color=colour, markerfacecolor=face)
-    better = "" if metric.better == "lower" else "\nhigher is better"
-    axes.set(title=metric.title, xlabel=metric.unit + better)
-    axes.locator_params("x", nbins=4)

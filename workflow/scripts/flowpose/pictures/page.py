@@ -9,23 +9,18 @@ from typing import Any
 import numpy as np
 
 from flowpose import __version__
-from flowpose.storage.whole_files import replacing
+from flowpose.arrays import File
+from flowpose.storage.whole_files import write_text
 
 
-def write_page(path: Path | str, body: Path, title: str, data: Any, **parts: str) -> None:
-    """Put a body into page.html, which has the style and the charts of all pages.
-
-    Args:
-        data: what the scripts get as `page`.
-        parts: the HTML for each `{{name}}` in the body.
-    """
+def write_page(path: File, body: Path, title: str, data: Any, **parts: str) -> None:
+    """Put a body, with HTML `parts` for its `{{names}}`, into page.html; scripts get the `data`."""
     # `</` in a text would end the script element.
     as_json = json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c")
     parts |= {"title": html.escape(title), "version": __version__, "data": as_json}
     text = Path(__file__).with_suffix(".html").read_text("utf-8")
     text = text.replace("{{body}}", body.read_text("utf-8"))
-    with replacing(path) as temporary:
-        temporary.write_text(re.sub(r"{{(\w+)}}", lambda name: parts[name[1]], text), "utf-8")
+    write_text(path, re.sub(r"{{(\w+)}}", lambda name: parts[name[1]], text))
 
 
 def listed(values: np.ndarray, digits: int) -> list:

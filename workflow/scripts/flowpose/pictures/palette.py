@@ -5,16 +5,15 @@ colour wheel (Baker et al., A Database and Evaluation Methodology for Optical Fl
 """
 
 from collections.abc import Iterable
-from functools import cache
 
 import cv2
 import numpy as np
 from jaxtyping import UInt8
 
-from flowpose.arrays import Flow, Frame, Pixels
+from flowpose.arrays import Flow, Picture, Pixels
 
 BLACK, GREEN, BLUE, SKY_BLUE = "#000000", "#009E73", "#0072B2", "#56B4E9"
-VERMILION, ORANGE, PURPLE = "#D55E00", "#E69F00", "#CC79A7"
+VERMILION, ORANGE, WHITE = "#D55E00", "#E69F00", "#FFFFFF"
 SIDE_COLOURS = {"right": VERMILION, "left": BLUE}
 # In drawing order. Lines that are drawn first are wider, so that they are visible below others.
 COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
@@ -23,8 +22,6 @@ WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
 # The pure colours, and their positions on the wheel's 55 steps.
 _PURE = np.array([(1, 0, 0), (1, 1, 0), (0, 1, 0), (0, 1, 1), (0, 0, 1), (1, 0, 1), (1, 0, 0)])
 _STEPS = (0, 15, 21, 25, 36, 49, 55)
-# The wheel as a lookup image: px from the centre to the rim, and to the border.
-_RIM, _BORDER = 200, 240
 # Bins of the speeds of moving pixels, px, in steps of 2 %.
 _SPEEDS = np.geomspace(0.5, 1e4, 500)
 
@@ -32,6 +29,13 @@ _SPEEDS = np.geomspace(0.5, 1e4, 500)
 def rgb(colour: str) -> tuple[int, ...]:
     """RGB of a colour, 0 to 255."""
     return tuple(bytes.fromhex(colour[1:]))
+
+
+def draw_lines(picture: Picture, lines: Pixels, colour: str, width: float) -> None:
+    """Draw lines (n, 2 ends, xy) or dots (n, 1, xy). Unknown and very far ones are left out."""
+    # OpenCV takes coordinates of 32 bits, here in units of 1 / 2^4 px.
+    for ends in (2**4 * lines[(np.abs(lines) < 1e6).all((1, 2))]).round().astype(int).tolist():
+        cv2.line(picture, ends[0], ends[-1], rgb(colour), max(1, round(width)), cv2.LINE_AA, 4)
 
 
 def label(who: str, cycles: int) -> str:
@@ -56,20 +60,10 @@ def wheel_colours(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
     return np.round(255 * np.where(speed <= 1, 1 - speed * (1 - hue), 0.75 * hue)).astype(np.uint8)
 
 
-@cache
-def wheel(side: int, reach: float = 1) -> UInt8[np.ndarray, "side side 3"]:
-    """The colour wheel on white, up to `reach` times its rim."""
-    x, y = np.meshgrid(*2 * [np.linspace(-reach, reach, side)])
-    return wheel_colours(np.dstack([x, y]) * (np.hypot(x, y) <= reach)[..., None])
-
-
-def flow_colours(flow: Flow, rim: float) -> Frame:
-    """Like `wheel_colours(flow / rim)`, but fast enough for a video."""
-    places = np.asarray(flow * (_RIM / rim), np.float32)
-    # Clipping x and y separately would change the direction.
-    places /= np.maximum(1, cv2.magnitude(*cv2.split(places)) / (_BORDER - 4))[..., None]
-    columns, rows = cv2.split(places + _BORDER)
-    return cv2.remap(wheel(2 * _BORDER + 1, _BORDER / _RIM), columns, rows, cv2.INTER_LINEAR)
+def wheel(side: int) -> Picture:
+    """The colour wheel on white."""
+    places = np.dstack(np.meshgrid(*2 * [np.linspace(-1, 1, side)]))
+    return wheel_colours(places * (np.linalg.norm(places, axis=-1, keepdims=True) <= 1))
 
 
 def rim_of(fields: Iterable[Flow]) -> float:

@@ -2,26 +2,32 @@
 
 import logging
 from dataclasses import replace
+from itertools import compress
 
 import numpy as np
+from jaxtyping import Float
 
-from flowpose.arrays import Joints2D, Joints3D, Values, Vectors, Weights
+from flowpose.arrays import Indices, Joints2D, Joints3D, Marks, Points2D, Values, Vectors, Weights
 from flowpose.errors import check
 from flowpose.pose.camera import Camera, place
-from flowpose.pose.estimates import Detections, Joints, in_pixels, in_video
+from flowpose.pose.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_video
 from flowpose.pose.feet import with_feet
-from flowpose.pose.gaps import interpolated
+from flowpose.pose.gaps import Samples, Series, at_times, interpolated
+from flowpose.pose.geometry import is_known, norm, only, root_relative
 from flowpose.pose.lifting import lifted
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.pose.pose_file import Keypoints, Pose
-from flowpose.pose.selection import (
-    FARTHEST,
-    check_video,
-    detections_of_one_person,
-    joints_in_used_frames,
-    person_size,
+from flowpose.pose.skeletons import (
+    HEAD,
+    HEAD_ABOVE_NECK,
+    METRO_14,
+    METRO_AND_NOSE,
+    NECK,
+    WITH_FEET,
+    Skeleton,
+    convert,
+    convert_confidence,
 )
-from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.video.frames_file import FollowingView, FramesHeader, View
 
@@ -35,6 +41,11 @@ _LEAST_INSIDE = 0.5
 _OTHER_AXES_DEG = 30
 # This many frames, evenly chosen, show the axes.
 _MOST_FRAMES = 60
+# Estimates that cover a smaller part of the frames are probably of another sequence.
+_LEAST_PART = 0.5
+# Detections that are farther from the pose than this, in sizes of the person, are probably of
+# another sequence, too.
+_FARTHEST = 0.2
 
 _log = logging.getLogger(__name__)
 
@@ -42,28 +53,16 @@ _log = logging.getLogger(__name__)
 def assemble_estimates(
     joints: Joints | None, detections: Detections, header: FramesHeader, camera: Camera
 ) -> tuple[Pose, Keypoints]:
-    """The pose and the keypoints of the frames that are used, as METRO_14 in px of these frames.
+    """The pose and the keypoints in the frames that are used.
 
-    Gaps in the 3D joints are interpolated, and their frames are marked as missing. If several
-    people were detected, the one nearest to the pose is used; frames without detections get
-    confidence 0. The pose is placed in front of the camera so that it fits the estimator's own 2D
-    joints, or else the detections.
-
-    Args:
-        joints: None: a network estimates them from the detections, which must be of one person.
-        camera: of the video, in px of the frames.
-
-    Raises:
-        InputError: the estimates are of another video, other frames or another person; several
-            people cannot be told apart; or the joints are not those of a person in m, or mirrored
-            (`plausibility`).
+    Gaps in the pose are interpolated. Of several detected people, the one nearest to the pose is
+    used. Without `joints`, a network estimates them. Raises an InputError if the estimates are of
+    another video or person, are not plausible, or if several people cannot be told apart.
     """
-    n_frames, pictures = header.video.n_frames, header.video.pictures
-    detections = in_pixels(in_video(detections, n_frames, pictures), header.video.size)
-    if joints is not None:
-        joints = in_video(joints, n_frames, pictures)
-        check_video(joints, header)
-    check_video(detections, header)
+    joints = joints and in_video(joints, header.video)
+    detections = in_video(detections, header.video)
+    for estimates in filter(None, (joints, detections)):
+        _check_length(estimates, header)
     if joints is None:
         pose, keypoints = _from_2d(detections, header, camera)
     else:
@@ -75,8 +74,8 @@ def assemble_estimates(
 def _from_3d(
     joints: Joints, detections: Detections, header: FramesHeader, camera: Camera
 ) -> tuple[Pose, Keypoints]:
-    used, points, weak_camera, picture = joints_in_used_frames(joints, header)
-    missing = tuple(sorted(set(range(len(points))) - set(used)))
+    used, missing = _joints_in_used_frames(joints, header)
+    points, picture, weak_camera = used.points, used.picture, used.camera
     check_size(points, joints.source)
     if weak_camera is not None:
         picture = weak_camera.project(points)
@@ -86,31 +85,24 @@ def _from_3d(
     seen, sure = keypoints.known(), keypoints.confidence
     if picture is not None:
         seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
-        sure = np.isfinite(seen).all(-1).astype(float)
+        sure = is_known(seen).astype(float)
     # Estimators that see a crop always have the camera's axes.
     if joints.camera is None and not joints.of_crop:
         points = _in_camera_axes(points, seen, camera, joints.source)
     if joints.camera is None:
         check_shape(points, seen, header, joints.source)
-    origin = _placed(points, seen, sure, camera, header, f"{joints.source} and {detections.source}")
+    where = f"{joints.source} and {detections.source}"
+    origin = _placed(place(points, seen, sure, camera), sure, header, where)
     # METRO's own projection is what the paper refines.
     joints_2d = camera.project(points + origin[:, None]) if joints.camera is None else seen
-    pose = Pose(
-        points,
-        origin,
-        joints_2d,
-        missing,
-        of_crop=joints.of_crop,
-        rough_depth=joints.rough_depth,
-        weak_camera=weak_camera,
-    )
+    pose = Pose(points, origin, joints_2d, tuple(np.flatnonzero(missing).tolist()))
+    pose = replace(pose, of_crop=joints.of_crop, rough_depth=joints.rough_depth)
     _check_picture(pose, header, joints.source)
     # `picture` is preferred to the projection, because any person can be placed somewhere.
     estimated = pose.joints_2d if picture is None else header.view.to_frame(picture)
-    there = np.where(pose.estimated[:, None, None], estimated, np.nan)
-    check_one_person(there, header, joints, pose.px_per_m)
+    check_one_person(only(estimated, ~missing[:, None]), header, joints, pose.px_per_m)
     _check_person(keypoints, estimated, detections.source)
-    return pose, keypoints
+    return replace(pose, weak_camera=weak_camera), keypoints
 
 
 def _from_2d(
@@ -124,20 +116,14 @@ def _from_2d(
     found = confidence > 0
     scored = np.where(found[..., None], np.dstack([points, confidence]), 0).astype(np.float32)
     keypoints = _keypoints(detections, header, None)
-    filled = np.full_like(keypoints.joints_2d, np.nan)
-    for joint in np.flatnonzero(found[:, : len(METRO_14)].any(0)):
-        there = np.flatnonzero(found[:, joint])
-        filled[:, joint] = interpolated(points[there, joint], there.tolist(), header)
+    filled = interpolated(keypoints.known(), header.time)
     missing = tuple(np.flatnonzero(~found.any(1)).tolist())
-    known = np.isfinite(filled).all(-1)
-    joints_3d = lifted(filled, known.astype(float), camera, header.time)
-    origin = _placed(joints_3d, filled, known.astype(float), camera, header, detections.source)
-    joints_3d = np.where(known[..., None], joints_3d, np.nan)
-    pose = Pose(
-        joints_3d, origin, filled, missing, of_crop=True, rough_depth=True, scored_2d=scored
-    )
+    known = is_known(filled).astype(float)
+    joints_3d = lifted(filled, known, camera, header.time)
+    origin = _placed(place(joints_3d, filled, known, camera), known, header, detections.source)
+    pose = Pose(only(joints_3d, known > 0), origin, filled, missing, of_crop=True, rough_depth=True)
     _check_picture(pose, header, detections.source)
-    return pose, keypoints
+    return replace(pose, scored_2d=scored), keypoints
 
 
 def _keypoints(detections: Detections, header: FramesHeader, near: Joints2D | None) -> Keypoints:
@@ -155,64 +141,44 @@ def _in_camera_axes(points: Joints3D, seen: Joints2D, camera: Camera, where: str
     from scipy.spatial.transform import Rotation
 
     some = np.unique(np.linspace(0, len(points) - 1, _MOST_FRAMES).astype(int))
-    joints, seen, camera = points[some], seen[some], Camera(camera.focal[some], camera.centre[some])
-    known = np.isfinite(seen).all(-1) & np.isfinite(joints).all(-1)
+    joints, seen, camera = points[some], seen[some], camera.part(some)
+    known = is_known(seen) & is_known(joints)
     rays = camera.rays(seen)
 
-    def off(turn: Rotation) -> Values:
+    def off(further: Float[np.ndarray, "3"], start: Rotation) -> Values:
         """How far the placed joints are from where they were seen, as angles."""
-        turned = turn.apply(joints.reshape(-1, 3)).reshape(joints.shape)
-        origin = place(turned, seen, known.astype(float), camera)
+        turned = joints @ (Rotation.from_rotvec(further) * start).as_matrix().T
+        origin = place(turned, seen, known, camera)
         # A pose that can only be placed behind the camera is wrong everywhere.
         found = camera.rays(camera.project(turned + np.nan_to_num(origin)[:, None]))
         return np.where(known[..., None], found - rays, 0).ravel()
 
     # The search starts from the best of all rotations that exchange or invert axes.
-    start = min(Rotation.create_group("O"), key=lambda turn: float(np.abs(off(turn)).sum()))
+    start = min(Rotation.create_group("O"), key=lambda turn: np.abs(off(np.zeros(3), turn)).sum())
     # The soft loss ignores single wrong frames. Its unit is the usual error of a joint.
-    found = least_squares(
-        lambda vector: off(Rotation.from_rotvec(vector) * start),
-        np.zeros(3),
-        loss="soft_l1",
-        f_scale=0.05 * float(np.nanstd(rays)),
-    )
+    usual = 0.05 * np.nanstd(rays)
+    found = least_squares(off, np.zeros(3), loss="soft_l1", f_scale=usual, args=[start])
     turn = Rotation.from_rotvec(found.x) * start
     if (angle := np.degrees(turn.magnitude())) < _OTHER_AXES_DEG:
         return points
     _log.warning("%s: other axes than the camera's, turned by %.0f degrees", where, angle)
-    return turn.apply(points.reshape(-1, 3)).reshape(points.shape)
+    return points @ turn.as_matrix().T
 
 
-def _placed(
-    points: Joints3D,
-    seen: Joints2D,
-    sure: Weights,
-    camera: Camera,
-    header: FramesHeader,
-    where: str,
-) -> Vectors:
-    """Where the joints' origin is in front of the camera, m; interpolated where unknown."""
-    origin = place(points, seen, sure, camera)
+def _placed(origin: Vectors, sure: Weights, header: FramesHeader, where: str) -> Vectors:
+    """Interpolate where `place` has found no origin, if too few joints were detected there."""
     fits = np.isfinite(origin).all(1)
     unfit = header.index[~fits & ((sure > 0).sum(1) >= _ENOUGH_JOINTS)]
-    known = np.flatnonzero(fits).tolist()
-    check(
-        known and not len(unfit),
-        where,
-        "no place in front of the camera shows the pose where its joints were detected"
-        + (f" in frame {unfit[0]}" if len(unfit) else ""),
-        "are they of the same person?",
-    )
-    if len(known) < len(points):
+    problem = "no place in front of the camera shows the pose where its joints were detected"
+    problem += f" in frame {unfit[0]}" if len(unfit) else ""
+    check(fits.any() and not len(unfit), where, problem, "are they of the same person?")
+    if not fits.all():
         _log.warning("%s: too few joints, place interpolated: %s", where, header.index[~fits])
-    return interpolated(origin[fits], known, header)
+    return at_times(origin[fits], header.time[fits], header.time)
 
 
 def _in_frames(camera: WeakCamera, view: View | FollowingView) -> WeakCamera:
-    """Convert cameras from px of the video to px of the frames, if the video has square px.
-
-    The scale in x is used for both axes; the error in y is less than half a px.
-    """
+    """Cameras in px of the frames. The scale in x is used for y, too, which is within half a px."""
     crop = camera.crop
     views = [view.at(t) for t in range(len(crop.scale))]
     scale = np.array([view.scale[0] for view in views])
@@ -226,37 +192,150 @@ def _check_picture(pose: Pose, header: FramesHeader, where: str) -> None:
     """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
     projected, size = pose.joints_2d, np.array(header.view.size)
     frames = f"frames of {size[0]} x {size[1]} px"
-    extent = float(np.median(person_size(projected)))
-    check(
-        extent >= _LEAST_SIZE_PX,
-        where,
-        f"the person is {extent:.1f} px large in {frames}, at least {_LEAST_SIZE_PX} px are needed",
-        "are joints in the image given in px of the video, and not as fractions of it?",
-    )
-    known = np.isfinite(projected).all(-1)
+    extent = float(np.median(_person_size(projected)))
+    problem = f"the person is {extent:.1f} px large in {frames}, less than {_LEAST_SIZE_PX} px"
+    remedy = "are joints in the image given in px of the video, and not as fractions of it?"
+    check(extent >= _LEAST_SIZE_PX, where, problem, remedy)
+    known = is_known(projected)
     # The video may show only the upper body. Up to half of the joints may be outside of it.
-    in_video = header.view.to_video(projected)
-    filmed = max(((in_video >= 0) & (in_video < header.video.size)).all(-1).sum(), known.sum() / 2)
+    shown = header.view.to_video(projected)
+    filmed = max(((shown >= 0) & (shown < header.video.size)).all(-1).sum(), known.sum() / 2)
     inside = float(((projected >= 0) & (projected <= size - 1)).all(-1).sum() / filmed)
-    check(
-        inside >= _LEAST_INSIDE,
-        where,
-        f"{inside:.0%} of the joints lie in the {frames}, at least {_LEAST_INSIDE:.0%} are needed",
-        "does the sequence's crop miss the person?",
-    )
+    problem = f"{inside:.0%} of the joints lie in the {frames}, less than {_LEAST_INSIDE:.0%}"
+    check(inside >= _LEAST_INSIDE, where, problem, "does the sequence's crop miss the person?")
 
 
 def _check_person(keypoints: Keypoints, estimated: Joints2D, where: str) -> None:
     """Raise an InputError if the detections are far from the pose in the image."""
-    distances = np.linalg.norm(keypoints.joints_2d - estimated, axis=-1)
-    found = (keypoints.confidence > 0) & np.isfinite(distances)
-    seen = found.any(1)
-    means = [frame[known].mean() for frame, known in zip(distances[seen], found[seen], strict=True)]
+    distances = norm(keypoints.known() - estimated)
+    seen = np.isfinite(distances).any(1)
+    means = np.nanmean(distances[seen], axis=1)
     # The median size, because a frame with a single joint has none.
-    typical = float(np.median(means) / np.median(person_size(estimated[seen])))
-    check(
-        typical < FARTHEST,
-        where,
-        f"the distance between detections and pose is {typical:.1f} times the person's size",
-        "are they of another sequence or person? For MediaPipe, the key person selects the person",
-    )
+    typical = float(np.median(means) / np.median(_person_size(estimated[seen])))
+    problem = f"the distance between detections and pose is {typical:.1f} times the person's size"
+    remedy = "are they of another sequence or person? For MediaPipe, the key person selects one"
+    check(typical < _FARTHEST, where, problem, remedy)
+
+
+def _check_length(estimates: Estimates, header: FramesHeader) -> None:
+    """Raise an InputError if estimates do not have the frames that are used."""
+    n, used, last = estimates.length, len(header.index), header.index[-1]
+    # Files with only the frames in which somebody was found may end early.
+    where, may_end_early = estimates.source, estimates.n_frames is None
+    if estimates.numbering == "used":
+        fits = abs(n - used) <= FRAMES_OFF or (may_end_early and n < used)
+        remedy = "are they of another video, or do frames.first and frames.step differ from theirs?"
+        check(fits, where, f"estimates of {n} frames, but {used} are used", remedy)
+    elif not may_end_early:
+        problem = f"estimates of {n} frames, but frame {last} of the video is used"
+        remedy = "are they of another video, or of a part of it? Then use that part: frames.end"
+        check(n + FRAMES_OFF > last, where, problem, remedy)
+
+
+def detections_in_video(detections: Detections, header: FramesHeader) -> Detections:
+    """Detections in px of the video, with its frame numbers, however the file numbers them."""
+    detections = in_video(detections, header.video)
+    if detections.numbering == "video":
+        return detections
+    detections = detections.rows(detections.frames < len(header.index))
+    return replace(detections, frames=header.index[detections.frames], numbering="video")
+
+
+def _joints_in_used_frames(joints: Joints, header: FramesHeader) -> tuple[Joints, Marks]:
+    """METRO_14 joints with a row for each frame that is used; and which rows are interpolated."""
+    n, where, picture, camera = len(header.index), joints.source, joints.picture, joints.camera
+    check((np.diff(joints.frames) > 0).all(), where, "the numbers of the frames do not increase")
+    places = _places(joints.frames, joints, header)
+    rows, points = places >= 0, np.full((n, len(METRO_14), 3), np.nan, joints.points.dtype)
+    points[places[rows]] = convert(joints.points[rows], joints.skeleton, METRO_14)
+    if np.isnan(points[:, HEAD]).all():
+        _log.warning("%s: no head, it is placed above the neck", where)
+        points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
+    ever = np.any(is_known(points), axis=0)
+    missing = ~(is_known(points[:, ever]).all(1) & np.isin(range(n), places))
+    _check_part(joints, n - int(missing.sum()), n)
+    if absent := header.index[missing].tolist():
+        problem = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
+        _log.warning(problem, where, len(absent), n, absent)
+    lacking = list(compress(METRO_14.joints, ~ever))
+    check(not lacking, where, f"all 14 joints are needed, but {lacking} are not known")
+
+    def filled(values: Samples) -> Series:
+        return at_times(values[rows], header.time[places[rows]], header.time)
+
+    if picture is not None:
+        picture = convert(filled(picture), joints.skeleton, METRO_14)
+    if camera is not None:
+        crop = Crop(filled(camera.crop.scale), filled(camera.crop.start), camera.crop.size)
+        camera = WeakCamera(filled(camera.parameters), crop)
+    points = interpolated(points, header.time)
+    return Joints(where, header.index, METRO_14, points, picture, camera), missing
+
+
+def detections_of_one_person(
+    detections: Detections, header: FramesHeader, near: Joints2D | None, skeleton: Skeleton
+) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
+    """Joints, px of the frames, and confidences of the person nearest to `near` (video px)."""
+    points = convert(detections.points, detections.skeleton, skeleton)
+    confidence = np.where(detections.found, detections.confidence, 0)
+    confidence = convert_confidence(confidence, detections.skeleton, skeleton)
+    found, n = confidence > 0, len(header.index)
+    # The joints that the pose has, too.
+    body = only(points, found)[:, : len(METRO_14)]
+    places = _places(_from_zero(detections, n, body, near), detections, header)
+    rows = np.flatnonzero((places >= 0) & found.any(1))
+    if near is not None:
+        # Missing joints count as far away.
+        poses = near[places[rows]]
+        distances = np.fmin(norm(body[rows] - poses), _FARTHEST * _person_size(poses)[:, None])
+        rows = rows[np.argsort(distances.mean(1), kind="stable")]
+    seen, nearest, n_people = np.unique(places[rows], return_index=True, return_counts=True)
+    _check_part(detections, len(seen), n)
+    crowded = header.index[seen[n_people > 1]].tolist()
+    problem = f"several people in frames {crowded[:3]}, and the pose does not show whose it is"
+    remedy = "give detections of one person, or a pose estimate with a camera"
+    check(near is not None or not crowded, detections.source, problem, remedy)
+    joints_2d = np.full((n, len(skeleton), 2), np.nan, points.dtype)
+    joints_2d[seen] = points[rows[nearest]]
+    sure = np.zeros((n, len(skeleton)), confidence.dtype)
+    sure[seen] = confidence[rows[nearest]]
+    return header.view.to_frame(joints_2d), sure
+
+
+def _from_zero(
+    detections: Detections, n_used: int, points: Float[np.ndarray, "n 14 2"], near: Joints2D | None
+) -> Indices:
+    """The detections' frames from 0. Some detectors count from 1; if in doubt, the pose decides."""
+    frames = detections.frames
+    if detections.numbering == "video" or not len(frames) or frames.min() < 1:
+        return frames
+    if near is None:
+        return frames - 1 if frames.max() == n_used else frames
+
+    def distance(frames: Indices) -> float:
+        there = frames < n_used
+        off = norm(points[there] - near[frames[there]])
+        return float(np.nanmedian(off)) if np.isfinite(off).any() else np.inf
+
+    from_zero, from_one = distance(frames), distance(frames - 1)
+    message = "%s: median distance from the pose %.1f px if frames count from 0, %.1f px if from 1"
+    _log.info(message, detections.source, from_zero, from_one)
+    return frames - 1 if from_one < from_zero else frames
+
+
+def _person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]:
+    """The diagonal of the bounding box of the known joints, px."""
+    return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))
+
+
+def _places(frames: Indices, estimates: Estimates, header: FramesHeader) -> Indices:
+    """The position of each row's frame among the frames that are used; -1: not used."""
+    used = header.index if estimates.numbering == "video" else np.arange(len(header.index))
+    return np.where(np.isin(frames, used), np.searchsorted(used, frames), -1)
+
+
+def _check_part(estimates: Estimates, n_known: int, n_used: int) -> None:
+    """Raise an InputError if there are estimates in too few frames."""
+    problem = f"estimates in {n_known} of the {n_used} frames that are used, fewer than half"
+    remedy = "are they of another sequence? If not, use their part: frames.start and frames.end"
+    check(n_known >= _LEAST_PART * n_used, estimates.source, problem, remedy)

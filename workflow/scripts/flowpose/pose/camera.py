@@ -3,9 +3,10 @@
 from dataclasses import dataclass
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Shaped
 
-from flowpose.arrays import Points2D, Points3D, Vectors
+from flowpose.arrays import Indices, Points2D, Points3D, Vectors
+from flowpose.pose.geometry import is_known, only, unit
 from flowpose.video.frames_file import FramesHeader, VideoInfo
 
 # Focal length if nothing tells it, in longer sides of the image. Phones that film have 0.7 to 0.9.
@@ -36,7 +37,7 @@ class Camera:
         focal = np.broadcast_to(video_focal(video) * np.array(header.view.scale), (n, 2))
         return cls(focal, header.view.to_frame(middle)[:, 0])
 
-    def part(self, frames: slice) -> "Camera":
+    def part(self, frames: slice | Indices) -> "Camera":
         """The camera of some of the frames."""
         return Camera(self.focal[frames], self.centre[frames])
 
@@ -74,53 +75,36 @@ def video_focal(video: VideoInfo) -> Float[np.ndarray, "2"]:
 
 
 def place(
-    joints: Points3D, pixels: Points2D, weights: Float[np.ndarray, "T J"], camera: Camera
+    joints: Points3D, pixels: Points2D, weights: Shaped[np.ndarray, "T J"], camera: Camera
 ) -> Vectors:
-    """Where the origin of the joints is in front of the camera, m, by weighted least squares.
+    """Where the origin of the joints is in front of the camera, by weighted least squares.
 
     A joint at x, y, z with the origin at X, Y, Z is seen in the direction r if x + X = r (z + Z).
-    This is linear in X, Y and Z.
-
-    Args:
-        joints: m; NaN where unknown.
-        pixels: the same joints, px of the frames; NaN where unknown.
-        weights: of the joints, 0 to 1.
-
-    Returns:
-        NaN in frames in which too few joints are known, or none is in front of the camera.
+    The result is NaN if too few joints are known, or if they would be behind the camera.
     """
-    rays = camera.rays(pixels)
-    known = np.isfinite(rays).all(-1) & np.isfinite(joints).all(-1)
-    rays, joints = (np.where(known[..., None], points, 0) for points in (rays, joints))
-    weights, off = np.where(known, weights, 0.0), rays * joints[..., 2:] - joints[..., :2]
-    # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y).
-    matrix, right = np.zeros((len(joints), 3, 3)), np.zeros((len(joints), 3))
-    matrix[:, 0, 0] = matrix[:, 1, 1] = weights.sum(1, dtype=float)
-    matrix[:, 2, :2] = matrix[:, :2, 2] = -np.einsum("tj,tjd->td", weights, rays)
-    matrix[:, 2, 2] = np.einsum("tj,tjd,tjd->t", weights, rays, rays)
-    right[:, :2] = np.einsum("tj,tjd->td", weights, off)
-    right[:, 2] = -np.einsum("tj,tjd,tjd->t", weights, rays, off)
-    sizes = np.linalg.eigvalsh(matrix)
-    solvable = sizes[:, 0] > _SINGULAR * sizes[:, -1]
+    known = is_known(pixels) & is_known(joints)
+    rays, joints = (np.where(known[..., None], of, 0) for of in (camera.rays(pixels), joints))
+    rows = np.eye(2, 3) - rays[..., None] * [0, 0, 1]
+    squares = np.where(known, weights, 0)[..., None, None] * rows.mT @ rows
+    matrix, right = squares.sum(1), -(squares @ joints[..., None]).sum(1)
+    solvable = np.linalg.matrix_rank(matrix, hermitian=True, rtol=_SINGULAR) == 3
     origin = np.full((len(joints), 3), np.nan)
-    origin[solvable] = np.linalg.solve(matrix[solvable], right[solvable][..., None])[..., 0]
+    origin[solvable] = np.linalg.solve(matrix[solvable], right[solvable])[..., 0]
     depth = joints[..., 2].sum(1) / np.maximum(known.sum(1), 1) + origin[:, 2]
-    origin[depth < NEAREST_M] = np.nan
-    return origin
+    return only(origin, depth >= NEAREST_M)
 
 
 def turned_toward(joints: Points3D, origin: Vectors) -> Points3D:
-    """Joints as the camera sees them, if a network has seen only a crop around the person.
+    """Joints in the camera's axes, from those of a camera that points at their origin.
 
-    Such networks give a pose as if the camera pointed at the person. So the joints are turned by
-    the smallest rotation from the optical axis to the person.
-
-    Args:
-        joints: m, relative to their origin.
-        origin: where this is in front of the camera, m.
+    Networks that see only a crop around the person estimate the latter.
     """
-    toward = (origin / np.linalg.norm(origin, axis=-1, keepdims=True))[:, None]
-    # Rodrigues' formula. The length of the axis is the sine of the angle.
-    axis, cosine = np.cross([0, 0, 1], toward), toward[..., 2:]
-    across = np.cross(axis, joints)
-    return joints + across + np.cross(axis, across) / (1 + cosine)
+    return joints @ pointing_at(origin)
+
+
+def pointing_at(points: Float[np.ndarray, "*n 3"]) -> Float[np.ndarray, "*n 3 3"]:
+    """The axes of a camera, as rows, after the smallest rotation toward a point."""
+    x, y, z = np.moveaxis(unit(points), -1, 0)
+    k = 1 / (1 + z)
+    rows = [1 - x * x * k, -x * y * k, -x], [-x * y * k, 1 - y * y * k, -y], [x, y, z]
+    return np.stack([np.stack(row, -1) for row in rows], -2)

@@ -9,12 +9,12 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Joints3D, Times, Vectors
+from flowpose.arrays import Joints3D, Points2D, Times, Vectors
 from flowpose.pose.camera import Camera
 from flowpose.pose.gaps import low_pass
-from flowpose.pose.joint_angles import unit
+from flowpose.pose.geometry import axes_of, norm, rightward, unit
 from flowpose.pose.pose_file import Keypoints, Pose
-from flowpose.pose.skeletons import WITH_FEET
+from flowpose.pose.skeletons import HIPS, WITH_FEET
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
 # landmarks of people who are seen from the side.
@@ -41,24 +41,15 @@ def with_feet(pose: Pose, keypoints: Keypoints, camera: Camera, time: Times) -> 
 def fit_feet(
     joints: Joints3D, detections: Float[np.ndarray, "T 18 2"], camera: Camera, time: Times
 ) -> Float[np.ndarray, "T 4 3"]:
-    """The FEET of a pose, m, each relative to its ankle.
-
-    A foot that was not detected is at a right angle to the shank.
-
-    Args:
-        joints: METRO_14 in front of the camera, m.
-        detections: WITH_FEET, px of the frames; NaN where there is none.
-        time: of each frame, s.
-    """
+    """The FEET of a pose in space, each relative to its ankle. Unseen ones are at a right angle."""
     index, feet = WITH_FEET.index, []
-    hips = unit(joints[:, index["r_hip"]] - joints[:, index["l_hip"]])
+    hips = unit(rightward(joints, HIPS))
     for side in "rl":
         hip, knee, ankle = (joints[:, index[f"{side}_{of}"]] for of in ("hip", "knee", "ankle"))
         up = unit(knee - ankle)
         # The more a knee is bent, the better it shows how the leg is turned.
-        forward = unit(np.cross(up, hips + 2 * np.cross(up, unit(hip - knee))))
-        axes = np.stack([forward, up, np.cross(forward, up)], axis=1)
-        axes *= np.median(np.linalg.norm(knee - ankle, axis=-1))
+        axes = axes_of(up, hips + 2 * np.cross(up, unit(hip - knee)))[:, [2, 0, 1]]
+        axes *= np.median(norm(knee - ankle))
         seen = detections[:, [index[f"{side}_{of}"] for of in ("ankle", "heel", "toe")]]
         angles = low_pass(_angles(axes, ankle, seen, camera), _NOISE_S, time)
         feet.append(_foot(angles)[:, 1:] @ axes)
@@ -66,10 +57,7 @@ def fit_feet(
 
 
 def _angles(
-    axes: Float[np.ndarray, "T 3 3"],
-    ankle: Vectors,
-    seen: Float[np.ndarray, "T 3 2"],
-    camera: Camera,
+    axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, seen: Points2D, camera: Camera
 ) -> Float[np.ndarray, "T 2"]:
     """The most probable angles of a foot in each frame, by the Gauss-Newton method; radians."""
     scale = (ankle[:, 2:] / camera.focal / _DETECTION_M)[:, None]

@@ -1,40 +1,37 @@
 """Values over time: interpolating over gaps and to other times, and removing noise."""
 
-from collections.abc import Sequence
-
 import numpy as np
 import scipy  # It loads its parts at their first use, and few jobs need them.
 from jaxtyping import Float
 
 from flowpose.arrays import Marks, Times, Values
-from flowpose.video.frames_file import FramesHeader
+from flowpose.pose.geometry import is_known
+
+# Values of any shape: at some times, and in all frames.
+Samples = Float[np.ndarray, "n *shape"]
+Series = Float[np.ndarray, "T *shape"]
 
 
-def interpolated(
-    values: Float[np.ndarray, "n *shape"], known: Sequence[int], header: FramesHeader
-) -> Float[np.ndarray, "T *shape"]:
-    """Interpolate values linearly in time; before the first and after the last, repeat these."""
-    if len(known) == len(header.time):
-        return values
-    return at_times(values, header.time[list(known)], header.time)
+def interpolated(points: Float[np.ndarray, "T J d"], time: Times) -> Float[np.ndarray, "T J d"]:
+    """Fill the gaps of each joint linearly. Its first and its last value are repeated."""
+    points = points.copy()
+    for path in points.swapaxes(0, 1):
+        if (known := is_known(path)).any():
+            path[:] = at_times(path[known], time[known], time)
+    return points
 
 
-def at_times(
-    values: Float[np.ndarray, "n *shape"], known: Values, wanted: Times, beyond: float | None = None
-) -> Float[np.ndarray, "T *shape"]:
+def at_times(values: Samples, known: Values, wanted: Times, beyond: float | None = None) -> Series:
     """Interpolate linearly to other times; outside the known ones, use `beyond` or the nearest."""
+    if not len(known):
+        return np.full((len(wanted), *values.shape[1:]), np.nan)
     columns = values.reshape(len(values), -1).T
     found = [np.interp(wanted, known, column, left=beyond, right=beyond) for column in columns]
     return np.stack(found, -1).astype(values.dtype).reshape(len(wanted), *values.shape[1:])
 
 
-def smoothly_at_times(
-    values: Float[np.ndarray, "n *shape"], known: Values, wanted: Times
-) -> Float[np.ndarray, "T *shape"]:
-    """Like `at_times`, but by a cubic spline, so that velocities have no steps.
-
-    A value is NaN if that at the nearest known time is.
-    """
+def smoothly_at_times(values: Samples, known: Values, wanted: Times) -> Series:
+    """Like `at_times`, but by a cubic spline. A value is NaN if that at the nearest time is."""
     columns = values.reshape(len(values), -1).T
     found = np.zeros((len(columns), len(wanted)))
     for column, result in zip(columns, found, strict=True):
@@ -45,17 +42,11 @@ def smoothly_at_times(
     return found.T.reshape(len(wanted), *values.shape[1:])
 
 
-def low_pass(
-    values: Float[np.ndarray, "T *shape"], width: float, time: Values
-) -> Float[np.ndarray, "T *shape"]:
-    """Smooth values over frames, but keep their peaks better than a Gaussian filter does.
+def low_pass(values: Series, width: float, time: Values) -> Series:
+    """Smooth values by a Gaussian of a standard deviation `width`, s, but keep their peaks better.
 
     What the Gaussian removes is smoothed, too, and added back ("twicing", Tukey 1977). A wave with
     a period of four widths keeps half of its size, one of eight widths 93 %.
-
-    Args:
-        width: standard deviation of the Gaussian, s.
-        time: of the frames, s, which gives their usual interval.
     """
     width = width / float(np.median(np.diff(time)))
     once = scipy.ndimage.gaussian_filter1d(values, width, axis=0)

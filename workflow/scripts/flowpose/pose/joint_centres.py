@@ -8,7 +8,8 @@ from jaxtyping import Float
 
 from flowpose.arrays import Joints3D
 from flowpose.npz import read_npz
-from flowpose.pose.skeletons import HIPS, METRO_14
+from flowpose.pose.geometry import axes_of, norm, rightward, root_relative
+from flowpose.pose.skeletons import HIPS, NECK, SHOULDERS
 
 # training/learn_joint_centres.py has learned it from five people.
 FILE = Path(__file__).with_suffix(".npz")
@@ -31,39 +32,25 @@ class Map:
 def features(joints: Joints3D) -> Float[np.ndarray, "T 45"]:
     """The joints in the axes and in lengths of the trunk, and these axes in those of the camera."""
     axes, length = trunk(joints)
-    own = (joints[:, :N] - joints[:, HIPS].mean(1, keepdims=True)) @ axes.swapaxes(1, 2)
+    own = root_relative(joints)[:, :N] @ axes.swapaxes(1, 2)
     return np.hstack([own.reshape(-1, 3 * N) / length, axes.reshape(-1, 9)])
 
 
 def joint_centres(joints: Joints3D, learned: Map | None = None) -> Joints3D:
-    """A pose of MediaPipe with corrected joints.
-
-    Args:
-        joints: METRO_14, m, in the axes of the camera.
-        learned: None: the map in FILE.
-    """
+    """A pose of MediaPipe with corrected joints; by default, with the map in FILE."""
     learned = learned or Map(**read_npz(FILE))
     axes, length = trunk(joints)
     unusual = (features(joints) - learned.mean) / learned.spread
     offsets = learned.offsets + unusual.clip(-_MOST_DEVIATIONS, _MOST_DEVIATIONS) @ learned.slopes
     centres = joints.copy()
     centres[:, :N] += (length * offsets).reshape(-1, N, 3) @ axes
-    shoulders = [METRO_14.index["r_shoulder"], METRO_14.index["l_shoulder"]]
-    neck = METRO_14.index["neck"]
     # The head moves with the neck.
-    centres[:, neck:] += centres[:, shoulders].mean(1, keepdims=True) - joints[:, neck, None]
+    centres[:, NECK:] += centres[:, SHOULDERS].mean(1, keepdims=True) - joints[:, NECK, None]
     return centres
 
 
 def trunk(joints: Joints3D) -> tuple[Float[np.ndarray, "T 3 3"], Float[np.ndarray, "T 1"]]:
     """The axes of the trunk (left, up and forward), and its length, m."""
-    up = joints[:, METRO_14.index["neck"]] - joints[:, HIPS].mean(1)
-    length = np.linalg.norm(up, axis=-1, keepdims=True)
-    up = up / length
-    across = [
-        joints[:, METRO_14.index[f"l_{of}"]] - joints[:, METRO_14.index[f"r_{of}"]]
-        for of in ("hip", "shoulder")
-    ]
-    left = sum(across) - (sum(across) * up).sum(-1, keepdims=True) * up
-    left = left / np.linalg.norm(left, axis=-1, keepdims=True)
-    return np.stack([left, up, np.cross(left, up)], axis=1), length
+    up = root_relative(joints)[:, NECK]
+    right = rightward(joints, HIPS) + rightward(joints, SHOULDERS)
+    return axes_of(up, right)[:, [1, 0, 2]] * [[-1], [1], [1]], norm(up)[:, None]

@@ -4,14 +4,15 @@ from contextlib import suppress
 from dataclasses import replace
 
 import numpy as np
-from jaxtyping import Float, Int
+from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose.arrays import Size, Values, VideoTimes
+from flowpose.arrays import Box, Indices, Pixels, Points2D, Times, Values
 from flowpose.errors import InputError, check
-from flowpose.pose.estimates import Detections, in_pixels, in_video
+from flowpose.pose.estimates import Detections, in_video
 from flowpose.pose.gaps import at_times
-from flowpose.video.frames_file import Box, FollowingView, View
+from flowpose.pose.geometry import is_known, norm, only, person_height
+from flowpose.video.frames_file import FollowingView, FramesHeader, View
 
 # Margin on each side, in sizes of the person: joints are inside the body, and RAFT needs context.
 _MARGIN = 0.2
@@ -28,94 +29,44 @@ _STEADY_SPANS = 4
 _WORTH = 1.25
 
 
-def person_crop(
-    detections: Detections,
-    used: range,
-    times: VideoTimes,
-    video_size: Size,
-    aspect: float = 1.0,
-    pictures: tuple[str, ...] = (),
-) -> Box:
-    """The box around all joints in the frames that are used, without outliers, with a margin.
+def person_crop(detections: Detections, used: range, whole: FramesHeader) -> Box:
+    """The box around all joints in the frames that are `used`, without outliers, with a margin.
 
-    Args:
-        used: indices of these frames in the video.
-        times: time of each frame of the video, s.
-        video_size: width and height, px.
-        aspect: pixel aspect ratio, width by height.
-        pictures: file names without suffix, if the video is a folder of images.
-
-    Raises:
-        InputError: the detections are of nobody, of several people, or of another video.
+    Raises an InputError if the detections are of nobody, of several people, or of another video.
     """
-    check(
-        detections.image_size in (None, video_size),
-        detections.source,
-        f"detections in a video of {detections.image_size} px, but this one has {video_size}",
-        "are they of another video?",
-    )
-    detections = in_pixels(in_video(detections, len(times), pictures), video_size)
-    # Measure sizes and distances in square px.
-    stretch = np.array([aspect, 1.0])
-    detections = replace(detections, points=detections.points * stretch)
-    found, rows = detections.found, _rows_used(detections, used)
-    sizes = [np.ptp(detections.points[row][found[row]], axis=0).max() for row in rows]
-    margin = _MARGIN * float(np.median(sizes))
-    first, last = _corners(detections, rows, _shown(detections, used, times), margin)
-    start = np.maximum(np.floor((first - margin) / stretch), 0)
-    # Pixel centres are at whole numbers.
-    stop = np.minimum(np.ceil((last + margin) / stretch) + 1, video_size)
-    check(
-        (start < stop).all(),
-        detections.source,
-        f"all joints lie outside the image of {video_size} px",
-        "are joints given in px of the video, and not as fractions of it?",
-    )
-    x, y, width, height = map(int, (*start, *(stop - start)))
-    return x, y, width, height
-
-
-def _rows_used(detections: Detections, used: range) -> Int[np.ndarray, "m"]:
-    """The rows of the person in the frames that are used, one for each frame."""
-    # Detections numbered by the frames used have no others.
-    there = np.isin(detections.frames, used) | (detections.numbering == "used")
-    rows = np.flatnonzero(there & detections.found.any(1))
-    check(
-        len(rows) > 0,
-        detections.source,
-        f"nobody was found in the {len(used)} frames that are used",
-        "use other frames of the video (the keys of frames), or give your own estimates",
-    )
-    crowded = np.intersect1d(detections.crowded, detections.frames[rows]).tolist()
-    check(
-        not crowded,
-        detections.source,
-        f"several people in frames {crowded[:3]}, so it is not clear whom to crop to",
-        "set the sequence's crop to [x, y, width, height], or to null for all of the image",
-    )
-    return rows
-
-
-def _shown(detections: Detections, used: range, times: VideoTimes) -> Values:
-    """The time of each row's frame, s; NaN: the video has no such frame."""
-    if detections.numbering == "used":
+    detections, where, size = in_video(detections, whole.video), detections.source, whole.video.size
+    frames, found = detections.frames, detections.found
+    has_only_used = detections.numbering == "used"
+    rows = np.flatnonzero((np.isin(frames, used) | has_only_used) & found.any(1))
+    remedy = "use other frames of the video (the keys of frames), or give your own estimates"
+    check(len(rows), where, f"nobody was found in the {len(used)} frames that are used", remedy)
+    crowded = np.intersect1d(detections.crowded, frames[rows]).tolist()
+    problem = f"several people in frames {crowded[:3]}, so it is not clear whom to crop to"
+    remedy = "set the sequence's crop to [x, y, width, height], or to null for all of the image"
+    check(not crowded, where, problem, remedy)
+    time = np.interp(frames, whole.index, whole.time, np.nan, np.nan)
+    if has_only_used:
         # Some detectors count frames from 1, so only differences between these times are valid.
-        step = float(np.diff(times[used.start :: used.step]).mean()) if len(used) > 1 else 1.0
-        return detections.frames * step
-    beyond = (detections.frames < 0) | (detections.frames >= len(times))
-    return np.where(beyond, np.nan, times[np.where(beyond, 0, detections.frames)])
+        time = frames * used.step / whole.fps
+    # Sizes and distances are measured in square px.
+    stretch = np.array([whole.video.aspect, 1.0])
+    alone = ~np.isin(frames, detections.crowded)[:, None]
+    points = only(detections.points * stretch, found & alone)
+    margin = _MARGIN * float(np.nan_to_num(person_height(points[rows])))
+    first, last = _corners(points, rows, time, margin)
+    start = np.maximum(np.floor((first - margin) / stretch), 0)
+    stop = np.minimum(np.ceil((last + margin) / stretch) + 1, size)
+    remedy = "are joints given in px of the video, and not as fractions of it?"
+    check((start < stop).all(), where, f"all joints lie outside the image of {size} px", remedy)
+    return tuple(np.r_[start, stop - start].astype(int).tolist())
 
 
-def _corners(
-    detections: Detections, rows: Int[np.ndarray, "m"], time: Values, margin: float
-) -> Float[np.ndarray, "2 2"]:
+def _corners(points: Points2D, rows: Indices, time: Times, margin: float) -> Pixels:
     """The least and the largest x and y in some rows; outliers count only if all joints are."""
-    points, found = detections.points, detections.found
-    alone = ~np.isin(detections.frames, detections.crowded)
+    found = is_known(points)
 
     def agrees(row: int, joint: int) -> bool:
-        others = found[:, joint] & alone
-        others[row] = False
+        others = found[:, joint] & (np.arange(len(time)) != row)
         return _on_path(points[row, joint], points[others, joint], time[others] - time[row], margin)
 
     places, joints = np.nonzero(found[rows])
@@ -127,85 +78,57 @@ def _corners(
     return corners
 
 
-def _on_path(
-    point: Float[np.ndarray, "2"], others: Float[np.ndarray, "n 2"], since: Values, margin: float
-) -> bool:
+def _on_path(point: Float[np.ndarray, "2"], others: Pixels, since: Values, margin: float) -> bool:
     """Whether a detection is near a line through the joint's others, which are `since` s later.
 
     There are three lines: through those before, after and around it. One near line is enough. If
     there are too few other detections for any line, the result is true.
     """
-    spans = _STEADY_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)])
     # A frame's time is not exact.
-    tolerance = 1e-6
-    near = [(since >= a - tolerance) & (since <= b + tolerance) for a, b in spans]
-    told = [
-        float(np.linalg.norm(point - _at_zero(others[part], since[part])))
-        for part in near
-        if part.sum() >= _LEAST_OTHERS and np.ptp(since[part]) > 0
-    ]
+    spans = _STEADY_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]
+    near = [(since >= first) & (since <= last) for first, last in spans]
+    near = [part for part in near if part.sum() >= _LEAST_OTHERS and np.ptp(since[part]) > 0]
+    told = [float(norm(point - _at_zero(others[part], since[part]))) for part in near]
     return not told or min(told) <= margin
 
 
 def _at_zero(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
     """Where a robust line through points is at time 0, by the repeated median (Siegel 1982)."""
     later = times[None] - times[:, None]
-    with np.errstate(divide="ignore", invalid="ignore"):
-        slopes = (points[None] - points[:, None]) / later[..., None]
-    slopes[later == 0] = np.nan
+    slopes = (points[None] - points[:, None]) / np.where(later == 0, np.nan, later)[..., None]
     slope = np.median(np.nanmedian(slopes, axis=1), axis=0)
     return np.asarray(np.median(points - slope * times[:, None], axis=0))
 
 
 def person_view(
-    detections: Detections,
-    used: range,
-    times: VideoTimes,
-    video_size: Size,
-    aspect: float,
-    pictures: tuple[str, ...],
-    *,
-    max_side: int | None,
+    detections: Detections, used: range, whole: FramesHeader, *, max_side: int | None
 ) -> Box | FollowingView:
-    """The `person_crop` of all frames; or one that follows the person, if they walk far.
-
-    Args:
-        max_side: the longest side of a frame, px; None: not limited.
-    """
-    about = (times, video_size, aspect, pictures)
-    whole = person_crop(detections, used, *about)
-    if max_side is None or max(whole[2:]) <= max_side or detections.numbering == "used":
-        return whole
-    detections = in_pixels(in_video(detections, len(times), pictures), video_size)
-    detections = replace(detections, n_frames=len(times))
-    shown = times[np.clip(detections.frames, 0, len(times) - 1)]
-    seconds = times[used.start :: used.step][: len(used)]
+    """The `person_crop`; or one that follows a person who walks far, for frames of `max_side`."""
+    fixed, video = person_crop(detections, used, whole), whole.video
+    if max_side is None or max(fixed[2:]) <= max_side or detections.numbering == "used":
+        return fixed
+    detections = replace(in_video(detections, video), n_frames=video.n_frames)
+    shown, seconds = whole.time.take(detections.frames, mode="clip"), whole.time[used]
     centres = np.arange(seconds[0], seconds[-1] + _SPAN_S, _SPAN_S)
     boxes = {}
     for centre in centres:
         first, stop = np.searchsorted(seconds, (centre - _SPAN_S, centre + _SPAN_S), "left")
-        rows = np.abs(shown - centre) <= 2 * _SPAN_S
-        near = replace(
-            detections,
-            frames=detections.frames[rows],
-            points=detections.points[rows],
-            confidence=detections.confidence[rows],
-        )
+        near = detections.rows(np.abs(shown - centre) <= 2 * _SPAN_S)
         # Where nobody was found, the crop is interpolated.
         with suppress(InputError):
-            x, y, width, height = person_crop(near, used[first : stop + 1], *about)
+            x, y, width, height = person_crop(near, used[first : stop + 1], whole)
             boxes[centre] = x, y, x + width, y + height
     corners = at_times(np.array(list(boxes.values()), float), np.array(list(boxes)), centres)
     # Between two times, both boxes contain the joints, and so does every mean of them.
     sides = _steady_sides(corners[:, 2:] - corners[:, :2], max_side)
-    if max(whole[2:]) < _WORTH * np.median(sides.max(1)):
-        return whole
+    if max(fixed[2:]) < _WORTH * np.median(sides.max(1)):
+        return fixed
     middle = (corners[:, :2] + corners[:, 2:]) / 2
-    start = np.clip(middle - sides / 2, 0, np.array(video_size) - sides)
+    start = np.clip(middle - sides / 2, 0, np.array(video.size) - sides)
     crops = np.rint(at_times(np.hstack([start, sides]), centres, seconds)).astype(int)
-    crops[:, :2] = np.minimum(crops[:, :2], np.array(video_size) - crops[:, 2:])
+    crops[:, :2] = np.minimum(crops[:, :2], np.array(video.size) - crops[:, 2:])
     largest = tuple(crops[crops[:, 2].argmax()].tolist())
-    return FollowingView(crops, View.of(video_size, largest, None, max_side, aspect).size)
+    return FollowingView(crops, View.of(video.size, largest, None, max_side, video.aspect).size)
 
 
 def _steady_sides(needed: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:

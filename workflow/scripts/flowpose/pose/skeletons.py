@@ -1,12 +1,13 @@
-"""Skeletons, the conversion between them, and their size in the image."""
+"""Skeletons, and the conversion between them."""
 
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import pairwise
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float, Int
 
 from flowpose.errors import check
 
@@ -15,25 +16,20 @@ from flowpose.errors import check
 class Skeleton:
     """An ordered list of joints. Joints with the same name are the same point of the body."""
 
-    name: str
     joints: tuple[str, ...]
     # Further joints that are half way between two of these.
     middles: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
 
     @classmethod
-    def of(cls, name: str, joints: str, **middles: tuple[str, str]) -> "Skeleton":
+    def of(cls, joints: str, **middles: tuple[str, str]) -> "Skeleton":
         """A skeleton from a text of names with blanks between them."""
-        return cls(name, tuple(joints.split()), middles)
+        return cls(tuple(joints.split()), middles)
 
     @classmethod
-    def with_middles(cls, name: str, joints: tuple[str, ...]) -> "Skeleton":
+    def with_middles(cls, joints: tuple[str, ...]) -> "Skeleton":
         """A skeleton that gets neck and head from shoulders and ears if it lacks them."""
-        lacking = {
-            middle: ends
-            for middle, ends in _MIDDLES.items()
-            if middle not in joints and set(ends) <= set(joints)
-        }
-        return cls(name, joints, lacking)
+        possible = {middle: ends for middle, ends in _MIDDLES.items() if set(ends) <= set(joints)}
+        return cls(joints, {of: ends for of, ends in possible.items() if of not in joints})
 
     @cached_property
     def index(self) -> dict[str, int]:
@@ -43,13 +39,19 @@ class Skeleton:
     def __len__(self) -> int:
         return len(self.joints)
 
+    def mirrored(self) -> list[int]:
+        """The order of joints that exchanges left and right."""
+        other, names = {"l": "r", "r": "l"}, [joint.split("_") for joint in self.joints]
+        return [names.index([other.get(word, word) for word in name]) for name in names]
+
     def sides(self, joint: str) -> list[int]:
         """The indices of a right and a left joint, such as "knee"."""
         return [self.index[f"r_{joint}"], self.index[f"l_{joint}"]]
 
-    def pairs(self, *bones: str) -> tuple[tuple[int, int], ...]:
-        """Joint indices of bones written `"joint joint"`."""
-        return tuple((self.index[a], self.index[b]) for a, b in (bone.split() for bone in bones))
+    def pairs(self, *chains: str) -> tuple[tuple[int, int], ...]:
+        """The bones along chains such as "r_hip r_knee r_ankle", as indices of their joints."""
+        bones = (bone for chain in chains for bone in pairwise(chain.split()))
+        return tuple((self.index[a], self.index[b]) for a, b in bones)
 
 
 # "Left", "hip" and "L" of "LHip", or digits.
@@ -57,23 +59,20 @@ _WORD = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
 _SIDES = ("l", "left", "r", "right")
 _MIDDLES = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
 METRO_14 = Skeleton.of(
-    "metro_14",
     "r_ankle r_knee r_hip l_hip l_knee l_ankle r_wrist r_elbow r_shoulder "
-    "l_shoulder l_elbow l_wrist neck head",
+    "l_shoulder l_elbow l_wrist neck head"
 )
 FEET = ("r_heel", "r_toe", "l_heel", "l_toe")
-WITH_FEET = Skeleton("with_feet", (*METRO_14.joints, *FEET))
+WITH_FEET = Skeleton((*METRO_14.joints, *FEET))
 # The ankle of each of FEET.
 ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
-METRO_AND_NOSE = Skeleton("metro_and_nose", (*METRO_14.joints, "nose"))
+METRO_AND_NOSE = Skeleton((*METRO_14.joints, "nose"))
 COCO_17 = Skeleton.of(
-    "coco_17",
     "nose l_eye r_eye l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist "
     "l_hip r_hip l_knee r_knee l_ankle r_ankle",
     **_MIDDLES,
 )
 MEDIAPIPE_33 = Skeleton.of(
-    "mediapipe_33",
     "nose l_eye_inner l_eye l_eye_outer r_eye_inner r_eye r_eye_outer l_ear r_ear mouth_l mouth_r "
     "l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_pinky r_pinky l_index r_index "
     "l_thumb r_thumb l_hip r_hip l_knee r_knee l_ankle r_ankle l_heel r_heel l_foot_index "
@@ -82,26 +81,19 @@ MEDIAPIPE_33 = Skeleton.of(
 )
 # The 13 bones along which the flow target is drawn, in drawing order (the last drawn wins).
 FLOW_BONES = METRO_14.pairs(
-    *("r_ankle r_knee", "r_knee r_hip", "r_hip r_shoulder"),
-    *("l_ankle l_knee", "l_knee l_hip", "l_hip l_shoulder"),
-    *("neck r_shoulder", "neck l_shoulder"),
-    *("l_shoulder l_elbow", "l_elbow l_wrist", "r_shoulder r_elbow", "r_elbow r_wrist"),
-    "neck head",
+    *("r_ankle r_knee r_hip r_shoulder", "l_ankle l_knee l_hip l_shoulder", "neck r_shoulder"),
+    *("neck l_shoulder l_elbow l_wrist", "r_shoulder r_elbow r_wrist", "neck head"),
 )
 # The 15 segments whose lengths the pose refinement keeps constant over time.
-LENGTH_BONES = (
-    *FLOW_BONES[:3],
-    *METRO_14.pairs("r_hip l_hip"),
-    *FLOW_BONES[3:],
-    *METRO_14.pairs("l_shoulder r_shoulder"),
-)
-# METRO_14's joints with left and right exchanged.
-MIRRORED = tuple(
-    METRO_14.index[{"r_": "l_", "l_": "r_"}.get(joint[:2], joint[:2]) + joint[2:]]
-    for joint in METRO_14.joints
-)
+_PELVIS, _CHEST = METRO_14.pairs("r_hip l_hip", "l_shoulder r_shoulder")
+LENGTH_BONES = (*FLOW_BONES[:3], _PELVIS, *FLOW_BONES[3:], _CHEST)
+MIRRORED = METRO_14.mirrored()
 # Joints of METRO_14 and WITH_FEET, the right one first. The root is the middle of the hips.
 HIPS, KNEES, ANKLES, SHOULDERS = map(METRO_14.sides, ("hip", "knee", "ankle", "shoulder"))
+# Legs and arms, from the trunk outward.
+LIMBS = np.array([[HIPS, KNEES, ANKLES], [SHOULDERS, *map(METRO_14.sides, ("elbow", "wrist"))]])
+# The parts of the body in which left and right may be exchanged, and their joints.
+PARTS = {"hips": HIPS, "legs": KNEES + ANKLES, "arms": LIMBS[1].ravel().tolist()}
 NECK, HEAD = METRO_14.index["neck"], METRO_14.index["head"]
 # The middle of the ears is about this far above the neck, in lengths of the trunk.
 HEAD_ABOVE_NECK = 0.4
@@ -123,14 +115,10 @@ def sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
 
 
 def skeleton_of(names: Sequence[str], where: str) -> Skeleton:
-    """The skeleton of joints that a user or a tool has named, for example "l_hip" or "LeftHip".
-
-    Raises:
-        InputError: a joint exists twice, or none is in METRO_14.
-    """
+    """The skeleton of names such as "l_hip" or "LeftHip"; or an InputError if they make none."""
     joints = tuple(map(_our_name, names))
     check(len(set(joints)) == len(joints), where, f"a name exists twice: {', '.join(names)}")
-    skeleton = Skeleton.with_middles("named", joints)
+    skeleton = Skeleton.with_middles(joints)
     wanted = ", ".join(METRO_14.joints)
     check(any(sources(skeleton, METRO_14)), where, f"none of {wanted} is among {', '.join(names)}")
     return skeleton
@@ -165,13 +153,9 @@ def convert_confidence(
     return out
 
 
-def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
-    """The height of a person, px: the median over frames of the longer side of the joints' box.
-
-    With the median, a person who sometimes stoops has the height of one who stands. Unknown joints
-    (NaN) are ignored. The result is NaN if no joint is known, or all are at one point.
-    """
-    known = [frame[np.isfinite(frame).all(-1)] for frame in joints]
-    sides = [np.ptp(points, axis=0).max() for points in known if len(points)]
-    height = float(np.median(sides)) if sides else 0.0
-    return height if height > 0 else float("nan")
+def orders_of(exchanged: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 14"]:
+    """The order of joints that exchanges left and right in some of PARTS."""
+    swapped = np.zeros((*exchanged.shape[:-1], len(METRO_14)), bool)
+    for part, joints in enumerate(PARTS.values()):
+        swapped[..., joints] = exchanged[..., part, None]
+    return np.where(swapped, MIRRORED, np.arange(len(METRO_14)))

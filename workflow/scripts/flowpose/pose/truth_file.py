@@ -3,15 +3,15 @@
 import logging
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 
 import numpy as np
-from jaxtyping import Float, Int
+from jaxtyping import Float
 
-from flowpose.arrays import Joints2D, Joints3D, Size, Times, VideoTimes
+from flowpose.arrays import File, Joints2D, Joints3D, Size, Times, VideoTimes
 from flowpose.errors import check
 from flowpose.pose.estimates import check_rows, is_found
 from flowpose.pose.gaps import at_times
+from flowpose.pose.geometry import is_known, only
 from flowpose.pose.plausibility import check_size
 from flowpose.pose.skeletons import METRO_14, Skeleton, convert
 from flowpose.storage import stage_files
@@ -48,47 +48,36 @@ class Truth:
 
     def metro_joints_2d(self) -> Joints2D:
         """The 2D joints in the order of METRO_14, px; NaN where there is no such joint."""
-        return convert(self.joints_2d.astype(float), Skeleton("truth", self.names_2d), METRO_14)
+        return convert(self.joints_2d.astype(float), Skeleton(self.names_2d), METRO_14)
 
 
-def write_truth(path: Path | str, truth: Truth, provenance: Provenance) -> None:
+def write_truth(path: File, truth: Truth, provenance: Provenance) -> None:
     """Write truth.h5, with masks of the known joints."""
     with stage_files.create(path, provenance) as h5:
-        for name, axis, unit, joints in (
-            ("joints_3d", "xyz", "m", METRO_14.joints),
-            ("joints_2d", "xy", "px", truth.names_2d),
-        ):
-            points = getattr(truth, name)
-            valid = np.isfinite(points).all(-1)
-            stage_files.add(h5, name, points, axes=f"frame joint {axis}", unit=unit, joints=joints)
-            stage_files.add(h5, f"valid_{name}", valid, axes="frame joint", joints=joints)
+        for name, joints in (("joints_3d", METRO_14.joints), ("joints_2d", truth.names_2d)):
+            stage_files.add_joints(h5, name, getattr(truth, name), joints)
+            stage_files.add_joints(h5, f"valid_{name}", is_known(getattr(truth, name)), joints)
         stage_files.add(h5, "time", truth.time, axes="frame", unit="s")
 
 
-def read_truth(path: Path | str) -> Truth:
+def read_truth(path: File) -> Truth:
     """Read truth.h5."""
     with stage_files.opened(path) as h5:
-        joints_3d = stage_files.read(h5, "joints_3d", (None, 14, 3))
-        joints_2d = stage_files.read(h5, "joints_2d", (len(joints_3d), None, 2))
-        names = stage_files.joint_names(h5, "joints_2d")
-        return Truth(joints_3d, joints_2d, names, stage_files.read(h5, "time", (len(joints_3d),)))
+        return stage_files.read_fields(h5, Truth, names_2d=stage_files.joint_names(h5, "joints_2d"))
 
 
 def assemble_truth(labels: Labels, header: FramesHeader) -> Truth:
     """The labels of the frames that are used; NaN in frames before the first and after the last.
 
-    Raises:
-        InputError: the labels are of another video, or the person has an impossible size.
+    Raises an InputError if the labels are of another video, or the person has an impossible size.
     """
     if labels.time is None:
         n, n_frames = len(labels.joints_3d), header.video.n_frames
         check_rows(labels.source, n, n_frames, may_end_early=labels.may_end_early)
         if 0 < n <= header.index[-1]:
-            _log.warning(
-                "%s: labels of %d frames, but the video has %d: only frames with labels are scored",
-                *(labels.source, n, n_frames),
-            )
-        used = partial(_of_frames, index=header.index)
+            problem = f"labels of {n} frames, but the video has {n_frames}"
+            _log.warning("%s: %s: only frames with labels are scored", labels.source, problem)
+        known, wanted = np.arange(n, dtype=float), header.index.astype(float)
     else:
         first, last = labels.time[[0, -1]]
         check(
@@ -98,25 +87,13 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> Truth:
             f"frames are used from {header.time[0]:.2f} to {header.time[-1]:.2f} s",
             "is it of another video, or does the video start at another time?",
         )
-        used = partial(at_times, known=labels.time, wanted=header.time, beyond=np.nan)
-    check(
-        labels.video_size in (None, header.video.size),
-        labels.source,
-        f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}",
-        "use the data set's own video, and frames.width to make its frames smaller",
-    )
-    known_2d = np.where(is_found(labels.joints_2d)[..., None], labels.joints_2d, np.nan)
+        known, wanted = labels.time, header.time
+    used = partial(at_times, known=known, wanted=wanted, beyond=np.nan)
+    problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
+    remedy = "use the data set's own video, and frames.width to make its frames smaller"
+    check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
+    known_2d = only(labels.joints_2d, is_found(labels.joints_2d))
     joints_3d = convert(used(labels.joints_3d), labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
     joints_2d = header.view.to_frame(used(known_2d))
     return Truth(joints_3d, joints_2d, labels.skeleton_2d.joints, header.time)
-
-
-def _of_frames(
-    points: Float[np.ndarray, "F joint dim"], index: Int[np.ndarray, "T"]
-) -> Float[np.ndarray, "T joint dim"]:
-    """Points of some frames; NaN in frames after the last label."""
-    out = np.full((len(index), *points.shape[1:]), np.nan, points.dtype)
-    known = index < len(points)
-    out[known] = points[index[known]]
-    return out

@@ -1,18 +1,18 @@
 """Loading RAFT's weights onto a device, and saving them."""
 
 import re
+import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import torch
-from torch import Tensor
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
-from flowpose.errors import InputError, check
+from flowpose.arrays import File
+from flowpose.errors import InputError, check, parsing
 from flowpose.runtime.devices import Device, Precision, compute_device, precision_on, prepare
-from flowpose.storage.whole_files import check_zip, replacing
+from flowpose.storage.whole_files import damage_named, replacing
 
 Model = Literal["raft_large", "raft_small"]
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
@@ -49,35 +49,40 @@ def torchvision_key(key: str) -> str | None:
     return key
 
 
-def load_raft(path: Path | str, size: Model) -> RAFT:
-    """RAFT with the weights of a checkpoint of princeton-vl, torchvision or this project.
+def load_raft(path: File, size: Model) -> RAFT:
+    """RAFT on the CPU, with a checkpoint of princeton-vl, torchvision or this project.
 
-    It is in float32 on the CPU, in evaluation mode. Only tensors are read; no code is run.
-
-    Raises:
-        InputError: the file is missing, is not a RAFT checkpoint, is one of the other size, or
-            holds values that are not finite.
+    Raises an InputError if the file is missing or damaged, or has other weights.
     """
-    state = _read_state(Path(path))
-    model = _BUILDERS[size]()
+    remedy = "set flow.weights to a checkpoint of RAFT"
+    with parsing(path, "a readable RAFT checkpoint", remedy):
+        state = load_tensors(path)
+        plain = isinstance(state, dict) and all(map(torch.is_tensor, state.values()))
+        check(plain, path, "not a RAFT checkpoint: not a dictionary of tensors", remedy)
+        if any(key.removeprefix("module.").startswith("fnet.") for key in state):
+            state = {new: value for key, value in state.items() if (new := torchvision_key(key))}
+        found = {name: value.shape for name, value in state.items()}
+    model, (other,) = _BUILDERS[size](), _BUILDERS.keys() - {size}
     expected = {name: value.shape for name, value in model.state_dict().items()}
-    found = {name: value.shape for name, value in state.items()}
-    if found != expected:
-        for other, build in _BUILDERS.items():
-            if other != size and found.keys() == build().state_dict().keys():
-                raise InputError(
-                    f"{path}: expected weights of {size}, found those of {other} "
-                    f"(set flow.model to {other}, or flow.weights to another file)"
-                )
-        raise InputError(
-            f"{path}: not a RAFT checkpoint: {len(found.items() & expected.items())} of the "
-            f"{len(expected)} tensors of {size} are there (set flow.weights to a file of RAFT)"
-        )
+    if found != expected and found.keys() == _BUILDERS[other]().state_dict().keys():
+        remedy = f"set flow.model to {other}, or flow.weights to another file"
+        raise InputError(f"{path}: expected weights of {size}, found those of {other} ({remedy})")
+    part = f"{len(found.items() & expected.items())} of the {len(expected)} tensors of {size}"
+    check(found == expected, path, f"not a RAFT checkpoint: {part} are there", remedy)
     finite = all(value.isfinite().all() for value in state.values())
-    cause = "the file is damaged or from a training that diverged"
-    check(finite, path, "weights that are not finite", cause)
+    remedy = "the file is damaged or from a training that diverged"
+    check(finite, path, "weights that are not finite", remedy)
     model.load_state_dict(state)
     return model.eval()
+
+
+def load_tensors(path: File) -> Any:
+    """Load a file of PyTorch without running its code, and check it, which PyTorch does not."""
+    if zipfile.is_zipfile(path):
+        with damage_named(path), zipfile.ZipFile(path) as archive:
+            damaged = archive.testzip()
+        check(not damaged, path, f"damaged: {damaged}", "delete it, and make or download it again")
+    return torch.load(path, map_location="cpu", weights_only=True)
 
 
 def place_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RAFT:
@@ -86,28 +91,11 @@ def place_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RA
     return model.to(device, memory_format=layout)
 
 
-def save_raft(model: RAFT, path: Path | str) -> None:
+def save_raft(model: RAFT, path: File) -> None:
     """Write a checkpoint that `load_raft` reads."""
     state = {name: value.cpu().contiguous() for name, value in model.state_dict().items()}
     with replacing(path) as temporary:
         torch.save(state, temporary)
-
-
-def _read_state(path: Path) -> dict[str, Tensor]:
-    check(path.is_file(), path, "no such file", "set flow.weights to a checkpoint of RAFT")
-    check_zip(path)
-    try:
-        raw = torch.load(path, map_location="cpu", weights_only=True)
-    except Exception as error:  # torch raises many types for other files
-        reason = (str(error).splitlines() or [type(error).__name__])[0]
-        raise InputError(f"{path}: not a readable RAFT checkpoint: {reason}") from error
-    if not isinstance(raw, dict) or not all(isinstance(v, Tensor) for v in raw.values()):
-        raise InputError(f"{path}: not a RAFT checkpoint: not a dictionary of tensors")
-    if any(key.removeprefix("module.").startswith("fnet.") for key in raw):
-        return {
-            new: value for key, value in raw.items() if (new := torchvision_key(key)) is not None
-        }
-    return raw
 
 
 class RunningRaft(NamedTuple):
@@ -120,12 +108,7 @@ class RunningRaft(NamedTuple):
 
 @contextmanager
 def running_raft(
-    weights: Path | str,
-    size: Model,
-    *,
-    device: Device = "auto",
-    precision: Precision | Literal["auto"] = "auto",
-    threads: int = 1,
+    weights: File, size: Model, device: Device, precision: Precision | Literal["auto"], threads: int
 ) -> Iterator[RunningRaft]:
     """Load RAFT, and reserve a device for it. See `load_raft` and `compute_device` for errors."""
     with compute_device(device) as used:

@@ -24,6 +24,8 @@ from flowpose.runtime.streams import Made, worked_behind
 _MOST_PX = 768_000
 # Kernel and stride of the convolutions that Winograd's algorithm makes faster.
 _FITTING = ((3, 3), (1, 1))
+Hidden = Float[Tensor, "1 k r c"]
+CellFlow = Float[Tensor, "1 2 r c"]
 
 
 class Encoded(NamedTuple):
@@ -58,7 +60,7 @@ def run_updates(
     updates: int,
     precision: Precision,
     start: Float[Tensor, "1 2 h w"] | None = None,
-) -> tuple[Float[Tensor, "1 k r c"], Float[Tensor, "1 2 r c"]]:
+) -> tuple[Hidden, CellFlow]:
     """The hidden state after the last recurrent update, and the flow before it, in cells.
 
     The updates begin with the flow `start` (px), or with 0.
@@ -72,22 +74,22 @@ def run_updates(
     with _autocast(precision, device):
         hidden = frame.context[:, : block.hidden_state_size].tanh()
         context = frame.context[:, block.hidden_state_size :].relu()
-        units = [_GRU(unit, context) for unit in block.modules() if isinstance(unit, ConvGRU)]
+        units = [unit for unit in block.modules() if isinstance(unit, ConvGRU)]
+        gates = [_joined([unit.convz, unit.convr], context) for unit in units]
+        candidates = [_joined([unit.convq], context) for unit in units]
         for update in range(updates):
             if update:
                 flow = flow + block.flow_head(hidden)
             seen = correlation.index_pyramid(centroids_coords=origin + flow)
             motion = block.motion_encoder(flow.to(hidden.dtype), seen.to(hidden.dtype))
-            for unit in units:
-                hidden = unit(hidden, motion)
+            for gate, candidate in zip(gates, candidates, strict=True):
+                share, reset = gate(hidden, motion).sigmoid_().chunk(2, 1)
+                hidden = torch.lerp(hidden, candidate(reset * hidden, motion).tanh_(), share)
     return hidden, flow
 
 
 def read_out(
-    model: RAFT,
-    hidden: Float[Tensor, "1 k r c"],
-    flow: Float[Tensor, "1 2 r c"],
-    precision: Precision,
+    model: RAFT, hidden: Hidden, flow: CellFlow, precision: Precision
 ) -> Float[Tensor, "1 2 h w"]:
     """RAFT's last layers, after `run_updates`: apply the last update and upsample the flow, px."""
     with _autocast(precision, flow.device):
@@ -100,41 +102,18 @@ def _autocast(precision: Precision, device: torch.device) -> torch.autocast:
     return torch.autocast(device.type, torch.bfloat16, enabled=precision == "fast")
 
 
-class _GRU:
-    """A gated recurrent unit for one context; its two gates are one convolution."""
-
-    def __init__(self, unit: ConvGRU, context: Float[Tensor, "b c h w"]) -> None:
-        self._gates = _Convolution([unit.convz, unit.convr], context)
-        self._candidate = _Convolution([unit.convq], context)
-
-    def __call__(
-        self, hidden: Float[Tensor, "b k h w"], motion: Float[Tensor, "b m h w"]
-    ) -> Float[Tensor, "b k h w"]:
-        update, reset = self._gates(hidden, motion).sigmoid_().chunk(2, 1)
-        candidate = self._candidate(reset * hidden, motion).tanh_()
-        return torch.lerp(hidden, candidate, update)
-
-
-class _Convolution:
-    """Several convolutions of hidden state, context and motion as one.
+def _joined(convolutions: list[nn.Conv2d], context: Float[Tensor, "1 c h w"]) -> Callable:
+    """Several convolutions of hidden state, context and motion, as one of hidden state and motion.
 
     They are linear, and the context is the same in every update. So its part is computed once.
     """
-
-    def __init__(self, convolutions: list[nn.Conv2d], context: Float[Tensor, "b c h w"]) -> None:
-        weight = torch.cat([convolution.weight for convolution in convolutions])
-        bias = torch.cat([c.bias for c in convolutions if c.bias is not None])
-        self._padding = convolutions[0].padding
-        n_hidden = convolutions[0].out_channels
-        hidden, shared, motion = weight.tensor_split((n_hidden, n_hidden + context.shape[1]), 1)
-        self._weight = torch.cat([hidden, motion], 1).to(context.dtype)
-        self._of_context = conv2d(context, shared, bias, padding=self._padding)
-
-    def __call__(
-        self, hidden: Float[Tensor, "b k h w"], motion: Float[Tensor, "b m h w"]
-    ) -> Float[Tensor, "b out h w"]:
-        changing = torch.cat([hidden, motion], 1)
-        return conv2d(changing, self._weight, padding=self._padding).add_(self._of_context)
+    weight = torch.cat([of.weight for of in convolutions])
+    bias = torch.cat([of.bias for of in convolutions if of.bias is not None])
+    padding, n_hidden = convolutions[0].padding, convolutions[0].out_channels
+    hidden, shared, motion = weight.tensor_split((n_hidden, n_hidden + context.shape[1]), 1)
+    weight = torch.cat([hidden, motion], 1).to(context.dtype)
+    of_context = conv2d(context, shared, bias, padding=padding)
+    return lambda *both: conv2d(torch.cat(both, 1), weight, padding=padding).add_(of_context)
 
 
 @contextmanager
@@ -157,11 +136,8 @@ def parallel_map(
     # `is_available` also initialises NNPACK.
     winograd = torch.backends.cpu.get_cpu_capability() == "AVX2"
     if winograd and precision == "exact" and torch.backends.nnpack.is_available():
-        convolutions = [
-            module
-            for module in model.modules()
-            if isinstance(module, nn.Conv2d) and (module.kernel_size, module.stride) == _FITTING
-        ]
+        every = [of for of in model.modules() if isinstance(of, nn.Conv2d)]
+        convolutions = [of for of in every if (of.kernel_size, of.stride) == _FITTING]
     try:
         torch.set_num_threads(1)
         for module in convolutions:

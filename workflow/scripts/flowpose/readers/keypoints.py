@@ -5,44 +5,44 @@ import re
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import h5py
 import numpy as np
 from jaxtyping import Float
 
+from flowpose.arrays import File
 from flowpose.errors import check, parsing
 from flowpose.pose.estimates import Detections
+from flowpose.pose.geometry import is_known
 from flowpose.pose.skeletons import COCO_17, Skeleton, skeleton_of
 from flowpose.storage.whole_files import read_hdf5
 
 BODY_25 = Skeleton.of(
-    "body_25",
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
     "l_hip l_knee l_ankle r_eye l_eye r_ear l_ear l_big_toe l_small_toe l_heel r_big_toe "
-    "r_small_toe r_heel",
+    "r_small_toe r_heel"
 )
-OPENPOSE_18 = Skeleton.of(
-    "openpose_18",
-    "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist r_hip r_knee r_ankle "
-    "l_hip l_knee l_ankle r_eye l_eye r_ear l_ear",
-)
-HALPE_26 = Skeleton.of(
-    "halpe_26",
-    "nose l_eye r_eye l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist "
-    "l_hip r_hip l_knee r_knee l_ankle r_ankle head neck mid_hip l_big_toe r_big_toe l_small_toe "
-    "r_small_toe l_heel r_heel",
-)
+OPENPOSE_18 = Skeleton(BODY_25.joints[:8] + BODY_25.joints[9:19])
+_BEYOND_COCO = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
+HALPE_26 = Skeleton((*COCO_17.joints, *_BEYOND_COCO.split()))
 # Files do not name the joints; their number tells them. COCO's whole body (133) begins as COCO_17.
 _OPENPOSE = {25: BODY_25, 18: OPENPOSE_18, 26: HALPE_26}
 _MMPOSE = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
 # A line of Ultralytics is class, box (4), and joints; then confidence, track id or both.
-_BOX, _JOINTS = 5, 3 * len(COCO_17)
+_BOX, _LINE = 5, 5 + 3 * len(COCO_17)
 
 # The people in a frame: x, y and confidence of their joints.
 _People = list[Float[np.ndarray, "K 3"]]
 
 
-def read_coco(file: Path | str) -> Detections:
+def _detections(file: File, frames: Any, skeleton: Skeleton, rows: np.ndarray) -> Detections:
+    """Detections from rows of x, y and confidence (n, joints, 3)."""
+    confidence = np.where(is_known(rows), rows[..., 2].clip(0, 1), 0)
+    return Detections(str(file), np.array(frames, int), skeleton, rows[..., :2], confidence)
+
+
+def read_coco(file: File) -> Detections:
     """COCO's JSON, in px. Visibility flags above 0 count as full confidence.
 
     It has results [{"image_id": 0, "keypoints": [x, y, confidence, ...]}], whose ids number the
@@ -66,20 +66,14 @@ def read_coco(file: Path | str) -> Detections:
         places = {image: place for place, image in enumerate(images)}
         rows = np.array([person["keypoints"] for person in people], np.float64)
         rows = rows.reshape(len(people), len(skeleton), 3)
-        return Detections(
-            source=str(file),
-            image_size=size if all(size) else None,
-            frames=np.array([places[person["image_id"]] for person in people]),
-            files=tuple(images.values()),
-            # Results have no entry for frames without people.
-            first_file=0 if isinstance(content, list) and 0 in images else None,
-            points=rows[..., :2],
-            confidence=np.clip(np.nan_to_num(rows[..., 2]), 0, 1),
-            skeleton=skeleton,
-        )
+        found = _detections(file, [places[person["image_id"]] for person in people], skeleton, rows)
+    # Results have no entry for frames without people.
+    first = 0 if isinstance(content, list) and 0 in images else None
+    found = replace(found, files=tuple(images.values()), first_file=first)
+    return replace(found, image_size=size) if all(size) else found
 
 
-def read_mmpose(file: Path | str) -> Detections:
+def read_mmpose(file: File) -> Detections:
     """The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)`, or of MMPose's demo scripts."""
     with parsing(file, "a JSON file of MMPose for a video"):
         content = json.loads(Path(file).read_text())
@@ -95,24 +89,15 @@ def read_mmpose(file: Path | str) -> Detections:
         check(people, file, f"nobody was detected in any of the {len(frames)} frames")
         points = np.array([person["keypoints"] for _, person in people], np.float64)
         confidence = np.array([person["keypoint_scores"] for _, person in people], np.float64)
-    check(
-        points.shape[2:] == (2,) and points.shape[1] in _MMPOSE,
-        file,
-        f"expected {', '.join(map(str, _MMPOSE))} joints in 2D, found {points.shape[1:]}",
-        "use the model human, body26 or wholebody",
-    )
+    problem = f"expected {', '.join(map(str, _MMPOSE))} joints in 2D, found {points.shape[1:]}"
+    remedy = "use the model human, body26 or wholebody"
+    check(points.shape[2:] == (2,) and points.shape[1] in _MMPOSE, file, problem, remedy)
     skeleton = _MMPOSE[points.shape[1]]
-    return Detections(
-        source=str(file),
-        frames=np.array([frame for frame, _ in people], int),
-        n_frames=len(frames),
-        points=points[:, : len(skeleton)],
-        confidence=np.clip(confidence[:, : len(skeleton)], 0, 1),
-        skeleton=skeleton,
-    )
+    rows = np.dstack([points, confidence])[:, : len(skeleton)]
+    return replace(_detections(file, [t for t, _ in people], skeleton, rows), n_frames=len(frames))
 
 
-def read_movement(file: Path | str) -> Detections:
+def read_movement(file: File) -> Detections:
     """The netCDF4 to which movement converts 2D poses of DeepLabCut, SLEAP and others, in px."""
     with parsing(file, "a netCDF4 file of poses by movement"), read_hdf5(file) as h5:
         # Times are in seconds if the file has a frame rate.
@@ -122,14 +107,10 @@ def read_movement(file: Path | str) -> Detections:
         confidence = _transposed(h5["confidence"], "time", "individual", "keypoint")
     _, n_people, n_joints, n_axes = points.shape
     check(n_axes == 2, f"{file}: position", f"expected x and y in px, found {n_axes} axes")
-    return Detections(
-        source=str(file),
-        frames=frames.repeat(n_people),
-        points=points.reshape(-1, n_joints, 2),
-        # Some tools have no confidence.
-        confidence=np.clip(np.nan_to_num(confidence, nan=1), 0, 1).reshape(-1, n_joints),
-        skeleton=skeleton_of(names, f"{file}: keypoints"),
-    )
+    # Some tools have no confidence.
+    rows = np.c_[points, np.nan_to_num(confidence, nan=1)[..., None]].reshape(-1, n_joints, 3)
+    skeleton = skeleton_of(names, f"{file}: keypoints")
+    return _detections(file, frames.repeat(n_people), skeleton, rows)
 
 
 def _transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
@@ -138,34 +119,28 @@ def _transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
     return dataset[()].transpose([found.index(axis) for axis in axes]).astype(np.float64)
 
 
-def read_openpose(folder: Path | str) -> Detections:
+def read_openpose(folder: File) -> Detections:
     """OpenPose's `<video>_000000000012_keypoints.json`, or Pose2Sim's `<video>_000012.json`."""
     files = _files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
-    found = _of_files(folder, files, _openpose_people, _OPENPOSE)
-    finite = np.isfinite(found.points).all(-1) & np.isfinite(found.confidence)
-    confidence = np.where(finite, np.clip(found.confidence, 0, 1), 0)
-    check(
-        np.abs(found.points[confidence > 0]).max(initial=0) > 1,
-        folder,
-        "coordinates from -1 to 1, px are needed",
-        "run OpenPose with --keypoint_scale 0",
-    )
-    names = tuple(name.removesuffix("_keypoints") for name in found.files)
-    return replace(found, files=names, confidence=confidence)
+    found = _of_files(folder, files, _openpose_people)
+    largest = np.abs(found.points[found.confidence > 0]).max(initial=0)
+    remedy = "run OpenPose with --keypoint_scale 0"
+    check(largest > 1, folder, "coordinates from -1 to 1, px are needed", remedy)
+    return replace(found, files=tuple(name.removesuffix("_keypoints") for name in found.files))
 
 
-def read_ultralytics(folder: Path | str) -> Detections:
+def read_ultralytics(folder: File) -> Detections:
     """YOLO's `.txt` files of `save_txt=True`, or `.json` files with the text of `to_json()`."""
     files = _files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
     if files[0].suffix == ".json":
-        return _of_files(folder, files, _ultralytics_json, {17: COCO_17})
-    found = _of_files(folder, files, _ultralytics_labels, {17: COCO_17})
+        return _of_files(folder, files, _ultralytics_json)
+    found = _of_files(folder, files, _ultralytics_labels)
     # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
     of_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in found.files)
     return replace(found, fractions=True, first_file=1 if of_video else None)
 
 
-def _files(folder: Path | str, patterns: tuple[str, str], remedy: str) -> list[Path]:
+def _files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
     """The visible files that match the first pattern, or else the second."""
     check(Path(folder).is_dir(), folder, "no such folder")
     first, second = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
@@ -173,26 +148,15 @@ def _files(folder: Path | str, patterns: tuple[str, str], remedy: str) -> list[P
     return first or second
 
 
-def _of_files(
-    folder: Path | str,
-    files: list[Path],
-    read: Callable[[Path], _People],
-    skeletons: dict[int, Skeleton],
-) -> Detections:
+def _of_files(folder: File, files: list[Path], read: Callable[[Path], _People]) -> Detections:
     """The detections in a folder with a file for each frame."""
     people = [(n, person) for n, path in enumerate(files) for person in read(path)]
     check(people, folder, f"nobody was detected in any of the {len(files)} files")
     sizes = {len(person) for _, person in people}
     check(len(sizes) == 1, folder, f"people of {sorted(sizes)} joints", "made by several models?")
     rows = np.stack([person for _, person in people])
-    return Detections(
-        source=str(folder),
-        frames=np.array([n for n, _ in people]),
-        files=tuple(path.stem for path in files),
-        points=rows[..., :2],
-        confidence=rows[..., 2],
-        skeleton=skeletons[sizes.pop()],
-    )
+    found = _detections(folder, [n for n, _ in people], (_OPENPOSE | _MMPOSE)[sizes.pop()], rows)
+    return replace(found, files=tuple(path.stem for path in files))
 
 
 def _openpose_people(path: Path) -> _People:
@@ -202,12 +166,9 @@ def _openpose_people(path: Path) -> _People:
         # Pose2Sim writes NaN for frames in which it failed.
         found = [joints.reshape(-1, 3) for joints in numbers if not np.isnan(joints).all()]
     for joints in found:
-        check(
-            len(joints) in _OPENPOSE,
-            path,
-            f"expected people of {', '.join(map(str, _OPENPOSE))} joints, found {len(joints)}",
-            "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet",
-        )
+        problem = f"expected people of {', '.join(map(str, _OPENPOSE))} joints, found {len(joints)}"
+        remedy = "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet"
+        check(len(joints) in _OPENPOSE, path, problem, remedy)
     return found
 
 
@@ -215,13 +176,9 @@ def _ultralytics_labels(path: Path) -> _People:
     with parsing(path, "a label file of Ultralytics"):
         rows = [np.array(line.split(), np.float64) for line in path.read_text().splitlines()]
     for row in rows:
-        check(
-            0 <= len(row) - _BOX - _JOINTS <= 2,
-            path,
-            f"expected {_BOX + _JOINTS} to {_BOX + _JOINTS + 2} numbers per line, found {len(row)}",
-            "use a model for the pose of people, such as yolo11n-pose",
-        )
-    return [row[_BOX : _BOX + _JOINTS].reshape(-1, 3) for row in rows]
+        problem = f"expected {_LINE} to {_LINE + 2} numbers per line, found {len(row)}"
+        check(0 <= len(row) - _LINE <= 2, path, problem, "use a pose model, such as yolo11n-pose")
+    return [row[_BOX:_LINE].reshape(-1, 3) for row in rows]
 
 
 def _ultralytics_json(path: Path) -> _People:

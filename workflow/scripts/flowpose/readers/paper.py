@@ -3,12 +3,14 @@
 import json
 import logging
 from collections.abc import Mapping
+from dataclasses import replace
 from numbers import Integral
 from pathlib import Path
 from reprlib import repr as short
 
 import numpy as np
 
+from flowpose.arrays import File
 from flowpose.errors import InputError, check, parsing
 from flowpose.npz import read_pickled
 from flowpose.pose.estimates import Detections, Joints
@@ -17,9 +19,8 @@ from flowpose.pose.weak_perspective import Crop, WeakCamera
 
 # In PoseTrack's order. Hips, head and neck have other names because METRO defines them differently.
 DCPOSE_17 = Skeleton.of(
-    "dcpose_17",
     "nose neck_posetrack head_posetrack l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist "
-    "r_wrist l_hip_posetrack r_hip_posetrack l_knee r_knee l_ankle r_ankle",
+    "r_wrist l_hip_posetrack r_hip_posetrack l_knee r_knee l_ankle r_ankle"
 )
 # A record of METRO has no list with more numbers than the joints.
 _MOST_NUMBERS = 3 * len(METRO_14)
@@ -27,7 +28,7 @@ _MOST_NUMBERS = 3 * len(METRO_14)
 _log = logging.getLogger(__name__)
 
 
-def read_dcpose(file: Path | str) -> Detections:
+def read_dcpose(file: File) -> Detections:
     """JSON {"Info": [{"image_path": ".../00000012.jpg", "keypoints": 17 x [x, y, score]}]}.
 
     Each entry has one person, and its path tells the frame (docs/reference.md, 3 and B5).
@@ -38,18 +39,12 @@ def read_dcpose(file: Path | str) -> Detections:
         points = np.array([entry["keypoints"] for entry in entries], np.float64)
         points = points.reshape(len(frames), len(DCPOSE_17), 3)
     check(np.isfinite(points).all(), file, "keypoints that are not finite")
-    return Detections(
-        source=str(file),
-        frames=np.array(frames, int),
-        points=points[..., :2],
-        # The reference also counts joints with a score of 0.
-        confidence=np.clip(points[..., 2], 1e-6, 1),
-        skeleton=DCPOSE_17,
-        numbering="used",
-    )
+    # The reference also counts joints with a score of 0.
+    rows = np.array(frames, int), DCPOSE_17, points[..., :2], points[..., 2].clip(1e-6, 1)
+    return Detections(str(file), *rows, numbering="used")
 
 
-def read_metro(file: Path | str) -> Joints:
+def read_metro(file: File) -> Joints:
     """Pose and camera of the first person in an npz of pickled `results` (docs/reference.md, 2)."""
     source = f"{file}: results"
     results = read_pickled(file, "results")
@@ -61,23 +56,14 @@ def read_metro(file: Path | str) -> Joints:
     known = sorted(frames)
     records = [_first_person(frames[t], f"{source}[{t}]") for t in known]
     if crowded := [t for t in known if len(frames[t]) > 1]:
-        _log.warning(
-            "%s: frames %s have more than one person: the first one is used", file, crowded
-        )
+        _log.warning("%s: frames %s have more than one person: the first is used", file, crowded)
     points, cameras, scales, starts, sizes = map(np.array, zip(*records, strict=True))
     for t, size in zip(known, sizes, strict=True):
         where = f"{source}[{t}]: proc_param: img_size"
         check(size == sizes[0] > 0, where, f"crops of {sizes[0]}, {size} px")
-    return Joints(
-        source=source,
-        frames=np.array(known, int),
-        points=points.astype(np.float32),
-        skeleton=METRO_14,
-        camera=WeakCamera(cameras.astype(np.float32), Crop(scales, starts, int(sizes[0]))),
-        of_crop=True,
-        numbering="used",
-        n_frames=int(known[-1]) + 1,
-    )
+    camera = WeakCamera(cameras.astype(np.float32), Crop(scales, starts, int(sizes[0])))
+    joints = Joints(source, np.array(known), METRO_14, points.astype(np.float32), camera=camera)
+    return replace(joints, of_crop=True, numbering="used", n_frames=int(known[-1]) + 1)
 
 
 def _first_person(people: object, where: str) -> tuple:
@@ -99,8 +85,7 @@ def _first_person(people: object, where: str) -> tuple:
 def _array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
     """An array of numbers, from an array or a tensor, which may require gradients."""
     check(key in record, where, f"METRO's {key} expected, found {short(list(record))}")
-    value = record[key]
-    where = f"{where}: {key}"
+    value, where = record[key], f"{where}: {key}"
     # A small file can describe a list that fills the memory when it becomes an array.
     length, part = 1, value
     while isinstance(part, list | tuple) and len(part) and length <= _MOST_NUMBERS:

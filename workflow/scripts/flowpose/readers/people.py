@@ -5,45 +5,51 @@ from pathlib import Path
 
 import numpy as np
 
+from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.pose.estimates import Detections, Joints
+from flowpose.pose.estimates import Detections, Joints, joints_of
+from flowpose.pose.geometry import norm, only
 from flowpose.pose.people_file import People, read_people
-from flowpose.pose.skeletons import METRO_14, convert
+from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, convert
 
 
-def read_detections(file: Path | str, person: int | str = "largest") -> Detections:
+def read_detections(file: File, person: int | str = "largest") -> Detections:
     """The 2D landmarks of a person, who is a number or `largest`."""
     people = _read(file, person)
-    detections = people.landmarks().detections(f"{file}: joints_2d")
-    return replace(detections, part=range(people.frames[0], people.frames[-1] + 1))
+    rows = people.frames, people.skeleton, people.joints_2d, people.confidence
+    part = range(people.frames[0], people.frames[-1] + 1)
+    found = Detections(f"{file}: joints_2d", *rows, part=part)
+    return replace(found, n_frames=len(people.times), image_size=people.image_size)
 
 
-def read_joints(file: Path | str, person: int | str = "largest") -> Joints:
+def read_joints(file: File, person: int | str = "largest") -> Joints:
     """The 3D landmarks of a person, in the frames in which they were seen."""
-    return _read(file, person).landmarks().joints(f"{file}: joints_3d")
+    people, detections = _read(file, person), read_detections(file, person)
+    mediapipe = people.skeleton.joints == MEDIAPIPE_33.joints
+    return joints_of(detections, people.joints_3d, f"{file}: joints_3d", mediapipe)
 
 
-def person_of(file: Path | str, detections: Detections) -> int:
+def person_of(file: File, detections: Detections) -> int:
     """Who is in another tool's detections, in px and frames of the video; if several, person 1."""
     if len(detections.crowded):
         return 1
     people = read_people(file)
     seen = detections.found.any(1)
-    points = np.where(detections.found[..., None], detections.points, np.nan)[seen]
+    points = only(detections.points, detections.found)[seen]
     points = convert(points, detections.skeleton, METRO_14)
     joints = convert(people.joints_2d, people.skeleton, METRO_14)
     # In each frame, a vote for who is nearest.
     votes = [0] * (int(people.numbers.max()) + 1)
     for frame, pose in zip(detections.frames[seen], points, strict=True):
         rows = np.flatnonzero(people.frames == frame)
-        distances = np.linalg.norm(joints[rows] - pose, axis=-1)
+        distances = norm(joints[rows] - pose)
         if np.isfinite(distances).any():
             votes[people.numbers[rows[np.nanmean(distances, axis=1).argmin()]]] += 1
     check(max(votes) > 0, detections.source, f"{file} has nobody in these frames")
     return int(np.argmax(votes))
 
 
-def _read(file: Path | str, person: int | str) -> People:
+def _read(file: File, person: int | str) -> People:
     people = read_people(file)
     numbers = np.unique(people.numbers).tolist()
     number = 1 if person == "largest" else int(person)

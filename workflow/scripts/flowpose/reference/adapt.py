@@ -1,7 +1,6 @@
 """Finetuning RAFT toward the motion of a skeleton (docs/reference.md, 7 and 8)."""
 
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 import numpy as np
 import torch
@@ -11,7 +10,8 @@ from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.adaptation.finetuning import Course, spooled, train
-from flowpose.arrays import Flow, Flows, Frames
+from flowpose.arrays import Flow, Flows, Frames, Pixels
+from flowpose.pose.geometry import only
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import as_images, padded, unpadded, upload
@@ -23,11 +23,8 @@ POINTS_PER_BONE = 22
 RADIUS_PX = 15
 # Bones of 2D joints alone, in the order in which they are drawn.
 _BONES_2D = METRO_AND_NOSE.pairs(
-    *("head nose", "nose neck"),
-    *("neck l_shoulder", "l_shoulder l_elbow", "l_elbow l_wrist"),
-    *("neck r_shoulder", "r_shoulder r_elbow", "r_elbow r_wrist"),
-    *("l_shoulder l_hip", "l_hip l_knee", "l_knee l_ankle"),
-    *("r_shoulder r_hip", "r_hip r_knee", "r_knee r_ankle"),
+    *("head nose neck l_shoulder l_elbow l_wrist", "neck r_shoulder r_elbow r_wrist"),
+    *("l_shoulder l_hip l_knee l_ankle", "r_shoulder r_hip r_knee r_ankle"),
 )
 _RADIUS_2D_PX = 3
 # They are drawn only if the scores of both ends are higher.
@@ -50,12 +47,8 @@ def skeleton_points(
 
 
 def reference_target(
-    flow: Flow,
-    joints: Float[np.ndarray, "14 2"],
-    next_joints: Float[np.ndarray, "14 2"],
-    *,
-    radius: int = RADIUS_PX,
-) -> Float64[np.ndarray, "H W 2"]:
+    flow: Flow, joints: Pixels, next_joints: Pixels, radius: int = RADIUS_PX
+) -> Flow:
     """The flow with the motion of METRO_14 joints over it, see `with_blocks`."""
     return with_blocks(flow, skeleton_points(joints), skeleton_points(next_joints), radius)
 
@@ -67,18 +60,14 @@ def joints_target(
 
     Points beyond the right or lower border are not drawn, see `with_blocks` for the others.
     """
-    points, next_points = (
-        skeleton_points(np.where(of[:, 2:] > _LEAST_SCORE, of[:, :2], np.nan), _BONES_2D)
-        for of in (joints, next_joints)
-    )
+    sure = (only(of[:, :2], of[:, 2] > _LEAST_SCORE) for of in (joints, next_joints))
+    points, next_points = (skeleton_points(of, _BONES_2D) for of in sure)
     beyond = (np.round(points) >= flow.shape[1::-1]).any(-1)
     points[beyond] = np.nan
     return with_blocks(flow, points, next_points, _RADIUS_2D_PX).astype(np.float32)
 
 
-def with_blocks(
-    flow: Flow, points: Float[np.ndarray, "n 2"], next_points: Float[np.ndarray, "n 2"], radius: int
-) -> Float64[np.ndarray, "H W 2"]:
+def with_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -> Flow:
     """The flow with blocks that move as points do, drawn as the reference does.
 
     A block reaches from `radius` px above and left of the rounded point to `radius - 1` px below
@@ -105,7 +94,6 @@ def adapt(
     pairs: range,
     updates: int,
     precision: Precision = "exact",
-    output: Path | str | None = None,
 ) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
     """Finetune all of RAFT toward its own flow with a skeleton's motion over it.
 
@@ -115,7 +103,7 @@ def adapt(
     """
     assert precision == "exact" and len(pairs) == len(frames) - 1
     estimated = estimate_flow(model.train(), frames, updates=updates)
-    flows = spooled(course.progress(estimated), len(frames) - 1, output)
+    flows = spooled(course.progress(estimated), len(frames) - 1, course.output)
 
     def target(t: int) -> Flow:
         if pose.scored_2d is not None:
@@ -140,9 +128,7 @@ def finetune_toward(
         return smooth_l1_loss(unpadded(flow, size).to(wanted.dtype), wanted.permute(2, 0, 1)[None])
 
     # The fused version rounds differently.
-    adam = torch.optim.Adam(model.parameters(), fused=False)
-    loss = train(
-        model.train(), adam, course, len(frames) - 1, read, loss_of, lambda _: _LEARNING_RATE
-    )
+    adam = torch.optim.Adam(model.parameters(), _LEARNING_RATE, fused=False)
+    loss = train(model.train(), adam, course, len(frames) - 1, read, loss_of)
     model.eval()
     return loss

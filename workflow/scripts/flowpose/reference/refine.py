@@ -7,15 +7,16 @@ from functools import partial
 from typing import Any
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Bool, Float, Int
 
-from flowpose.arrays import Flows, Joints2D, Joints3D, Points2D, Progress, Times, Weights
-from flowpose.errors import InputError, check
-from flowpose.flow.sampling import FlowPatches
+from flowpose.arrays import Flows, Joints3D, Miss, Points2D, Points3D, Progress, Times
+from flowpose.errors import check
 from flowpose.pose.camera import Camera, place
+from flowpose.pose.gaps import Samples, Series
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
-from flowpose.pose.weak_perspective import Crop, WeakCamera, WeakPerspective, fit_weak_perspective
+from flowpose.pose.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.runtime.streams import Stream
 
 # torch's PairwiseDistance adds this to every component of the difference.
 _DISTANCE_EPS = 1e-6
@@ -23,6 +24,7 @@ _DISTANCE_EPS = 1e-6
 _TINY = 1e-12
 # Variables of a frame: 14 joints, then s, tx, ty of the camera.
 _N_JOINTS = 14 * 3
+Variables = Float[np.ndarray, "T 45"]
 # (15, 14): 1 where a bone starts, -1 where it ends. Joints times _TO_BONES are the bones.
 _ENDS = np.subtract(*np.eye(14)[np.array(LENGTH_BONES).T])
 _TO_BONES = np.kron(_ENDS.T, np.eye(3)).astype(np.float32)
@@ -63,7 +65,7 @@ def refine(
     time: Times,
     *,
     weights: Mapping[str, float],
-    misses: Float[np.ndarray, "T-1 r c"] | None = None,
+    misses: Stream[Miss] | None = None,
     progress: Progress = iter,
     **options: Any,
 ) -> Refined:
@@ -72,44 +74,35 @@ def refine(
     The arguments are those of `flowpose.method.refine`, with `PoseWeights` and `AdamOptions`.
     `time` and `misses` are not used, and the camera only places the refined pose in space.
 
-    Raises:
-        InputError: the energy is not finite, or a joint is where the lookup of the flow fails.
+    Raises an InputError if the energy is not finite, or a joint is where the lookup of the flow
+    fails.
     """
     adam, weighted = AdamOptions(**options), PoseWeights(**weights)
     if estimate.scored_2d is not None:
         return _refine_joints_2d(estimate, flow, weighted, adam, progress)
-    weak = estimate.weak_camera or _fitted(estimate)
-    detected = keypoints.weights()
-    energy = ReferenceEnergy(
-        estimate.joints_3d, weak, keypoints.joints_2d, detected, flow, weighted
-    )
+    weak = estimate.weak_camera or fit_weak_perspective(estimate.joints_3d, estimate.joints_2d)
+    energy = ReferenceEnergy(estimate.joints_3d, weak, keypoints, flow, weighted)
     variables, loss = minimise(energy.start, energy, adam, progress)
     joints, parameters = unpack(variables)
     weak = replace(weak, parameters=parameters)
     joints_2d = weak.project(joints)
     origin = place(joints, joints_2d, np.ones(joints.shape[:2]), camera)
-    refined = replace(
-        estimate, joints_3d=joints, origin=origin, joints_2d=joints_2d, weak_camera=weak
-    )
-    return Refined(refined.with_detections(keypoints.joints_2d, detected), loss=loss)
+    pose = replace(estimate, joints_3d=joints, origin=origin, joints_2d=joints_2d, weak_camera=weak)
+    return Refined(pose.with_detections(keypoints.joints_2d, keypoints.weights()), loss=loss)
 
 
-def _fitted(pose: Pose) -> WeakCamera:
-    """Weak-perspective cameras for estimators that have none."""
-    n = len(pose.joints_3d)
-    # Px of these crops are those of the frames.
-    crop = Crop(np.ones(n), np.zeros((n, 2)))
-    weights = np.ones(pose.joints_3d.shape[:2])
-    parameters = fit_weak_perspective(pose.joints_3d, pose.joints_2d, weights, crop)
-    return WeakCamera(parameters.astype(np.float32), crop)
+def fit_weak_perspective(joints: Points3D, pixels: Points2D) -> WeakCamera:
+    """Cameras by least squares, for estimators that have none. Their crops are not scaled."""
+    xy, unit = joints[..., :2].astype(float), pixels.astype(float) / (CROP_SIZE / 2)
+    across, seen = xy - xy.mean(1, keepdims=True), unit - unit.mean(1, keepdims=True)
+    s = (across * seen).sum((1, 2)) / (across**2).sum((1, 2))
+    parameters = np.column_stack([s, unit.mean(1) / s[:, None] - xy.mean(1)])
+    return WeakCamera(parameters.astype(np.float32), Crop(np.ones(len(s)), np.zeros((len(s), 2))))
 
 
 def minimise(
-    start: Float[np.ndarray, "T *n"],
-    energy: Callable[[Float[np.ndarray, "T *n"]], tuple[float, Float[np.ndarray, "T *n"]]],
-    options: AdamOptions,
-    progress: Progress = iter,
-) -> tuple[Float[np.ndarray, "T *n"], Float[np.ndarray, "steps"]]:
+    start: Series, energy: Callable, options: AdamOptions, progress: Progress = iter
+) -> tuple[Series, Float[np.ndarray, "steps"]]:
     """The variables after Adam's last step (Kingma and Ba 2015), and the energy before each."""
     variables = start.copy()
     mean, square = np.zeros_like(variables), np.zeros_like(variables)
@@ -147,35 +140,32 @@ class ReferenceEnergy:
         self,
         joints: Joints3D,
         camera: WeakCamera,
-        keypoints: Joints2D,
-        keypoint_weights: Weights,
+        seen: Keypoints,
         flow: Flows,
         weights: PoseWeights,
     ) -> None:
         """The joints (m) are the start and the prior. Only keypoints (px) are in float64."""
-        self.start = pack(joints, camera.parameters)
+        self.start = np.hstack([joints.reshape(-1, _N_JOINTS), camera.parameters], dtype=np.float32)
         self.weights = vars(weights)
-        self._project = WeakPerspective(camera.crop)
-        self._factors = keypoint_weights[..., None].astype(np.float64)
-        self._keypoints = self._factors * np.nan_to_num(keypoints.astype(np.float64))
-        self._flow = FlowPatches(flow, camera.project(joints)[:-1])
+        self._crop = camera.crop
+        self._factors = seen.weights()[..., None]
+        self._keypoints = self._factors * np.nan_to_num(seen.joints_2d.astype(np.float64))
+        self._flow = FlowPatches(flow, len(METRO_14))
 
-    def residuals(self, variables: Float[np.ndarray, "T 45"]) -> dict[str, np.ndarray]:
+    def residuals(self, variables: Variables) -> dict[str, np.ndarray]:
         """The argument of h in each term."""
         joints, camera = unpack(variables)
-        pixels, motion = self._project(joints, camera), np.diff(variables, axis=0)
+        pixels, motion = self._crop.project(joints, camera), np.diff(variables, axis=0)
         return {
             "keypoints": self._factors * pixels - self._keypoints,
             "prior": (variables - self.start)[:, :_N_JOINTS],
             "temporal": motion[:, :_N_JOINTS],
             "camera": motion[:, _N_JOINTS:],
-            "bones": np.diff(bone_lengths(bone_vectors(joints)), axis=0),
-            "flow": np.diff(pixels, axis=0) - sample_flow_as_reference(self._flow, pixels[:-1]),
+            "bones": np.diff(rounded_lengths(bone_vectors(joints)), axis=0),
+            "flow": np.diff(pixels, axis=0) - self._flow(pixels[:-1]),
         }
 
-    def __call__(
-        self, variables: Float[np.ndarray, "T 45"]
-    ) -> tuple[float, Float[np.ndarray, "T 45"]]:
+    def __call__(self, variables: Variables) -> tuple[float, Variables]:
         """The energy of these variables, and its gradient with the flow treated as constant."""
         terms, force = [], {}
         for name, residual in self.residuals(variables).items():
@@ -189,7 +179,7 @@ class ReferenceEnergy:
         _add_difference(on_pixels, force["flow"])
         joints, camera = unpack(variables)
         by_joints, by_camera = unpack(gradient)
-        on_unit = self._project.px_per_unit * on_pixels
+        on_unit = 0.5 * CROP_SIZE * self._crop.inverse_scale * on_pixels
         on_shifted = camera[:, None, :1] * on_unit
         by_joints[..., :2] += on_shifted
         by_camera[:, 1:] += np.einsum("tja->ta", on_shifted)
@@ -198,50 +188,57 @@ class ReferenceEnergy:
         bones = bone_vectors(joints)
         on_lengths = np.zeros_like(bones[..., 0])
         _add_difference(on_lengths, force["bones"])
-        on_bones = bones * (on_lengths / np.maximum(bone_lengths(bones), _TINY))[..., None]
+        on_bones = bones * (on_lengths / np.maximum(rounded_lengths(bones), _TINY))[..., None]
         gradient[:, :_N_JOINTS] += on_bones.reshape(len(bones), -1) @ _TO_BONES.T
         return sum(terms) / len(variables), gradient / len(variables)
 
 
-def sample_flow_as_reference(flow: FlowPatches, points: Points2D) -> Points2D:
-    """Flow at points, px.
+class FlowPatches:
+    """The authors' lookup of the flow, in a square of each field around each point.
 
-    Indices are clipped before the weights are computed, so a point on the last row or column, or
-    outside, gets 0. A point whose coordinates are both whole numbers below the width and height
-    reads that pixel, and negative ones count from the opposite border.
-
-    Raises:
-        InputError: a point with whole coordinates is more than the image's size outside the image.
+    For 1,000 fields of 1000 x 1000 px and 14 joints, this takes 300 MB instead of 8 GB. If a point
+    moves by more than `margin` px, its field is read again. Most move less than the default.
     """
-    size, dtype = np.array(flow.size), points.dtype
-    points = points.astype(np.float64)
-    low = np.floor(points)
-    first, second = np.clip(low, 0, size - 1), np.clip(low + 1, 0, size - 1)
-    a, b, c, d = flow.corners(*np.moveaxis(np.clip(low, -1, size - 1).astype(np.intp), -1, 0))
-    (left, up), (right, down) = (
-        np.moveaxis(weight, -1, 0)[..., None] for weight in (second - points, points - first)
-    )
-    value = a * (left * up) + b * (right * up) + c * (left * down) + d * (right * down)
 
-    whole = ((low == points) & (points < size)).all(-1, keepdims=True)
-    if whole.any():
-        pixel = np.where(whole, points, 0)
-        if (pixel < -size).any():
-            raise InputError(
-                "pose: a joint is too far outside the image for the reference's lookup of the flow "
-                "(use mode: default)"
-            )
-        pixel = pixel.astype(np.intp)
-        value = np.where(whole, flow.corners(*np.moveaxis(pixel % size, -1, 0))[0], value)
-    return value.astype(dtype)
+    def __init__(self, flows: Flows, n_points: int, margin: int | None = None) -> None:
+        self.size, self._flows = np.array(flows[0].shape[1::-1]), flows
+        self._margin = round(self.size.max() / 40) if margin is None else margin
+        shape, side = (len(flows), n_points), 2 * self._margin + 2
+        # The upper left corners. At first, no point is in its square.
+        self._origin = np.full((*shape, 2), -2 * side)
+        self._values = np.empty((*shape, side, side, 2), np.float32)
+
+    def __call__(self, points: Points2D) -> Points2D:
+        """The flow at points; raises an InputError where the authors' code fails.
+
+        Indices are clipped before the weights are computed, so a point on the last row or column,
+        or outside, gets 0. A point whose coordinates are both whole numbers below the width and
+        height reads that pixel, and negative ones count from the opposite border.
+        """
+        n, size, exact = len(self._flows), self.size, points.astype(np.float64)
+        check(n == len(points), "flow", f"{n} fields for {len(points)} pairs of frames")
+        low = np.floor(exact)
+        whole = ((low == exact) & (exact < size)).all(-1, keepdims=True)
+        problem = "a joint is too far outside the image for the reference's lookup of the flow"
+        check(not (whole & (low < -size)).any(), "pose", problem, "use mode: default")
+        a, b, c, d = self._corners(np.where(whole, low % size, low.clip(-1, size - 1)).astype(int))
+        left, up = np.split(np.clip(low + 1, 0, size - 1) - exact, 2, -1)
+        right, down = np.split(exact - np.clip(low, 0, size - 1), 2, -1)
+        value = a * (left * up) + b * (right * up) + c * (left * down) + d * (right * down)
+        return np.where(whole, a, value).astype(points.dtype)
+
+    def _corners(self, pixels: Int[np.ndarray, "T J 2"]) -> list[Points2D]:
+        """The flow at pixels, right of them, below them, and both. The border is repeated."""
+        side, local = self._values.shape[2], pixels - self._origin
+        for t in np.flatnonzero(((local < 0) | (local > side - 2)).any((1, 2))).tolist():
+            self._origin[t], local[t] = pixels[t] - self._margin, self._margin
+            along = np.clip(self._origin[t, :, None] + np.arange(side)[:, None], 0, self.size - 1)
+            self._values[t] = self._flows[t][along[:, :, None, 1], along[:, None, :, 0]]
+        at = np.arange(local.size // 2).reshape(local.shape[:2]) * side**2 + local @ [1, side]
+        return [self._values.reshape(-1, 2).take(at + by, axis=0) for by in (0, 1, side, side + 1)]
 
 
-def pack(joints: Joints3D, camera: Float[np.ndarray, "T 3"]) -> Float[np.ndarray, "T 45"]:
-    """Joints and cameras as the variables of the energy."""
-    return np.concatenate([joints.reshape(-1, _N_JOINTS), camera], axis=1, dtype=np.float32)
-
-
-def unpack(variables: Float[np.ndarray, "T 45"]) -> tuple[Joints3D, Float[np.ndarray, "T 3"]]:
+def unpack(variables: Variables) -> tuple[Joints3D, Float[np.ndarray, "T 3"]]:
     """Views of the joints and the camera in the variables."""
     return variables[:, :_N_JOINTS].reshape(-1, 14, 3), variables[:, _N_JOINTS:]
 
@@ -252,7 +249,7 @@ def bone_vectors(joints: Joints3D) -> Float[np.ndarray, "T 15 3"]:
     return flat.reshape(-1, len(LENGTH_BONES), 3) + joints.dtype.type(_DISTANCE_EPS)
 
 
-def bone_lengths(vectors: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
+def rounded_lengths(vectors: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
     """Length of each bone, m.
 
     Squares are added without rounding them first, as PyTorch does: differences of lengths between
@@ -271,7 +268,7 @@ def smooth_l1(residual: Float[np.ndarray, "*n"]) -> Float[np.ndarray, "*n"]:
     return clipped * (residual - clipped / 2)
 
 
-def _add_difference(total: Float[np.ndarray, "T *n"], force: Float[np.ndarray, "T-1 *n"]) -> None:
+def _add_difference(total: Series, force: Samples) -> None:
     """Chain rule: add a derivative by differences between frames to that by frames."""
     total[1:] += force
     total[:-1] -= force
@@ -280,21 +277,16 @@ def _add_difference(total: Float[np.ndarray, "T *n"], force: Float[np.ndarray, "
 def _refine_joints_2d(
     initial: Pose, flow: Flows, weights: PoseWeights, options: AdamOptions, progress: Progress
 ) -> Refined:
-    """Refine 2D joints with two terms: they move with the flow, and stay near their start.
-
-    Joints that were not detected stay as they are.
-    """
+    """Refine the detected 2D joints: they move with the flow, and stay near their start."""
     assert initial.scored_2d is not None
     start, scores = np.split(initial.scored_2d.astype(np.float64), [2], axis=-1)
     seen = np.any(scores > 0, axis=(1, 2))
-    both_seen, patches = seen[:-1] & seen[1:], FlowPatches(flow, start[:-1])
+    both_seen, patches = seen[:-1] & seen[1:], FlowPatches(flow, start.shape[1])
     energy = partial(joints_energy, start=start, both_seen=both_seen, flow=patches, weights=weights)
     joints, loss = minimise(start, energy, options, progress)
-    moved = np.where(scores > 0, joints - start, 0)[:, : len(METRO_14)]
+    moved = initial.joints_2d + np.where(scores > 0, joints - start, 0)[:, : len(METRO_14)]
     scored = np.dstack([joints, scores]).astype(np.float32)
-    return Refined(
-        replace(initial, joints_2d=initial.joints_2d + moved, scored_2d=scored), loss=loss
-    )
+    return Refined(replace(initial, joints_2d=moved, scored_2d=scored), loss=loss)
 
 
 def joints_energy(
@@ -312,8 +304,7 @@ def joints_energy(
     before = joints[:-1]
     counts = (before < flow.size).all(-1) & before.any(-1) & both_seen[:, None]
     away = joints - start
-    sampled = sample_flow_as_reference(flow, before)
-    off = np.where(counts[..., None], np.diff(joints, axis=0) - sampled, 0)
+    off = np.where(counts[..., None], np.diff(joints, axis=0) - flow(before), 0)
     energy = weights.prior * smooth_l1(away).sum() + weights.flow * smooth_l1(off).sum()
     gradient = weights.prior * np.clip(away, -1, 1)
     _add_difference(gradient, weights.flow * np.clip(off, -1, 1))

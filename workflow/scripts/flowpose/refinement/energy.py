@@ -13,6 +13,7 @@ from scipy.special import huber
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.pose.camera import NEAREST_M, Camera
 from flowpose.pose.gaps import low_pass
+from flowpose.pose.geometry import is_known, norm
 from flowpose.pose.skeletons import ANKLES, LENGTH_BONES, METRO_14
 
 # How far each residual usually is from 0, in metres at the person; those over time in 0.1 s. Beyond
@@ -100,9 +101,9 @@ class PoseEnergy:
         # Metres at the person for a px.
         metres = (np.maximum(origin[:, 2:], NEAREST_M) / camera.focal)[:, None]
         pace = _TENTH_S / np.diff(time)[:, None]
-        flow_speed = np.linalg.norm(evidence.moved * metres[:-1], axis=-1) * pace
+        flow_speed = norm(evidence.moved * metres[:-1]) * pace
         of_flow = evidence.flow_trust * pace / (FLOW_M + FLOW_PART * flow_speed)
-        detected = np.where(np.isfinite(evidence.seen).all(-1), evidence.confidence, 0)
+        detected = np.where(is_known(evidence.seen), evidence.confidence, 0)
         # The factors of the residuals.
         self._scales = {
             "estimate": trust[..., None] / ESTIMATE_M,
@@ -215,14 +216,13 @@ def _usual_bends(
 
     Fast limbs change their velocity more. The speed is that of the estimate, smoothed over 0.1 s.
     """
-    speed = np.linalg.norm(np.diff(joints, axis=0), axis=-1) * pace
+    speed = norm(np.diff(joints, axis=0)) * pace
     speed = gaussian_filter1d(speed, float(np.median(pace)), axis=0, mode="nearest")
     bends = BEND_M + BEND_PART * (speed[1:] + speed[:-1]) / 2
     frames = _LASTS_S / _TENTH_S * float(np.median(pace))
     velocity = gaussian_filter1d(np.diff(origin, axis=0) * pace, frames, axis=0)
-    lasting = np.sqrt(
-        gaussian_filter1d((np.diff(velocity, axis=0) * pace[1:]) ** 2, frames, axis=0)
-    )
+    change = np.diff(velocity, axis=0) * pace[1:]
+    lasting = np.sqrt(gaussian_filter1d(change**2, frames, axis=0))
     return np.hstack([np.repeat(bends, 3, axis=1), lasting.clip(HIPS_BEND_M, HIPS_BEND_M.max())])
 
 

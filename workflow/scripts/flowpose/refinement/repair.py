@@ -1,16 +1,21 @@
-"""Repairing errors of a pose and its detections before the pose is refined."""
+"""Repairing exchanged sides and jumps, before a pose is refined.
 
-from collections.abc import Iterator
+Optical flow leads from a joint to the same joint in the next frame, whatever its label is. The
+Viterbi algorithm finds the exchanges in detections and 3D pose for which the detections follow the
+flow best, the 3D pose moves least and has no twisted trunk, and both agree.
+"""
+
+from itertools import product
 
 import numpy as np
-from jaxtyping import Bool, Float
+from jaxtyping import Bool, Float, Int
 
-from flowpose.arrays import Flows, Joints2D, Joints3D, Marks
-from flowpose.pose.camera import Camera
-from flowpose.pose.pose_file import PARTS, Keypoints, Repairs
-from flowpose.pose.skeletons import ANKLE_OF, person_height
-from flowpose.refinement.sides import exchanged_sides, orders_of
-from flowpose.refinement.trust import carry
+from flowpose.arrays import Flows, Joints2D, Joints3D, Marks, Pixels, Values
+from flowpose.pose.camera import Camera, place
+from flowpose.pose.geometry import is_known, norm, person_height, rightward
+from flowpose.pose.pose_file import Repairs
+from flowpose.pose.skeletons import HEIGHT_M, HIPS, MIRRORED, PARTS, SHOULDERS, orders_of
+from flowpose.refinement.trust import Carried, FlowTrust, carry
 
 # A jump counts only if the flow before or after it is trusted at least this much. Otherwise, the
 # flow may have lost a fast limb.
@@ -18,33 +23,50 @@ _LEAST_TRUST = 0.5
 # Maximum number of consecutive frames that are left out.
 MOST_FRAMES = 2
 # Larger distances cost no more, person heights.
-_FARTHEST = 0.35
+_FARTHEST_JUMP = 0.35
 # Cost of leaving out the first frame, and each further one.
 _ONE, _FURTHER = 0.35, 0.15
+# The possible states of a frame: for each of PARTS, whether its sides are exchanged.
+_STATES = np.array(list(product((False, True), repeat=len(PARTS))))
+# Larger distances cost no more, person heights.
+_FARTHEST = 0.2
+# Cost of a change of state, so that small gains exchange nothing.
+_CHANGE = 0.4
+# Cost of a frame in which everything is exchanged: estimators are right in most frames. Without it,
+# a single unclear frame could exchange all frames after it.
+_EXCHANGED = 0.03
+# Cost of a frame in which hips and legs are not exchanged together. Without it, nothing would tell
+# which sides of the two belong together.
+_CROSSED = 0.01
+# Cost of a frame in which only the hips are exchanged, or all but the hips. If a person is seen
+# from the side, small errors look like it.
+_HIPS_ALONE = 0.03
+# A frame is left out if the detections before it lead to those after it, but not to its own: the
+# distances in total are longer with it by more than this, person heights.
+_LEFT_OUT = 1.5
+_ORDERS = orders_of(_STATES)
+_HIPS, _LEGS, _ARMS = _STATES.T
+# The state of a frame relative to that of another: equal exchanges cancel.
+_RELATIVE = np.bitwise_xor.outer(range(len(_STATES)), range(len(_STATES)))
+Costs = Float[np.ndarray, "_ 8"]  # of each state, in each frame or pair of frames
+_UNLIKELY = _EXCHANGED * _STATES.mean(1)
+_UNLIKELY += (_HIPS != _LEGS) * (_CROSSED + _HIPS_ALONE * (_HIPS != _ARMS))
 
 
 def find_errors(
-    joints: Joints3D,
-    detections: Joints2D,
-    flow: Flows,
-    flow_trust: Float[np.ndarray, "T-1 14"],
-    camera: Camera,
+    joints: Joints3D, detections: Joints2D, flow: Flows, flow_trust: FlowTrust, camera: Camera
 ) -> Repairs:
     """Find exchanged left and right joints, and detections that jump.
 
     Where nobody is detected for longer than the flow can bridge, the person may have turned. So the
     frames before and after it are looked at separately.
-
-    Args:
-        joints: the estimated pose, m.
-        detections: px; NaN where there is none.
-        flow: from each frame to the next, px. Each field is read once.
-        flow_trust: trust in the flow at the detections, 0 to 1.
     """
     height = person_height(detections)
     carried = carry(flow, detections, MOST_FRAMES + 1)
     by_seen, by_pose = np.zeros((2, len(joints), len(PARTS)), bool)
-    for part in _parts_with_person(np.isfinite(detections).any((1, 2))):
+    seen = np.flatnonzero(is_known(detections).any(1))
+    for frames in filter(len, np.split(seen, np.flatnonzero(np.diff(seen) > MOST_FRAMES + 1) + 1)):
+        part = slice(frames[0], frames[-1] + 1)
         by_seen[part], by_pose[part] = exchanged_sides(
             detections[part], carried[:, part], joints[part], camera.part(part), height
         )
@@ -53,60 +75,28 @@ def find_errors(
     masked = jumped(detections, np.take_along_axis(carried, order[None, ..., None], axis=2), height)
     trust = np.pad(np.take_along_axis(flow_trust, order[:-1], axis=1), ((1, 1), (0, 0)))
     masked &= np.maximum(trust[:-1], trust[1:]) >= _LEAST_TRUST
-    return Repairs(by_seen, by_pose, masked & np.isfinite(detections).all(-1))
+    return Repairs(by_seen, by_pose, masked & is_known(detections))
 
 
-def repaired(
-    joints: Joints3D, keypoints: Keypoints, repairs: Repairs
-) -> tuple[Joints3D, Keypoints]:
-    """Pose and keypoints with their sides exchanged back, and without the detections that jump."""
-    order, feet = orders_of(repairs.detections_exchanged), keypoints.feet
-    points = np.take_along_axis(keypoints.joints_2d, order[..., None], axis=1)
-    confidence = np.where(
-        repairs.masked, 0, np.take_along_axis(keypoints.confidence, order, axis=1)
-    )
-    if feet is not None:
-        # A foot goes with its ankle.
-        feet = np.where((order[:, ANKLE_OF] == ANKLE_OF)[..., None], feet, np.roll(feet, 2, axis=1))
-        feet[repairs.masked[:, ANKLE_OF], 2] = 0
-    joints = np.take_along_axis(joints, orders_of(repairs.pose_exchanged)[..., None], axis=1)
-    return joints, Keypoints(points, confidence, feet)
-
-
-def _parts_with_person(seen: Marks) -> Iterator[slice]:
-    """The parts of a sequence between gaps of more than MOST_FRAMES frames without detections."""
-    frames = np.flatnonzero(seen)
-    for part in np.split(frames, np.flatnonzero(np.diff(frames) > MOST_FRAMES + 1) + 1):
-        if len(part):
-            yield slice(int(part[0]), int(part[-1]) + 1)
-
-
-def jumped(
-    detections: Joints2D, carried: Float[np.ndarray, "steps T 14 2"], height: float
-) -> Bool[np.ndarray, "T 14"]:
+def jumped(detections: Joints2D, carried: Carried, height: float) -> Bool[np.ndarray, "T 14"]:
     """Which detections contradict the flow, while the detections around them agree with it.
 
     They are those that the shortest path through a joint's detections leaves out. A step from one
-    detection to a later one costs the distance between the later one and where the flow leads.
-    The first and the last detection are always kept, as they have neighbours on one side only.
-
-    Args:
-        detections: px; NaN where there is none.
-        carried: each detection followed along the flow for 1 to MOST_FRAMES + 1 frames, px; NaN
-            where unknown.
-        height: of the person, px.
+    detection to a later one costs the distance between the later one and where the flow leads,
+    in `height`s of the person. The first and the last detection are always kept.
     """
     n, n_joints = detections.shape[:2]
-    total = np.zeros((n, n_joints))
-    came_from = np.full((n, n_joints), -1)
+    total, came_from = np.zeros((n, n_joints)), np.full((n, n_joints), -1)
     for t in range(1, n):
-        gaps = range(1, min(t, len(carried)) + 1)
-        paths = np.stack(
-            [total[t - g] + _cost(detections[t], carried[g - 1, t - g], g, height) for g in gaps]
+        skipped = np.arange(min(t, len(carried)))
+        off = norm(detections[t] - carried[skipped, t - 1 - skipped]) / height
+        # Frames can only be left out if the flow leads past them to the detection.
+        costs = np.where(
+            off < _FARTHEST_JUMP, off + _ONE + _FURTHER * (skipped[:, None] - 1), np.inf
         )
-        best = paths.argmin(0)
-        came_from[t] = t - 1 - best
-        total[t] = paths.min(0)
+        costs[0] = np.nan_to_num(np.minimum(off[0], _FARTHEST_JUMP))
+        paths = total[t - 1 - skipped] + costs
+        total[t], came_from[t] = paths.min(0), t - 1 - paths.argmin(0)
     left_out = np.ones((n, n_joints), bool)
     joints, at = np.arange(n_joints), np.full(n_joints, n - 1)
     while (at >= 0).any():
@@ -116,18 +106,96 @@ def jumped(
     return left_out
 
 
-def _cost(
-    detection: Float[np.ndarray, "14 2"],
-    carried: Float[np.ndarray, "14 2"],
-    gap: int,
-    height: float,
-) -> Float[np.ndarray, "14"]:
-    """Cost of a step from the detection `gap` frames before.
+def exchanged_sides(
+    detections: Joints2D, carried: Carried, joints: Joints3D, camera: Camera, height: float
+) -> tuple[Bool[np.ndarray, "T 3"], Bool[np.ndarray, "T 3"]]:
+    """Which PARTS are exchanged in the detections and in the pose of a person `height` px tall."""
+    left_out = _left_out(detections, carried, height)
+    detections = np.where(left_out[:, None, None], np.nan, detections)
+    joints = joints[np.maximum.accumulate(np.where(left_out, 0, np.arange(len(joints))))]
+    by_flow = _transitions(*_past_gaps(detections, carried), height)
+    by_motion = _transitions(joints[:-1], joints[1:], HEIGHT_M)
+    # A frame's state is that of its detections and that of its pose.
+    own = _disagreement(joints, detections, camera, height)[:, _RELATIVE] + _twist(joints)[:, None]
+    own += _UNLIKELY[:, None] + _UNLIKELY
+    seen, posed = np.divmod(_path(own, by_flow, by_motion), len(_STATES))
+    return _STATES[seen], _STATES[posed]
 
-    Frames can only be left out if the flow leads past them to the detection: it is infinite if
-    `gap` > 1 and the flow is unknown or leads elsewhere.
+
+def _left_out(detections: Joints2D, carried: Carried, height: float) -> Marks:
+    """Frames that tell nothing about the others: estimators often mix both sides for a moment."""
+    left_out = np.zeros(len(detections), bool)
+    if len(detections) > 2:
+        to_next = _transitions(carried[0, :-1], detections[1:], height).min(1)
+        past_next = _transitions(carried[1, :-2], detections[2:], height).min(1)
+        left_out[1:-1] = to_next[:-1] + to_next[1:] > past_next + _LEFT_OUT
+    return left_out
+
+
+def _past_gaps(detections: Joints2D, carried: Carried) -> tuple[Pixels, Pixels]:
+    """Where the flow leads from the detections, and the next ones. Gaps are filled along it."""
+    position, onward = detections.copy(), carried[0].copy()
+    for gap in range(1, min(len(carried), len(detections))):
+        lacking = np.isnan(position[gap:])
+        position[gap:][lacking] = carried[gap - 1, :-gap][lacking]
+        onward[gap:][lacking] = carried[gap, :-gap][lacking]
+    return onward[:-1], position[1:]
+
+
+def _transitions(
+    before: Float[np.ndarray, "pairs 14 d"], after: Float[np.ndarray, "pairs 14 d"], height: float
+) -> Costs:
+    """The cost of each state relative to that of the frame before: distances between joints.
+
+    A joint counts only if it and its mirror image are known in both frames. Otherwise the state
+    that compares the fewest joints would be the cheapest.
     """
-    off = np.linalg.norm(detection - carried, axis=-1) / height
-    if gap == 1:
-        return np.where(np.isfinite(off), np.minimum(off, _FARTHEST), 0.0)
-    return np.where(off < _FARTHEST, off + _ONE + _FURTHER * (gap - 2), np.inf)
+    known = is_known(before) & is_known(after)
+    known &= known[:, MIRRORED]
+    return np.stack([_total(before - after[:, order], known, height) for order in _ORDERS], -1)
+
+
+def _disagreement(joints: Joints3D, detections: Joints2D, camera: Camera, height: float) -> Costs:
+    """The distance between pose and detections in each state, with the pose placed to fit best."""
+    known = is_known(detections)
+    known &= known[:, MIRRORED]
+    cost = np.zeros((len(detections), len(_STATES)))
+    for state, order in enumerate(_ORDERS):
+        pose = joints[:, order]
+        origin = place(pose, detections, known, camera)
+        off = camera.project(pose + origin[:, None]) - detections
+        cost[:, state] = _total(np.where(np.isnan(off), np.inf, off), known, height)
+    return cost
+
+
+def _twist(joints: Joints3D) -> Costs:
+    """The cost of a twisted trunk: shoulders turned by more than 90 degrees to the hips."""
+    shoulders, hips = rightward(joints, SHOULDERS), rightward(joints, HIPS)
+    longer = np.maximum(norm(shoulders), norm(hips))
+    along = (shoulders * hips).sum(-1) / np.maximum(longer, 1e-9) / HEIGHT_M
+    opposite = np.where(_HIPS != _ARMS, -1, 1)
+    return np.nan_to_num(np.maximum(-along[:, None] * opposite, 0))
+
+
+def _total(
+    off: Float[np.ndarray, "n 14 d"], known: Bool[np.ndarray, "n 14"], height: float
+) -> Values:
+    distance = np.minimum(norm(off) / height, _FARTHEST)
+    return np.where(known & np.isfinite(distance), distance, 0).sum(1)
+
+
+def _path(
+    own: Float[np.ndarray, "T 8 8"], by_flow: Costs, by_motion: Costs
+) -> Int[np.ndarray, "T"]:
+    """The cheapest sequence of states (Viterbi 1967); among equal ones, that without exchanges."""
+    total, came_from = own[0].ravel(), []
+    change = _CHANGE * (1 - np.eye(total.size))
+    for cost, seen, posed in zip(own[1:], by_flow, by_motion, strict=True):
+        step = seen[_RELATIVE][:, None, :, None] + posed[_RELATIVE][None, :, None, :]
+        paths = total[:, None] + step.reshape(change.shape) + change
+        came_from.append(paths.argmin(0).astype(np.uint8))
+        total = paths.min(0) + cost.ravel()
+    states = [int(total.argmin())]
+    for before in reversed(came_from):
+        states.append(int(before[states[-1]]))
+    return np.array(states[::-1])

@@ -30,15 +30,13 @@ def compute_device(device: Device) -> Iterator[torch.device]:
     Each GPU is used by one process at a time; others wait here. CUDA_VISIBLE_DEVICES, which
     clusters set, limits the choice.
 
-    Raises:
-        FlowposeError: `cuda` is required, and PyTorch finds no GPU; or its memory is too small.
+    Raises a FlowposeError if `cuda` is required, and PyTorch finds no GPU; or its memory is too
+    small.
     """
     found = torch.cuda.is_available()
     if device == "cuda" and not found:
-        raise FlowposeError(
-            "device is cuda, but PyTorch finds no GPU "
-            "(set device to auto or cpu, or check the driver with nvidia-smi)"
-        )
+        remedy = "set device to auto or cpu, or check the driver with nvidia-smi"
+        raise FlowposeError(f"device is cuda, but PyTorch finds no GPU ({remedy})")
     if device == "cpu" or not found:
         yield torch.device("cpu")
         return

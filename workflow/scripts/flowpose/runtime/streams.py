@@ -22,17 +22,22 @@ class Stream(Protocol[Item]):
 
 
 @dataclass(frozen=True)
-class Part(Generic[Item]):
-    """Some items of a stream."""
+class Lazy(Generic[Item]):
+    """A stream whose items a function makes from their numbers."""
 
-    stream: Stream[Item]
-    items: range
+    make: Callable[[int], Item]
+    numbers: range
 
     def __len__(self) -> int:
-        return len(self.items)
+        return len(self.numbers)
 
     def __getitem__(self, t: int) -> Item:
-        return self.stream[self.items[t]]
+        return self.make(self.numbers[t])
+
+
+def part_of(stream: Stream[Item], numbers: range) -> Stream[Item]:
+    """Some items of a stream."""
+    return Lazy(stream.__getitem__, numbers)
 
 
 def worked_behind(

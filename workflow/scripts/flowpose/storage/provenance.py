@@ -10,10 +10,9 @@ from functools import cache
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
-from flowpose.storage.whole_files import replacing, sha256
+from flowpose.storage.whole_files import sha256, write_text
 
-_MODULES = ("torch", "torchvision", "numpy", "scipy", "cv2", "av", "h5py", "PIL")
-_PACKAGE_OF = {"cv2": "opencv-python-headless", "PIL": "pillow"}
+_MODULES = {name: name for name in ("torch", "torchvision", "numpy", "scipy", "av", "h5py")}
 
 
 @dataclass(frozen=True)
@@ -41,8 +40,7 @@ def write_record(path: Path | str, provenance: Provenance, outputs: Iterable[Pat
     """Write the record of a job as JSON."""
     digests = {str(output): sha256(output) for output in outputs}
     record = Record(**vars(provenance), outputs=digests, record=str(path))
-    with replacing(path) as temporary:
-        temporary.write_text(json.dumps(asdict(record), indent=1))
+    write_text(path, json.dumps(asdict(record), indent=1))
 
 
 def read_records(folder: Path | str) -> Iterator[Record]:
@@ -98,9 +96,7 @@ def problems(records: Iterable[Record]) -> dict[str, str]:
 def loaded_software() -> dict[str, str]:
     """Versions of Python and of the packages that this process has imported."""
     found = {"python": platform.python_version()}
-    for module in _MODULES:
-        package = _PACKAGE_OF.get(module, module)
-        if module in sys.modules:
-            with suppress(PackageNotFoundError):
-                found[package] = version(package)
+    for module, package in (_MODULES | {"cv2": "opencv-python-headless", "PIL": "pillow"}).items():
+        with suppress(PackageNotFoundError):
+            found |= {package: version(package)} if module in sys.modules else {}
     return found

@@ -7,23 +7,27 @@ chunks with gzip and checksums, in the format of HDF5 1.8, which all readers kno
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict
+from dataclasses import MISSING, asdict, fields
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 import h5py
 import numpy as np
+from jaxtyping import jaxtyped
 
 from flowpose import __version__
+from flowpose.arrays import File
 from flowpose.errors import check
+from flowpose.runtime.streams import Lazy, Stream
 from flowpose.storage.provenance import Provenance
 from flowpose.storage.whole_files import FileForHdf5, damage_named, read_hdf5, replacing
 
 _CHUNK_BYTES = 2**16
+_FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
 
 
 @contextmanager
-def create(path: Path | str, provenance: Provenance) -> Iterator[h5py.File]:
+def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
     """A new file to fill, which appears at `path` when it is complete."""
     with (
         replacing(path) as temporary,
@@ -38,7 +42,7 @@ def create(path: Path | str, provenance: Provenance) -> Iterator[h5py.File]:
 
 
 @contextmanager
-def opened(path: Path | str) -> Iterator[h5py.File]:
+def opened(path: File) -> Iterator[h5py.File]:
     """Open a file to read; raises an InputError if it is missing or damaged."""
     check(Path(path).is_file(), path, "no such file", "run the workflow to make it")
     with damage_named(path):
@@ -53,70 +57,46 @@ def opened(path: Path | str) -> Iterator[h5py.File]:
         yield h5
 
 
-def add(h5: h5py.Group, name: str, values: np.ndarray, **details: Any) -> None:
-    """Store an array. Its `axes`, `unit` and `joints` are those of `add_stream`."""
-    values = np.asarray(values)
-    frames = min(len(values), 1 + _CHUNK_BYTES // values[0].nbytes) if values.size > 1 else 1
-    add_stream(h5, name, values.shape, values.dtype, frames=frames, **details)[...] = values
-
-
-def add_stream(
-    h5: h5py.Group,
-    name: str,
-    shape: tuple[int | None, ...],
-    dtype: np.dtype | str,
-    *,
-    axes: str,
-    unit: str = "",
-    joints: Sequence[str] = (),
-    frames: int = 1,
-) -> h5py.Dataset:
-    """An array to fill frame by frame, with its axes' names (`"frame joint xy"`), unit and joints.
-
-    An axis of length None starts empty and can be resized. A chunk has this many `frames`.
-    """
-    names = axes.split()
-    if len(names) != len(shape):
-        raise ValueError(f"{name}: {len(names)} axes named for an array of shape {shape}")
-    storage: dict[str, object] = {"maxshape": shape if None in shape else None}
-    if shape and 0 not in shape:
-        storage |= {"compression": "gzip", "shuffle": True}
-        storage |= {"fletcher32": True, "chunks": (frames, *shape[1:])}
-    dataset = h5.create_dataset(name, tuple(n or 0 for n in shape), dtype, **storage)
+def add(
+    h5: h5py.Group, name: str, values: Any, axes: str, unit: str = "", joints: Sequence[str] = ()
+) -> None:
+    """Store an array, with the names of its axes ("frame joint xy"), its unit and its joints."""
+    values, storage = np.asarray(values), {}
+    if len(axes.split()) != values.ndim:
+        raise ValueError(f"{name}: the axes {axes} for an array of shape {values.shape}")
+    if values.ndim and 0 not in (frame := values.shape[1:]):
+        n = min(len(values), 1 + _CHUNK_BYTES // values[0].nbytes) if len(values) else 1
+        storage = {"chunks": (n, *frame), "maxshape": (None, *frame), **_FILTERS}
+    dataset = h5.create_dataset(name, data=values, **storage)
     set_text(dataset, "axes", axes)
     set_text(dataset, "unit", unit)
     if joints:
         set_text(dataset, "joints", " ".join(joints))
-    return dataset
 
 
-def write_frame(dataset: h5py.Dataset, t: int, values: np.ndarray) -> None:
-    """The same as `dataset[t] = values` for a stream of images, in a fifth of HDF5's time."""
+def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = "") -> None:
+    """Add a frame to an array, or begin one. This takes a fifth of HDF5's own time."""
     # Imported here, so that other jobs start faster.
     from isal.isal_zlib import compress
     from numcodecs import Fletcher32, Shuffle
 
-    if values.shape != dataset.shape[1:]:
-        raise ValueError(f"{dataset.name}: shape {values.shape}, expected {dataset.shape[1:]}")
-    if t >= len(dataset):
-        dataset.resize(t + 1, axis=0)
-    values = np.ascontiguousarray(values, dataset.dtype)
-    chunk = Fletcher32().encode(compress(Shuffle(values.itemsize).encode(values)))
-    dataset.id.write_direct_chunk((t, *[0] * values.ndim), chunk)
-
-
-def read(h5: h5py.Group, name: str, shape: tuple[int | None, ...] | None = None) -> np.ndarray:
-    """Read an array and check its shape, in which None is any length."""
-    where = f"{h5.file.filename}: {name}"
-    check(name in h5, where, "no such dataset", "delete the file, and run the workflow again")
+    if name not in h5:
+        add(h5, name, image[None][:0], axes, unit)
     dataset = h5[name]
-    fits = shape is None or (
-        len(shape) == dataset.ndim
-        and all(want in (None, have) for want, have in zip(shape, dataset.shape, strict=True))
-    )
-    check(fits, where, f"expected shape {shape}, found {dataset.shape}")
+    if image.shape != dataset.shape[1:]:
+        raise ValueError(f"{dataset.name}: shape {image.shape}, expected {dataset.shape[1:]}")
+    dataset.resize(len(dataset) + 1, axis=0)
+    image = np.ascontiguousarray(image, dataset.dtype)
+    chunk = Fletcher32().encode(compress(Shuffle(image.itemsize).encode(image)))
+    dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * image.ndim), chunk)
+
+
+def read(h5: h5py.Group, name: str) -> np.ndarray:
+    """Read an array."""
+    remedy = "delete the file, and run the workflow again"
+    check(name in h5, h5.file.filename, f"{name}: no such dataset", remedy)
     with damage_named(h5.file.filename):
-        return np.asarray(dataset[()])
+        return np.asarray(h5[name][()])
 
 
 def text(item: h5py.Group | h5py.Dataset, name: str) -> str:
@@ -135,3 +115,30 @@ def set_text(item: h5py.Group | h5py.Dataset, name: str, value: str) -> None:
 def joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
     """The joints along the joint axis of a stored array."""
     return tuple(text(h5[name], "joints").split())
+
+
+def add_joints(
+    h5: h5py.Group, name: str, values: np.ndarray, joints: Sequence[str], rows: str = "frame"
+) -> None:
+    """Store 3D joints (m), 2D joints (px), or a number for each joint."""
+    axis, unit = {(3,): (" xyz", "m"), (2,): (" xy", "px"), (): ("", "")}[values.shape[2:]]
+    add(h5, name, values, axes=f"{rows} joint{axis}", unit=unit, joints=joints)
+
+
+def read_fields(h5: h5py.Group, kind: Any, **others: Any) -> Any:
+    """A dataclass of `others`, and of arrays with the names and shapes of its remaining fields."""
+    with jaxtyped("context"):
+        for of in fields(kind):
+            if of.name not in others and (of.name in h5 or of.default is MISSING):
+                others[of.name] = read(h5, of.name)
+                # Of a type such as `Flow | None`, the first part.
+                wanted: Any = next(iter(get_args(of.type)), of.type)
+                problem = f"{of.name}: expected shape ({wanted.dim_str}), found {h5[of.name].shape}"
+                check(isinstance(others[of.name], wanted), h5.file.filename, problem)
+    return kind(**others)
+
+
+def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
+    """An array to read frame by frame."""
+    dataset, file = h5[name], h5.file.filename
+    return Lazy(damage_named(file)(lambda t: dataset[t]), range(len(dataset)))

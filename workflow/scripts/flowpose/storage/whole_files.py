@@ -13,7 +13,7 @@ from typing import Any
 
 import h5py
 
-from flowpose.errors import FlowposeError, InputError, check
+from flowpose.errors import FlowposeError, InputError
 
 # If a write fails with fewer free bytes than this, the disk is full.
 _ALMOST_NOTHING = 100_000
@@ -34,8 +34,7 @@ def sha256(path: Path | str) -> str:
 def replacing(path: Path | str) -> Iterator[Path]:
     """A temporary path for a new file or folder, which replaces `path` unless the body fails.
 
-    Raises:
-        FlowposeError: the disk is full.
+    Raises a FlowposeError if the disk is full.
     """
     path = Path(path)
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -53,6 +52,12 @@ def replacing(path: Path | str) -> Iterator[Path]:
             temporary.replace(path)
     finally:
         _delete(temporary)
+
+
+def write_text(path: Path | str, text: str) -> None:
+    """Replace a file by a text."""
+    with replacing(path) as temporary:
+        temporary.write_text(text, "utf-8")
 
 
 def _delete(path: Path) -> None:
@@ -73,11 +78,8 @@ def full_disk_named(path: Path) -> Iterator[None]:
         # HDF5 and PyTorch raise the same errors for a full disk as for other failures.
         if free < _ALMOST_NOTHING or code in (ENOSPC, EDQUOT):
             what = "your quota is used up" if code == EDQUOT else "the disk is full"
-            raise FlowposeError(
-                f"{path}: {what}: "
-                "free some space, or set results to a folder on another disk; then run the same "
-                "command again"
-            ) from error
+            remedy = "free some space, or set results to a folder on another disk"
+            raise FlowposeError(f"{path}: {what}: {remedy}; then run it again") from error
         raise
 
 
@@ -105,16 +107,6 @@ class FileForHdf5(io.FileIO):
 def read_hdf5(path: Path | str) -> h5py.File:
     """Open an HDF5 file without a lock, which some network disks do not support."""
     return h5py.File(path, "r", locking=False)
-
-
-def check_zip(path: Path | str) -> None:
-    """Raise an InputError if a zip archive is damaged: PyTorch does not check its files."""
-    if zipfile.is_zipfile(path):
-        with damage_named(path), zipfile.ZipFile(path) as archive:
-            damaged = archive.testzip()
-        check(
-            damaged is None, path, f"damaged: {damaged}", "delete it, and make or download it again"
-        )
 
 
 @contextmanager

@@ -1,6 +1,5 @@
 """Decoding videos."""
 
-import io
 import logging
 import re
 import struct
@@ -17,18 +16,18 @@ import numpy as np
 from av.container import InputContainer
 from av.sidedata.sidedata import Type
 from av.video.reformatter import Interpolation
-from PIL import Image
 
-from flowpose.arrays import Frame, Picture, Size, VideoTimes
+from flowpose.arrays import File, Picture, Size, VideoTimes
 from flowpose.errors import InputError, check
 from flowpose.storage.whole_files import check_readable
-from flowpose.video.frames_file import VideoInfo
+from flowpose.video.frames_file import FramesHeader, VideoInfo
 from flowpose.video.image_folder import ImageFolder
 
 # Containers may count a frame or two that no decoder returns.
 _SLACK = 2
 # Aspect ratios such as 1280:1281 come from scaling to whole px, and count as 1.
 _SQUARE = 0.01
+_GIVE_TIMES = "put it into a container, with its frame rate: ffmpeg -r RATE -i IN -c copy OUT.mp4"
 _FOCAL_LENGTH = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
 
 _log = logging.getLogger(__name__)
@@ -37,17 +36,11 @@ _log = logging.getLogger(__name__)
 class Video:
     """A video, which can be decoded once, in the order of display.
 
-    Attributes:
-        size: width and height of its frames, px, after the rotation that the file specifies.
-        aspect: pixel aspect ratio (width by height) of these frames; 1: square.
-        focal_length: such as "26 mm", if the file says it, as those of iPhones do since iOS 26.
-        names: empty; only a folder of images has them.
+    Its `size` and `aspect` (see `VideoInfo`) are those after the rotation that the file specifies.
     """
 
-    names: tuple[str, ...] = ()
-
     def __init__(
-        self, path: Path | str, container: InputContainer, threads: int, fps: float | None
+        self, path: File, container: InputContainer, threads: int, fps: float | None
     ) -> None:
         check(bool(container.streams.video), path, "a file without a video")
         self._path, self._container, self._fps = path, container, fps
@@ -66,7 +59,11 @@ class Video:
             raise InputError(f"{path}: no frame of the video can be decoded")
         self._frames = chain([first], self._frames)
         self.size = _turned((first.width, first.height), first)
-        self.aspect = self._aspect(turned=first.rotation % 180 == 90)
+        # Like players, prefer the ratio of the container to that of the codec.
+        ratio = self._stream.sample_aspect_ratio or self._stream.codec_context.sample_aspect_ratio
+        aspect = float(ratio) if ratio and abs(ratio - 1) >= _SQUARE else 1.0
+        self.aspect = 1 / aspect if first.rotation % 180 == 90 else aspect
+        # The videos of iPhones say their focal length since iOS 26.
         tags = container.metadata | self._stream.metadata
         found = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH, ""))
         self.focal_length = f"{found[1]} mm" if found and float(found[1]) > 0 else None
@@ -74,23 +71,14 @@ class Video:
     def pictures(
         self, used: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, Picture]]:
-        """Index and RGB of the frames in `used`, scaled to a width and height if they are given.
+        """Index and image of the frames in `used`, scaled to a size if there is one.
 
-        This decodes the whole video, to notice if it is truncated.
-
-        Raises:
-            InputError: the video is truncated or damaged, the size of its frames changes, or its
-                frames have no times.
+        This decodes the whole video. It raises an InputError if the video is truncated or damaged,
+        the size of its frames changes, or they have no times.
         """
         damaged = []
         for index, frame in enumerate(self._frames):
-            time = self._time(frame)
-            if time is None:
-                raise InputError(
-                    f"{self._path}: a stream without times (put it into a container, with its "
-                    "frame rate: ffmpeg -r RATE -i IN -c copy OUT.mp4)"
-                )
-            self._times.append(time)
+            self._times.append(self._time(frame))
             self._duration = frame.duration
             if index in used:
                 own = _turned((frame.width, frame.height), frame)
@@ -103,14 +91,11 @@ class Video:
         # Some containers store the times of packets, which may have another order.
         self._times.sort()
         self._check_whole()
-        self._scale_to_fps()
 
     def read_times(self) -> bool:
-        """Read `times` from the packets of the file instead of decoding them, which is much faster.
+        """Read `times` from the packets, which is much faster than decoding. Nothing can follow.
 
-        Returns:
-            Whether that was possible: if the file is complete, and each packet is a frame, as in
-            the videos of phones. The video cannot be decoded afterwards.
+        Returns whether the file is complete and each packet is a frame, as in the videos of phones.
         """
         first = next(self._frames)
         usual = "mp4" in self._container.format.name and not first.interlaced_frame
@@ -123,24 +108,18 @@ class Video:
                     n_packets += 1
                     self._times += [] if packet.is_discard else [packet.pts]
         self._times.sort()
-        if n_packets != self._stream.frames or self._times[:1] != [first.pts]:
-            return False
-        self._scale_to_fps()
-        return True
-
-    def _scale_to_fps(self) -> None:
-        span = self._times[-1] - self._times[0]
-        if self._fps is not None and span:
-            self._unit = (len(self._times) - 1) / (span * Fraction(self._fps))
+        return n_packets == self._stream.frames and self._times[:1] == [first.pts]
 
     @property
     def times(self) -> VideoTimes:
-        """When each decoded frame is shown, s after the first. No two have the same time."""
-        times = np.array([float((time - self._times[0]) * self._unit) for time in self._times])
+        """When each decoded frame is shown. No two have the same time."""
+        unit = self._recorded_unit()
+        times = np.array([float((time - self._times[0]) * unit) for time in self._times])
         # Some cameras give two frames the same time. The second is shown half a frame later.
         first = np.flatnonzero(np.diff(times, prepend=-1) > 0)
-        if len(first) < 2:
+        if len(first) == len(times):
             return times
+        check(len(first) > 1, self._path, "a stream without times", _GIVE_TIMES)
         after = times[-1] + np.median(np.diff(times[first]))
         return np.interp(np.arange(len(times)), [*first, len(times)], [*times[first], after])
 
@@ -148,31 +127,28 @@ class Video:
     def info(self) -> VideoInfo:
         """The properties of the video, after it has been decoded."""
         # Fractions are exact: the rate of 60 Hz is 60.0.
-        n, span = len(self._times), (self._times[-1] - self._times[0]) * self._unit
+        n, span = len(self._times), (self._times[-1] - self._times[0]) * self._recorded_unit()
         fps = float((n - 1) / span) if span else 0.0
         return VideoInfo(self.size, fps, n, self.aspect, focal_length=self.focal_length)
 
-    def _time(self, frame: av.VideoFrame) -> int | None:
-        """The time of a frame in units of the stream; None: not known.
+    def _time(self, frame: av.VideoFrame) -> int:
+        """The time of a frame in units of the stream.
 
         AVI has only decoding times (dts), and the display times that FFmpeg computes from them may
         be wrong. The last frames may have none: the interval before them is repeated.
         """
-        if not self._is_avi or (frame.dts is None and not self._times):
-            return frame.pts
-        if frame.dts is not None:
+        if self._is_avi and frame.dts is not None:
             return frame.dts
-        before, last = self._times[-2:][0], self._times[-1]
-        return last + (last - before or self._duration)
+        if self._is_avi and self._times:
+            before, last = self._times[-2:][0], self._times[-1]
+            return last + (last - before or self._duration)
+        check(frame.pts is not None, self._path, "a stream without times", _GIVE_TIMES)
+        return frame.pts or 0
 
-    def _aspect(self, *, turned: bool) -> float:
-        """The pixel aspect ratio after rotation; files have that before it."""
-        # Like players, prefer that of the container to that of the codec.
-        ratio = self._stream.sample_aspect_ratio or self._stream.codec_context.sample_aspect_ratio
-        aspect = float(ratio or 1)
-        if abs(aspect - 1) < _SQUARE:
-            return 1.0
-        return 1 / aspect if turned else aspect
+    def _recorded_unit(self) -> Fraction:
+        """How long a unit of the stream took in reality, s. It is shorter in slow motion."""
+        n, span = len(self._times), self._times[-1] - self._times[0]
+        return (n - 1) / (span * Fraction(self._fps)) if self._fps and span else self._unit
 
     def _decoded(self) -> Iterator[av.VideoFrame]:
         try:
@@ -235,17 +211,12 @@ class Video:
 
 @contextmanager
 def open_video(
-    path: Path | str, threads: int = 1, fps: float | None = None
+    path: File, threads: int = 1, fps: float | None = None
 ) -> Iterator[Video | ImageFolder]:
-    """Open a video, or a folder of images.
+    """Open a video or a folder of images; raises an InputError if it is neither.
 
-    Args:
-        threads: number of threads that decode.
-        fps: recorded frames per second. A folder of images needs it. The times of a video are
-            scaled to it, for example for slow motion; None: they are kept.
-
-    Raises:
-        InputError: the file is missing, is not a video, or has no frames.
+    A folder needs `fps`, the recorded frames per second. The times of a video are scaled to it, for
+    example for slow motion.
     """
     if Path(path).is_dir():
         remedy = "set fps, for example: --config fps=30"
@@ -264,28 +235,25 @@ def open_video(
         yield Video(path, container, threads, fps)
 
 
-def _opened(path: Path | str) -> InputContainer:
+def _opened(path: File) -> InputContainer:
     # `file:`, as names may have a colon. Tags with invalid text do not matter.
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
-def frame_times(path: Path | str, threads: int = 1, fps: float | None = None) -> VideoTimes:
-    """The time of each frame of a video or folder, s after the first.
+def probe(path: File, threads: int = 1, fps: float | None = None) -> FramesHeader:
+    """The header of all frames of a video; see `open_video` and `Video.pictures` for errors.
 
     Unusual videos are decoded for this. Of the others, a last frame may turn out to be damaged.
-
-    Raises:
-        InputError: as `open_video`, or the video is truncated or damaged.
     """
     with open_video(path, 1, fps) as video:
         if isinstance(video, ImageFolder) or video.read_times():
-            return video.times
+            return FramesHeader.of_all(video.info, video.times)
     with open_video(path, threads, fps) as video:
         deque(video.pictures(range(0)), maxlen=0)
-        return video.times
+        return FramesHeader.of_all(video.info, video.times)
 
 
-def _has_all_bytes(path: Path | str) -> bool:
+def _has_all_bytes(path: File) -> bool:
     """Whether an AVI file is complete: each of its parts begins with its length."""
     size, end = Path(path).stat().st_size, 0
     with Path(path).open("rb") as file:
@@ -323,10 +291,3 @@ def _upright(frame: av.VideoFrame, size: Size | None) -> Picture:
     # NumPy's views would be copied by every function of OpenCV, which is slow.
     rgb = cv2.flip(rgb, 0) if to_y[1] < 0 else rgb
     return cv2.flip(rgb, 1) if to_x[0] < 0 else rgb
-
-
-def jpeg_round_trip(frame: Frame) -> Frame:
-    """The frame after JPEG compression with quality 75, which the authors' code applies."""
-    stream = io.BytesIO()
-    Image.fromarray(frame).save(stream, "JPEG", quality=75)
-    return np.asarray(Image.open(stream))

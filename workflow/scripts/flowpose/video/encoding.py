@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from fractions import Fraction
-from pathlib import Path
 
 import av
 import cv2
@@ -11,8 +11,11 @@ import numpy as np
 from av.codec.context import Flags
 from av.video.reformatter import ColorPrimaries, ColorRange, Colorspace, ColorTrc
 
-from flowpose.arrays import Frame, Size
+from flowpose.arrays import File, Frame, Picture, Progress, Size
+from flowpose.errors import check
 from flowpose.storage.whole_files import replacing
+from flowpose.video.decoding import open_video
+from flowpose.video.frames_file import VideoInfo
 
 # Time base, s. Frame times are multiples of it at 24, 25, 30, 50 and 60 Hz, and 1000/1001 of these.
 _UNIT = Fraction(1, 240_000)
@@ -30,14 +33,9 @@ def slowdown(fps: float) -> float:
 
 @contextmanager
 def create_video(
-    path: Path | str, size: Size, fps: float, *, title: str, threads: int = 1
+    path: File, size: Size, fps: float, *, title: str, threads: int = 1
 ) -> Iterator[Callable[[np.ndarray, float, float], None]]:
-    """A function that adds an RGB image to a new video, to be shown from a start to an end, s.
-
-    Args:
-        size: width and height of the images, px, even.
-        fps: approximate frame rate, Hz.
-    """
+    """A function that adds an image of an even size, to be shown from a start to an end, s."""
     with (
         replacing(path) as temporary,
         av.open(str(temporary), "w", "mp4", container_options=_INDEX_FIRST) as container,
@@ -66,3 +64,25 @@ def create_video(
 
         yield add
         container.mux(stream.encode())
+
+
+@dataclass(frozen=True)
+class Recording:
+    """A video to draw on; `open_video` explains `fps`."""
+
+    file: File
+    threads: int = 1
+    fps: float | None = None
+    progress: Progress = iter
+
+    def pictures(self, info: VideoInfo, frames: range, size: Size) -> Iterator[Picture]:
+        """Some scaled frames; raises an InputError if it is damaged, or not the expected video."""
+        remedy = "is it another video than the pose is of?"
+        with open_video(self.file, self.threads, self.fps) as source:
+            problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
+            check(source.size == info.size, self.file, problem, remedy)
+            decoded = (picture for _, picture in source.pictures(frames, size))
+            for _ in self.progress(frames):
+                picture = next(decoded, None)
+                check(picture is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
+                yield np.require(picture, requirements=["C", "W"])

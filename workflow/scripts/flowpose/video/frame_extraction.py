@@ -1,31 +1,32 @@
 """Decoding the frames of a video that a sequence uses, cropped and scaled."""
 
+import io
 import logging
-import sys
 from bisect import bisect_left
 from collections.abc import Callable
-from pathlib import Path
+from contextlib import nullcontext
+from dataclasses import dataclass
 
 import numpy as np
+from PIL import Image
 
-from flowpose.arrays import Progress, Size, VideoTimes
+from flowpose.arrays import Box, File, Frame, Progress, Size, VideoTimes
 from flowpose.errors import check
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
-from flowpose.video.decoding import frame_times, jpeg_round_trip, open_video
+from flowpose.video.decoding import open_video, probe
 from flowpose.video.frames_file import (
-    Box,
     FollowingView,
     FramesHeader,
     View,
     add_header,
+    frame_rate,
     read_header,
 )
-from flowpose.video.images_file import open_images
+from flowpose.video.images_file import Images
 
-# Computes a crop from the indices of the frames used, the times of all frames, the video's size and
-# pixel aspect ratio, and the names of its images if it is a folder.
-CropFinder = Callable[[range, VideoTimes, Size, float, tuple[str, ...]], Box | FollowingView]
+# Finds a crop, from the numbers of the frames that are used and the header of all frames.
+CropFinder = Callable[[range, FramesHeader], Box | FollowingView]
 # An acceleration needs three frames.
 _MIN_FRAMES = 3
 # Two of RAFT's cells, px.
@@ -36,142 +37,98 @@ _LEAST_PART = 0.8
 _log = logging.getLogger(__name__)
 
 
+@dataclass(frozen=True)
+class FrameSettings:
+    """Which frames of a video are used, and their size: `frames` in a config. None is no limit."""
+
+    first: int = 0  # counted from `start`
+    step: int | None = None  # use one frame in so many, if there is no `rate`
+    rate: float | None = None  # about so many frames are used per second
+    start: float | None = None  # s
+    end: float | None = None  # only frames before this time are used, s
+    part: range | None = None  # only these frames of the video are used
+    count: int | None = None  # at most so many
+    width: int | None = None  # px
+    max_side: int | None = None  # the longer side is at most this, px, if there is no `width`
+
+    def used(self, times: VideoTimes) -> range:
+        """The numbers of the frames that are used."""
+        limits = self.start or 0, np.inf if self.end is None else self.end
+        (begin, stop), step = np.searchsorted(times, limits).tolist(), self.step or 1
+        if self.rate is not None:
+            found = frame_rate(times[begin:stop])
+            step = max(1, round(found / self.rate))
+            # Rather more than too few: of 15 frames a second, 10 are not 7.5.
+            step -= step > 1 and found / step < _LEAST_PART * self.rate
+        used, part = range(begin + self.first, stop, step), self.part or range(stop)
+        return used[bisect_left(used, part.start) : bisect_left(used, part.stop)][: self.count]
+
+
 def extract_frames(
-    path: Path | str,
-    video: Path | str,
+    path: File,
+    video: File,
     provenance: Provenance,
+    settings: FrameSettings,
     *,
-    first: int,
-    step: int | None,
-    count: int | None,
-    rate: float | None = None,
-    start: float | None = None,
-    end: float | None = None,
-    part: range | None = None,
-    crop: Box | CropFinder | None,
-    width: int | None,
-    max_side: int | None = None,
+    crop: Box | CropFinder | None = None,
     fps: float | None = None,
-    jpeg: bool,
-    images: Path | str | None = None,
+    jpeg: bool = False,
+    images: File | None = None,
     progress: Progress = iter,
 ) -> None:
-    """Decode, crop and scale the frames that are used, and write frames.h5.
-
-    `frames_by_time` explains `first`, `step`, `rate`, `start` and `end`.
+    """Write frames.h5; raises an InputError if the video is damaged, too short or too small.
 
     Args:
-        video: a file, or a folder of images.
-        count: maximum number of frames; None: no limit.
-        part: use only these frames of the video; None: no limit.
-        crop: x, y, width, height in video px, or a function that finds them; None: no crop.
-        width: scale frames to this width, px; None: see `max_side`.
-        max_side: scale frames down to this length of the longer side, px, if there is no `width`.
         fps: see `open_video`.
         jpeg: re-compress the frames of a file, as the reference does (docs/reference.md, B8).
         images: images.h5. If it has all frames that are used, the video is not decoded.
-
-    Raises:
-        InputError: the video is missing, truncated, too short or smaller than the crop.
     """
-    used = range(first, sys.maxsize, step or 1)[:count]
-    if images or callable(crop) or any(value is not None for value in (rate, start, end, part)):
-        times = read_header(images).time if images else frame_times(video, provenance.threads, fps)
-        used = frames_by_time(times, first=first, step=step, rate=rate, start=start, end=end)
-        if part is not None:
-            used = used[bisect_left(used, part.start) : bisect_left(used, part.stop)]
-        used = used[:count]
-        check_used(video, len(times), len(used), used)
-    if images:
-        with open_images(images) as copies:
-            images = images if np.isin(used, copies.index).all() else None
-    with (
-        stage_files.create(path, provenance) as h5,
-        open_images(images) if images else open_video(video, provenance.threads, fps) as source,
-    ):
-        size, aspect = source.size, source.aspect
-        box = crop(used, times, size, aspect, source.names) if callable(crop) else crop
-        if isinstance(box, FollowingView):
-            view: View | FollowingView = box
-        else:
-            view = View.of(size, box, width, max_side, aspect)
-        check_view(video, size, view.at(0))
-        if aspect != 1:
-            _log.info(
-                "%s: px are shown %.4g times as wide as high; frames (%d x %d) have square px",
-                *(video, aspect, *view.size),
-            )
-        shape = (None, *view.size[::-1], 3)
-        frames = stage_files.add_stream(h5, "frames", shape, "uint8", axes="frame row column rgb")
-        index: list[int] = []
-        for n, picture in progress(source.pictures(used)):
-            own = view.at(len(index))
-            frame = own.cut_copy(picture, size) if images else own.cut(picture)
-            frame = jpeg_round_trip(frame) if jpeg and not source.names else frame
-            stage_files.write_frame(frames, len(index), frame)
-            index.append(n)
-        check_used(video, source.info.n_frames, len(index), used)
+    whole = read_header(images) if images else probe(video, provenance.threads, fps)
+    used, info = settings.used(whole.time), whole.video
+    check_used(video, info.n_frames, used)
+    box = crop(used, whole) if callable(crop) else crop
+    scaling = settings.width, settings.max_side, info.aspect
+    view = box if isinstance(box, FollowingView) else View.of(info.size, box, *scaling)
+    check_view(video, info.size, view.at(0))
+    if info.aspect != 1:
+        shown = f"px are shown {info.aspect:.4g} times as wide as high"
+        _log.info("%s: %s; frames (%d x %d) have square px", video, shown, *view.size)
+    copies = Images(images) if images and np.isin(used, Images(images).index).all() else None
+    reading = nullcontext(copies) if copies else open_video(video, provenance.threads, fps)
+    with stage_files.create(path, provenance) as h5, reading as source:
+        for t, (_, picture) in enumerate(progress(source.pictures(used))):
+            frame = view.at(t).cut_copy(picture, info.size) if copies else view.at(t).cut(picture)
+            frame = jpeg_round_trip(frame) if jpeg and not info.pictures else frame
+            stage_files.append(h5, "frames", frame, "frame row column rgb")
+        # The last frame may be damaged.
+        used = used[: len(h5.get("frames", ()))]
+        check_used(video, source.info.n_frames, used)
         if isinstance(view, FollowingView):
-            view = FollowingView(view.crops[: len(index)], view.size)
-        header = FramesHeader(np.array(index), source.times[index], source.info, view)
-        add_header(h5, header)
-        h5.attrs["fps"] = round(header.fps, 9)
+            view = FollowingView(view.crops[: len(used)], view.size)
+        add_header(h5, FramesHeader(np.array(used), source.times[used], source.info, view))
+        h5.attrs["fps"] = round(frame_rate(source.times[used]), 9)
 
 
-def frames_by_time(
-    times: VideoTimes,
-    *,
-    first: int,
-    step: int | None,
-    rate: float | None,
-    start: float | None,
-    end: float | None,
-) -> range:
-    """Indices of the frames that are used, for a selection by time.
-
-    Args:
-        times: time of each frame, s, ascending.
-        first: index of the first frame used, counted from `start`.
-        step: use every `step`-th frame, if `rate` is None.
-        rate: approximate number of frames used per second: the step is the frame rate between
-            `start` and `end` over `rate`, rounded, or less if too few frames would be left.
-        start: time of the first frame that may be used, s; None: no limit.
-        end: use only frames before this time, s; None: no limit.
-    """
-    begin = 0 if start is None else int(np.searchsorted(times, start))
-    stop = len(times) if end is None else int(np.searchsorted(times, end))
-    if rate is not None:
-        part = times[begin:stop]
-        span = float(part[-1] - part[0]) if len(part) else 0.0
-        found = (len(part) - 1) / span if span else 0.0
-        step = max(1, round(found / rate))
-        # Rather more than too few: of 15 frames a second, 10 are not 7.5.
-        step -= step > 1 and found / step < _LEAST_PART * rate
-    return range(begin + first, stop, step or 1)
+def jpeg_round_trip(frame: Frame) -> Frame:
+    """The frame after JPEG compression with quality 75, which the authors' code applies."""
+    stream = io.BytesIO()
+    Image.fromarray(frame).save(stream, "JPEG", quality=75)
+    return np.asarray(Image.open(stream))
 
 
-def check_used(video: Path | str, n_frames: int, n_used: int, used: range) -> None:
+def check_used(video: File, n_frames: int, used: range) -> None:
     """Raise an InputError if too few frames are used."""
-    check(
-        n_used >= _MIN_FRAMES,
-        video,
-        f"{n_frames} frames, of which {n_used} are used (one in {used.step}, from {used.start})",
-        f"at least {_MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end",
-    )
+    problem = f"of which {len(used)} are used (one in {used.step}, from {used.start})"
+    remedy = f"at least {_MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end"
+    check(len(used) >= _MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
 
 
-def check_view(video: Path | str, size: Size, view: View) -> None:
+def check_view(video: File, size: Size, view: View) -> None:
     """Raise an InputError if the crop leaves the image, or frames are too small for RAFT."""
     x, y, width, height = view.crop
-    check(
-        x + width <= size[0] and y + height <= size[1],
-        video,
-        f"the crop reaches to ({x + width}, {y + height}), the video has {size[0]} x {size[1]} px",
-        "change the sequence's crop, or is it another video?",
-    )
-    check(
-        min(view.size) >= _MIN_SIDE,
-        video,
-        f"frames would be {view.size[0]} x {view.size[1]} px",
-        f"at least {_MIN_SIDE} px are needed: change the sequence's crop or frames.width",
-    )
+    problem = f"the crop reaches to {x + width, y + height}, the video has {size[0]} x {size[1]} px"
+    remedy = "change the sequence's crop, or is it another video?"
+    check(x + width <= size[0] and y + height <= size[1], video, problem, remedy)
+    problem = f"frames would be {view.size[0]} x {view.size[1]} px"
+    remedy = f"at least {_MIN_SIDE} px are needed: change the sequence's crop or frames.width"
+    check(min(view.size) >= _MIN_SIDE, video, problem, remedy)

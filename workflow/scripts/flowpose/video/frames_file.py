@@ -3,19 +3,25 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
 import cv2
 import h5py
 import numpy as np
-from jaxtyping import Float, Int, Shaped
+from jaxtyping import Float, Int
 
-from flowpose.arrays import Frame, Picture, Pixels, Size, Times
-from flowpose.storage import stage_files
-from flowpose.storage.whole_files import damage_named
-
-# x, y, width, height, video px.
-Box = tuple[int, int, int, int]
+from flowpose.arrays import (
+    Box,
+    File,
+    Frame,
+    Frames,
+    Picture,
+    Pixels,
+    Size,
+    Times,
+    Values,
+    VideoTimes,
+)
+from flowpose.storage.stage_files import add, opened, read, read_stream, set_text, text
 
 
 @dataclass(frozen=True)
@@ -99,24 +105,8 @@ class View:
         fine = max(1, round((small / self.scale).max()))
         step = small / self.scale / fine
         to_copy = np.column_stack([np.diag(step), small * self.crop[:2] + step / 2 - 0.5])
-        part = cv2.warpAffine(
-            picture,
-            to_copy,
-            [fine * side for side in self.size],
-            flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP,
-            borderMode=cv2.BORDER_REPLICATE,
-        )
+        part = warped(picture, to_copy, (fine * self.size[0], fine * self.size[1]))
         return cv2.resize(part, self.size, interpolation=cv2.INTER_AREA)
-
-    def nearest(self, field: Shaped[np.ndarray, "h w *c"]) -> Shaped[np.ndarray, "H W *c"]:
-        """Crop and scale a field of video px by nearest neighbours, for example a true flow.
-
-        Interpolation would mix the motions on both sides of a border.
-        """
-        (x, y, _, _), (width, height) = self.crop, self.size
-        columns = x + np.floor((np.arange(width) + 0.5) / self.scale[0]).astype(int)
-        rows = y + np.floor((np.arange(height) + 0.5) / self.scale[1]).astype(int)
-        return field[rows[:, None], columns]
 
 
 @dataclass(frozen=True, eq=False)
@@ -160,67 +150,68 @@ class FramesHeader:
 
     @property
     def fps(self) -> float:
-        """Mean rate of the frames that are used, Hz; 0: not known."""
-        span = float(self.time[-1] - self.time[0])
-        return (len(self.time) - 1) / span if span else 0.0
+        """Mean rate of the frames that are used, Hz."""
+        return frame_rate(self.time)
+
+    @classmethod
+    def of_all(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
+        """That of all frames of a video, neither cropped nor scaled."""
+        return cls(np.arange(len(times)), times, video, View((0, 0, *video.size)))
 
 
-class FrameReader:
-    """The frames of an open frames.h5, decompressed one at a time."""
+def frame_rate(times: Values) -> float:
+    """The mean number of frames per second; 0 if they take no time."""
+    span = float(times[-1] - times[0]) if len(times) else 0
+    return (len(times) - 1) / span if span else 0.0
 
-    def __init__(self, h5: h5py.File) -> None:
-        self._frames = h5["frames"]
 
-    def __len__(self) -> int:
-        return len(self._frames)
-
-    def __getitem__(self, t: int) -> Frame:
-        with damage_named(self._frames.file.filename):
-            return self._frames[t]
+def warped(picture: Picture, to_picture: Float[np.ndarray, "2 3"], size: Size) -> Frame:
+    """The image whose px an affine map leads to those of a picture. The border is repeated."""
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    return cv2.warpAffine(picture, to_picture, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)
 
 
 def add_header(h5: h5py.File, header: FramesHeader) -> None:
     """Store a header in another file, for `read_header`: frames.h5 may be deleted."""
-    stage_files.add(h5, "index", header.index, axes="frame")
-    stage_files.add(h5, "time", header.time, axes="frame", unit="s")
+    add(h5, "index", header.index, axes="frame")
+    add(h5, "time", header.time, axes="frame", unit="s")
     h5.attrs["video_size_px"] = header.video.size
     h5.attrs["video_frames"] = header.video.n_frames
     h5.attrs["video_fps"] = header.video.fps
     h5.attrs["video_px_aspect"] = header.video.aspect
     if header.video.focal_length:
-        stage_files.set_text(h5, "focal_length", header.video.focal_length)
+        set_text(h5, "focal_length", header.video.focal_length)
     if header.video.pictures:
         names = np.char.encode(header.video.pictures, "utf-8")
-        stage_files.add(h5, "pictures", names, axes="picture")
+        add(h5, "pictures", names, axes="picture")
     if isinstance(header.view, FollowingView):
-        stage_files.add(h5, "crop_px", header.view.crops, axes="frame x_y_width_height", unit="px")
+        add(h5, "crop_px", header.view.crops, axes="frame x_y_width_height", unit="px")
         h5.attrs["size_px"] = header.view.size
     else:
         h5.attrs["crop_px"] = header.view.crop
         h5.attrs["scale"] = header.view.scale
 
 
-def read_header(path: Path | str) -> FramesHeader:
+def read_header(path: File) -> FramesHeader:
     """The header of frames.h5, or of another file that has one (pose_0.h5)."""
-    with stage_files.opened(path) as h5:
+    with opened(path) as h5:
         size = tuple(h5.attrs["video_size_px"].tolist())
         fps, n, aspect = (h5.attrs[f"video_{name}"] for name in ("fps", "frames", "px_aspect"))
-        names = stage_files.read(h5, "pictures") if "pictures" in h5 else ()
+        names = read(h5, "pictures") if "pictures" in h5 else ()
         pictures = tuple(name.decode() for name in names)
-        focal = stage_files.text(h5, "focal_length") if "focal_length" in h5.attrs else None
+        focal = text(h5, "focal_length") if "focal_length" in h5.attrs else None
         video = VideoInfo(size, float(fps), int(n), float(aspect), pictures, focal)
-        index, time = stage_files.read(h5, "index"), stage_files.read(h5, "time")
-        return FramesHeader(index, time, video, _read_view(h5))
-
-
-def _read_view(h5: h5py.File) -> View | FollowingView:
-    if "crop_px" in h5:
-        return FollowingView(stage_files.read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
-    return View(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))
+        index, time = read(h5, "index"), read(h5, "time")
+        view: View | FollowingView
+        if "crop_px" in h5:
+            view = FollowingView(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
+        else:
+            view = View(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))
+        return FramesHeader(index, time, video, view)
 
 
 @contextmanager
-def open_frames(path: Path | str) -> Iterator[FrameReader]:
+def open_frames(path: File) -> Iterator[Frames]:
     """The frames of frames.h5, to read one at a time."""
-    with stage_files.opened(path) as h5:
-        yield FrameReader(h5)
+    with opened(path) as h5:
+        yield read_stream(h5, "frames")

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 from PIL import ExifTags, Image, ImageOps
 
-from flowpose.arrays import Picture, Size
+from flowpose.arrays import File, Picture, Size
 from flowpose.errors import InputError, check
 from flowpose.storage.whole_files import check_readable
 from flowpose.video.frames_file import VideoInfo
@@ -17,44 +17,33 @@ PICTURES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 
 
 class ImageFolder:
-    """A folder with an image for each frame, in the order of the numbers in their names.
-
-    It has the attributes of a `Video`. Its `names` are those of the files, without suffix.
-    """
+    """Like a `Video`: a folder of images, in the order of the numbers in their names."""
 
     aspect = 1.0
 
-    def __init__(self, folder: Path | str, fps: float) -> None:
+    def __init__(self, folder: File, fps: float) -> None:
         files = [path for path in Path(folder).iterdir() if not path.name.startswith(".")]
         self._files = sorted((path for path in files if is_picture(path)), key=by_number)
         check(bool(self._files), folder, f"a folder without images ({', '.join(PICTURES)})")
         self.size = _read(self._files[0]).shape[1::-1]
-        self.names = tuple(path.stem for path in self._files)
+        names = tuple(path.stem for path in self._files)
         with Image.open(self._files[0]) as first:
             film_mm = first.getexif().get_ifd(ExifTags.IFD.Exif).get(_FOCAL_LENGTH)
         self.focal_length = f"{film_mm} mm" if film_mm else None
-        self.times = np.arange(len(self.names)) / fps
-        self.info = VideoInfo(self.size, fps, len(self.names), 1.0, self.names, self.focal_length)
+        self.times = np.arange(len(names)) / fps
+        self.info = VideoInfo(self.size, fps, len(names), 1.0, names, self.focal_length)
 
     def pictures(
         self, used: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, Picture]]:
-        """Index and RGB of the frames in `used`, scaled to a size if there is one.
-
-        Raises:
-            InputError: an image cannot be read, or is of another size than the first.
-        """
+        """Like `Video.pictures`; raises an InputError if an image is damaged or of another size."""
         for index, file in enumerate(self._files):
             if index not in used:
                 continue
             picture = _read(file)
-            width, height = picture.shape[1::-1]
-            check(
-                (width, height) == self.size,
-                file,
-                f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}",
-                "all images of a folder must be of one size",
-            )
+            own, first = picture.shape[1::-1], self._files[0].name
+            problem = "{} x {} px, {} has {} x {}".format(*own, first, *self.size)
+            check(own == self.size, file, problem, "all images of a folder must be of one size")
             yield index, np.array(Image.fromarray(picture).resize(size)) if size else picture
 
 
@@ -74,12 +63,9 @@ def _read(path: Path) -> Picture:
     """RGB of an image, rotated as its file specifies."""
     try:
         with Image.open(path) as picture:
-            check(
-                not picture.mode.startswith(("I", "F")),
-                path,
-                f"grey levels of more than 8 bits (mode {picture.mode})",
-                "convert the images to 8 bits a channel",
-            )
+            problem = f"grey levels of more than 8 bits (mode {picture.mode})"
+            remedy = "convert the images to 8 bits a channel"
+            check(not picture.mode.startswith(("I", "F")), path, problem, remedy)
             return np.asarray(ImageOps.exif_transpose(picture).convert("RGB"))
     except (OSError, SyntaxError, ValueError) as error:
         check_readable(path)

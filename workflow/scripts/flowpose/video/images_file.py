@@ -5,71 +5,66 @@ search keeps the images that are used, as JPEG and no larger than the crop needs
 """
 
 from collections.abc import Container, Iterator
-from contextlib import contextmanager
-from pathlib import Path
 
 import cv2
 import h5py
 import numpy as np
+from jaxtyping import UInt8
 
-from flowpose.arrays import Picture, VideoTimes
+from flowpose.arrays import File, Picture
 from flowpose.storage import stage_files
 from flowpose.storage.whole_files import damage_named
-from flowpose.video.frames_file import FramesHeader, VideoInfo, View, add_header, read_header
-
-_JPEG = (cv2.IMWRITE_JPEG_QUALITY, 85)
+from flowpose.video.frames_file import FramesHeader, add_header, read_header
 
 
 class ImageWriter:
-    """Fills a new file with images."""
+    """Fills a new file with images, which have a JPEG quality of 0 to 100."""
 
-    def __init__(self, h5: h5py.File) -> None:
-        self._h5 = h5
+    def __init__(self, h5: h5py.File, quality: int = 85) -> None:
+        self._h5, self._quality, self._places = h5, quality, list[tuple[int, int, int]]()
         self._bytes = h5.create_dataset(
             "jpeg", (0,), "uint8", maxshape=(None,), chunks=(2**16,), fletcher32=True
         )
-        self._places: list[tuple[int, int, int]] = []
 
-    def add(self, index: int, picture: Picture, scale: float) -> None:
-        """Add an RGB image with this number in the video, scaled down by this factor."""
+    def encoded(self, picture: Picture, scale: float) -> UInt8[np.ndarray, "bytes"]:
+        """The JPEG of an image that is scaled down by this factor."""
         size = [max(1, round(side * min(scale, 1))) for side in picture.shape[1::-1]]
         # Halving is much faster than scaling by area, and also averages all px.
         while min(picture.shape[:2]) > 2 * min(size):
             picture = cv2.resize(picture, [side // 2 for side in picture.shape[1::-1]])
         bgr = cv2.cvtColor(cv2.resize(picture, size), cv2.COLOR_RGB2BGR)
-        data, start = cv2.imencode(".jpg", bgr, _JPEG)[1].ravel(), len(self._bytes)
+        return cv2.imencode(".jpg", bgr, (cv2.IMWRITE_JPEG_QUALITY, self._quality))[1].ravel()
+
+    def add(self, index: int, picture: Picture, scale: float) -> None:
+        """Add the image that has this number in the video."""
+        data, start = self.encoded(picture, scale), len(self._bytes)
         self._bytes.resize(start + len(data), axis=0)
         self._bytes[start:] = data
         self._places.append((index, start, start + len(data)))
 
-    def finish(self, video: VideoInfo, times: VideoTimes) -> None:
-        """Describe the video, whose frames have these times, s."""
+    def finish(self, header: FramesHeader) -> None:
+        """Describe the images and their video."""
         stage_files.add(self._h5, "places", np.array(self._places), axes="image index_start_stop")
-        whole = View((0, 0, *video.size))
-        add_header(self._h5, FramesHeader(np.arange(len(times)), times, video, whole))
+        add_header(self._h5, header)
 
 
 class Images:
-    """The images of an open file. It has the attributes of a `Video`."""
+    """Like a `Video`: the images in a file, whose numbers in the video are `index`."""
 
-    def __init__(self, h5: h5py.File) -> None:
-        header = read_header(h5.filename)
+    def __init__(self, path: File) -> None:
+        header = read_header(path)
         self.info, self.times = header.video, header.time
-        self.size, self.aspect, self.names = self.info.size, self.info.aspect, self.info.pictures
-        self._bytes, self._places = h5["jpeg"], stage_files.read(h5, "places")
+        self.size, self.aspect = self.info.size, self.info.aspect
+        with stage_files.opened(path) as h5:
+            self._path, self._places = path, stage_files.read(h5, "places")
         self.index = self._places[:, 0]
 
+    def jpegs(self, used: Container[int]) -> Iterator[tuple[int, UInt8[np.ndarray, "bytes"]]]:
+        """Index and JPEG of the images in `used`."""
+        with stage_files.opened(self._path) as h5, damage_named(self._path):
+            yield from ((n, h5["jpeg"][a:b]) for n, a, b in self._places.tolist() if n in used)
+
     def pictures(self, used: Container[int]) -> Iterator[tuple[int, Picture]]:
-        """Index and RGB of the images in `used`, each in its own size."""
-        for index, start, stop in self._places.tolist():
-            if index in used:
-                with damage_named(self._bytes.file.filename):
-                    data = self._bytes[start:stop]
-                yield index, np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR_RGB))
-
-
-@contextmanager
-def open_images(path: Path | str) -> Iterator[Images]:
-    """Open images.h5; raises an InputError if it is missing or damaged."""
-    with stage_files.opened(path) as h5:
-        yield Images(h5)
+        """The same decoded, each in its own size."""
+        for index, jpeg in self.jpegs(used):
+            yield index, np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
-from flowpose.arrays import Marks
+import numpy as np
+
+from flowpose.arrays import File, Marks
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Metric, Scores, read_scores
 from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
@@ -21,23 +22,18 @@ SUMMARIES = {
     "accel_mm": "mean error of the joints' acceleration",
     "accel_m_s2": "the same in m/s², to compare videos with different frame rates",
     "path_mm": "mean distance of the hips from their true path, if both paths have the same mean",
-    "pck_150_percent": "percentage of the joints within 150 mm of the ground truth, relative to "
-    "the hips",
+    "pck_150_percent": "percentage of the joints within 150 mm of the ground truth",
     "auc_150_percent": "mean of PCK at 0, 5, ..., 150 mm",
     "flexion_deg": "mean error of the flexion of hips, knees and elbows",
-    "motion_px": "mean error of the joints' motion in the image: the EPE of a flow that moves as "
-    "the pose does",
+    "motion_px": "mean error of the joints' motion in the image, from frame to frame",
     "error_2d_px": "mean distance of the joints from the ground truth in the image",
-    "pck_2d_percent": "percentage of the joints within a tenth of the person's height from the "
-    "ground truth in the image",
+    "pck_2d_percent": "percentage of the joints with a 2D error up to 10 % of the person's height",
     "pose_detections_px": "mean distance of the joints from the 2D keypoints in the image",
     "bone_sd_mm": "how much the lengths of bones vary over time: mean standard deviation",
     "pose_accel_m_s2": "mean acceleration of the joints, relative to the hips",
-    "pose_jerk_m_s3": "mean jerk of the joints, the change of acceleration: how much the pose "
-    "trembles",
+    "pose_jerk_m_s3": "mean jerk of the joints: how much the pose trembles",
     "epe_px": "mean end-point error of the flow at the joints of the ground truth",
-    "epe_height_percent": "the same in percent of the person's height, to compare frames of "
-    "different sizes",
+    "epe_height_percent": "the same in percent of the person's height",
     "epe_person_px": "mean end-point error on the person, where the true flow is known",
     "epe_border_px": "the same near the outline of the person, on both sides",
     "epe_background_px": "the same outside the person",
@@ -47,14 +43,11 @@ SUMMARIES = {
     "epe_below_1_percent": "percentage of all pixels with an end-point error below 1 px",
     "epe_below_3_percent": "percentage of all pixels with an end-point error below 3 px",
     "epe_below_5_percent": "percentage of all pixels with an end-point error below 5 px",
-    "fl_percent": "percentage of all pixels with an end-point error above 3 px and above 5 % of "
-    "their motion",
+    "fl_percent": "percentage of all pixels with an error above 3 px and 5 % of their motion",
     "epe_reference": "the end-point error as in the authors' code: the flow is read at the nearest "
     "pixel, joints on the same pixel count once, and the sum is divided by 32 joints",
-    "pose_flow_px": "mean distance between the joints' motion in the image and the flow there: how "
-    "well pose and flow agree",
-    "pose_flow_height_percent": "the same in percent of the person's height, to compare frames of "
-    "different sizes",
+    "pose_flow_px": "mean distance between the joints' motion in the image and the flow there",
+    "pose_flow_height_percent": "the same in percent of the person's height",
 }
 # Tables show these metrics only if the one that they replace is missing for some sequence.
 REPLACES = {
@@ -83,29 +76,17 @@ def table_metrics(known: Mapping[str, Iterable[object]]) -> list[Metric]:
 class ScoreFiles:
     """The pose_scores.h5 of a sequence, and its flow_scores_k.h5 for each cycle k."""
 
-    poses: Path | str
-    flows: Sequence[Path | str]
+    poses: File
+    flows: Sequence[File]
 
-    @classmethod
-    def of_sequences(
-        cls,
-        names: Sequence[str],
-        poses: Sequence[str],
-        flows: Sequence[str],
-        earlier: Mapping[str, Sequence[str]] | None = None,
-    ) -> dict[str, "ScoreFiles"]:
-        """Assign the files of several sequences to their names.
 
-        Args:
-            flows: flow_scores_k.h5 of all cycles of the first sequence, then of the second one,
-                and so on. All sequences have the same number of cycles.
-            earlier: further sequences, each with its pose_scores.h5 and then its flow_scores_k.h5.
-        """
-        n = len(flows) // len(poses) if poses else 0
-        return {name: cls(of[0], of[1:]) for name, of in (earlier or {}).items()} | {
-            name: cls(of, list(flows)[k * n : (k + 1) * n])
-            for k, (name, of) in enumerate(zip(names, poses, strict=True))
-        }
+def files_by_name(
+    names: Sequence[str], poses: Sequence[str], flows: Sequence[str], earlier: Mapping[str, list]
+) -> dict[str, ScoreFiles]:
+    """Divide the files of several sequences. `earlier` has those of more, with the poses first."""
+    rows = np.column_stack([poses, np.reshape(flows, (len(poses), -1))]).tolist() if poses else []
+    files = {**earlier, **dict(zip(names, rows, strict=True))}
+    return {name: ScoreFiles(of_poses, of_flows) for name, (of_poses, *of_flows) in files.items()}
 
 
 @dataclass(frozen=True)
@@ -129,9 +110,7 @@ class SequenceScores:
 
     def history(self, metric: Metric) -> list[Scores]:
         """The values of a metric for each pose, or for each flow."""
-        return [
-            scores[metric.name] for scores in (*self.poses, *self.flows) if metric.name in scores
-        ]
+        return [of[metric.name] for of in (*self.poses, *self.flows) if metric.name in of]
 
     def knows(self, metric: Metric) -> bool:
         """Whether the metric has a valid value in any cycle."""
@@ -141,7 +120,7 @@ class SequenceScores:
 def read_sequence_scores(files: ScoreFiles) -> SequenceScores:
     """Read the metrics of a sequence."""
     with stage_files.opened(files.poses) as h5:
-        scored = stage_files.read(h5, "scored", (None,))
+        scored = stage_files.read(h5, "scored")
         groups = [h5[f"pose_{k}"] for k in range(sum(name.startswith("pose_") for name in h5))]
         poses = [read_scores(group, POSE_METRICS) for group in groups]
         marks = [{mark: stage_files.read(group, mark) for mark in MARKS} for group in groups]

@@ -1,0 +1,74 @@
+"""Lengths, directions and axes in a pose."""
+
+from collections.abc import Sequence
+
+import numpy as np
+from jaxtyping import Bool, Float
+
+from flowpose.arrays import Points3D, Vectors
+from flowpose.pose.skeletons import HIPS, LENGTH_BONES
+
+
+def norm(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n"]:
+    """The lengths of vectors."""
+    return np.asarray(np.linalg.norm(vectors, axis=-1))
+
+
+def unit(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n d"]:
+    """Vectors of length 1; NaN where they have no length."""
+    length = norm(vectors)[..., None]
+    return vectors / np.where(length > 0, length, np.nan)
+
+
+def is_known(points: Float[np.ndarray, "*n d"]) -> Bool[np.ndarray, "*n"]:
+    """Which points are finite."""
+    return np.asarray(np.isfinite(points).all(-1))
+
+
+def only(
+    points: Float[np.ndarray, "*n d"], kept: Bool[np.ndarray, "*#n"]
+) -> Float[np.ndarray, "*n d"]:
+    """Some points, with NaN in place of the others."""
+    return np.where(kept[..., None], points, np.nan)
+
+
+def bone_lengths(
+    joints: Float[np.ndarray, "*n J 3"], bones: Sequence = LENGTH_BONES
+) -> Float[np.ndarray, "*n bone"]:
+    """The distances between pairs of joints."""
+    starts, ends = np.array(bones).T
+    return norm(joints[..., starts, :] - joints[..., ends, :])
+
+
+def rightward(joints: Points3D, pair: Sequence[int]) -> Vectors:
+    """The line from the left joint of a pair, such as HIPS, to the right one."""
+    return joints[:, pair[0]] - joints[:, pair[1]]
+
+
+def axes_of(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
+    """Right-handed axes as rows: along the first vector, toward the second, and across both."""
+    along, across = unit(first), unit(np.cross(first, second))
+    return np.stack([along, np.cross(across, along), across], axis=1)
+
+
+def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
+    """METRO_14 joints relative to the middle of the hips."""
+    return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
+
+
+def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
+    """The height of a person, px: the median over frames of the longer side of the joints' box.
+
+    With the median, a person who sometimes stoops has the height of one who stands. Unknown joints
+    (NaN) are ignored. The result is NaN if no joint is known, or all are at one point.
+    """
+    known = [frame[np.isfinite(frame).all(-1)] for frame in joints]
+    sides = [np.ptp(points, axis=0).max() for points in known if len(points)]
+    height = float(np.median(sides)) if sides else 0.0
+    return height if height > 0 else float("nan")
+
+
+def centred(values: Float[np.ndarray, "*n"], axis: int) -> Float[np.ndarray, "*n"]:
+    """Values minus the mean of the known ones along an axis."""
+    count = np.isfinite(values).sum(axis, keepdims=True)
+    return values - np.nansum(values, axis, keepdims=True) / np.maximum(count, 1)
