@@ -4,11 +4,12 @@ import numpy as np
 import pytest
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS, dense_scores, joint_scores
-from flowpose.evaluation.metric import Scores
+from flowpose.evaluation.metric import Scores, read_scores
 from flowpose.evaluation.pose_metrics import POSE_METRICS, plausibility_scores, scores_2d, scores_3d
 from flowpose.evaluation.scores import METRICS
 from flowpose.flow.true_flow_file import TrueField
 from flowpose.pose.geometry import only
+from flowpose.storage import stage_files
 
 T, HEIGHT, WIDTH = 6, 30, 40
 # The joints that a metric has; other metrics have all 14.
@@ -121,3 +122,10 @@ def test_means_leave_out_what_is_not_valid():
     np.testing.assert_array_equal(scores.frame_means(), [2, 8, np.nan])
     of_frames = Scores(values[:, 0])
     np.testing.assert_array_equal(of_frames.frame_means(), [1, np.nan, np.nan])
+
+
+def test_numbers_that_a_file_marks_as_not_valid_are_ignored(tmp_path, provenance):
+    with stage_files.create(tmp_path / "scores.h5", provenance) as h5:
+        stage_files.add(h5, "mpjpe_mm", [30.0, 0.0], "frame")
+        stage_files.add(h5, "valid_mpjpe_mm", [True, False], "frame")
+        assert read_scores(h5, POSE_METRICS[:1])["mpjpe_mm"].mean() == 30

@@ -55,7 +55,7 @@ def read_true_flow(
 ) -> FlowFiles:
     """Find the flows: `.flo` (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
 
-    The images of `persons` and `occlusions` are black where there is none.
+    The images of `persons` and `occlusions` are black except at the pixels that they mark.
     """
     flows = _files(folder, ("*.flo", "*.png"), "flow (.flo or .png)")
     formats = {path.suffix for path in flows}

@@ -232,8 +232,8 @@ class Followers:
                 person.trial = [*before.trial, body.bones]
         for number, person in list(self._people.items()):
             person.lost = number not in self._bodies
-            false = person.trial and change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
-            failed = false or (person.trial and person.lost)
+            shaky = person.trial and change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
+            failed = shaky or (person.trial and person.lost)
             if failed or self._n_pictures - person.seen_at > _PATIENCE_S * self._rate:
                 del self._people[number]
 

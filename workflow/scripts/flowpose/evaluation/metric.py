@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Literal
 
 import h5py
@@ -67,4 +68,6 @@ def add_scores(
 
 def read_scores(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, Scores]:
     """Read the values of metrics, by their names."""
-    return {metric.name: Scores(stage_files.read(group, metric.name)) for metric in metrics}
+    # The files of earlier versions have numbers where a score does not count.
+    read, names = partial(stage_files.read, group), [metric.name for metric in metrics]
+    return {name: Scores(np.where(read(f"valid_{name}"), read(name), np.nan)) for name in names}

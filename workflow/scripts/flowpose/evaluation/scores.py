@@ -22,7 +22,7 @@ SUMMARIES = {
     "accel_mm": "mean error of the joints' acceleration",
     "accel_m_s2": "the same in m/s², to compare videos with different frame rates",
     "path_mm": "mean distance of the hips from their true path, if both paths have the same mean",
-    "pck_150_percent": "percentage of the joints within 150 mm of the ground truth",
+    "pck_150_percent": "percentage of joints within 150 mm of the truth, relative to the hips",
     "auc_150_percent": "mean of PCK at 0, 5, ..., 150 mm",
     "flexion_deg": "mean error of the flexion of hips, knees and elbows",
     "motion_px": "mean error of the joints' motion in the image, from frame to frame",

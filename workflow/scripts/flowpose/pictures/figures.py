@@ -159,7 +159,8 @@ def draw_change(axes: Axes, moment: Moment, part: tuple[slice, slice]) -> None:
     _draw_image(axes, title, values[part])
     axes.set_facecolor("0.85")
     # The scale ignores a few outliers.
-    limit = np.quantile(np.nan_to_num(np.abs(values[part])), 0.995) or 1
+    known = np.append(np.abs(values[part][np.isfinite(values[part])]), 0)
+    limit = np.quantile(known, 0.995) or known.max() or 1
     axes.images[0].set(cmap=colours, clim=(low * limit, limit))
     below, extend = axes.inset_axes((0, -0.07, 1, 0.03)), "both" if low else "max"
     axes.figure.colorbar(axes.images[0], below, location="bottom", label="px", extend=extend)

@@ -84,6 +84,7 @@ def place(
     """
     known = is_known(pixels) & is_known(joints)
     rays, joints = (np.where(known[..., None], of, 0) for of in (camera.rays(pixels), joints))
+    # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y).
     rows = np.eye(2, 3) - rays[..., None] * [0, 0, 1]
     squares = np.where(known, weights, 0)[..., None, None] * rows.mT @ rows
     matrix, right = squares.sum(1), -(squares @ joints[..., None]).sum(1)

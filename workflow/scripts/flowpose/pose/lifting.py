@@ -49,7 +49,7 @@ def lift(
     """The joints around their middle, and the errors that the network expects, m.
 
     `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
-    average adult. Both may have gaps, but not in all frames. See `lifted` for the rest.
+    average adult. Its inputs may have gaps, but not in all frames. See `lifted` for the rest.
     """
     found = is_known(rays)
     seen = np.where(found, confidence, 0).astype(np.float32)
@@ -92,7 +92,7 @@ def in_pointing_camera(
 def features(points: Pixels, seen: AtMoments, depths: AtMoments) -> Float[np.ndarray, "n features"]:
     """The network's input, from `in_pointing_camera`, confidences, and another estimator's depths.
 
-    These are in m for a person of average size, or NaN.
+    The depths are in m for a person of average size, or NaN.
     """
     weights = seen[..., None]
     middle = (weights * points).sum(-2, keepdims=True) / (weights.sum(-2, keepdims=True) + 1e-6)

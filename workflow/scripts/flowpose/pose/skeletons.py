@@ -90,7 +90,7 @@ LENGTH_BONES = (*FLOW_BONES[:3], _PELVIS, *FLOW_BONES[3:], _CHEST)
 MIRRORED = METRO_14.mirrored()
 # Joints of METRO_14 and WITH_FEET, the right one first. The root is the middle of the hips.
 HIPS, KNEES, ANKLES, SHOULDERS = map(METRO_14.sides, ("hip", "knee", "ankle", "shoulder"))
-# Legs and arms, from the trunk outward.
+# (2, 3, 2): legs and arms; their joints from the trunk outward; right and left.
 LIMBS = np.array([[HIPS, KNEES, ANKLES], [SHOULDERS, *map(METRO_14.sides, ("elbow", "wrist"))]])
 # The parts of the body in which left and right may be exchanged, and their joints.
 PARTS = {"hips": HIPS, "legs": KNEES + ANKLES, "arms": LIMBS[1].ravel().tolist()}

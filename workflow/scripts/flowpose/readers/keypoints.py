@@ -93,7 +93,8 @@ def read_mmpose(file: File) -> Detections:
     remedy = "use the model human, body26 or wholebody"
     check(points.shape[2:] == (2,) and points.shape[1] in _MMPOSE, file, problem, remedy)
     skeleton = _MMPOSE[points.shape[1]]
-    rows = np.dstack([points, confidence])[:, : len(skeleton)]
+    with parsing(file, "a file of MMPose with a score for each joint"):
+        rows = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
     return replace(_detections(file, [t for t, _ in people], skeleton, rows), n_frames=len(frames))
 
 

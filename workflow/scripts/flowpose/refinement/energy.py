@@ -67,7 +67,7 @@ class Evidence:
     resting: Float[np.ndarray, "T-1 2"]  # how surely each of ANKLES rests, 0 to 1
 
     def part(self, frames: slice) -> "Evidence":
-        """That of some of the frames."""
+        """The evidence of some of the frames."""
         pairs, n = slice(frames.start, frames.stop - 1), len(self.time)
         return Evidence(*(of[frames if len(of) == n else pairs] for of in vars(self).values()))
 
@@ -163,7 +163,7 @@ class PoseEnergy:
 
     @cached_property
     def _linear(self) -> dict[str, sparse.csr_array]:
-        """The derivatives of what is linear in the variables."""
+        """The derivatives of what is linear: a column for each variable, and three for the turn."""
         each, n = sparse.eye_array(len(self.start)), self.start.size
         relative, joints = np.eye(_N, _N + 1), np.c_[np.eye(_N), np.ones(_N)]
         variables = sparse.eye_array(n, n + 3, format="csr")

@@ -74,8 +74,8 @@ def _least(energy: PoseEnergy) -> tuple[Variables, Values]:
 def gauss_newton_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
     """The step of the variables and of the turn, which `damping` shortens (Levenberg-Marquardt).
 
-    Residuals beyond 1 get the weight 1 / |residual|: iteratively reweighted least squares. None
-    spans more than three frames, so the matrix is banded once the turn is eliminated (Schur).
+    Residuals beyond 1 get the weight 1 / |residual|: iteratively reweighted least squares. Each
+    spans at most three frames, so the matrix is banded once the turn is eliminated (Schur).
     """
     rows, residuals = energy.jacobian(state), np.concatenate([*state.residuals.values()], axis=None)
     weighted = rows.T.tocsr()

@@ -93,7 +93,7 @@ class Video:
         self._check_whole()
 
     def read_times(self) -> bool:
-        """Read `times` from the packets, which is much faster than decoding. Nothing can follow.
+        """Read `times` from the packets, which is much faster than decoding. It ends the decoding.
 
         Returns whether the file is complete and each packet is a frame, as in the videos of phones.
         """
