@@ -82,7 +82,7 @@ def test_figures_and_report(project):
         inside = archive.namelist()
         page = archive.read("report/report.html").decode()
     assert sum(name.endswith(".png") for name in inside) == 2 * len(names)
-    for words in ("flowpose on toy", "raft_small", "How to read it", "Walking 1", "error maps"):
+    for words in ("flowpose on toy", "raft_small", "How to read it", "Walking 1", "joint angles"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.
     log = picture.parent / "logs" / "figure.log"

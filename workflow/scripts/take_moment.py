@@ -1,4 +1,4 @@
-"""Rule moment: the frames, poses and flows that the pictures of a sequence show."""
+"""Rule moment: a pair of frames with its flows."""
 
 from jobs import job
 from flowpose.pictures.excerpts import pair_to_show, take_moment, write_moment
