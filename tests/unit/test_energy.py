@@ -238,3 +238,11 @@ def test_residuals_beyond_their_usual_size_count_linearly(body):
 
     assert cost(ESTIMATE_M / 2) == pytest.approx(1 / 8)
     assert cost(3 * ESTIMATE_M) == pytest.approx(2.5)
+
+
+def test_a_flow_that_has_lost_a_fast_limb_counts_no_more_than_one_that_follows(body):
+    lost = standing(body, move=(0.5, 0, 0), moved=np.zeros((T - 1, 14, 2)))
+    way = 0.5 * DISTANCE / (DISTANCE + body[WRIST, 2])
+    np.testing.assert_allclose(
+        residuals(lost)["flow"][:, WRIST, 0], way / (FLOW_M + FLOW_PART * way)
+    )

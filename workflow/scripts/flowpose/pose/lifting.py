@@ -7,6 +7,7 @@ docs/lifter.md tells how exact it is, and how it was trained.
 
 from collections.abc import Callable
 from functools import cache
+from itertools import product
 from pathlib import Path
 
 import numpy as np
@@ -64,12 +65,13 @@ def lift(
         part = slice(first, first + _BATCH)
         xy, sure = _at_moments(time[part], time[known], points[known], seen[known])
         z = _at_moments(time[part], time[posed], depth, np.ones(depth.shape[:2]))[0][..., 0]
-        # The mean of what the network sees in the joints and in their mirror image.
-        for order, side in ((list(range(_N)), 1), (MIRROR, -1)):
-            x = features(xy[:, :, order] * [side, 1], sure[:, :, order], z[:, :, order])
+        # The mean over the joints and their mirror image, with the given depths and without. Their
+        # errors differ, so the mean is nearer to the truth than each.
+        for (order, side), depths in product([(range(_N), 1), (MIRROR, -1)], [z, np.nan * z]):
+            x = features(xy[:, :, order] * [side, 1], sure[:, :, order], depths[:, :, order])
             pose, expected = _network(x, network)
-            joints[part] += pose[:, order] * [side, 1, 1] / 2
-            error[part] += expected[:, order] / 2
+            joints[part] += pose[:, order] * [side, 1, 1] / 4
+            error[part] += expected[:, order] / 4
     return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * error
 
 

@@ -101,7 +101,9 @@ class PoseEnergy:
         # Metres at the person for a px.
         metres = (np.maximum(origin[:, 2:], NEAREST_M) / camera.focal)[:, None]
         pace = _TENTH_S / np.diff(time)[:, None]
-        flow_speed = norm(evidence.moved * metres[:-1]) * pace
+        # A flow that has lost a fast limb shows no motion there, so the detections count, too.
+        ways = np.array([evidence.moved, np.diff(evidence.seen, axis=0)])
+        flow_speed = np.nanmax(norm(ways * metres[:-1]), axis=0) * pace
         of_flow = evidence.flow_trust * pace / (FLOW_M + FLOW_PART * flow_speed)
         detected = np.where(is_known(evidence.seen), evidence.confidence, 0)
         # The factors of the residuals.
