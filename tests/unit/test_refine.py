@@ -448,14 +448,16 @@ def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
         unknown.refined(walk.estimate(), smooth=smooth)
 
 
-@pytest.mark.parametrize("clip", ["07_01", "09_01"], ids=["walking", "running"])
-def test_exact_steps_keep_the_range_of_the_knees(clip):
+@pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 11)], ids=["walk", "run"])
+def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
+    """With a cutoff of 4 Hz, the runner would lose 17 degrees: the knee straightens briefly."""
     joints, time = captured(clip)
     # Toward the camera, where only the estimate shows how the knees bend.
     scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
     refined = scene.refined(scene.estimate(), follow_flow=False).pose.in_space
     found, true = (joint_angles(of)["flexion"][:, KNEES] for of in (refined, scene.joints))
     np.testing.assert_allclose(found.max(0), true.max(0), rtol=0.04)
+    np.testing.assert_allclose(np.ptp(found, 0), np.ptp(true, 0), atol=lost)
 
 
 def test_jumps_toward_the_camera_are_not_smoothed_away():

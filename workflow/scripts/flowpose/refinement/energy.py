@@ -33,12 +33,13 @@ BEND_M, BEND_PART = 0.05, 0.3
 # errors last for many frames and look like motion. A change of their velocity that outlasts this
 # filter, s, is real, as in a jump toward the camera: then it is the usual one.
 HIPS_BEND_M, _LASTS_S = np.array([0.1, 0.1, 0.004]), 0.3
-# The estimate's own changes of velocity cost nothing up to about 4 Hz. This is the width of the
-# filter, s. Otherwise, smoothing would lower the peaks of every step.
-_OWN_MOTION_S = 0.065
+# The estimate's own changes of velocity cost nothing up to this frequency, the usual cutoff in gait
+# analysis. Otherwise, smoothing would lower the peaks of every step. The cutoff is at most this
+# part of the frame rate, because the frequencies above it have to show the noise.
+_CUTOFF_HZ, _CUTOFF_PART = 6, 0.385
 # How far an error of the estimate reaches through this filter, s.
 _DOUBT_S = 0.2
-# The power of noise from 1 to 4 Hz, relative to that above 4 Hz.
+# The power of noise from 1 Hz to the cutoff, relative to that above it.
 _NOISE_BELOW = 8
 # How far the whole estimate is usually turned away from the truth.
 TURN_RAD = np.radians(12)
@@ -47,6 +48,7 @@ _N = len(METRO_14)
 # Variables of a frame: the joints relative to an origin near the hips, then this origin.
 N_JOINTS, N_VARIABLES = 3 * _N, 3 * _N + 3
 Variables = Float[np.ndarray, "T 45"]
+Bends = Float[np.ndarray, "T-2 45"]  # their changes of velocity
 # (15, 14): 1 where a bone starts, -1 where it ends.
 _ENDS = np.subtract(*np.eye(_N)[np.array(LENGTH_BONES).T])
 _TRUNK = METRO_14.pairs("r_hip r_shoulder", "l_hip l_shoulder")
@@ -123,8 +125,8 @@ class PoseEnergy:
         # Around a doubtful frame, the estimate's motion is probably an error.
         around = 2 * round(_DOUBT_S / float(np.median(np.diff(time)))) + 1
         real = np.repeat(minimum_filter1d(trust, around, axis=0)[1:-1] == 1, 3, axis=1)
-        own = low_pass(self._bends @ self.start, _OWN_MOTION_S, time)
-        self._own_bends = np.pad(real, ((0, 0), (0, 3))) * _signal(self.start, time) * own
+        own = _without_noise(self.start, self._bends @ self.start, time)
+        self._own_bends = np.pad(real, ((0, 0), (0, 3))) * own
 
     def state(self, variables: Variables, turn: Rotation) -> State:
         """The residuals of a pose."""
@@ -197,11 +199,14 @@ def _blocks(blocks: Float[np.ndarray, "T n rows 3"]) -> sparse.csr_array:
     return sparse.bsr_array((blocks, np.arange(len(blocks)), np.arange(len(blocks) + 1))).tocsr()
 
 
-def _signal(variables: Variables, time: Times) -> Float[np.ndarray, "45"]:
-    """Which part of each variable's motion from 1 to 4 Hz is not noise, as in a Wiener filter."""
-    smooth, slow = (low_pass(variables, width * _OWN_MOTION_S, time) for width in (1, 4))
+def _without_noise(variables: Variables, bends: Bends, time: Times) -> Bends:
+    """Changes of velocity up to the cutoff; less of them if a variable is noisy (Wiener filter)."""
+    cutoff = min(_CUTOFF_HZ, _CUTOFF_PART / float(np.median(np.diff(time))))
+    # `low_pass` halves a wave whose period is four widths.
+    smooth, slow = (low_pass(variables, 1 / (4 * hz), time) for hz in (cutoff, 1))
     noise, motion = (variables - smooth).var(0), (smooth - slow).var(0)
-    return np.maximum(1 - _NOISE_BELOW * noise / (motion + _TINY), 0)
+    signal = np.maximum(1 - _NOISE_BELOW * noise / (motion + _TINY), 0)
+    return signal * low_pass(bends, 1 / (4 * cutoff), time)
 
 
 def _usual_slips(evidence: Evidence) -> Float[np.ndarray, "pairs 2"]:
@@ -211,9 +216,7 @@ def _usual_slips(evidence: Evidence) -> Float[np.ndarray, "pairs 2"]:
     return np.interp(rests, [0.8, 0.95], [REST_M, STAND_M])
 
 
-def _usual_bends(
-    joints: Joints3D, origin: Vectors, pace: Float[np.ndarray, "T-1 1"]
-) -> Float[np.ndarray, "T-2 45"]:
+def _usual_bends(joints: Joints3D, origin: Vectors, pace: Float[np.ndarray, "T-1 1"]) -> Bends:
     """How much the velocity of each variable usually changes within 0.1 s, m per 0.1 s.
 
     Fast limbs change their velocity more. The speed is that of the estimate, smoothed over 0.1 s.
