@@ -1,12 +1,14 @@
 """Steps, repetitions and ranges of motion of people whose motion is known."""
 
+from dataclasses import replace
+
 import numpy as np
 import pandas as pd
 import pytest
 from puppet import BONE_M, filmed, puppet, squats
 from walker import captured
 
-from flowpose.motion.measures import measure, write_motion
+from flowpose.motion.measures import measure, sentences, write_motion
 from flowpose.motion.repetitions import find_repetitions
 from flowpose.motion.steps import find_walks
 
@@ -142,3 +144,14 @@ def test_the_tables_of_three_squats(tmp_path):
     # The angle is above a tenth of its range from 0.205 s to 1.795 s.
     assert (table["2", "start"], table["2", "duration"]) == pytest.approx((2.205, 1.59), abs=0.03)
     assert "knee flexion: one every 2.00 s (30 per minute)." in (tmp_path / "md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("has_height", "keys"), [(False, "height and focal_length"), (True, "focal_length")]
+)
+def test_a_walk_asks_only_for_the_settings_that_are_missing(has_height, keys):
+    pose = filmed(*striding())
+    pose = replace(
+        pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
+    )
+    assert f"Set {keys}, or lengths" in " ".join(sentences(measure(pose, has_height)))

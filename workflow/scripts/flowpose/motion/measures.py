@@ -14,7 +14,7 @@ from flowpose.motion.repetitions import Repetition, find_repetitions
 from flowpose.motion.steps import Walk, find_walks
 from flowpose.pose.gaps import runs
 from flowpose.pose.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
-from flowpose.storage.whole_files import damage_named, replacing, write_text
+from flowpose.storage.whole_files import damage_named, write_text
 
 SIDES = ("right", "left")
 # The angles that people look for: their names, and their angle and joint in `joint_angles`.
@@ -170,6 +170,7 @@ def sentences(motion: Motion) -> list[str]:
     ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
     if ranges:
         said.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
+        said.append("Ranges are often 5 degrees off, and sometimes 10 to 20.")
     if any(walk.ground_moves for walk in motion.walks):
         said.append("The ground or the camera moves, so the speed is measured at the feet.")
     if any(walk.running and walk.cadence < _SLOWEST_RUN for walk in motion.walks):
@@ -249,6 +250,5 @@ def _split(column: str) -> tuple[str, str]:
 
 
 def _write(table: pd.DataFrame, csv: File, parts: list[str], markdown: File) -> None:
-    with replacing(csv) as temporary:
-        table.round(3).to_csv(temporary, index=False, float_format="%.10g")
+    write_text(csv, table.round(3).to_csv(index=False, float_format="%.10g", lineterminator="\n"))
     write_text(markdown, "\n\n".join(parts) + "\n")
