@@ -246,3 +246,20 @@ def test_a_flow_that_has_lost_a_fast_limb_counts_no_more_than_one_that_follows(b
     np.testing.assert_allclose(
         residuals(lost)["flow"][:, WRIST, 0], way / (FLOW_M + FLOW_PART * way)
     )
+
+
+def test_variables_that_nothing_depends_on_stay(body):
+    """In two frames without detections, nothing says where the hips are."""
+    seen, nothing = np.full((2, 14, 2), np.nan), np.zeros((2, 14))
+    evidence = Evidence(
+        TIME[:2], seen, nothing, np.zeros((1, 14, 2)), nothing[1:], np.zeros((1, 2))
+    )
+    origin = np.tile([0, 0, DISTANCE], (2, 1))
+    energy = PoseEnergy(
+        np.array([body, body]), origin, evidence, CAMERA.part(slice(2)), nothing + 1
+    )
+    step, _ = gauss_newton_step(
+        energy, energy.state(energy.start + 0.01, Rotation.identity()), 1e-6
+    )
+    np.testing.assert_array_equal(step[:, -3:], 0)
+    np.testing.assert_allclose(step[:, :-3].mean(), -0.01, atol=1e-4)

@@ -6,6 +6,7 @@ from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
 from video_files import all_frames
 
+from flowpose.errors import InputError
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores, add_scores
 from flowpose.evaluation.scores import PICTURED, read_sequence_scores
@@ -178,3 +179,11 @@ def test_the_more_frames_the_smaller_they_are(rng, tmp_path, provenance, monkeyp
         assert next(small.pictures([0]))[1].shape[1] == side
         n_bytes = sum(len(jpeg) for _, jpeg in small.jpegs(range(3)))
         monkeypatch.setattr("flowpose.pictures.excerpts._MAX_BYTES", n_bytes - 1)
+
+
+def test_damaged_small_frames_are_named(rng, tmp_path, provenance):
+    small = shrunk(rng.integers(0, 255, (3, 64, 64, 3), np.uint8), tmp_path, provenance)
+    path = tmp_path / "small.h5"
+    path.write_bytes(path.read_bytes().replace(b"JFIF", b"JFIG"))
+    with pytest.raises(InputError, match=r"small\.h5.*damaged"):
+        list(small.pictures(range(3)))

@@ -95,7 +95,7 @@ def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
         del h5["origin"]
         h5["origin"] = origin
     with pytest.raises(
-        InputError, match=r"pose.h5: origin: expected shape \(T 3\), found \(5, 3\)"
+        InputError, match=r"pose.h5: origin: expected Float \(T 3\), found \(5, 3\)"
     ):
         read_pose(path)
 

@@ -34,7 +34,7 @@ class ComposedFlows:
 
 
 def composed_flow(flow: Flow, drawn_over: Flow, drawn: Mask, height: float) -> Flow:
-    """The flow with the body's motion `drawn_over` it, also near a body of this `height`, px.
+    """Extend the motion that was `drawn_over` the flow to the edge of a body of a `height`, px.
 
     A pixel near the `drawn` ones belongs either to the real body or to the background. Its flow is
     compared with that of the nearest drawn pixel, and of the nearest one far from the body. It gets

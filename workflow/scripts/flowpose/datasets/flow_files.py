@@ -34,7 +34,7 @@ class FlowFiles:
         occlusions = self.occlusions and _of_pairs(self.occlusions, header)
         # Interpolation would mix the motions at a border. These frames do not follow a person.
         view, size = header.view.at(0), header.video.size
-        axes = zip(view.crop, view.size, view.scale, strict=False)
+        axes = zip(view.crop[:2], view.size, view.scale, strict=True)
         columns, rows = (at + ((np.arange(n) + 0.5) / scale).astype(int) for at, n, scale in axes)
 
         def cut(path: Path, read: Callable[[Path], np.ndarray] = _read_picture) -> np.ndarray:

@@ -14,7 +14,7 @@ from jaxtyping import Float
 from flowpose.arrays import File, Points2D
 from flowpose.datasets.h36m_cameras import Camera
 from flowpose.datasets.h36m_names import CAMERAS, SHIFTED, UNLABELLED, canonical_action
-from flowpose.errors import InputError, check
+from flowpose.errors import check
 from flowpose.npz import read_pickled, shaped
 from flowpose.pose.geometry import is_known, norm
 from flowpose.pose.skeletons import Skeleton, convert
@@ -138,12 +138,10 @@ def coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
     x, y, z = np.median(pelvis, axis=0)
     if _CAMERA_DEPTH[0] <= z <= _CAMERA_DEPTH[1]:
         return "camera"
-    if _WORLD_HEIGHT[0] <= z <= _WORLD_HEIGHT[1] and np.hypot(x, y) <= _WORLD_RADIUS:
-        return "world"
-    raise InputError(
-        f"{where}: the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g}), which is neither in the "
-        "middle of the room nor a few metres in front of a camera"
-    )
+    in_room = _WORLD_HEIGHT[0] <= z <= _WORLD_HEIGHT[1] and np.hypot(x, y) <= _WORLD_RADIUS
+    neither = "which is neither in the middle of the room nor a few metres in front of a camera"
+    check(in_room, where, f"the pelvis is mostly at ({x:.3g}, {y:.3g}, {z:.3g}), {neither}")
+    return "world"
 
 
 def _fitting_camera(

@@ -102,6 +102,7 @@ def end_point_errors(flows: Flows, joints: Points2D) -> Scores:
 def pixelwise_errors(flows: Flows, joints: Points2D, as_reference: bool = False) -> Scores:
     """The end-point error of each pair, px, as the authors count it (docs/reference.md, 9).
 
+    The sum over the joints is divided by `REFERENCE_JOINTS`, however many of them count.
     Of several joints at one pixel, only the last counts. Joints outside the image are ignored;
     `as_reference`, they count from the opposite border if they can, or raise an InputError.
     """
@@ -124,7 +125,7 @@ def pixelwise_errors(flows: Flows, joints: Points2D, as_reference: bool = False)
 
 def dense_scores(flows: Flows, truth: Stream[TrueField] | None) -> dict[str, Scores]:
     """DENSE_METRICS. As in the benchmarks, each is one mean over the pixels of all pairs."""
-    totals = {metric.name: np.zeros(2) for metric in DENSE_METRICS}
+    totals = {metric.name: np.zeros(2) for metric in DENSE_METRICS}  # sum and count
     for t, field in enumerate(iter(truth or ())):
         errors, known = norm(flows[t] - field.flow), is_known(field.flow)
         values = {f"epe_{of}_px": errors[mask & known] for of, mask in regions(field).items()}

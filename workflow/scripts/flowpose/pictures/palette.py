@@ -51,13 +51,13 @@ def joint_name(joint: str) -> str:
 
 def wheel_colours(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
     """RGB of flow relative to the rim: the hue is its direction, the saturation its speed."""
-    x, y = flow[..., 0], flow[..., 1]
-    speed = np.hypot(x, y)[..., None]
+    speed, angle = np.hypot(flow[..., 0], flow[..., 1]), np.arctan2(-flow[..., 1], -flow[..., 0])
     # Red is to the right. As in the original, the last step is not joined to the first.
-    step = (np.arctan2(-y, -x) / np.pi + 1) / 2 * (_STEPS[-1] - 1)
-    hue = np.stack([np.interp(step, _STEPS, channel) for channel in _PURE.T], -1)
+    step = (angle / np.pi + 1) / 2 * (_STEPS[-1] - 1)
+    hues = (np.interp(step, _STEPS, channel).astype(np.float32) for channel in _PURE.T)
     # Motion beyond the rim is darker.
-    return np.round(255 * np.where(speed <= 1, 1 - speed * (1 - hue), 0.75 * hue)).astype(np.uint8)
+    channels = [np.where(speed <= 1, 1 - speed * (1 - hue), 0.75 * hue) for hue in hues]
+    return np.stack([np.round(255 * of).astype(np.uint8) for of in channels], -1)
 
 
 def wheel(side: int) -> Picture:

@@ -84,10 +84,11 @@ def place(
     """
     known = is_known(pixels) & is_known(joints)
     rays, joints = (np.where(known[..., None], of, 0) for of in (camera.rays(pixels), joints))
-    # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y).
-    rows = np.eye(2, 3) - rays[..., None] * [0, 0, 1]
-    squares = np.where(known, weights, 0)[..., None, None] * rows.mT @ rows
-    matrix, right = squares.sum(1), -(squares @ joints[..., None]).sum(1)
+    # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y) of all joints.
+    rows = (np.eye(2, 3) - rays[..., None] * [0, 0, 1]).reshape(len(rays), -1, 3)
+    off = (rays * joints[..., 2:] - joints[..., :2]).reshape(len(rays), -1, 1)
+    weighted = rows.mT * np.where(known, weights, 0).repeat(2, axis=1)[:, None]
+    matrix, right = weighted @ rows, weighted @ off
     solvable = np.linalg.matrix_rank(matrix, hermitian=True, rtol=_SINGULAR) == 3
     origin = np.full((len(joints), 3), np.nan)
     origin[solvable] = np.linalg.solve(matrix[solvable], right[solvable])[..., 0]

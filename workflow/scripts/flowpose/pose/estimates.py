@@ -91,6 +91,7 @@ _Found = TypeVar("_Found", bound=Estimates)
 def in_video(estimates: _Found, video: VideoInfo) -> _Found:
     """Estimates in px of a video, and with the numbers of its frames instead of `files`.
 
+    Estimates with the `numbering` "used" keep their numbers.
     Raises an InputError if they are of another video, or file names do not tell the frame.
     """
     source, files, size = estimates.source, estimates.files, estimates.image_size or video.size
@@ -104,6 +105,7 @@ def in_video(estimates: _Found, video: VideoInfo) -> _Found:
         frames = _by_name(files, video.pictures, source)
     elif files:
         frames = _by_number(files, n, source, found.first_file)
+        # Only tools with a `first_file` leave out frames. For the others, the last file is the end.
         n = int(frames.max()) + 1 if found.first_file is None else n
     elif found.numbering == "video":
         check_rows(source, found.length, n, may_end_early=found.n_frames is None)

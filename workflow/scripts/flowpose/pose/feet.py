@@ -12,7 +12,7 @@ from jaxtyping import Float
 from flowpose.arrays import Joints3D, Points2D, Times, Vectors
 from flowpose.pose.camera import Camera
 from flowpose.pose.gaps import low_pass
-from flowpose.pose.geometry import axes_of, norm, rightward, unit
+from flowpose.pose.geometry import body_axes, norm, rightward, unit
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import HIPS, WITH_FEET
 
@@ -48,7 +48,7 @@ def fit_feet(
         hip, knee, ankle = (joints[:, index[f"{side}_{of}"]] for of in ("hip", "knee", "ankle"))
         up = unit(knee - ankle)
         # The more a knee is bent, the better it shows how the leg is turned.
-        axes = axes_of(up, hips + 2 * np.cross(up, unit(hip - knee)))[:, [2, 0, 1]]
+        axes = body_axes(up, hips + 2 * np.cross(up, unit(hip - knee)))
         axes *= np.median(norm(knee - ankle))
         seen = detections[:, [index[f"{side}_{of}"] for of in ("ankle", "heel", "toe")]]
         angles = low_pass(_angles(axes, ankle, seen, camera), _NOISE_S, time)

@@ -51,6 +51,11 @@ def axes_of(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
     return np.stack([along, np.cross(across, along), across], axis=1)
 
 
+def body_axes(up: Vectors, right: Vectors) -> Float[np.ndarray, "T 3 3"]:
+    """ISB's axes of a part of the body, as rows: forward, exactly along `up`, and to the right."""
+    return np.roll(axes_of(up, right), 1, axis=1)
+
+
 def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
     """METRO_14 joints relative to the middle of the hips."""
     return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
@@ -62,8 +67,7 @@ def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
     With the median, a person who sometimes stoops has the height of one who stands. Unknown joints
     (NaN) are ignored. The result is NaN if no joint is known, or all are at one point.
     """
-    known = [frame[np.isfinite(frame).all(-1)] for frame in joints]
-    sides = [np.ptp(points, axis=0).max() for points in known if len(points)]
+    sides = [np.ptp(of[is_known(of)], axis=0).max() for of in joints if is_known(of).any()]
     height = float(np.median(sides)) if sides else 0.0
     return height if height > 0 else float("nan")
 

@@ -9,7 +9,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Angle, Points3D, Vectors
 from flowpose.pose.gaps import runs
-from flowpose.pose.geometry import axes_of, norm, only, rightward, root_relative
+from flowpose.pose.geometry import body_axes, norm, only, rightward, root_relative
 from flowpose.pose.skeletons import HIPS, LIMBS, NECK, SHOULDERS, WITH_FEET
 
 ANGLES = ("flexion", "adduction", "elevation", "elevation_plane", "lean_forward", "lean_right")
@@ -38,10 +38,10 @@ def joint_angles(joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
     trunk, hips = root_relative(joints)[:, NECK], rightward(joints, HIPS)
     # Of who lies on the side, the hips do not show which way is forward.
     level = only(hips, np.abs(_between(hips, _UP) - 90) < 90 - _FROM_POLE_DEG)
-    # ISB's axes: X forward, Y up and Z to the right.
-    pelvis = axes_of(hips, np.cross(trunk, hips))[:, [1, 2, 0]]
-    thorax = axes_of(trunk, rightward(joints, SHOULDERS))[:, [2, 0, 1]]
-    vertical = axes_of(np.broadcast_to(_UP, trunk.shape), level)[:, [2, 0, 1]]
+    # The axes of the pelvis follow the hips exactly, and the trunk as far as they can.
+    pelvis = body_axes(np.cross(hips, np.cross(trunk, hips)), hips)
+    thorax = body_axes(trunk, rightward(joints, SHOULDERS))
+    vertical = body_axes(np.broadcast_to(_UP, trunk.shape), level)
     # The upper end of a segment leans in the opposite direction of its lower end.
     forward[:, NECK], right[:, NECK] = np.negative(_swing(-trunk, vertical))
     segments = np.diff(joints.swapaxes(0, 1)[LIMBS], axis=1)

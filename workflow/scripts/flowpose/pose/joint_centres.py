@@ -8,7 +8,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Joints3D
 from flowpose.npz import read_npz
-from flowpose.pose.geometry import axes_of, norm, rightward, root_relative
+from flowpose.pose.geometry import body_axes, norm, rightward, root_relative
 from flowpose.pose.skeletons import HIPS, NECK, SHOULDERS
 
 # training/learn_joint_centres.py has learned it from five people.
@@ -53,4 +53,5 @@ def trunk(joints: Joints3D) -> tuple[Float[np.ndarray, "T 3 3"], Float[np.ndarra
     """The axes of the trunk (left, up and forward), and its length, m."""
     up = root_relative(joints)[:, NECK]
     right = rightward(joints, HIPS) + rightward(joints, SHOULDERS)
-    return axes_of(up, right)[:, [1, 0, 2]] * [[-1], [1], [1]], norm(up)[:, None]
+    forward, upward, right = body_axes(up, right).swapaxes(0, 1)
+    return np.stack([-right, upward, forward], axis=1), norm(up)[:, None]

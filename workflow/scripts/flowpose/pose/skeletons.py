@@ -146,11 +146,8 @@ def convert_confidence(
     confidence: Float[np.ndarray, "*batch joints_in"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out"]:
     """Convert confidences; a middle has the lower one of both ends, and a missing joint 0."""
-    out = np.zeros((*confidence.shape[:-1], len(target)), confidence.dtype)
-    for joint, parts in enumerate(sources(source, target)):
-        if parts:
-            out[..., joint] = confidence[..., list(parts)].min(-1)
-    return out
+    none, each = np.zeros_like(confidence[..., 0]), sources(source, target)
+    return np.stack([confidence[..., list(of)].min(-1) if of else none for of in each], -1)
 
 
 def orders_of(exchanged: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 14"]:

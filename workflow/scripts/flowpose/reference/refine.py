@@ -234,6 +234,7 @@ class FlowPatches:
             self._origin[t], local[t] = pixels[t] - self._margin, self._margin
             along = np.clip(self._origin[t, :, None] + np.arange(side)[:, None], 0, self.size - 1)
             self._values[t] = self._flows[t][along[:, :, None, 1], along[:, None, :, 0]]
+        # One index into all values is faster than one for each axis.
         at = np.arange(local.size // 2).reshape(local.shape[:2]) * side**2 + local @ [1, side]
         return [self._values.reshape(-1, 2).take(at + by, axis=0) for by in (0, 1, side, side + 1)]
 

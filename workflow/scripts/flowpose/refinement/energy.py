@@ -70,8 +70,9 @@ class Evidence:
 
     def part(self, frames: slice) -> "Evidence":
         """The evidence of some of the frames."""
-        pairs, n = slice(frames.start, frames.stop - 1), len(self.time)
-        return Evidence(*(of[frames if len(of) == n else pairs] for of in vars(self).values()))
+        pairs = slice(frames.start, frames.stop - 1)
+        of_frames = self.time[frames], self.seen[frames], self.confidence[frames]
+        return Evidence(*of_frames, self.moved[pairs], self.flow_trust[pairs], self.resting[pairs])
 
 
 @dataclass(frozen=True)

@@ -81,12 +81,14 @@ def gauss_newton_step(energy: PoseEnergy, state: State, damping: float) -> tuple
     weighted = rows.T.tocsr()
     weighted.data /= np.maximum(np.abs(residuals), 1)[weighted.indices]
     matrix, gradient = weighted @ rows, weighted @ residuals
-    lower, (both, of_turn) = sparse.tril(matrix[:-3]), np.hsplit(matrix[-3:].toarray(), [-3])
+    # The matrix has the blocks [[bands, coupling.T], [coupling, of_turn]].
+    lower, (coupling, of_turn) = sparse.tril(matrix[:-3]), np.hsplit(matrix[-3:].toarray(), [-3])
     bands = np.zeros((2 * N_VARIABLES + 1, state.variables.size), order="F")
     bands[lower.row - lower.col, lower.col] = lower.data
     bands[0] += damping * (bands[0] + _LEAST_CURVATURE * bands[0].max())
-    solved = solveh_banded(bands, np.c_[gradient[:-3], both.T], lower=True, overwrite_ab=True)
+    solved = solveh_banded(bands, np.c_[gradient[:-3], coupling.T], lower=True, overwrite_ab=True)
+    # The step without a turn, and how a turn changes it.
     step, by_turn = solved[:, 0], solved[:, 1:]
     of_turn = of_turn * (1 + damping * np.eye(3))
-    turn = np.linalg.solve(of_turn - both @ by_turn, gradient[-3:] - both @ step)
+    turn = np.linalg.solve(of_turn - coupling @ by_turn, gradient[-3:] - coupling @ step)
     return (by_turn @ turn - step).reshape(-1, N_VARIABLES), -turn

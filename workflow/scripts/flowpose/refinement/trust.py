@@ -56,6 +56,7 @@ def carry(flow: Flows, points: Joints2D, steps: int) -> Carried:
     """Follow points along the flow, until they leave the image. Each field is read once."""
     carried = np.full((steps, *points.shape), np.nan, np.float32)
     for t in range(len(points) - 1):
+        # The points of the last frames have reached frame t, and all move on together.
         ago = np.arange(min(steps, t + 1))
         now = np.stack([points[t], *carried[ago[:-1], t - ago[1:]]])
         carried[ago, t - ago] = now + sampled(flow[t], now)

@@ -133,7 +133,8 @@ def read_fields(h5: h5py.Group, kind: Any, **others: Any) -> Any:
                 others[of.name] = read(h5, of.name)
                 # Of a type such as `Flow | None`, the first part.
                 wanted: Any = next(iter(get_args(of.type)), of.type)
-                problem = f"{of.name}: expected shape ({wanted.dim_str}), found {h5[of.name].shape}"
+                found = f"found {h5[of.name].shape} of {h5[of.name].dtype}"
+                problem = f"{of.name}: expected {wanted.dtype.__name__} ({wanted.dim_str}), {found}"
                 check(isinstance(others[of.name], wanted), h5.file.filename, problem)
     return kind(**others)
 

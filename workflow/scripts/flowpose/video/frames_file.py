@@ -9,18 +9,7 @@ import h5py
 import numpy as np
 from jaxtyping import Float, Int
 
-from flowpose.arrays import (
-    Box,
-    File,
-    Frame,
-    Frames,
-    Picture,
-    Pixels,
-    Size,
-    Times,
-    Values,
-    VideoTimes,
-)
+from flowpose.arrays import Box, File, Frame, Frames, Picture, Pixels, Size, Times, VideoTimes
 from flowpose.storage.stage_files import add, opened, read, read_stream, set_text, text
 
 
@@ -159,7 +148,7 @@ class FramesHeader:
         return cls(np.arange(len(times)), times, video, View((0, 0, *video.size)))
 
 
-def frame_rate(times: Values) -> float:
+def frame_rate(times: Times) -> float:
     """The mean number of frames per second; 0 if they take no time."""
     span = float(times[-1] - times[0]) if len(times) else 0
     return (len(times) - 1) / span if span else 0.0
