@@ -156,7 +156,7 @@ def drifting(scene, noise):
 
 @pytest.mark.parametrize(
     ("frames", "apart"),
-    [(range(96), 0.007), ([*range(0, 30, 3), *range(30, 60, 10), *range(60, 96, 5)], 0.015)],
+    [(range(96), 0.006), ([*range(0, 30, 3), *range(30, 60, 10), *range(60, 96, 5)], 0.015)],
     ids=["50 Hz", "uneven"],
 )
 def test_other_frame_rates_give_nearly_the_same_pose(walk, noise, frames, apart):

@@ -36,7 +36,7 @@ HIPS_BEND_M, _LASTS_S = np.array([0.1, 0.1, 0.004]), 0.3
 # The estimate's own changes of velocity cost nothing up to this frequency, the usual cutoff in gait
 # analysis. Otherwise, smoothing would lower the peaks of every step. The cutoff is at most this
 # part of the frame rate, because the frequencies above it have to show the noise.
-_CUTOFF_HZ, _CUTOFF_PART = 6, 0.385
+_CUTOFF_HZ, _CUTOFF_PART = 6, 0.4
 # How far an error of the estimate reaches through this filter, s.
 _DOUBT_S = 0.2
 # The power of noise from 1 Hz to the cutoff, relative to that above it.
