@@ -207,7 +207,7 @@ def test_changes_are_noticed_after_copying_without_some_of_snakemakes_records(pr
     records = list((project.folder / ".snakemake" / "metadata").glob(lost))
     for record in records:
         record.unlink()
-    assert records and project.planned(target="all") == {}
+    assert len(records) == 20 and project.planned(target="all") == {}
     set_key(project, "pose.repair", False)
     assert project.planned() == ALL_POSES
     set_key(project, "pose.repair", True)
