@@ -51,7 +51,7 @@ lint-workflow: .venv/dev
 	$(BIN)/snakefmt --check Snakefile workflow
 	$(BIN)/snakemake --lint
 
-# Compare `mode: reference` with results of the authors' code in tests/golden.
+# Compare `mode: paper` with results of the authors' code in tests/golden.
 # The random weights of RAFT are not stored there, but generated from their seed.
 golden: .venv/workflow
 	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth

@@ -31,7 +31,7 @@ from reference_pose import refine_frame_by_frame  # noqa: E402
 from flowpose.pose.camera import Camera  # noqa: E402
 from flowpose.pose.pose_file import Keypoints, Pose  # noqa: E402
 from flowpose.pose.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
-from flowpose.reference.refine import refine  # noqa: E402
+from flowpose.paper.refine import refine  # noqa: E402
 
 SIDE = 256
 OUR_STEPS, THEIR_STEPS = 100, 2
@@ -67,7 +67,7 @@ def flow_around(points: np.ndarray, after: np.ndarray, rng: np.random.Generator)
 
 
 def pose_step(n_frames: int) -> dict[str, object]:
-    """Time of a step of Adam in `mode: reference`, compared with the authors' code, on one core."""
+    """Time of a step of Adam in `mode: paper`, compared with the authors' code, on one core."""
     inputs = moving_person(n_frames)
     square = np.full((n_frames, 2), SIDE)
     options = {"weights": {}, "steps": OUR_STEPS, "stop_patience": 0}

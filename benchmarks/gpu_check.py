@@ -48,7 +48,7 @@ def tests(device: torch.device) -> Iterator[Check]:
 
 
 def golden(device: torch.device) -> Iterator[Check]:
-    """`mode: reference` gives the results of the authors' code."""
+    """`mode: paper` gives the results of the authors' code."""
     prepare(torch.get_num_threads())
     with tempfile.TemporaryDirectory() as folder:
         weights = Path(folder, "raft-random.pth")

@@ -6,7 +6,7 @@ from torch import Tensor, nn
 
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
-from flowpose.reference.refine import PoseWeights
+from flowpose.paper.refine import PoseWeights
 
 CROP = 224
 

@@ -11,7 +11,7 @@ ablation:
   smoothed, Savitzky-Golay:
     <<: *smoothed
     pose: {smooth: savitzky_golay}
-  "mode: reference": {mode: reference, flow: {model: raft_large}}
+  "mode: paper": {mode: paper, flow: {model: raft_large}}
   flow composed only: {flow: {adaptation: fuse}}
 
   # To save time, the rows that change only the pose keep the first flow, and are compared with this first row.

@@ -5,10 +5,10 @@
 # DCPose, write in each scene:
 #     estimates: {pose: {format: none}, keypoints: {format: dcpose, file: dcpose_sintel/result_alley_2.json}}
 dataset: sintel-paper
-mode: reference
+mode: paper
 
 flow: {passes: 50}
-reference: {learning_rate: 0.1, weights: {flow: 300, prior: 400}}
+paper: {learning_rate: 0.1, weights: {flow: 300, prior: 400}}
 
 sequences:
   alley_2: {estimates: &joints_2d {pose: {format: none}}}

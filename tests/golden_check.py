@@ -1,4 +1,4 @@
-"""Compare flowpose in `mode: reference` with results of the authors' code.
+"""Compare flowpose in `mode: paper` with results of the authors' code.
 
     python tests/golden_check.py DIR [--weights FILE] [--device cuda]
 
@@ -34,7 +34,7 @@ from golden_compare import (
     compare_refined,
     epe_sums,
     mpjpe,
-    refined_as_reference,
+    refined_as_paper,
     relative,
     subsampled,
     targets,
@@ -49,12 +49,12 @@ from flowpose.pose.skeletons import METRO_14, convert
 from flowpose.pose.weak_perspective import Crop, WeakCamera
 from flowpose.raft.checkpoint import load_raft, torchvision_key
 from flowpose.readers.paper import DCPOSE_17
-from flowpose.reference.adapt import finetune_toward, skeleton_points
-from flowpose.reference.estimate_flow import estimate_flow
-from flowpose.reference.refine import (
+from flowpose.paper.adapt import finetune_toward, skeleton_points
+from flowpose.paper.estimate_flow import estimate_flow
+from flowpose.paper.refine import (
     FlowPatches,
     PoseWeights,
-    ReferenceEnergy,
+    PaperEnergy,
     bone_vectors,
     rounded_lengths,
     smooth_l1,
@@ -126,7 +126,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     """Compare the steps of the pose refinement."""
     pose, keypoints, flow = case.pose, case.keypoints, case["flow"]
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
-    energy = ReferenceEnergy(pose.joints_3d, pose.weak_camera, keypoints, flow, PoseWeights())
+    energy = PaperEnergy(pose.joints_3d, pose.weak_camera, keypoints, flow, PoseWeights())
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)
     )
@@ -141,7 +141,7 @@ def check_pose(case: Case) -> Iterator[Row]:
                 norm = np.linalg.norm(theirs) or 1.0
                 difference = float(np.linalg.norm(ours - theirs) / norm)
                 yield Row(f"{name} at step {step}, relative", difference, GRADIENT_RELATIVE)
-    refined = refined_as_reference(pose, keypoints, flow, int(case["pose_steps"]))
+    refined = refined_as_paper(pose, keypoints, flow, int(case["pose_steps"]))
     yield from compare_refined(refined, case["loss"], case["X_optim"], case["camera_optim"])
     stopped_alike = len(refined.loss) == len(case["loss"])
     tolerance = 1e-2 if stopped_alike else 0.5

@@ -7,13 +7,13 @@ import numpy as np
 import torch
 
 from flowpose.datasets.h36m_labels import H36M_32
-from flowpose.evaluation.flow_metrics import REFERENCE_JOINTS, pixelwise_errors
+from flowpose.evaluation.flow_metrics import PAPER_JOINTS, pixelwise_errors
 from flowpose.evaluation.pose_metrics import joint_errors
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.reference.adapt import reference_target
-from flowpose.reference.refine import refine
+from flowpose.paper.adapt import skeleton_target
+from flowpose.paper.refine import refine
 
 # Tolerances. tests/golden/README.md gives the reasons.
 EXACT = 1e-9
@@ -76,8 +76,8 @@ def as_rounded(rows: Iterable[Row], device: torch.device) -> Iterator[Row]:
         yield row if plain else replace(row, tolerance=ROUNDING_FACTOR * row.tolerance)
 
 
-def refined_as_reference(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> Refined:
-    """The pose as `mode: reference` refines it."""
+def refined_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> Refined:
+    """The pose as `mode: paper` refines it."""
     n = len(pose.joints_3d)
     camera = Camera(np.full((n, 2), 1000.0), np.full((n, 2), 500.0))
     return refine(pose, keypoints, flow, camera, np.arange(n) / 10, weights={}, steps=steps)
@@ -108,18 +108,18 @@ def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator
 
 def targets(flow: np.ndarray, pixels: np.ndarray) -> np.ndarray:
     return np.stack(
-        [reference_target(field, pixels[t], pixels[t + 1]) for t, field in enumerate(flow)]
+        [skeleton_target(field, pixels[t], pixels[t + 1]) for t, field in enumerate(flow)]
     )
 
 
 def subsampled(labels: np.ndarray, n: int) -> np.ndarray:
-    """Labels of the n frames that are used; 0 where they are missing (docs/reference.md, B15)."""
+    """Labels of the n frames that are used; 0 where they are missing (docs/paper.md, B15)."""
     used = labels[FIRST::STEP][:n].astype(np.float64)
     return np.concatenate([used, np.zeros((n - len(used), *used.shape[1:]))])
 
 
 def epe_sums(flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
-    return REFERENCE_JOINTS * pixelwise_errors(flow, labels, as_reference=True).values
+    return PAPER_JOINTS * pixelwise_errors(flow, labels, as_paper=True).values
 
 
 def mpjpe(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:

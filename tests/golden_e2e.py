@@ -22,7 +22,7 @@ from golden_compare import (
     compare_refined,
     epe_sums,
     mpjpe,
-    refined_as_reference,
+    refined_as_paper,
     relative,
     subsampled,
     targets,
@@ -36,8 +36,8 @@ from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Pose, Refined
 from flowpose.raft.checkpoint import load_raft
 from flowpose.readers.paper import read_dcpose, read_metro
-from flowpose.reference.adapt import finetune_toward
-from flowpose.reference.estimate_flow import estimate_flow
+from flowpose.paper.adapt import finetune_toward
+from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.video.frame_extraction import jpeg_round_trip
 
 UPDATES = 20
@@ -134,7 +134,7 @@ class Run:
 
     def _refine(self, flow: np.ndarray) -> Refined:
         steps = int(self._case["pose_steps"])
-        return refined_as_reference(self._metro, self._keypoints, flow, steps)
+        return refined_as_paper(self._metro, self._keypoints, flow, steps)
 
     def _golden(self, name: str) -> np.ndarray:
         return self._case[self._prefix + name]

@@ -4,7 +4,7 @@
     snakemake --cores 2 ablation --configfile data/mini-human36m/config.yaml config/ablation.yaml
 
 The folder data/mini-human36m gets videos, labels, and estimates of METRO and DCPose for the
-subjects S9 and S11 and the camera 60457274. docs/reference.md, 1 and 11, describes their formats:
+subjects S9 and S11 and the camera 60457274. docs/paper.md, 1 and 11, describes their formats:
 
     data/h36m/<subject>/Videos/<action>.60457274.mp4
     data/h36m/<subject>/MyPoseFeatures/D3_Positions/<action>.cdf
@@ -106,7 +106,7 @@ RECORDINGS = (
     Recording("S9", "Walking 1", _walk(-2.2, 0.3, 0.5), amiss=TWO_PEOPLE),
     Recording("S9", "TakingPhoto 1", _hold(-2.3), amiss=NO_DETECTION),
     Recording("S9", "Directions 1", _POINT_RIGHT, amiss=TWO_DETECTIONS),
-    # The label files that VideoPose3D makes lack this one (docs/reference.md, B17).
+    # The label files that VideoPose3D makes lack this one (docs/paper.md, B17).
     Recording("S11", "Directions", _POINT_LEFT, device="cuda:0"),
     Recording("S11", "Walking 1", _walk(2.8, 0.4, -0.1)),
     Recording("S11", "TakingPhoto", _hold(-1.6), amiss=NO_METRO),
@@ -126,7 +126,7 @@ def write_data_set(
 
     Returns:
         MPJPE of METRO's estimates of each recording, relative to the hips, mm
-        (docs/reference.md, 10).
+        (docs/paper.md, 10).
     """
     folder, errors = Path(folder), {}
     for subject in dict.fromkeys(recording.subject for recording in recordings):

@@ -1,6 +1,6 @@
 """Writers of labels, estimates and true flow for the synthetic Human3.6M data set.
 
-docs/reference.md, 2, 3 and 11, describes their formats. Flow has KITTI's format.
+docs/paper.md, 2, 3 and 11, describes their formats. Flow has KITTI's format.
 """
 
 import io

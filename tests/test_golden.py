@@ -1,4 +1,4 @@
-"""flowpose gives the same results as the authors' code, in `mode: reference`, and as before."""
+"""flowpose gives the same results as the authors' code, in `mode: paper`, and as before."""
 
 import sys
 from pathlib import Path
@@ -13,7 +13,7 @@ from golden_labels import check_labels
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.raft.checkpoint import load_raft
-from flowpose.reference import estimate_flow
+from flowpose.paper import estimate_flow
 
 GOLDEN = Path(__file__).parent / "golden"
 sys.path.insert(0, str(GOLDEN))

@@ -50,17 +50,17 @@ def test_a_variant_is_the_config_with_keys_changed(given):
     assert given == before
 
 
-def test_reference_mode_has_defaults_of_its_own(given):
-    found = rows_of(given, {"paper": {"mode": "reference"}})["paper"][1]
-    assert found["reference"]["weights"]["keypoints"] == 0.01 and found["cycles"] == 2
+def test_paper_mode_has_defaults_of_its_own(given):
+    found = rows_of(given, {"paper": {"mode": "paper"}})["paper"][1]
+    assert found["paper"]["weights"]["keypoints"] == 0.01 and found["cycles"] == 2
     assert found["flow"]["adaptation"] == "finetune"
 
 
-def test_a_config_in_reference_mode_can_be_compared_with_flowposes_own(given):
-    given |= {"mode": "reference", "reference": {"steps": 9}}
-    rows = rows_of(given, {"own": {"mode": "default"}, "short": {"reference": {"steps": 3}}})
-    assert "reference" not in rows["own"][1] and rows["own"][0].cycle == 1
-    assert [rows[name][1]["reference"]["steps"] for name in (CONFIGURED, "short")] == [9, 3]
+def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(given):
+    given |= {"mode": "paper", "paper": {"steps": 9}}
+    rows = rows_of(given, {"own": {"mode": "default"}, "short": {"paper": {"steps": 3}}})
+    assert "paper" not in rows["own"][1] and rows["own"][0].cycle == 1
+    assert [rows[name][1]["paper"]["steps"] for name in (CONFIGURED, "short")] == [9, 3]
 
 
 def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(given):
@@ -81,16 +81,16 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(given):
             "ablation.a.pose.repiar: unknown key; allowed: network, repair",
         ),
         (
-            {"a": {"mode": "reference", "pose": {"repair": False}}},
-            "ablation.a.pose: no effect in mode: reference",
+            {"a": {"mode": "paper", "pose": {"repair": False}}},
+            "ablation.a.pose: no effect in mode: paper",
         ),
         (
-            {"a": {"mode": "reference", "flow": {"adaptation": "fuse"}}},
-            "ablation.a.flow.adaptation: no effect in mode: reference",
+            {"a": {"mode": "paper", "flow": {"adaptation": "fuse"}}},
+            "ablation.a.flow.adaptation: no effect in mode: paper",
         ),
         (
-            {"a": {"reference": {"steps": 9}}},
-            "ablation.a.reference: has no effect without mode: reference",
+            {"a": {"paper": {"steps": 9}}},
+            "ablation.a.paper: has no effect without mode: paper",
         ),
         ({"a": {"frames": {"step": 2}}}, "ablation.a.frames: unknown key; allowed: compared_with"),
         ({"a": {"cycles": 2, "compared_with": "b"}}, "ablation.a.compared_with: no row above has"),
@@ -103,3 +103,11 @@ def test_refused(given, ablation, line):
     with pytest.raises(InputError) as error:
         rows_of(given, ablation)
     assert str(error.value).startswith(line)
+
+
+def test_reference_is_the_former_name_of_the_mode_paper(given):
+    def named(name):
+        variant = {"short": {"mode": name, name: {"steps": 3}}}
+        return variants(given | {"mode": name, name: {"steps": 9}, "ablation": variant})
+
+    assert named("reference") == named("paper")

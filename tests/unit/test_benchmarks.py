@@ -18,7 +18,7 @@ from bench_flow import moving_frames  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.adaptation.finetuning import Course  # noqa: E402
-from flowpose.reference.adapt import finetune_toward  # noqa: E402
+from flowpose.paper.adapt import finetune_toward  # noqa: E402
 
 
 def test_baseline_gives_the_golden_losses():

@@ -121,7 +121,7 @@ def test_a_string_that_is_not_a_docstring_changes_the_digest(scripts):
 
 
 def test_only_rules_that_use_a_module_depend_on_it():
-    """An edit of the pose refinement reruns no flow, and one of the method no `mode: reference`."""
+    """An edit of the pose refinement reruns no flow, and one of the method no `mode: paper`."""
 
     def used(script, module):
         files = [code_digest.SCRIPTS / script, *code_digest._module_files(f"flowpose.{module}")]
@@ -131,9 +131,9 @@ def test_only_rules_that_use_a_module_depend_on_it():
     flow = used("estimate_flow.py", "method.estimate_flow")
     adapted = used("finetune_flow.py", "method.adapt")
     refined = used("refine_pose.py", "method.refine")
-    paper = used("refine_pose.py", "reference.refine")
-    assert {"refine", "minimising"} <= refined and "reference" in paper
-    assert not {"checkpoint", "reference"} & refined and "minimising" not in paper
+    paper = used("refine_pose.py", "paper.refine")
+    assert {"refine", "minimising"} <= refined and "paper" in paper
+    assert not {"checkpoint", "paper"} & refined and "minimising" not in paper
     assert "checkpoint" in flow and "body" in adapted
     assert not {"refine", "minimising"} & (flow | adapted)
     # They read frames, and do not decode a video.

@@ -53,26 +53,26 @@ def test_only_raft_needs_weights(config):
     assert problems(config | {"flow": {}}) == ["flow.weights: this key must be set"]
 
 
-def test_reference_mode_has_the_papers_settings(config):
-    full = complete(config | {"mode": "reference"})
+def test_paper_mode_has_the_papers_settings(config):
+    full = complete(config | {"mode": "paper"})
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "flow": 0.01}
-    assert full["reference"]["weights"] == weights | {"keypoints": 0.01}
+    assert full["paper"]["weights"] == weights | {"keypoints": 0.01}
     assert (full["cycles"], full["flow"]["passes"]) == (2, 8)
 
 
 def test_what_is_set_stays_and_the_rest_of_its_section_is_filled_in(config):
-    config |= {"mode": "reference", "reference": {"weights": {"flow": 3}}}
+    config |= {"mode": "paper", "paper": {"weights": {"flow": 3}}}
     config["frames"] = {"count": 9}
     full = complete(config)
-    weights = full["reference"]["weights"]
+    weights = full["paper"]["weights"]
     assert (weights["flow"], weights["prior"]) == (3, 400)
     assert (full["frames"]["count"], full["frames"]["step"]) == (9, 5)
     assert complete(full) == full
 
 
-def test_settings_of_reference_mode_are_refused_without_it(config):
-    config["reference"] = {"steps": 9}
-    assert problems(config) == ["reference: has no effect without mode: reference"]
+def test_settings_of_paper_mode_are_refused_without_it(config):
+    config["paper"] = {"steps": 9}
+    assert problems(config) == ["paper: has no effect without mode: paper"]
 
 
 def test_the_config_given_is_not_changed(config):
@@ -221,8 +221,8 @@ def test_only_raft_can_be_finetuned(config):
     assert line.startswith("flow.adaptation: only RAFT can be finetuned")
     config["flow"]["adaptation"] = "fuse"
     assert complete(config)["flow"]["model"] == "dis"
-    assert problems(config | {"mode": "reference"}) == [
-        "flow.model: must be RAFT's with mode: reference"
+    assert problems(config | {"mode": "paper"}) == [
+        "flow.model: must be RAFT's with mode: paper"
     ]
 
 
@@ -233,12 +233,12 @@ def test_only_raft_can_be_finetuned(config):
         ("frames", "step", 6.0, "a whole number from 1, or null"),
         ("flow", "model", "raft", "raft_large, raft_small or dis"),
         ("pose", "smooth", "median", "gaussian, savitzky_golay or null"),
-        ("reference", "learning_rate", float("nan"), "a number above 0"),
-        ("reference", "learning_rate", float("inf"), "a number above 0"),
+        ("paper", "learning_rate", float("nan"), "a number above 0"),
+        ("paper", "learning_rate", float("inf"), "a number above 0"),
     ],
 )
 def test_a_value_that_is_not_allowed_is_named_with_what_is(config, section, key, value, allowed):
-    config["mode"] = "reference"
+    config["mode"] = "paper"
     config.setdefault(section, {})[key] = value
     (line,) = problems(config)
     assert line.startswith(f"{section}.{key}: {value!r} is ")
@@ -411,9 +411,9 @@ def test_only_one_thing_says_what_to_work_on(config, others):
 def test_numbers_from_the_command_line(config):
     """Inside a JSON object, snakemake leaves them as text."""
     config["flow"] |= {"passes": "3"}
-    config |= {"mode": "reference", "reference": {"learning_rate": "1e-4"}, "height": "1.7"}
+    config |= {"mode": "paper", "paper": {"learning_rate": "1e-4"}, "height": "1.7"}
     full = complete(config)
-    assert (full["flow"]["passes"], full["reference"]["learning_rate"]) == (3, 1e-4)
+    assert (full["flow"]["passes"], full["paper"]["learning_rate"]) == (3, 1e-4)
     assert full["height"] == 1.7
     config["flow"]["passes"] = "three"
     assert problems(config)[0].startswith("flow.passes: 'three' is not of type 'integer'")

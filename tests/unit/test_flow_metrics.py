@@ -155,9 +155,9 @@ def written(tmp_path, provenance):
         device="cpu",
     )
 
-    def run(truth, *, pose=STILL, true_flow=None, as_reference=False):
+    def run(truth, *, pose=STILL, true_flow=None, as_paper=False):
         path = tmp_path / "flow_scores_0.h5"
-        write_flow_scores(path, flows, truth, pose, true_flow, provenance, as_reference)
+        write_flow_scores(path, flows, truth, pose, true_flow, provenance, as_paper)
         with stage_files.opened(path) as h5:
             return read_scores(h5, FLOW_METRICS)
 
@@ -179,7 +179,7 @@ def test_the_file_has_all_scores(tmp_path, truth, written):
 def test_the_reference_counts_joints_beyond_the_left_border(truth, written):
     truth.joints_2d[0, 4, 0] = -3
     per_pair = [
-        written(truth, as_reference=counting)["epe_reference"].values[0]
+        written(truth, as_paper=counting)["epe_reference"].values[0]
         for counting in (False, True)
     ]
     assert per_pair[1] > per_pair[0] + 0.1

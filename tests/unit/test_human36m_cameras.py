@@ -36,7 +36,7 @@ def test_the_way_into_a_camera_and_back_leads_to_the_same_point(point, which):
 
 @given(st.tuples(coordinates, coordinates, st.floats(2, 8, width=32)), st.sampled_from(CAMERAS))
 def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, name):
-    """docs/reference.md, 11, with the calibration as published instead of in half widths."""
+    """docs/paper.md, 11, with the calibration as published instead of in half widths."""
     camera = Camera("S9", name)
     half = camera.size[0] / 2
     x = np.clip(np.array(point[:2]) / point[2], -1, 1)

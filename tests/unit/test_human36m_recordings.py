@@ -19,7 +19,7 @@ from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 
 F = 9
 SIZE = (1000, 1002)
-# docs/reference.md, 10.
+# docs/paper.md, 10.
 METRO_OF_32 = [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]
 SEEN = GOLDEN["cam3d_32/S9/Walking/3"]
 VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]

@@ -24,7 +24,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         ),
         *(f"flowpose.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),
-        *("flowpose.method.refine", "flowpose.reference.refine"),
+        *("flowpose.method.refine", "flowpose.paper.refine"),
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.estimators.everybody", "flowpose.method.estimate_fast_flow"),
         *("flowpose.adaptation.composing", "flowpose.pictures.comparison"),

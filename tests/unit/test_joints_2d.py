@@ -12,9 +12,9 @@ from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_pose, write_pose
 from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.readers.paper import DCPOSE_17, read_dcpose
-from flowpose.reference import refine as reference
-from flowpose.reference.adapt import joints_target
-from flowpose.reference.refine import FlowPatches, PoseWeights, joints_energy
+from flowpose.paper import refine as reference
+from flowpose.paper.adapt import joints_target
+from flowpose.paper.refine import FlowPatches, PoseWeights, joints_energy
 from flowpose.refinement.smoothing import FILTERS
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 

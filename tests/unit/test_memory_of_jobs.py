@@ -12,7 +12,7 @@ from torch.utils._pytree import tree_leaves
 from torchvision.models.optical_flow import raft_large
 
 from flowpose.raft.inference import Encoded, read_out, run_updates
-from flowpose.reference.estimate_flow import torchvision_flow
+from flowpose.paper.estimate_flow import torchvision_flow
 from planning.memory import flow_job_mb
 
 
@@ -33,7 +33,7 @@ class Memory(TorchDispatchMode):
 
 def counted_mb(size, adaptation):
     """Of a training step or of a pair's flow, with tensors that have shapes but no values."""
-    training = adaptation == "reference"
+    training = adaptation == "paper"
     with FakeTensorMode(), torch.set_grad_enabled(training):
         model = raft_large().train(training)
         images = torch.empty(2, 3, *(-(-side // 8) * 8 for side in size))
@@ -62,7 +62,7 @@ def frames(tmp_path):
     return make
 
 
-@pytest.mark.parametrize("adaptation", ["none", "reference"])
+@pytest.mark.parametrize("adaptation", ["none", "paper"])
 def test_a_job_asks_for_more_than_its_tensors_take(frames, adaptation):
     size = (1002, 1000)
     asked = flow_job_mb(frames(*size), adaptation, gpu=False)

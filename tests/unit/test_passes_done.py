@@ -18,7 +18,7 @@ from flowpose.method.adapt import finetune_read_out
 from flowpose.method.estimate_flow import estimate_flow
 from flowpose.pose.pose_file import Pose
 from flowpose.raft.checkpoint import place_raft
-from flowpose.reference.adapt import adapt
+from flowpose.paper.adapt import adapt
 
 SIDE, N_FRAMES = 128, 3
 N_PAIRS = N_FRAMES - 1
@@ -44,7 +44,7 @@ def video():
 def finetune(way, model, video, course, precision="exact"):
     """The losses of a finetuning."""
     frames, flows, pose = video
-    if way == "reference":
+    if way == "paper":
         return adapt(model, frames, flows, pose, course, pairs=range(N_PAIRS), updates=1)[0]
     return finetune_read_out(model, frames, flows, flows, course, precision=precision)[0]
 
@@ -74,7 +74,7 @@ class Steps:
 
 @pytest.mark.parametrize(
     ("way", "precision"),
-    [("read_out", "exact"), ("read_out", "fast"), ("reference", "exact")],
+    [("read_out", "exact"), ("read_out", "fast"), ("paper", "exact")],
 )
 def test_going_on_gives_what_no_interruption_gives(tmp_path, video, device, way, precision):
     """Interrupted in the second of three passes."""

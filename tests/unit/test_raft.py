@@ -12,9 +12,9 @@ from flowpose.raft import inference
 from flowpose.raft.checkpoint import load_raft, save_raft, torchvision_key
 from flowpose.raft.inference import Encoded, read_out, run_updates
 from flowpose.raft.padding import as_images
-from flowpose.reference import estimate_flow as as_reference
-from flowpose.reference.estimate_flow import estimate_flow as reference_flow
-from flowpose.reference.estimate_flow import torchvision_flow
+from flowpose.paper import estimate_flow as as_paper
+from flowpose.paper.estimate_flow import estimate_flow as reference_flow
+from flowpose.paper.estimate_flow import torchvision_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
@@ -181,7 +181,7 @@ def test_flow_is_that_of_torchvision(device, size):
 def in_float64(monkeypatch):
     """Lets torchvision's RAFT run in float64; it makes its coordinates in float32."""
     grid = torchvision_raft.make_coords_grid
-    for module in (torchvision_raft, as_reference):
+    for module in (torchvision_raft, as_paper):
         monkeypatch.setattr(module, "make_coords_grid", lambda *size: grid(*size).double())
 
 

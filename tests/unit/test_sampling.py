@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from flowpose.errors import InputError
 from flowpose.flow.sampling import flow_at, sampled
-from flowpose.reference.refine import FlowPatches
+from flowpose.paper.refine import FlowPatches
 
 WIDTH, HEIGHT = 7, 5
 NAN = float("nan")
@@ -30,7 +30,7 @@ def points(*xy):
     return np.array([xy], float)
 
 
-def sampled_as_reference(points, fields=FIELD):
+def sampled_as_paper(points, fields=FIELD):
     return FlowPatches(fields, points.shape[1])(points)
 
 
@@ -51,13 +51,13 @@ def test_points_off_the_image_have_no_flow_and_harm_no_others(other):
 def test_each_frame_reads_its_own_field():
     fields = np.concatenate([FIELD, 10 * FIELD, -FIELD])
     here = np.tile(points((2.5, 1.5)), (3, 1, 1))
-    for value in (flow_at(here[[0, 1, 2, 2]], fields), sampled_as_reference(here, fields)):
+    for value in (flow_at(here[[0, 1, 2, 2]], fields), sampled_as_paper(here, fields)):
         np.testing.assert_allclose(value[:, 0], [[1], [10], [-1]] * value[0])
 
 
 @given(st.floats(0, WIDTH - 1, exclude_max=True), st.floats(0, HEIGHT - 1, exclude_max=True))
-def test_reference_lookup_agrees_inside_the_last_row_and_column(x, y):
-    value = sampled_as_reference(points((x, y)))
+def test_paper_lookup_agrees_inside_the_last_row_and_column(x, y):
+    value = sampled_as_paper(points((x, y)))
     np.testing.assert_allclose(value, sampled(FIELD[0], points((x, y))), atol=1e-12)
 
 
@@ -71,23 +71,23 @@ def test_reference_lookup_agrees_inside_the_last_row_and_column(x, y):
         (99.5, 2),
     ],
 )
-def test_reference_lookup_is_zero_on_the_last_row_and_column_and_outside(point):
-    assert np.abs(sampled_as_reference(points(point))).max() < 1e-12
+def test_paper_lookup_is_zero_on_the_last_row_and_column_and_outside(point):
+    assert np.abs(sampled_as_paper(points(point))).max() < 1e-12
 
 
 @pytest.mark.parametrize(
     ("point", "pixel"),
     [((6, 4), (6, 4)), ((-7, -5), (0, 0)), ((3, -2), (3, 3))],
 )
-def test_reference_lookup_of_whole_numbers_reads_the_pixel_and_wraps(point, pixel):
+def test_paper_lookup_of_whole_numbers_reads_the_pixel_and_wraps(point, pixel):
     x, y = pixel
-    np.testing.assert_allclose(sampled_as_reference(points(point))[0, 0], FIELD[0, y, x])
+    np.testing.assert_allclose(sampled_as_paper(points(point))[0, 0], FIELD[0, y, x])
 
 
 @pytest.mark.parametrize("point", [(-8, 0), (0, -6)])
-def test_reference_lookup_beyond_the_wrap_is_refused(point):
+def test_paper_lookup_beyond_the_wrap_is_refused(point):
     with pytest.raises(InputError, match="pose: a joint is too far outside the image"):
-        sampled_as_reference(points(point))
+        sampled_as_paper(points(point))
 
 
 class CountingFlows:

@@ -12,8 +12,8 @@ from flowpose.adaptation.finetuning import Course
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_14
 from flowpose.raft.padding import as_images
-from flowpose.reference.adapt import adapt, finetune_toward, reference_target
-from flowpose.reference.estimate_flow import estimate_flow
+from flowpose.paper.adapt import adapt, finetune_toward, skeleton_target
+from flowpose.paper.estimate_flow import estimate_flow
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128
 HEAD = METRO_14.index["head"]
@@ -27,7 +27,7 @@ def flow_field():
 def drawn(point, radius):
     """Rows and columns in which a skeleton that is one point has drawn its motion (3, -2)."""
     joints = np.tile(np.float64(point), (14, 1))
-    target = reference_target(flow_field(), joints, joints + [3, -2], radius=radius)
+    target = skeleton_target(flow_field(), joints, joints + [3, -2], radius=radius)
     changed = (target != flow_field()).any(-1)
     np.testing.assert_allclose(target[changed] - [3, -2], 0, atol=1e-12)
     rows, columns = np.flatnonzero(changed.any(1)), np.flatnonzero(changed.any(0))
@@ -36,7 +36,7 @@ def drawn(point, radius):
 
 
 def covered(middle, radius, length):
-    """docs/reference.md, 8, B11: what [middle - radius, middle + radius) covers of an axis."""
+    """docs/paper.md, 8, B11: what [middle - radius, middle + radius) covers of an axis."""
     start, stop = middle - radius, middle + radius
     if start < 0:
         start = max(start + length, 0)
@@ -46,7 +46,7 @@ def covered(middle, radius, length):
 
 
 def draw_naively(flow, joints, next_joints, radius):
-    """The target point by point and pixel by pixel, as docs/reference.md, 8 words it."""
+    """The target point by point and pixel by pixel, as docs/paper.md, 8 words it."""
     target = flow.copy()
     for a, b in FLOW_BONES:
         for i in range(22):
@@ -76,7 +76,7 @@ def test_blocks_follow_slices(x, y, radius):
 def test_a_whole_skeleton_is_drawn_as_specified(rng):
     joints = rng.uniform(-15, 55, (14, 2))
     moved = joints + rng.normal(0, 4, (14, 2))
-    target = reference_target(flow_field(), joints, moved, radius=3)
+    target = skeleton_target(flow_field(), joints, moved, radius=3)
     np.testing.assert_allclose(target, draw_naively(flow_field(), joints, moved, 3), atol=1e-9)
 
 
@@ -85,7 +85,7 @@ def test_points_with_a_zero_coordinate_are_left_out(motion):
     joints = np.tile([20.0, 20.0], (14, 1))
     for before, after in ((joints, joints + motion), (joints + motion, joints)):
         # Of this radius blocks draw something even where they wrap.
-        target = reference_target(flow_field(), before, after, radius=30)
+        target = skeleton_target(flow_field(), before, after, radius=30)
         np.testing.assert_array_equal(target, flow_field())
 
 
@@ -94,9 +94,9 @@ def test_bones_of_an_unknown_joint_are_left_out(frame):
     joints = np.tile([[20.0, 20.0]], (2, 14, 1))
     joints[1] += [3, -2]
     joints[:, HEAD] += [20, 0]
-    with_head = reference_target(flow_field(), *joints, radius=2)
+    with_head = skeleton_target(flow_field(), *joints, radius=2)
     joints[frame, HEAD] = np.nan
-    without = reference_target(flow_field(), *joints, radius=2)
+    without = skeleton_target(flow_field(), *joints, radius=2)
     np.testing.assert_allclose(without[20, 20], [3, -2])
     np.testing.assert_allclose(with_head[20, 40], [3, -2])
     np.testing.assert_array_equal(without[:, 22:], flow_field()[:, 22:])
@@ -104,7 +104,7 @@ def test_bones_of_an_unknown_joint_are_left_out(frame):
 
 def test_drawing_leaves_the_estimated_flow_alone():
     flow, joints = flow_field().astype(np.float32), np.tile([20.0, 20.0], (14, 1))
-    assert reference_target(flow, joints, joints + 1).dtype == np.float64
+    assert skeleton_target(flow, joints, joints + 1).dtype == np.float64
     np.testing.assert_array_equal(flow, flow_field().astype(np.float32))
 
 
@@ -147,7 +147,7 @@ def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     pairs = range(1)
     losses, flows = adapt(model, frames[:2], not_used, pose, Course(2), pairs=pairs, updates=1)
     (flow,) = estimate_flow(other, frames[:2], updates=1)
-    distance = np.abs(reference_target(flow, *joints) - flow)
+    distance = np.abs(skeleton_target(flow, *joints) - flow)
     expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()
     assert losses.shape == (2, 1)
     assert losses[0, 0] == pytest.approx(expected, rel=1e-3)

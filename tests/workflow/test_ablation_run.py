@@ -32,7 +32,7 @@ def test_the_rows_that_come_with_the_workflow(project):
     """config/ablation.yaml can be added to any config."""
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
     planned = project.planned(target="ablation")
-    # Only the variant in `mode: reference` needs its own frames and estimates. It uses the large
+    # Only the variant in `mode: paper` needs its own frames and estimates. It uses the large
     # RAFT, which the toy does not.
     own = {"frames": 2, "truth": 2, "estimates": 2, "flow_initial": 2}
     assert {rule: planned[rule] for rule in own} == own

@@ -14,7 +14,7 @@ CONFIGS = {
             "pose.reapir: unknown key; allowed: network, repair, follow_flow, smooth",
         ),
         ("cycles", 0, "cycles: 0 is less than the minimum of 1; allowed: a whole number from 1"),
-        ("mode", "fast", "mode: 'fast' is not one of ['default', 'reference']"),
+        ("mode", "fast", "mode: 'fast' is not one of ['default', 'paper']"),
         ("height", 163, "height: 163 is greater than the maximum of 2.6; allowed: the height of"),
         ("flow.weights", None, "flow.weights: None is not of type 'string'"),
         ("sequences.right.crop", [0, 0, 10], "sequences.right.crop: [0, 0, 10] is too short"),

@@ -81,8 +81,8 @@ EDITS = [
     ),
     (
         "evaluation/flow_metrics.py",
-        "REFERENCE_JOINTS = 32",
-        "REFERENCE_JOINTS = 17",
+        "PAPER_JOINTS = 32",
+        "PAPER_JOINTS = 17",
         {"flow_scores": 6, **TABLES},
     ),
     ("evaluation/sequence_table.py", '"frames that are used"', '"frames used"', TABLES),

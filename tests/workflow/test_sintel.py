@@ -101,7 +101,7 @@ def test_2d_joints_alone_give_a_pose_in_space(project):
 
 def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     paper = yaml.safe_load((project.folder / "config" / "sintel_paper.yaml").read_text())
-    config = project.config | {key: paper[key] for key in ("dataset", "mode", "reference")}
+    config = project.config | {key: paper[key] for key in ("dataset", "mode", "paper")}
     pose = paper["sequences"][SCENE]["estimates"]["pose"]
     assert pose == config["sequences"][IN_2D]["estimates"]["pose"]
     project.write_config(config)

@@ -123,8 +123,8 @@ def true_flow(w):
     return [sequence(w).result("true_flow.h5")] if known else []
 
 
-def is_reference(w):
-    return sequence(w).is_reference
+def is_paper(w):
+    return sequence(w).is_paper
 
 
 def crops_to_person(w):
@@ -133,8 +133,8 @@ def crops_to_person(w):
 
 def refinement(w):
     """The settings of the pose's refinement."""
-    if is_reference(w):
-        return sequence(w).config["reference"]
+    if is_paper(w):
+        return sequence(w).config["paper"]
     return sequence(w).config["pose"] | {"height": sequence(w).entry["height"]}
 
 
@@ -143,6 +143,6 @@ def has_height(w):
 
 
 def raft_mem_mb(w, input, attempt):
-    training = "reference" if is_reference(w) else "finetune"
+    training = "paper" if is_paper(w) else "finetune"
     adaptation = training if w.get("cycle") else "none"
     return attempt * flow_job_mb(input.frames, adaptation, gpu=FLOW_GPUS > 0)

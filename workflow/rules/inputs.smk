@@ -21,7 +21,7 @@ rule frames:
         only_with_person=lambda w: sequence(w).is_found(),
         # True flow does not contain the motion of a crop.
         follow=lambda w: crops_to_person(w) and not true_flow(w),
-        jpeg=is_reference,
+        jpeg=is_paper,
         content=lambda w: content(video(w), estimates_for_frames(w)),
         code=lambda w: code_digest(
             "extract_frames.py",

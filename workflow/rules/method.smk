@@ -1,5 +1,5 @@
 # The method: the first flow, the pose refined against it, and the flow adapted to the motion of the pose.
-# A cycle begins with its pose. In mode reference, it begins with its flow.
+# A cycle begins with its pose. In mode: paper, it begins with its flow.
 
 # GPUs of a flow job. On a cluster, the profile sets this resource.
 FLOW_GPUS = int(
@@ -61,7 +61,7 @@ rule flow_initial:
         mem_mb=raft_mem_mb,
     params:
         flow=lambda w: first_flow_settings(sequence(w).config),
-        lossless=is_reference,
+        lossless=is_paper,
         module=lambda w: sequence(w).module("estimate_flow"),
         content=lambda w: content(raft_weights(w)),
         code=lambda w: code_digest(
@@ -121,7 +121,7 @@ rule flow_finetuned:
         frames=result("frames.h5"),
         weights=raft_weights,
         flow=lambda w: sequence(w).flow(int(w.cycle) - 1),
-        pose=lambda w: sequence(w).pose(int(w.cycle) - (1 if is_reference(w) else 0)),
+        pose=lambda w: sequence(w).pose(int(w.cycle) - (1 if is_paper(w) else 0)),
     output:
         kept(
             "flows",
@@ -139,7 +139,7 @@ rule flow_finetuned:
         mem_mb=raft_mem_mb,
     params:
         flow=lambda w: sequence(w).config["flow"],
-        lossless=is_reference,
+        lossless=is_paper,
         module=lambda w: sequence(w).module("adapt"),
         code=lambda w: code_digest("finetune_flow.py", sequence(w).module("adapt")),
     script:

@@ -40,7 +40,7 @@ rule flow_scores:
     conda:
         ENVIRONMENT
     params:
-        reference=is_reference,
+        paper=is_paper,
         code=code_digest("score_flow.py"),
     script:
         "../scripts/score_flow.py"

@@ -1,6 +1,6 @@
 # The schema of the config. Error messages show a key's `description`: the values that are allowed.
 # `make docs` writes its `meaning` and its default to config/README.md.
-# workflow/scripts/planning/configuration.py has the defaults that differ in `mode: reference`.
+# workflow/scripts/planning/configuration.py has the defaults that differ in `mode: paper`.
 $schema: https://json-schema.org/draft/2020-12/schema
 type: object
 additionalProperties: false
@@ -19,19 +19,19 @@ properties:
     default: results
     description: a folder, without braces and without a slash at its end
   mode:
-    meaning: "`reference` computes what [the authors' code](../docs/reference.md) computes, including its errors"
-    enum: [default, reference]
+    meaning: "`paper` computes what [the authors' code](../docs/paper.md) computes, including its errors"
+    enum: [default, paper]
     default: default
-    description: default or reference
+    description: default or paper
   cycles:
-    meaning: how often the pose is refined and the flow adapted; 2 in reference mode
+    meaning: how often the pose is refined and the flow adapted; 2 with `mode: paper`
     type: integer
     minimum: 1
     default: 1
     description: a whole number from 1
   windows:
     meaning: >-
-      number of jobs for the flow of a long video; RAFT is finetuned for each. It must be 1 in reference mode
+      number of jobs for the flow of a long video; RAFT is finetuned for each. It must be 1 with `mode: paper`
     type: integer
     minimum: 1
     default: 1
@@ -64,7 +64,7 @@ properties:
       type: object
       additionalProperties: false
       minProperties: 1
-      properties: {compared_with: {}, mode: {}, cycles: {}, flow: {}, pose: {}, reference: {}}
+      properties: {compared_with: {}, mode: {}, cycles: {}, flow: {}, pose: {}, paper: {}}
       description: the keys that this variant changes, as in config/ablation.yaml
     description: the name of each variant, and the keys that it changes
   downloads:
@@ -306,7 +306,7 @@ properties:
         default: 20
         description: a whole number from 1
       passes:
-        meaning: passes over the sequence in each finetuning; 8 in reference mode
+        meaning: passes over the sequence in each finetuning; 8 with `mode: paper`
         type: integer
         minimum: 1
         default: 5
@@ -350,13 +350,13 @@ properties:
         enum: [gaussian, savitzky_golay, null]
         default: null
         description: gaussian, savitzky_golay or null
-  # How `mode: reference` refines the pose. Only this mode has these keys.
-  reference:
+  # How `mode: paper` refines the pose. Only this mode has these keys.
+  paper:
     type: object
     additionalProperties: false
     properties:
       steps:
-        meaning: maximum number of Adam's steps for the pose, in reference mode
+        meaning: maximum number of Adam's steps for the pose, with `mode: paper`
         type: integer
         minimum: 1
         default: 1500
@@ -373,7 +373,7 @@ properties:
         default: {}
         properties:
           prior:
-            meaning: weight of the estimate in [the paper's energy](../docs/reference.md#5-pose-optimisation)
+            meaning: weight of the estimate in [the paper's energy](../docs/paper.md#5-pose-optimisation)
             $ref: "#/$defs/weight"
             default: 400
           temporal:

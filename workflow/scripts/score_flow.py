@@ -13,5 +13,5 @@ with job(snakemake) as provenance:
         read_pose(snakemake.input.pose),
         next(iter(snakemake.input.true_flow), None),
         provenance,
-        as_reference=snakemake.params.reference,
+        as_paper=snakemake.params.paper,
     )

@@ -9,7 +9,7 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import InputError, check
-from planning.configuration import complete
+from planning.configuration import complete, rename_reference
 
 ESTIMATED, CONFIGURED = "as estimated", "as configured"
 
@@ -42,6 +42,7 @@ def variants(given: Mapping[str, Any]) -> tuple[dict[str, dict[str, Any]], list[
     Raises:
         InputError: the config, or a variant, is not valid.
     """
+    given = rename_reference(given)
     full = complete(given)
     configs = {"": full}
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
@@ -54,21 +55,21 @@ def variants(given: Mapping[str, Any]) -> tuple[dict[str, dict[str, Any]], list[
         other = changes.get("compared_with", CONFIGURED)
         check(other in rows, f"{where}.compared_with", f"no row above has the name {other!r}")
         variant = copy.deepcopy({**given, "ablation": {}})
-        if changes.get("mode", full["mode"]) != "reference":
-            variant.pop("reference", None)
+        if changes.get("mode", full["mode"]) != "paper":
+            variant.pop("paper", None)
         update_config(variant, {key: changes[key] for key in changes if key != "compared_with"})
         try:
             configs[folder] = complete(variant)
         except InputError as error:
             lines = (f"{where}.{line}" for line in str(error).splitlines())
             raise InputError("\n".join(lines)) from error
-        if configs[folder]["mode"] == "reference":
+        if configs[folder]["mode"] == "paper":
             useless = ["pose"] if "pose" in changes else []
             useless += [
                 f"flow.{key}"
                 for key in ("adaptation", "precision")
                 if key in changes.get("flow", {})
             ]
-            check(not useless, f"{where}.{', '.join(useless)}", "no effect in mode: reference")
+            check(not useless, f"{where}.{', '.join(useless)}", "no effect in mode: paper")
         rows[name] = Row(name, folder, configs[folder]["cycles"], other)
     return configs, list(rows.values())

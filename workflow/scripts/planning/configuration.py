@@ -26,12 +26,25 @@ FAST = "dis"
 # Keys of `frames` of which only one can be set.
 _ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
 _PAPERS_STEP = 5
-# Defaults of `mode: reference` that differ from those in the schema.
-_IN_REFERENCE = {"cycles": 2, "flow": {"passes": 8}, "reference": {}}
+# Defaults of `mode: paper` that differ from those in the schema.
+_PAPER_DEFAULTS = {"cycles": 2, "flow": {"passes": 8}, "paper": {}}
 
 # The names that lead to a key, and what is wrong with it.
 Keys = tuple[str, ...]
 Problem = tuple[Keys, str]
+
+
+def rename_reference(config: Mapping[str, Any]) -> dict[str, Any]:
+    """A config with `paper` in place of `reference`, the former name of that mode and its key."""
+    renamed = {"paper" if key == "reference" else key: value for key, value in config.items()}
+    if renamed.get("mode") == "reference":
+        renamed["mode"] = "paper"
+    if isinstance(variants := renamed.get("ablation"), dict):
+        renamed["ablation"] = {
+            name: rename_reference(changes) if isinstance(changes, dict) else changes
+            for name, changes in variants.items()
+        }
+    return renamed
 
 
 def complete(config: dict[str, Any]) -> dict[str, Any]:
@@ -41,7 +54,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
         InputError: keys are unknown or missing, or values are not allowed; one line for each.
     """
     given: dict[str, Any] = {}
-    update_config(given, _IN_REFERENCE if config.get("mode") == "reference" else {})
+    update_config(given, _PAPER_DEFAULTS if config.get("mode") == "paper" else {})
     update_config(given, with_sequences(config))
     root = _schema()
     filled = _with_defaults(given, root, root)
@@ -50,14 +63,14 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
     if not (problems or filled["sequences"] or filled["human36m"]):
         example = "for example: --config video=my.mp4"
         problems = [((), f"one of {', '.join(SOURCES)} must be set ({example})")]
-    if filled["mode"] == "reference" and filled["windows"] != 1:
-        problems.append((("windows",), "must be 1 with mode: reference"))
-    if filled["mode"] != "reference" and "reference" in filled:
-        problems.append((("reference",), "has no effect without mode: reference"))
+    if filled["mode"] == "paper" and filled["windows"] != 1:
+        problems.append((("windows",), "must be 1 with mode: paper"))
+    if filled["mode"] != "paper" and "paper" in filled:
+        problems.append((("paper",), "has no effect without mode: paper"))
     problems = problems or [*_frames_in_full(filled)]
     if not problems and filled["flow"]["model"] == FAST:
-        if filled["mode"] == "reference":
-            problems.append((("flow", "model"), "must be RAFT's with mode: reference"))
+        if filled["mode"] == "paper":
+            problems.append((("flow", "model"), "must be RAFT's with mode: paper"))
         elif filled["flow"]["adaptation"] == "finetune":
             said = "only RAFT can be finetuned; set it to fuse or none, or set flow.model"
             problems.append((("flow", "adaptation"), said))
@@ -65,7 +78,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
         # jsonschema reports every missing key once for each of them.
         lines = {f"{_key(path, filled)}: {text}" for path, text in problems}
         raise InputError("\n".join(sorted(lines)))
-    if filled["mode"] == "reference":
+    if filled["mode"] == "paper":
         # The authors' code has no alternatives to these.
         filled["flow"] |= {"precision": "exact", "adaptation": "finetune"}
     # Snakemake also removes the ./ of targets such as ./results/table.csv.

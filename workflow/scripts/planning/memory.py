@@ -7,7 +7,7 @@ from flowpose.storage.whole_files import read_hdf5
 # Measured on a CPU, rounded up: MB per process; MB per cell of 8 x 8 px, by how RAFT is trained;
 # and MB per pair of cells, because RAFT correlates all pairs.
 _PROCESS_MB, _PER_PAIR = 1200, 1e-5
-_PER_CELL = {"reference": 0.9, "finetune": 0.15, "none": 0.15}
+_PER_CELL = {"paper": 0.9, "finetune": 0.15, "none": 0.15}
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 

@@ -29,7 +29,7 @@ class Sequence:
         self.dataset, self.config = dataset, dataset.variants[variant]
         self.folder = f"{dataset.folder}/{wildcard}"
         self.cycles = range(self.config["cycles"] + 1)
-        self.is_reference = self.config["mode"] == "reference"
+        self.is_paper = self.config["mode"] == "paper"
 
     @property
     def entry(self) -> dict[str, Any]:
@@ -49,8 +49,8 @@ class Sequence:
         return f"{self.folder}/{name}"
 
     def pose(self, cycle: int) -> str:
-        """The pose of a cycle. In mode reference, the last cycle keeps the previous pose."""
-        return self.result(f"pose_{min(cycle, self.config['cycles'] - self.is_reference)}.h5")
+        """The pose of a cycle. In mode: paper, the last cycle keeps the previous pose."""
+        return self.result(f"pose_{min(cycle, self.config['cycles'] - self.is_paper)}.h5")
 
     def flow(self, cycle: int) -> str:
         """The flow of a cycle. Without adaptation, it is always the first."""
@@ -58,7 +58,7 @@ class Sequence:
 
     def flow_for_pose(self, cycle: int) -> str:
         """The flow against which the pose of a cycle is refined."""
-        if self.is_reference:
+        if self.is_paper:
             return self.flow(cycle)
         if cycle == 1 and self.config["pose_first"] and self.config["flow"]["model"] != FAST:
             return self.result("flow_fast.h5")
@@ -95,7 +95,7 @@ class Sequence:
 
     def module(self, step: str) -> str:
         """The module that does a step of the method in its mode."""
-        return f"flowpose.{'reference' if self.is_reference else 'method'}.{step}"
+        return f"flowpose.{'paper' if self.is_paper else 'method'}.{step}"
 
     def is_found(self) -> bool:
         """Whether MediaPipe finds the person. Estimates of other tools have frames of their own."""

@@ -1,4 +1,4 @@
-"""Human3.6M's cameras. They project in float32, exactly as VideoPose3D (docs/reference.md, 11)."""
+"""Human3.6M's cameras. They project in float32, exactly as VideoPose3D (docs/paper.md, 11)."""
 
 from collections.abc import Sequence
 

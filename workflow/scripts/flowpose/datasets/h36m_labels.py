@@ -1,4 +1,4 @@
-"""Reading VideoPose3D's label files for Human3.6M (docs/reference.md, 11 and B16).
+"""Reading VideoPose3D's label files for Human3.6M (docs/paper.md, 11 and B16).
 
 `data_3d_h36m.npz` has `positions_3d`: for each subject and action, joints (F, 32, 3), m, in world
 coordinates; or, as the authors of the paper had them, in camera coordinates, with keys

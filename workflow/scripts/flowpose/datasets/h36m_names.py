@@ -16,7 +16,7 @@ ACTIVITIES = (
 _OTHER_NAMES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
 
 # Known errors of recordings, by subject and action. VideoPose3D leaves out that of S11
-# (docs/reference.md, B17). The shifted labels of S9 are well known among users of the data set.
+# (docs/paper.md, B17). The shifted labels of S9 are well known among users of the data set.
 _SHIFTED = (
     "the labels are known to be some 200 mm off along the world's x axis: errors relative to the "
     "hips do not notice, but in the image the joints are elsewhere"

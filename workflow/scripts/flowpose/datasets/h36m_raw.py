@@ -1,7 +1,7 @@
 """Making VideoPose3D's label files from Human3.6M's 3D positions, or conversions by others.
 
 Each file has one action of a subject: x y z of 32 joints in every frame, mm, in world coordinates
-(docs/reference.md, 11).
+(docs/paper.md, 11).
 """
 
 import re

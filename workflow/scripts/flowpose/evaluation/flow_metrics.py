@@ -20,7 +20,7 @@ from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
 
 # The authors' code divides the sum of the errors by this number, however many joints there are.
-REFERENCE_JOINTS = 32
+PAPER_JOINTS = 32
 # The border reaches this far from the person's outline, as a fraction of the person's height.
 _BORDER = 0.02
 # KITTI 2015 counts a pixel as an outlier if its error is above 3 px and above 5 % of its motion.
@@ -57,7 +57,7 @@ def write_flow_scores(
     pose: Pose,
     true_flow: File | None,
     provenance: Provenance,
-    as_reference: bool = False,
+    as_paper: bool = False,
 ) -> None:
     """Write flow_scores_k.h5; raises an InputError if the numbers of frames differ."""
     joints, projected = truth.joints_2d, only(pose.joints_2d, pose.estimated[:, None]).astype(float)
@@ -71,7 +71,7 @@ def write_flow_scores(
             if of is not None:
                 check(len(of) == len(joints) - 1, name, f"{len(of)} flow fields, {but} frames")
         check(len(projected) == len(joints), path, f"the pose has {len(projected)} frames, {but}")
-        scores = joint_scores(fields, joints, projected, as_reference)
+        scores = joint_scores(fields, joints, projected, as_paper)
         scores |= dense_scores(fields, true_fields)
         for metric in FLOW_METRICS:
             names = truth.names_2d if metric.at_truth else METRO_14.joints
@@ -80,7 +80,7 @@ def write_flow_scores(
 
 
 def joint_scores(
-    flows: Flows, true: Points2D, pose: Joints2D, as_reference: bool
+    flows: Flows, true: Points2D, pose: Joints2D, as_paper: bool
 ) -> dict[str, Scores]:
     """The metrics at the true joints, and at those of a projected pose."""
     # Joints of both in one call, so that each flow field is read only once.
@@ -88,7 +88,7 @@ def joint_scores(
     return {
         "epe_px": Scores(at_truth),
         "epe_height_percent": Scores(100 * at_truth / person_height(true)),
-        "epe_reference": pixelwise_errors(flows, true, as_reference),
+        "epe_reference": pixelwise_errors(flows, true, as_paper),
         "pose_flow_px": Scores(at_pose),
         "pose_flow_height_percent": Scores(100 * at_pose / person_height(pose)),
     }
@@ -99,28 +99,28 @@ def end_point_errors(flows: Flows, joints: Points2D) -> Scores:
     return Scores(norm(flow_at(joints, flows) - np.diff(joints, axis=0)))
 
 
-def pixelwise_errors(flows: Flows, joints: Points2D, as_reference: bool = False) -> Scores:
-    """The end-point error of each pair, px, as the authors count it (docs/reference.md, 9).
+def pixelwise_errors(flows: Flows, joints: Points2D, as_paper: bool = False) -> Scores:
+    """The end-point error of each pair, px, as the authors count it (docs/paper.md, 9).
 
-    The sum over the joints is divided by `REFERENCE_JOINTS`, however many of them count.
+    The sum over the joints is divided by `PAPER_JOINTS`, however many of them count.
     Of several joints at one pixel, only the last counts. Joints outside the image are ignored;
-    `as_reference`, they count from the opposite border if they can, or raise an InputError.
+    `as_paper`, they count from the opposite border if they can, or raise an InputError.
     """
     (height, width), values = flows[0].shape[:2], np.full(len(flows), np.nan)
     for t, motion in enumerate(np.diff(joints, axis=0)):
         moved = {}
         for joint in np.flatnonzero(is_known(motion)):
             x, y = map(round, joints[t, joint].tolist())
-            if as_reference:
+            if as_paper:
                 problem = f"joint {joint} at ({x}, {y}) outside {width} x {height} px"
                 remedy = "the reference cannot count such a joint: use mode: default"
                 check(-width <= x < width and -height <= y < height, "truth", problem, remedy)
-            if as_reference or (0 <= x < width and 0 <= y < height):
+            if as_paper or (0 <= x < width and 0 <= y < height):
                 moved[y % height, x % width] = motion[joint]
         if moved:
             flow = flows[t]
             values[t] = sum(np.hypot(*(by - flow[at])) for at, by in moved.items())
-    return Scores(values / REFERENCE_JOINTS)
+    return Scores(values / PAPER_JOINTS)
 
 
 def dense_scores(flows: Flows, truth: Stream[TrueField] | None) -> dict[str, Scores]:

@@ -38,7 +38,7 @@ def adapt(
     """Finetune RAFT in place toward the motion of a pose, and compose its flow with this motion.
 
     Returns the loss of the `pairs` of frames in each pass, px, and their adapted flows. Only
-    `flowpose.reference.adapt` uses `updates`.
+    `flowpose.paper.adapt` uses `updates`.
     """
     shown = part_of(frames, range(pairs.start, pairs.stop + 1))
     composed = ComposedFlows(flow, pose)

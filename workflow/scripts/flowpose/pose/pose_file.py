@@ -27,7 +27,7 @@ class Pose:
     seen_2d: Joints2D | None = None  # see `with_detections`
     of_crop: bool = False  # whether the estimator has seen only a crop (`turned_toward`)
     rough_depth: bool = False  # whether the joints are MediaPipe's, or were detected only in 2D
-    weak_camera: WeakCamera | None = None  # METRO's, which `mode: reference` refines
+    weak_camera: WeakCamera | None = None  # METRO's, which `mode: paper` refines
     # What it refines without a 3D pose: x, y and score of METRO_AND_NOSE; 0 where not detected.
     scored_2d: Float[np.ndarray, "T 15 3"] | None = None
     feet: Float[np.ndarray, "T 4 3"] | None = None  # FEET, each relative to its ankle

@@ -28,7 +28,7 @@ class Crop:
         return (1 / self.scale.astype(float)).astype(np.float32)[:, None, None]
 
     def project(self, joints: Points3D, camera: Float[np.ndarray, "T 3"]) -> Points2D:
-        """Image px of joints, in the reference's order of operations (docs/reference.md, 4)."""
+        """Image px of joints, in the reference's order of operations (docs/paper.md, 4)."""
         unit = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
         shifted = (unit + 1) * 0.5 * CROP_SIZE + self.start.astype(np.float32)[:, None]
         return (shifted - self.size // 2) * self.inverse_scale

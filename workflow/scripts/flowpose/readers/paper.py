@@ -31,7 +31,7 @@ _log = logging.getLogger(__name__)
 def read_dcpose(file: File) -> Detections:
     """JSON {"Info": [{"image_path": ".../00000012.jpg", "keypoints": 17 x [x, y, score]}]}.
 
-    Each entry has one person, and its path tells the frame (docs/reference.md, 3 and B5).
+    Each entry has one person, and its path tells the frame (docs/paper.md, 3 and B5).
     """
     with parsing(file, "a result file of DCPose"):
         entries = json.loads(Path(file).read_text())["Info"]
@@ -45,7 +45,7 @@ def read_dcpose(file: File) -> Detections:
 
 
 def read_metro(file: File) -> Joints:
-    """Pose and camera of the first person in an npz of pickled `results` (docs/reference.md, 2)."""
+    """Pose and camera of the first person in an npz of pickled `results` (docs/paper.md, 2)."""
     source = f"{file}: results"
     results = read_pickled(file, "results")
     frames = dict(enumerate(results)) if isinstance(results, list) else results

@@ -80,7 +80,7 @@ def extract_frames(
 
     Args:
         fps: see `open_video`.
-        jpeg: re-compress the frames of a file, as the reference does (docs/reference.md, B8).
+        jpeg: re-compress the frames of a file, as the reference does (docs/paper.md, B8).
         images: images.h5. If it has all frames that are used, the video is not decoded.
     """
     whole = read_header(images) if images else probe(video, provenance.threads, fps)

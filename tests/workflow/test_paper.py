@@ -1,4 +1,4 @@
-"""A run with `mode: reference` gives the same errors and flows as the authors' code."""
+"""A run with `mode: paper` gives the same errors and flows as the authors' code."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ CASE = "S9/Walking.60457274/"
 COUNTED = 32 * 7
 CONFIG = {
     "dataset": "golden",
-    "mode": "reference",
+    "mode": "paper",
     "device": "cpu",
     "human36m": {
         "folder": "ws_s0/data/h36m",
@@ -33,7 +33,7 @@ CONFIG = {
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory) -> Path:
     """The project after a whole run on inputs of the authors' code."""
-    project = Project(tmp_path_factory.mktemp("reference") / "project")
+    project = Project(tmp_path_factory.mktemp("paper") / "project")
     copy_sources(project.folder)
     (project.folder / "ws_s0").symlink_to(GOLDEN / "ws_s0")
     write_random_raft(project.folder / "raft-random.pth")

@@ -15,7 +15,7 @@ from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.reference.refine import AdamOptions, PoseWeights, ReferenceEnergy, minimise, refine
+from flowpose.paper.refine import AdamOptions, PoseWeights, PaperEnergy, minimise, refine
 
 T, HEIGHT, WIDTH = 5, 40, 60
 NOTHING = dict.fromkeys(vars(PoseWeights()), 0)
@@ -36,7 +36,7 @@ def bilinear(flow, x, y):
 
 
 class NaiveEnergy:
-    """docs/reference.md, 5 in float64: joint by joint and frame by frame."""
+    """docs/paper.md, 5 in float64: joint by joint and frame by frame."""
 
     def __init__(self, joints, camera, keypoints, keypoint_weights, flow, weights):
         self.prior = torch.tensor(joints, dtype=torch.float64)
@@ -101,7 +101,7 @@ def problem(walk, rng):
 
 
 def energy_of(joints, camera, points, detected, flow, weights):
-    return ReferenceEnergy(joints, camera, Keypoints(points, detected), flow, weights)
+    return PaperEnergy(joints, camera, Keypoints(points, detected), flow, weights)
 
 
 @pytest.fixture
@@ -237,6 +237,6 @@ def test_an_energy_that_grows_without_limit_is_an_error(body):
     pose, keypoints = standing_still(body, shift=(5, 0))
     with (
         np.errstate(all="ignore"),
-        pytest.raises(InputError, match=r"not finite at step 2.*lower reference.learning_rate"),
+        pytest.raises(InputError, match=r"not finite at step 2.*lower paper.learning_rate"),
     ):
         refined(pose, keypoints, weights={}, learning_rate=1e30)

@@ -1,4 +1,4 @@
-"""Finetuning RAFT toward the motion of a skeleton (docs/reference.md, 7 and 8)."""
+"""Finetuning RAFT toward the motion of a skeleton (docs/paper.md, 7 and 8)."""
 
 from collections.abc import Callable, Iterator
 
@@ -15,7 +15,7 @@ from flowpose.pose.geometry import only
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import as_images, padded, unpadded, upload
-from flowpose.reference.estimate_flow import estimate_flow, torchvision_flow
+from flowpose.paper.estimate_flow import estimate_flow, torchvision_flow
 from flowpose.runtime.devices import Precision
 
 _LEARNING_RATE = 1e-5
@@ -46,7 +46,7 @@ def skeleton_points(
     return points.reshape(-1, 2)
 
 
-def reference_target(
+def skeleton_target(
     flow: Flow, joints: Pixels, next_joints: Pixels, radius: int = RADIUS_PX
 ) -> Flow:
     """The flow with the motion of METRO_14 joints over it, see `with_blocks`."""
@@ -97,7 +97,7 @@ def adapt(
 ) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
     """Finetune all of RAFT toward its own flow with a skeleton's motion over it.
 
-    That flow is estimated with BatchNorm in training mode (docs/reference.md, B9). The arguments
+    That flow is estimated with BatchNorm in training mode (docs/paper.md, B9). The arguments
     are those of `flowpose.method.adapt`. `flow` is not used, and `pairs` must be all. The model
     must have the weights from before the first pass, even if there is a checkpoint.
     """
@@ -108,7 +108,7 @@ def adapt(
     def target(t: int) -> Flow:
         if pose.scored_2d is not None:
             return joints_target(flows[t], pose.scored_2d[t], pose.scored_2d[t + 1])
-        return reference_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
+        return skeleton_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
 
     loss = finetune_toward(model, frames, target, course, updates=updates)
     return loss, estimate_flow(model, frames, updates=updates)

@@ -1,4 +1,4 @@
-"""Refining a pose by the authors' energy, with Adam (docs/reference.md, 5 and 12)."""
+"""Refining a pose by the authors' energy, with Adam (docs/paper.md, 5 and 12)."""
 
 import math
 from collections.abc import Callable, Mapping
@@ -81,7 +81,7 @@ def refine(
     if estimate.scored_2d is not None:
         return _refine_joints_2d(estimate, flow, weighted, adam, progress)
     weak = estimate.weak_camera or fit_weak_perspective(estimate.joints_3d, estimate.joints_2d)
-    energy = ReferenceEnergy(estimate.joints_3d, weak, keypoints, flow, weighted)
+    energy = PaperEnergy(estimate.joints_3d, weak, keypoints, flow, weighted)
     variables, loss = minimise(energy.start, energy, adam, progress)
     joints, parameters = unpack(variables)
     weak = replace(weak, parameters=parameters)
@@ -110,7 +110,7 @@ def minimise(
     equal, previous = 0, ""
     for step in progress(range(1, options.steps + 1)):
         value, gradient = energy(variables)
-        advice = "lower reference.learning_rate or reference.weights"
+        advice = "lower paper.learning_rate or paper.weights"
         check(math.isfinite(value), "pose", f"the energy is not finite at step {step}", advice)
         values.append(value)
         mean += (1 - _DECAY) * (gradient - mean)
@@ -125,7 +125,7 @@ def minimise(
     return variables, np.array(values)
 
 
-class ReferenceEnergy:
+class PaperEnergy:
     """The energy of a pose with a weak-perspective camera.
 
     With h the smooth L1 function summed over components, p the projection of the joints X by the

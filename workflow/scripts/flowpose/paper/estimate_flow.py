@@ -43,7 +43,7 @@ def estimate_flow(
     """Flow of each frame to the next, in px, without forward-backward errors.
 
     If the model is in training mode, BatchNorm updates its statistics, as in the reference before
-    the finetuning (docs/reference.md, B9).
+    the finetuning (docs/paper.md, B9).
     """
     assert precision == "exact"
     device, size = next(model.parameters()).device, frames[0].shape[:2]

@@ -1,0 +1,1 @@
+"""The method as its authors' code computes it, including its errors (docs/paper.md)."""

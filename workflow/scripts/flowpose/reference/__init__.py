@@ -1,1 +1,0 @@
-"""The method as its authors' code computes it, including its errors (docs/reference.md)."""
