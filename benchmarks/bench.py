@@ -28,10 +28,10 @@ from bench_flow import flow_rows  # noqa: E402
 from measure import in_turns, row  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
+from flowpose.paper.refine import refine  # noqa: E402
 from flowpose.pose.camera import Camera  # noqa: E402
 from flowpose.pose.pose_file import Keypoints, Pose  # noqa: E402
 from flowpose.pose.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
-from flowpose.paper.refine import refine  # noqa: E402
 
 SIDE = 256
 OUR_STEPS, THEIR_STEPS = 100, 2

@@ -44,22 +44,22 @@ from golden_labels import check_labels
 
 from flowpose.adaptation.finetuning import Course
 from flowpose.errors import FlowposeError
-from flowpose.pose.pose_file import Keypoints, Pose
-from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.raft.checkpoint import load_raft, torchvision_key
-from flowpose.readers.paper import DCPOSE_17
 from flowpose.paper.adapt import finetune_toward, skeleton_points
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.paper.refine import (
     FlowPatches,
-    PoseWeights,
     PaperEnergy,
+    PoseWeights,
     bone_vectors,
     rounded_lengths,
     smooth_l1,
     unpack,
 )
+from flowpose.pose.pose_file import Keypoints, Pose
+from flowpose.pose.skeletons import METRO_14, convert
+from flowpose.pose.weak_perspective import Crop, WeakCamera
+from flowpose.raft.checkpoint import load_raft, torchvision_key
+from flowpose.readers.paper import DCPOSE_17
 from flowpose.runtime.devices import prepare
 
 

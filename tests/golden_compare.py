@@ -9,11 +9,11 @@ import torch
 from flowpose.datasets.h36m_labels import H36M_32
 from flowpose.evaluation.flow_metrics import PAPER_JOINTS, pixelwise_errors
 from flowpose.evaluation.pose_metrics import joint_errors
+from flowpose.paper.adapt import skeleton_target
+from flowpose.paper.refine import refine
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14, convert
-from flowpose.paper.adapt import skeleton_target
-from flowpose.paper.refine import refine
 
 # Tolerances. tests/golden/README.md gives the reasons.
 EXACT = 1e-9

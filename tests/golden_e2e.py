@@ -31,13 +31,13 @@ from video_files import decode
 
 from flowpose.adaptation.finetuning import Course
 from flowpose.npz import read_pickled
+from flowpose.paper.adapt import finetune_toward
+from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Pose, Refined
 from flowpose.raft.checkpoint import load_raft
 from flowpose.readers.paper import read_dcpose, read_metro
-from flowpose.paper.adapt import finetune_toward
-from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.video.frame_extraction import jpeg_round_trip
 
 UPDATES = 20

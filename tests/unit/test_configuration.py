@@ -221,9 +221,7 @@ def test_only_raft_can_be_finetuned(config):
     assert line.startswith("flow.adaptation: only RAFT can be finetuned")
     config["flow"]["adaptation"] = "fuse"
     assert complete(config)["flow"]["model"] == "dis"
-    assert problems(config | {"mode": "paper"}) == [
-        "flow.model: must be RAFT's with mode: paper"
-    ]
+    assert problems(config | {"mode": "paper"}) == ["flow.model: must be RAFT's with mode: paper"]
 
 
 @pytest.mark.parametrize(

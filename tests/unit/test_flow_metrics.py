@@ -179,8 +179,7 @@ def test_the_file_has_all_scores(tmp_path, truth, written):
 def test_the_reference_counts_joints_beyond_the_left_border(truth, written):
     truth.joints_2d[0, 4, 0] = -3
     per_pair = [
-        written(truth, as_paper=counting)["epe_reference"].values[0]
-        for counting in (False, True)
+        written(truth, as_paper=counting)["epe_reference"].values[0] for counting in (False, True)
     ]
     assert per_pair[1] > per_pair[0] + 0.1
 

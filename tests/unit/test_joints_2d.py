@@ -7,14 +7,14 @@ import pytest
 from scipy.optimize import approx_fprime
 
 from flowpose.method import refine as method
+from flowpose.paper import refine as reference
+from flowpose.paper.adapt import joints_target
+from flowpose.paper.refine import FlowPatches, PoseWeights, joints_energy
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose, Refined, read_pose, write_pose
 from flowpose.pose.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.readers.paper import DCPOSE_17, read_dcpose
-from flowpose.paper import refine as reference
-from flowpose.paper.adapt import joints_target
-from flowpose.paper.refine import FlowPatches, PoseWeights, joints_energy
 from flowpose.refinement.smoothing import FILTERS
 from flowpose.video.frames_file import FramesHeader, VideoInfo, View
 

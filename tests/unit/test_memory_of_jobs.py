@@ -11,8 +11,8 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 from torchvision.models.optical_flow import raft_large
 
-from flowpose.raft.inference import Encoded, read_out, run_updates
 from flowpose.paper.estimate_flow import torchvision_flow
+from flowpose.raft.inference import Encoded, read_out, run_updates
 from planning.memory import flow_job_mb
 
 

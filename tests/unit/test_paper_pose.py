@@ -11,11 +11,11 @@ from golden_check import energy_terms
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
+from flowpose.paper.refine import AdamOptions, PaperEnergy, PoseWeights, minimise, refine
 from flowpose.pose.camera import Camera
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import LENGTH_BONES
 from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.paper.refine import AdamOptions, PoseWeights, PaperEnergy, minimise, refine
 
 T, HEIGHT, WIDTH = 5, 40, 60
 NOTHING = dict.fromkeys(vars(PoseWeights()), 0)

@@ -16,9 +16,9 @@ from flowpose.adaptation.finetuning import (
 )
 from flowpose.method.adapt import finetune_read_out
 from flowpose.method.estimate_flow import estimate_flow
+from flowpose.paper.adapt import adapt
 from flowpose.pose.pose_file import Pose
 from flowpose.raft.checkpoint import place_raft
-from flowpose.paper.adapt import adapt
 
 SIDE, N_FRAMES = 128, 3
 N_PAIRS = N_FRAMES - 1

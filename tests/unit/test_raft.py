@@ -8,13 +8,13 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import InputError
 from flowpose.method.estimate_flow import estimate_flow
+from flowpose.paper import estimate_flow as as_paper
+from flowpose.paper.estimate_flow import estimate_flow as reference_flow
+from flowpose.paper.estimate_flow import torchvision_flow
 from flowpose.raft import inference
 from flowpose.raft.checkpoint import load_raft, save_raft, torchvision_key
 from flowpose.raft.inference import Encoded, read_out, run_updates
 from flowpose.raft.padding import as_images
-from flowpose.paper import estimate_flow as as_paper
-from flowpose.paper.estimate_flow import estimate_flow as reference_flow
-from flowpose.paper.estimate_flow import torchvision_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 

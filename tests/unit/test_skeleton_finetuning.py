@@ -9,11 +9,11 @@ from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.adaptation.finetuning import Course
+from flowpose.paper.adapt import adapt, finetune_toward, skeleton_target
+from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_14
 from flowpose.raft.padding import as_images
-from flowpose.paper.adapt import adapt, finetune_toward, skeleton_target
-from flowpose.paper.estimate_flow import estimate_flow
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128
 HEAD = METRO_14.index["head"]

@@ -4,8 +4,8 @@ from far_poses import whole_image
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.pose.weak_perspective import CROP_SIZE, Crop
 from flowpose.paper.refine import fit_weak_perspective
+from flowpose.pose.weak_perspective import CROP_SIZE, Crop
 
 positive = st.floats(0.1, 10)
 anywhere = st.floats(-5, 5)

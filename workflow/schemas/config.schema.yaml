@@ -24,7 +24,7 @@ properties:
     default: default
     description: default or paper
   cycles:
-    meaning: how often the pose is refined and the flow adapted; 2 with `mode: paper`
+    meaning: "how often the pose is refined and the flow adapted; 2 with `mode: paper`"
     type: integer
     minimum: 1
     default: 1
@@ -306,7 +306,7 @@ properties:
         default: 20
         description: a whole number from 1
       passes:
-        meaning: passes over the sequence in each finetuning; 8 with `mode: paper`
+        meaning: "passes over the sequence in each finetuning; 8 with `mode: paper`"
         type: integer
         minimum: 1
         default: 5
@@ -356,7 +356,7 @@ properties:
     additionalProperties: false
     properties:
       steps:
-        meaning: maximum number of Adam's steps for the pose, with `mode: paper`
+        meaning: "maximum number of Adam's steps for the pose, with `mode: paper`"
         type: integer
         minimum: 1
         default: 1500

@@ -79,9 +79,7 @@ def write_flow_scores(
             add_scores(h5, metric, scores[metric.name], names, axes)
 
 
-def joint_scores(
-    flows: Flows, true: Points2D, pose: Joints2D, as_paper: bool
-) -> dict[str, Scores]:
+def joint_scores(flows: Flows, true: Points2D, pose: Joints2D, as_paper: bool) -> dict[str, Scores]:
     """The metrics at the true joints, and at those of a projected pose."""
     # Joints of both in one call, so that each flow field is read only once.
     at_pose, at_truth = np.hsplit(end_point_errors(flows, np.hstack([pose, true])).values, [14])

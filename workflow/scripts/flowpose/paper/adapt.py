@@ -11,11 +11,11 @@ from torchvision.models.optical_flow import RAFT
 
 from flowpose.adaptation.finetuning import Course, spooled, train
 from flowpose.arrays import Flow, Flows, Frames, Pixels
+from flowpose.paper.estimate_flow import estimate_flow, torchvision_flow
 from flowpose.pose.geometry import only
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import as_images, padded, unpadded, upload
-from flowpose.paper.estimate_flow import estimate_flow, torchvision_flow
 from flowpose.runtime.devices import Precision
 
 _LEARNING_RATE = 1e-5
