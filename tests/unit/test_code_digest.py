@@ -144,22 +144,19 @@ def test_only_rules_that_use_a_module_depend_on_it():
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "counts"),
+    ("old", "new"),
     [
-        ('"too small"', '"much too small"', False),
-        ('f"x: {x}"', 'f"x is {x}"', False),
-        ("try again", "try once more", False),
-        ("x > 1", "x > 2", True),
+        ("problem = build(1)", "problem = other(2)"),
+        ("model.error(x, 1)", "model.error(x, 2)"),
+        ("raise Stop(x)", "raise Stop(-x)"),
+        ('check(x, "xy")', 'check(x, "yx")'),
     ],
 )
-def test_the_words_of_messages_do_not_count(scripts, old, new, counts):
-    (scripts / "library" / "tools.py").write_text(
-        'def double(x):\n    remedy = "try again"\n    check(x > 1, "too small")\n    if x < 0:\n'
-        '        raise ValueError(f"x: {x}")\n    return x\n'
-    )
+def test_code_that_looks_like_a_message_counts(scripts, old, new):
+    (scripts / "library" / "tools.py").write_text(f"def double(x):\n    {old}\n")
     before = digest()
     edit(scripts / "library" / "tools.py", old, new)
-    assert (digest() != before) == counts
+    assert digest() != before
 
 
 def test_a_module_that_is_imported_by_name_counts_where_it_is_named(scripts):

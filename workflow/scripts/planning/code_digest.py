@@ -19,11 +19,6 @@ UNCOUNTED = (
     *("jobs.py", "flowpose/errors.py", "flowpose/arrays.py", "flowpose/__init__.py"),
     *(f"flowpose/storage/{name}.py" for name in ("provenance", "whole_files")),
 )
-# Functions whose text arguments are messages, which are ignored as well.
-_SAYING = {"check", "parsing", "warn", "print", "info", "warning", "error"}
-# So are these variables.
-_MESSAGES = {"problem", "remedy"}
-_TEXTS = (ast.JoinedStr, ast.Constant)
 # A module's other files, such as a network's weights, have its name, and are in the same folder.
 _BESIDE = (".html", ".js", ".npz")
 
@@ -73,20 +68,13 @@ def _parse(path: Path) -> tuple[str, set[Path]]:
 
 
 def _digest_and_imports(source: bytes) -> tuple[str, list[str]]:
-    """The digest of code without its comments, docstrings and messages; and what it imports."""
+    """The digest of code without its comments and docstrings; and what it imports."""
     tree, imports = ast.parse(source), []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             if ast.get_docstring(node, clean=False) is not None:
                 node.body = node.body[1:]
             node.body = node.body or [ast.Pass()]
-        elif isinstance(node, ast.Raise) and isinstance(node.exc, ast.Call):
-            node.exc.args, node.exc.keywords = [], []
-        elif isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") in _MESSAGES:
-            node.value = ast.Constant("")
-        elif isinstance(node, ast.Call):
-            if getattr(node.func, "attr", getattr(node.func, "id", "")) in _SAYING:
-                node.args = [arg for arg in node.args if not isinstance(arg, _TEXTS)]
         elif isinstance(node, ast.Import | ast.ImportFrom):
             # All imports are absolute; ruff checks that.
             package = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""
