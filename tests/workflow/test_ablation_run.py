@@ -1,6 +1,5 @@
 """An ablation of the toy project, with its table."""
 
-import shutil
 
 import h5py
 import numpy as np
@@ -95,8 +94,6 @@ def test_variants_are_compared(project):
     # Without adaptation, the flow never changes.
     assert table.loc["no finetuning", "epe_px"] == table.loc["as estimated", "epe_px"]
     assert table.loc["only smoothed", "mpjpe_mm"] != table.loc["as estimated", "mpjpe_mm"]
-    assert project.planned(target="ablation") == {}
-    shutil.rmtree(project.folder / ".snakemake")
     assert project.planned(target="ablation") == {}
     # The results of the config itself are still current, although variants share files with it.
     assert project.planned() == {"table": 1, "all_tables": 1}

@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import subprocess
 import sys
 
@@ -28,8 +27,6 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
 
     assert snakemake("--version").strip() == version
     toy = ["--cores", "2", "--configfile", "config/toy.yaml", *ONE_THREAD]
-    # The workflow restores the deleted records of Snakemake, in a format that this version reads.
-    shutil.rmtree(project.folder / ".snakemake")
     assert "Nothing to be done" in snakemake(*toy, "--dry-run", "results/table.csv")
     changed = ["--config", "pose={repair: false}", "--", "results/table.csv"]
     assert "pose_refined" in snakemake(*toy, "--dry-run", *changed)

@@ -3,7 +3,6 @@
 import os
 import shutil
 import time
-from base64 import b64encode
 
 import numpy as np
 import pytest
@@ -186,43 +185,21 @@ def test_an_input_replaced_by_an_older_file(project, file, jobs):
     assert project.planned() == jobs
 
 
-@pytest.mark.parametrize("recorded", [True, False])
-def test_a_copy_with_other_dates_is_as_the_original(project, recorded):
-    """This holds with and without a copy of Snakemake's records."""
-    if not recorded:
-        shutil.rmtree(project.folder / ".snakemake")
+def test_a_copy_with_other_dates_is_as_the_original(project):
+    """The copy includes the folder .snakemake."""
     files = [path for name in ("inputs", "results") for path in (project.folder / name).rglob("*")]
     for n, path in enumerate(sorted(files)):
         os.utime(path, (2e9 - n, 2e9 - n))
     assert project.planned(target="all") == {}
-    if not recorded:
-        replace_array(project.folder / "inputs" / "truth.npz", "joints_world_mm", lambda x: x + 1)
-        os.utime(project.folder / "inputs" / "truth.npz", (2e9 + 1, 2e9 + 1))
-        assert project.planned() == {"truth": 2, **ALL_SCORES}
-
-
-def test_changes_are_noticed_after_copying_without_some_of_snakemakes_records(project):
-    """The records of one sequence are missing."""
-    lost = f"{b64encode(b'results/toy/right/').decode()}*"
-    records = list((project.folder / ".snakemake" / "metadata").glob(lost))
-    for record in records:
-        record.unlink()
-    assert len(records) == 20 and project.planned(target="all") == {}
     set_key(project, "pose.repair", False)
     assert project.planned() == ALL_POSES
-    set_key(project, "pose.repair", True)
-    path = project.folder / "inputs" / "estimates.npz"
-    replace_array(path, "world_m", lambda x: x * 1.01)
-    os.utime(path, (1e9, 1e9))
-    assert project.planned() == OF_ONE_ESTIMATE
 
 
-def test_changes_are_noticed_after_moving_the_results(project):
-    (project.folder / "results").rename(project.folder / "elsewhere")
-    moved = ("--config", "results=elsewhere")
-    assert project.planned(*moved, target="all") == {}
-    set_key(project, "pose.repair", False)
-    assert project.planned(*moved, target="elsewhere/table.csv") == ALL_POSES
+def test_planning_writes_no_records_of_snakemake(project):
+    """Without its records, Snakemake compares only dates."""
+    shutil.rmtree(project.folder / ".snakemake")
+    assert project.planned(target="all") == {}
+    assert not list(project.folder.glob(".snakemake/metadata/*"))
 
 
 def test_inputs_beside_the_results(project):

@@ -1,11 +1,9 @@
 """The files and settings of one sequence."""
 
-from pathlib import Path
 from typing import Any
 
 from snakemake.exceptions import WorkflowError
 
-from planning import snakemake_records
 from planning.configuration import FAST
 from planning.dataset import Dataset, errors_for_users, paths_of
 from planning.formats import FORMATS
@@ -70,13 +68,11 @@ class Sequence:
 
     def video(self) -> str:
         """Its video, or its folder of images."""
-        video, pose = self.entry["video"], f"{self.folder}/pose_0.h5"
+        video = self.entry["video"]
         # Snakemake calls this whenever it plans a sequence, so earlier results are checked here.
         if self.name == sequence_name(video):
             with errors_for_users():
                 check_same_video(video, self.folder)
-        if Path(pose).exists() and not snakemake_records.has_record(pose):
-            snakemake_records.restore(self.config["results"])
         return self.given(video)
 
     def files(self, *parts: str) -> list[str]:
