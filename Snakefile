@@ -52,7 +52,7 @@ if config["ablation"]:
 rule all:
     default_target: True
     input:
-        rules.all_tables.output,
+        rules.current_table.output,
         rules.summary.output,
         expand(rules.figure.output, sequence=SEQUENCES),
         expand(f"{RESULTS}/{{file}}", sequence=SEQUENCES, file=config["exports"]),

@@ -96,7 +96,7 @@ def test_variants_are_compared(project):
     assert table.loc["only smoothed", "mpjpe_mm"] != table.loc["as estimated", "mpjpe_mm"]
     assert project.planned(target="ablation") == {}
     # The results of the config itself are still current, although variants share files with it.
-    assert project.planned() == {"table": 1, "all_tables": 1}
+    assert project.planned() == {"table": 1, "current_table": 1}
 
 
 def test_a_variant_goes_back_to_a_shared_file(project):

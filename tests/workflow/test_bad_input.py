@@ -104,7 +104,7 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     run = project.snakemake("--dry-run", "--keep-going")
     assert not run.ok and "sequences.no video.video: inputs/no.avi: no such file" in run.text
     run = project.snakemake("--config", "allow_missing=true")
-    assert run.ok and run.jobs() == {"table": 1, "all_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"table": 1, "current_table": 1}, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
     for name, file in (("no video", "no.avi"), ("no truth", "no.npz")):

@@ -5,13 +5,15 @@ import pytest
 import yaml
 from toy import TABLE
 
+ALL_RUNS = "results/all_runs.csv"
+
 
 @pytest.fixture(scope="module")
 def two(finished, tmp_path_factory):
     """Two finished data sets. Copy the project before you change it."""
     project = finished.copy(tmp_path_factory.mktemp("two") / "project")
     add_another(project)
-    run = run_another(project)
+    run = run_another(project, target=[TABLE, ALL_RUNS])
     assert run.ok, run.text
     return project
 
@@ -46,16 +48,28 @@ def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
     assert project.planned() == {}
 
 
-def test_the_table_is_of_all_data_sets(two):
+def test_the_table_follows_from_the_config_alone(two, tmp_path):
+    """The table of the first data set is older than results/table.csv, and replaces it."""
+    project = two.copy(tmp_path / "project")
+    results = project.folder / "results"
+    assert (project.folder / TABLE).read_text() == (results / "another/table.csv").read_text()
+    run = project.snakemake()
+    assert run.ok and run.jobs() == {"current_table": 1}, run.text
+    assert (project.folder / TABLE).read_text() == (results / "toy/table.csv").read_text()
+    (results / "another" / "table.csv").unlink()
+    assert project.planned() == {}
+
+
+def test_the_table_of_all_runs_has_all_data_sets(two):
     results = two.folder / "results"
-    table = pd.read_csv(two.folder / TABLE)
+    table = pd.read_csv(two.folder / ALL_RUNS)
     assert list(table["dataset"]) == ["another"] * 4 + ["toy"] * 9
     of_each = [pd.read_csv(results / name / "table.csv") for name in ("another", "toy")]
     pd.testing.assert_frame_equal(table, pd.concat(of_each, ignore_index=True))
-    readable = (results / "table.md").read_text()
+    readable = (results / "all_runs.md").read_text()
     assert readable.count("# another\n") == readable.count("# toy\n") == 1
     # Both data sets are complete.
-    assert two.planned() == {} and run_another(two, "--dry-run").jobs() == {}
+    assert two.planned(target=ALL_RUNS) == {} and run_another(two, "--dry-run").jobs() == {}
 
 
 def test_a_report_shows_its_own_data_set(two):
@@ -69,19 +83,19 @@ def test_a_report_shows_its_own_data_set(two):
 def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
     project = two.copy(tmp_path / "project")
     (project.folder / "results" / "another" / "table.csv").unlink()
-    run = project.snakemake()
-    assert run.ok and run.jobs() == {"all_tables": 1}, run.text
-    assert set(pd.read_csv(project.folder / TABLE)["dataset"]) == {"toy"}
+    run = project.snakemake(target=ALL_RUNS)
+    assert run.ok and run.jobs() == {"all_runs": 1}, run.text
+    assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 
 def test_a_table_that_is_none_is_named(two, tmp_path):
     project = two.copy(tmp_path / "project")
-    before = (project.folder / TABLE).read_bytes()
+    before = (project.folder / ALL_RUNS).read_bytes()
     (project.folder / "results" / "another" / "table.csv").write_text("a,b\n1,2\n")
-    run = project.snakemake()
+    run = project.snakemake(target=ALL_RUNS)
     assert not run.ok
     assert "results/another/table.csv: not a table of flowpose" in run.text
-    assert (project.folder / TABLE).read_bytes() == before
+    assert (project.folder / ALL_RUNS).read_bytes() == before
 
 
 def test_a_sequence_outside_the_config_is_not_a_target(project):

@@ -120,7 +120,7 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
     scores = {"pose_scores": 3, "flow_scores": 6}
-    tables = {"table": 1, "all_tables": 1}
+    tables = {"table": 1, "current_table": 1}
     assert changed.planned() == {"labels": 1, "truth": 3, **scores, **tables}
 
 

@@ -89,7 +89,7 @@ def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):
     )
     before = pd.read_csv(project.folder / TABLE)
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"pose_scores": 1, "table": 1, "all_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"pose_scores": 1, "table": 1, "current_table": 1}, run.text
     after = pd.read_csv(project.folder / TABLE)
     for metric in ("pck_150_percent", "auc_150_percent"):
         assert (after.pop(metric) > before.pop(metric) + 10).all()

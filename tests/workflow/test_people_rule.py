@@ -173,13 +173,17 @@ def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
         run = project.snakemake("--config", f"video={name}.mkv", target=targets)
         assert run.ok and run.text.rstrip().endswith(f"results/video/{name}/page.html"), run.text
         assert ("The legs are not in the picture" in run.text) == (name == "tuesday")
-    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"monday", "tuesday", "mean"}
-    ankles = pd.read_csv(folder / "motion.csv", index_col=0)["left ankle dorsiflexion range (deg)"]
+    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"tuesday", "mean"}
+    assert "monday" not in (folder / "motion.md").read_text()
+    run = project.snakemake("--config", "video=tuesday.mkv", target="all_motions")
+    assert run.ok and run.jobs() == {"all_motions": 1}, run.text
+    motions = pd.read_csv(folder / "all_motions.csv", index_col=0)
+    ankles = motions["left ankle dorsiflexion range (deg)"]
     assert ankles["monday"] < 5 and np.isnan(ankles["tuesday"])
     shutil.rmtree(folder / "monday")
-    run = project.snakemake("--config", "video=tuesday.mkv", target=targets)
-    assert run.jobs() == {"table": 1, "motions": 1}
-    assert "monday" not in (folder / "motion.md").read_text()
+    run = project.snakemake("--config", "video=tuesday.mkv", target=[*targets, "all_motions"])
+    assert run.jobs() == {"all_motions": 1}
+    assert "monday" not in (folder / "all_motions.md").read_text()
 
 
 def test_a_video_is_decoded_once_for_its_pose(project, spots):

@@ -7,7 +7,7 @@ import time
 import numpy as np
 import pytest
 
-TABLES = {"table": 1, "all_tables": 1}
+TABLES = {"table": 1, "current_table": 1}
 # Jobs that depend on the estimates of one sequence.
 OF_ONE_ESTIMATE = {
     "estimates": 1,
@@ -283,7 +283,7 @@ def test_added_sequence(project):
     config["sequences"]["again"] = config["sequences"]["right"]
     project.write_config(config)
     planned = project.planned()
-    assert planned.pop("table") == planned.pop("all_tables") == 1
+    assert planned.pop("table") == planned.pop("current_table") == 1
     assert planned.pop("flow_finetuned") == 2
     assert planned.pop("flow_scores") == 3
     assert planned.pop("pose_refined") == 2

@@ -26,7 +26,7 @@ def project(finished, tmp_path_factory):
 def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    tables = {"table": 1, "all_tables": 1, "summary": 1}
+    tables = {"table": 1, "current_table": 1, "summary": 1}
     pictures = {"moment": 2, "figure": 2, "all": 1}
     jobs = {"truth": 2, "pose_scores": 2, "flow_scores": 6, **tables, **pictures}
     assert run.jobs() == jobs

@@ -61,6 +61,11 @@ def content(*inputs):
     return dataset.content(flatten(inputs))
 
 
+def with_earlier_runs(files, folder, pattern):
+    """Files of this config, and those that earlier runs have left in a folder."""
+    return sorted({*files, *map(str, Path(folder).glob(pattern))})
+
+
 def video(w):
     return sequence(w).video()
 

@@ -32,10 +32,20 @@ rule motions:
         ENVIRONMENT
     params:
         dataset=DATASET,
-        earlier=dataset.of_earlier_videos("motion.csv"),
         code=code_digest("join_motions.py"),
     script:
         "../scripts/join_motions.py"
+
+
+# The same with the videos of earlier runs. Only made on request.
+use rule motions as all_motions with:
+    input:
+        lambda w: with_earlier_runs(rules.motions.input, TABLES, "*/motion.csv"),
+    output:
+        csv=update(f"{TABLES}/all_motions.csv"),
+        md=update(f"{TABLES}/all_motions.md"),
+    log:
+        f"{FOLDER}/logs/{DATASET}/all_motions.log",
 
 
 rule overlay:

@@ -1,9 +1,4 @@
 # Errors of each frame and joint, and their means in tables.
-EARLIER_SCORES = dataset.of_earlier_videos(
-    "pose_scores.h5", *(f"flow_scores_{k}.h5" for k in range(config["cycles"] + 1))
-)
-
-
 rule pose_scores:
     """How far the poses of all cycles are from the ground truth and the detections."""
     input:
@@ -80,7 +75,6 @@ rule table:
     params:
         dataset=DATASET,
         sequences=list(SEQUENCES),
-        earlier=EARLIER_SCORES,
         left_out=dataset.left_out,
         recordings={
             name: [item.get("subject", ""), item.get("action", "")]
@@ -92,13 +86,11 @@ rule table:
         "../scripts/make_table.py"
 
 
-rule all_tables:
-    """The tables of all data sets in the results, as one."""
+rule current_table:
+    """The table of this config, at a path that is the same for all configs."""
     input:
-        # Of other configs, too.
-        lambda w: sorted(
-            {f"{TABLES}/table.csv", *map(str, Path(FOLDER).glob("*/table.csv"))}
-        ),
+        # Another data set changes this path, so Snakemake runs the job again.
+        f"{TABLES}/table.csv",
     output:
         csv=update(f"{FOLDER}/table.csv"),
         md=update(f"{FOLDER}/table.md"),
@@ -111,6 +103,17 @@ rule all_tables:
         code=code_digest("join_tables.py"),
     script:
         "../scripts/join_tables.py"
+
+
+# The tables of this config and of all other data sets in the results, as one. Only made on request.
+use rule current_table as all_runs with:
+    input:
+        lambda w: with_earlier_runs([f"{TABLES}/table.csv"], FOLDER, "*/table.csv"),
+    output:
+        csv=update(f"{FOLDER}/all_runs.csv"),
+        md=update(f"{FOLDER}/all_runs.md"),
+    log:
+        f"{FOLDER}/logs/all_runs.log",
 
 
 rule summary:
@@ -135,7 +138,6 @@ rule summary:
     params:
         dataset=DATASET,
         sequences=list(SEQUENCES),
-        earlier=EARLIER_SCORES,
         code=code_digest("make_summary.py"),
     script:
         "../scripts/make_summary.py"

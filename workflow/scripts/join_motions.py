@@ -1,4 +1,4 @@
-"""Rule motions: the motion of all sequences of a data set in one table."""
+"""Rules motions and all_motions: the motion of several sequences in one table."""
 
 from pathlib import Path
 
@@ -7,6 +7,5 @@ from flowpose.motion.measures import write_motions
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    paths = [*(files[0] for files in params.earlier.values()), *snakemake.input]
-    files = {Path(path).parent.name: path for path in sorted(paths)}
+    files = {Path(path).parent.name: path for path in sorted(snakemake.input)}
     write_motions(output.csv, output.md, files, params.dataset)

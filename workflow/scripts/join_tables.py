@@ -1,4 +1,4 @@
-"""Rule all_tables: the tables of all data sets in one."""
+"""Rules current_table and all_runs: the tables of one or more data sets in one."""
 
 from jobs import job
 from flowpose.evaluation.sequence_table import join, write

@@ -6,7 +6,7 @@ from flowpose.evaluation.scores import ScoreFiles, files_by_name
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output
-    scores = files_by_name(params.sequences, inputs.poses, inputs.flows, params.earlier)
+    scores = files_by_name(params.sequences, inputs.poses, inputs.flows)
     cycles = [
         VariantScores(
             name=f"cycle {k}",

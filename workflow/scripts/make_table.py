@@ -10,9 +10,7 @@ from flowpose.evaluation.sequence_table import collect, write
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    scores = files_by_name(
-        params.sequences, snakemake.input.poses, snakemake.input.flows, params.earlier
-    )
+    scores = files_by_name(params.sequences, snakemake.input.poses, snakemake.input.flows)
     table = collect(params.dataset, scores, left_out=params.left_out, recordings=params.recordings)
     write(table, output.csv, output.md)
     # An earlier run that failed may have left partial tables.

@@ -87,20 +87,6 @@ class Dataset:
         folders = [f"{name}/" if name else "" for name in names]
         return f"(?:{any_of(folders)})[^/]+"
 
-    def of_earlier_videos(self, *names: str) -> dict[str, list[str]]:
-        """These files of each video that an earlier run with `video` or `videos` has finished.
-
-        They are parameters and not inputs, because this config does not say how to make them.
-        """
-        if not (self.config["video"] or self.config["videos"]):
-            return {}
-        return {
-            folder.name: [str(folder / name) for name in names]
-            for folder in sorted(Path(self.folder).glob("*"))
-            if folder.name not in self.sequences
-            and all((folder / name).is_file() for name in names)
-        }
-
     def _leave_out_missing(self) -> None:
         for name, entry in list(self.sequences.items()):
             paths, results = [entry["video"], *paths_of(entry, *FORMATS)], f"{self.folder}/{name}"

@@ -40,7 +40,7 @@ def after_failure(dataset: Dataset, jobs: Collection[Any], since: float, table_i
     from flowpose.evaluation.sequence_table import collect, write
 
     folder, title = dataset.folder, dataset.config["dataset"]
-    scores = files_by_name(list(dataset.sequences), table_input.poses, table_input.flows, {})
+    scores = files_by_name(list(dataset.sequences), table_input.poses, table_input.flows)
     logs = sorted(log for job in jobs for log in job.log)
     errors = {log: error for log in logs if (error := _error(Path(log), since))}
     lines = [f"{log}: {error}" for log, error in errors.items()]

@@ -81,11 +81,11 @@ class ScoreFiles:
 
 
 def files_by_name(
-    names: Sequence[str], poses: Sequence[str], flows: Sequence[str], earlier: Mapping[str, list]
+    names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
 ) -> dict[str, ScoreFiles]:
-    """Divide the files of several sequences. `earlier` has those of more, with the poses first."""
+    """Divide the files of several sequences. `flows` has all cycles of one after the other."""
     rows = np.column_stack([poses, np.reshape(flows, (len(poses), -1))]).tolist() if poses else []
-    files = {**earlier, **dict(zip(names, rows, strict=True))}
+    files = dict(zip(names, rows, strict=True))
     return {name: ScoreFiles(of_poses, of_flows) for name, (of_poses, *of_flows) in files.items()}
 
 
