@@ -57,7 +57,9 @@ def test_a_metric_that_is_known_for_no_sequence_has_no_column(
     assert list(pd.read_csv(tmp_path / "table.csv").columns) == [*COUNTED, *known]
     readable = (tmp_path / "table.md").read_text()
     for metric in METRICS:
-        assert readable.count(metric.heading) == (2 if metric.name in known else 0)
+        # In the table and in the notes; the EPE also among the main errors.
+        expected = (3 if metric.name == "epe_px" else 2) if metric.name in known else 0
+        assert readable.count(metric.heading) == expected
     assert "nan" not in readable.lower()
 
 
@@ -103,7 +105,9 @@ def test_tables_of_data_sets_with_and_without_truth_are_joined(score_files, tmp_
         rows = joined[joined["dataset"] == table["dataset"][0]]
         rows = rows.dropna(axis="columns", how="all").reset_index(drop=True)
         pd.testing.assert_frame_equal(rows, table, check_dtype=False)
-    heads = [line for line in (tmp_path / "table.md").read_text().splitlines() if "cycle |" in line]
+    readable = (tmp_path / "table.md").read_text()
+    assert "| known" in readable and "| unknown" not in readable
+    heads = [line for line in readable.splitlines() if line.startswith("| sequence")]
     assert ["MPJPE (mm)" in head for head in heads] == [True, False]
     assert ["Jerk (m/s³)" in head for head in heads] == [False, True]
 
@@ -162,10 +166,29 @@ def test_csv_is_the_table(written):
     assert "0,10,8," in (written / "table.csv").read_text(), "cycles and frames are whole numbers"
 
 
+def parse_rows(markdown):
+    lines = markdown.splitlines()
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]
+
+
+def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(score_files, tmp_path):
+    tables = [
+        collect(name, {"walk": score_files(name, poses=[9, after], flows=[9, after])})
+        for name, after in (("paper", 5), ("ours", 4))
+    ]
+    write(pd.concat(tables, ignore_index=True), tmp_path / "table.csv", tmp_path / "table.md")
+    head, _, *rows = parse_rows((tmp_path / "table.md").read_text().partition("\n# paper\n")[0])
+    assert head[:3] == ["dataset", "cycle", "MPJPE (mm)"] and head[7:] == ["EPE (px)"]
+    assert [row[:3] for row in rows] == [
+        ["paper", "0", "9.0"],
+        ["paper", "1", "5.0"],
+        ["ours", "0", "9.0"],
+        ["ours", "1", "4.0"],
+    ]
+
+
 def test_markdown_has_titles_units_and_rounded_numbers(written):
-    lines = (written / "table.md").read_text().splitlines()
-    rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]
-    assert lines[0] == "# mine"
+    rows = parse_rows((written / "table.md").read_text().partition("\n# mine\n")[2])
     assert rows[0][:4] == ["sequence", "cycle", "n_frames", "n_scored"]
     assert rows[0][4:-1] == [metric.heading for metric in SHOWN]
     assert rows[2][:4] == ["walk", "0", "10", "8"]

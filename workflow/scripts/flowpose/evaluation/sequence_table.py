@@ -31,6 +31,8 @@ _HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
 _COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *MEANINGS, "missing")
 _TEXTS = ("dataset", "sequence", "subject", "action", "missing")
+# table.md begins with the means of these metrics.
+_MAIN = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
     "and the last pose that was refined by then.",
@@ -89,17 +91,32 @@ def join(paths: Sequence[File]) -> pd.DataFrame:
 
 
 def write(table: pd.DataFrame, csv: File, markdown: File) -> None:
-    """Write a table as CSV and as Markdown. The latter has a section for each data set."""
+    """Write a table as CSV and as Markdown.
+
+    The Markdown begins with the means of the main errors, if there is ground truth. A section with
+    all columns follows for each data set.
+
+    Args:
+        table: the result of `collect` or `join`.
+        csv: path of the CSV file.
+        markdown: path of the Markdown file.
+    """
     write_csv(table, csv)
-    parts = [f"# {of}\n\n{_readable(rows)}\n" for of, rows in table.groupby("dataset", sort=False)]
+    parts = []
+    if main := [name for name in _MAIN if name in table]:
+        means = table[table["sequence"] == "mean"].dropna(subset=main, how="all")
+        summary = _format_rows(means[["dataset", "cycle", *main]])
+        parts.append(f"# Main errors\n\nMeans over the sequences; lower is better.\n\n{summary}\n")
+    for dataset, rows in table.groupby("dataset", sort=False):
+        # The names of the sequences contain the subject and the action.
+        rows = rows.drop(columns=["dataset", "subject", "action"], errors="ignore")
+        parts.append(f"# {dataset}\n\n{_format_rows(rows)}\n")
     notes = [f"- {_HEADINGS.get(of, of)}: {MEANINGS[of]}" for of in MEANINGS if of in table]
     write_text(markdown, "\n".join((*parts, *_ABOUT_CYCLES, "", *notes)) + "\n")
 
 
-def _readable(table: pd.DataFrame) -> str:
-    """The rows of one data set in Markdown, without columns that are empty."""
-    # The names of the sequences contain the subject and the action.
-    table = table.drop(columns=["dataset", "subject", "action"], errors="ignore")
+def _format_rows(table: pd.DataFrame) -> str:
+    """Format rows as Markdown, without columns that are empty."""
     table = table.dropna(axis="columns", how="all")
     cells = table.astype(object)
     for metric in METRICS:
