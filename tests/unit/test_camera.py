@@ -1,13 +1,20 @@
 """The perspective camera of a video, and how its focal length is known."""
 
+import h5py
 import numpy as np
 import pytest
 from PIL import ExifTags, Image
 from video_files import write_video
+from walker import JointFlow, walker
 
-from flowpose.pose.camera import Camera, video_focal
+from flowpose.datasets.h36m_intrinsics import INTRINSICS
+from flowpose.errors import InputError
+from flowpose.method.refine import refine
+from flowpose.pose.camera import Camera, place, pointing_at, set_intrinsics, video_focal
+from flowpose.pose.geometry import root_relative
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.video.decoding import open_video
-from flowpose.video.frames_file import FollowingView, FramesHeader, VideoInfo, View
+from flowpose.video.frames_file import FollowingView, FramesHeader, VideoInfo, View, add_header, read_header
 
 SIZE = (1920, 1080)
 
@@ -65,6 +72,44 @@ def test_pixels_that_are_not_square_become_so_in_the_frames(aspect, shown):
     camera = Camera.of(header(video, view))
     np.testing.assert_allclose(camera.focal, max(shown) / 2)
     np.testing.assert_allclose(camera.centre, np.tile(np.array(shown) / 2 - 0.5, (3, 1)))
+
+
+def test_intrinsics_are_stored_and_take_the_place_of_the_focal_length(tmp_path):
+    video = set_intrinsics(VideoInfo(SIZE, 30, 9, focal_length="26 mm"), [1500, 1400, 900, 600])
+    with h5py.File(tmp_path / "header.h5", "w") as h5:
+        add_header(h5, header(video, View.of(SIZE, (400, 100, 800, 800), 200)))
+    camera = Camera.of(read_header(tmp_path / "header.h5"))
+    # The point is at (1200, 460) in the video. The frames are a quarter of the crop's size.
+    pixels = camera.project(np.tile([1.0, -0.5, 5.0], (3, 1, 1)))
+    np.testing.assert_allclose(pixels[:, 0], [[800.5 / 4 - 0.5, 360.5 / 4 - 0.5]] * 3)
+
+
+def test_intrinsics_for_a_larger_image_are_refused():
+    with pytest.raises(InputError, match=r"point \(960, 540\) is outside the video of 640 x 360"):
+        set_intrinsics(VideoInfo((640, 360), 30, 9), [1500, 1500, 960, 540])
+
+
+def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
+    """Keypoints, flow and estimate are exact, so all errors come from the camera."""
+    scene, (size, intrinsics) = walker(), INTRINSICS["60457274"]
+    n, video, view = len(scene.time), VideoInfo(size, 50, 999), View.of(size, None, 200)
+    relative = root_relative(scene.joints)
+    root, confidence = (scene.joints - relative)[:, 0], np.ones((n, 14))
+    in_video = intrinsics[:2] * scene.joints[..., :2] / scene.joints[..., 2:] + intrinsics[2:]
+    pixels, joints = view.to_frame(in_video), relative @ pointing_at(root).mT
+
+    def measure_errors_mm(video):
+        camera = Camera.of(header(video, view, n))
+        start = Pose(joints, place(joints, pixels, confidence, camera), pixels, of_crop=True)
+        flow = JointFlow(pixels, view.size[::-1])
+        pose = refine(start, Keypoints(pixels, confidence), flow, camera, scene.time).pose
+        errors = root_relative(pose.joints_3d) - relative, pose.origin - root
+        return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
+
+    mpjpe, root_error = measure_errors_mm(set_intrinsics(video, intrinsics))
+    assert mpjpe < 1 and root_error < 20
+    mpjpe, root_error = measure_errors_mm(video)
+    assert mpjpe > 7 and root_error > 1000
 
 
 def test_rays_lead_back_to_the_points(rng):

@@ -321,6 +321,13 @@ def test_a_focal_length_or_height_that_is_not_allowed_is_named_with_what_is(
     assert line.startswith(f"sequences.walk.{key}: {value!r} ") and allowed in line
 
 
+@pytest.mark.parametrize("intrinsics", [[1500, 960, 540], [0, 1500, 960, 540], "1500 px"])
+def test_intrinsics_are_four_numbers_above_zero(config, intrinsics):
+    assert complete(config | {"intrinsics": "[9, 9, 4.5, 4]"})["intrinsics"] == [9, 9, 4.5, 4]
+    (line,) = problems(config | {"intrinsics": intrinsics})
+    assert line.startswith("intrinsics")
+
+
 @pytest.mark.parametrize("focal_length", ["1500 px", "26mm", "4.25 mm"])
 def test_a_focal_length_and_a_height_are_those_of_all_sequences_or_of_one(config, focal_length):
     own = {"focal_length": focal_length, "height": 1.8}

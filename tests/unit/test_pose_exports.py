@@ -81,7 +81,8 @@ def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
         angles[2] = np.nan
         np.testing.assert_allclose(found[f"{name}_deg_after"], angles, atol=1e-9)
         np.testing.assert_allclose(found[f"{name}_deg_before"], angles, atol=1e-9)
-    middle = (found["video_size_px"] - 1) / 2
+    middle = found["principal_point_px"]
+    np.testing.assert_array_equal(middle, (found["video_size_px"] - 1) / 2)
     for when in ("before", "after"):
         joints = found[f"joints_3d_{when}"]
         seen = found["focal_length_px"] * joints[..., :2] / joints[..., 2:] + middle

@@ -96,6 +96,9 @@ rule estimates:
         pose=lambda w: sequence(w).reader("pose"),
         keypoints=lambda w: sequence(w).reader("keypoints"),
         focal_length=lambda w: sequence(w).entry["focal_length"],
+        intrinsics=lambda w: sequence(w).entry["intrinsics"],
+        # Only known for Human3.6M, whose videos some users have scaled.
+        calibrated_size=lambda w: sequence(w).entry.get("calibrated_size"),
         content=lambda w: content(sequence(w).files("pose", "keypoints")),
         code=lambda w: code_digest(
             "assemble_estimates.py", *sequence(w).reader_modules("pose", "keypoints")

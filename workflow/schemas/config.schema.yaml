@@ -187,6 +187,7 @@ properties:
           $ref: "#/$defs/path"
         fps: {$ref: "#/$defs/fps"}
         focal_length: {$ref: "#/$defs/focal_length"}
+        intrinsics: {$ref: "#/$defs/intrinsics"}
         height: {$ref: "#/$defs/height"}
         crop: {$ref: "#/$defs/crop"}
         person: {$ref: "#/$defs/person"}
@@ -233,6 +234,12 @@ properties:
       `1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file, or is 0.85 of
       the image's longer side
     $ref: "#/$defs/focal_length"
+    default: null
+  intrinsics:
+    meaning: >-
+      `[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set, `focal_length` is not
+      used. Human3.6M's sequences have theirs already
+    $ref: "#/$defs/intrinsics"
     default: null
   height:
     meaning: the person's height in m, which scales joints, path and speed
@@ -490,6 +497,12 @@ $defs:
     type: [string, "null"]
     pattern: ^(?=.*[1-9])[0-9]+(\.[0-9]+)? ?(px|mm)$
     description: "a length in px of the video, such as 1500 px; in mm as of 35 mm film, such as 26 mm; or null"
+  intrinsics:
+    type: [array, "null"]
+    minItems: 4
+    maxItems: 4
+    items: {type: number, exclusiveMinimum: 0}
+    description: "[fx, fy, cx, cy] in px of the video, or null"
   height:
     type: [number, "null"]
     minimum: 0.4

@@ -19,6 +19,8 @@ from planning.human36m import human36m_sequences
 
 # In the download `mediapipe`, which every config has.
 DETECTOR = f"{DOWNLOADS}/mediapipe/mediapipe/modules/pose_detection/pose_detection.tflite"
+# Keys of the config that a sequence inherits, unless it sets them.
+_SHARED_KEYS = ("fps", "crop", "frames", "focal_length", "intrinsics", "height")
 
 
 @contextmanager
@@ -49,7 +51,7 @@ class Dataset:
         entries, self.left_out = config["sequences"], {}
         if config["human36m"]:
             entries, self.left_out = human36m_sequences(config["human36m"], labels=self.labels)
-        shared = {key: config[key] for key in ("fps", "crop", "frames", "focal_length", "height")}
+        shared = {key: config[key] for key in _SHARED_KEYS}
         self.sequences = {name: shared | own | own["estimates"] for name, own in entries.items()}
         if config["allow_missing"]:
             self._leave_out_missing()

@@ -5,6 +5,7 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
+from flowpose.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.datasets.h36m_names import (
     RAW_FOLDERS,
     RAW_KINDS,
@@ -46,8 +47,11 @@ def human36m_sequences(
             metro = f"{human36m['metro']}/{subject}/{video.stem}_results.npz"
             dcpose = f"{human36m['dcpose']}/{subject}/result_{video.stem}.json"
             recording = {"subject": subject, "action": action}
+            size, intrinsics = INTRINSICS[camera]
             sequences[name] = recording | {
                 "video": str(video),
+                "intrinsics": intrinsics,
+                "calibrated_size": size,
                 "estimates": {
                     "pose": {"format": "metro", "file": metro}
                     if human36m["metro"]

@@ -6,6 +6,7 @@ import numpy as np
 import torch
 from jaxtyping import Float, Float32, Num
 
+from flowpose.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import check
 
@@ -15,15 +16,7 @@ _WIDEST = 1.0
 # Multiplied with a unit quaternion, this gives its inverse.
 _CONJUGATE = np.array([1, -1, -1, -1], np.float32)
 
-
-# For each of CAMERAS: width and height of the video, focal lengths and principal point, px.
-_INTRINSICS = (
-    ((1000, 1002), (1145.0494, 1143.7811), (512.5415, 515.4515)),
-    ((1000, 1000), (1149.6757, 1147.5917), (508.84863, 508.0649)),
-    ((1000, 1000), (1149.1407, 1148.799), (519.81586, 501.40265)),
-    ((1000, 1002), (1145.5114, 1144.7739), (514.9682, 501.88202)),
-)
-# Radial distortion k1 k2 k3, and tangential distortion p1 p2.
+# For each of CAMERAS: radial distortion k1 k2 k3, and tangential distortion p1 p2.
 _DISTORTIONS = (
     ((-0.20709892, 0.24777518, -0.0030751503), (-0.0009756989, -0.0014244716)),
     ((-0.19421363, 0.24040854, 0.0068199756), (-0.0016190266, -0.0027408944)),
@@ -86,7 +79,8 @@ class Camera:
         cameras, subjects = ", ".join(CAMERAS), ", ".join(SUBJECTS)
         check(name in CAMERAS, f"camera {name}", f"expected one of Human3.6M's, {cameras}")
         check(subject in SUBJECTS, f"subject {subject}", f"expected one of {subjects}")
-        (width, height), focal, centre = _INTRINSICS[CAMERAS.index(name)]
+        (width, height), intrinsics = INTRINSICS[name]
+        focal, centre = intrinsics[:2], intrinsics[2:]
         extrinsics = _single(_EXTRINSICS[subject][CAMERAS.index(name)])
         self.name, self.size = name, (width, height)
         self.orientation, self.position = extrinsics[:4], extrinsics[4:] / 1000

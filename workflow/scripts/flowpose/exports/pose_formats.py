@@ -11,7 +11,7 @@ import numpy as np
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.exports.exported_pose import ExportedPose, in_the_picture
-from flowpose.pose.camera import video_focal
+from flowpose.pose.camera import get_principal_point, video_focal
 from flowpose.pose.geometry import is_known
 from flowpose.pose.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert
 from flowpose.readers.keypoints import BODY_25
@@ -28,6 +28,7 @@ def write_npz(path: File, pose: ExportedPose) -> None:
     arrays: dict[str, Any] = {"joints": pose.skeleton.joints, "frame": header.index}
     arrays |= {"time_s": header.time, "fps": header.fps, "video_size_px": header.video.size}
     arrays |= {"focal_length_px": video_focal(header.video), "estimated": pose.estimated}
+    arrays |= {"principal_point_px": get_principal_point(header.video)}
     arrays |= {"confidence": pose.confidence, "seen": pose.seen}
     for when, placed in (("before", pose.before), ("after", pose.after)):
         arrays |= {f"joints_3d_{when}": placed.joints_3d, f"joints_2d_{when}": placed.joints_2d}

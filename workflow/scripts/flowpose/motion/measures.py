@@ -73,7 +73,8 @@ def measure(pose: ExportedPose, has_height: bool = False) -> Motion:
         start, end = time[walk.frames][[0, -1]]
         walking |= (time > start - _AROUND_WALK_S) & (time < end + _AROUND_WALK_S)
     others = {name: np.where(walking, np.nan, angle) for name, angle in angles.items()}
-    known = {"height": has_height, "focal_length": pose.header.video.focal_length}
+    video = pose.header.video
+    known = {"height": has_height, "focal_length": video.focal_length or video.intrinsics}
     guessed = [key for key in known if not known[key]]
     return Motion(time, angles, walks, *_repeated(others, time), _unseen(pose), guessed)
 

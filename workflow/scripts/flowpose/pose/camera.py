@@ -1,11 +1,13 @@
 """The perspective camera of a video, without lens distortion, and placing a pose before it."""
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
 from jaxtyping import Float, Shaped
 
 from flowpose.arrays import Indices, Points2D, Points3D, Vectors
+from flowpose.errors import check
 from flowpose.pose.geometry import is_known, only, unit
 from flowpose.video.frames_file import FramesHeader, VideoInfo
 
@@ -31,11 +33,11 @@ class Camera:
 
     @classmethod
     def of(cls, header: FramesHeader) -> "Camera":
-        """The camera of a video, whose optical axis meets the middle of the image."""
+        """The camera of a video, for the crop and scale of its frames."""
         video, n = header.video, len(header.index)
-        middle = np.tile((np.array(video.size) - 1) / 2, (n, 1, 1))
+        centre = np.tile(get_principal_point(video), (n, 1, 1))
         focal = np.broadcast_to(video_focal(video) * np.array(header.view.scale), (n, 2))
-        return cls(focal, header.view.to_frame(middle)[:, 0])
+        return cls(focal, header.view.to_frame(centre)[:, 0])
 
     def part(self, frames: slice | Indices) -> "Camera":
         """The camera of some of the frames."""
@@ -65,6 +67,8 @@ def video_focal(video: VideoInfo) -> Float[np.ndarray, "2"]:
         >>> video_focal(VideoInfo((1920, 1080), 30, 100, focal_length="27 mm")).tolist()
         [1440.0, 1440.0]
     """
+    if video.intrinsics:
+        return np.array(video.intrinsics[:2])
     # Px of a video need not be square. As in its frames, the shorter side of a px is stretched.
     stretched = np.array([max(1.0, video.aspect), max(1.0, 1 / video.aspect)])
     longer = float((np.array(video.size) * stretched).max())
@@ -72,6 +76,42 @@ def video_focal(video: VideoInfo) -> Float[np.ndarray, "2"]:
         return USUAL_FOCAL * longer / stretched
     length, unit = video.focal_length[:-2], video.focal_length[-2:]
     return float(length) * (1.0 if unit == "px" else longer / _FILM_MM) / stretched
+
+
+def get_principal_point(video: VideoInfo) -> Float[np.ndarray, "2"]:
+    """Get the point where the optical axis meets the images of a video.
+
+    Args:
+        video: the video, with or without intrinsics.
+
+    Returns:
+        x and y in px of the video. Without intrinsics, this is the middle of the image.
+    """
+    return np.array(video.intrinsics[2:]) if video.intrinsics else (np.array(video.size) - 1) / 2
+
+
+def set_intrinsics(video: VideoInfo, intrinsics: Sequence[float]) -> VideoInfo:
+    """Give a video the intrinsics of its calibrated camera.
+
+    Args:
+        video: the video as it was decoded.
+        intrinsics: fx, fy, cx, cy in px of the video. The centre of the first pixel is (0, 0).
+
+    Returns:
+        A copy of `video` with these intrinsics.
+
+    Raises:
+        InputError: the principal point is outside the image.
+    """
+    fx, fy, cx, cy = map(float, intrinsics)
+    width, height = video.size
+    check(
+        cx < width and cy < height,
+        "intrinsics",
+        f"the principal point ({cx:g}, {cy:g}) is outside the video of {width} x {height} px",
+        "write [fx, fy, cx, cy], and scale them if the camera was calibrated at another size",
+    )
+    return replace(video, intrinsics=(fx, fy, cx, cy))
 
 
 def place(

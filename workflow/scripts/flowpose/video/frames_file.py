@@ -24,6 +24,8 @@ class VideoInfo:
     pictures: tuple[str, ...] = ()  # file names without suffix, if the video is a folder of images
     # Of the camera, such as "1500 px", or "26 mm" as on 35 mm film; None: unknown.
     focal_length: str | None = None
+    # Of a calibrated camera: fx, fy, cx, cy in px. They take the place of `focal_length`.
+    intrinsics: tuple[float, ...] | None = None
 
 
 @dataclass(frozen=True)
@@ -170,6 +172,8 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
     h5.attrs["video_px_aspect"] = header.video.aspect
     if header.video.focal_length:
         set_text(h5, "focal_length", header.video.focal_length)
+    if header.video.intrinsics:
+        h5.attrs["intrinsics_px"] = header.video.intrinsics
     if header.video.pictures:
         names = np.char.encode(header.video.pictures, "utf-8")
         add(h5, "pictures", names, axes="picture")
@@ -189,7 +193,8 @@ def read_header(path: File) -> FramesHeader:
         names = read(h5, "pictures") if "pictures" in h5 else ()
         pictures = tuple(name.decode() for name in names)
         focal = text(h5, "focal_length") if "focal_length" in h5.attrs else None
-        video = VideoInfo(size, float(fps), int(n), float(aspect), pictures, focal)
+        intrinsics = tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None
+        video = VideoInfo(size, float(fps), int(n), float(aspect), pictures, focal, intrinsics)
         index, time = read(h5, "index"), read(h5, "time")
         view: View | FollowingView
         if "crop_px" in h5:
