@@ -11,7 +11,7 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table pose test test-slurm test-browser test-pythons unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
+.PHONY: table pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -34,6 +34,10 @@ test-browser: .venv/dev
 # An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
 test-pythons: .venv/dev
 	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
+
+# `snakemake --sdm conda` from a Snakemake without other packages. micromamba installs conda.
+test-conda: .venv/dev
+	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
 
 # The tests of the library alone, which take a minute or two.
 unit: .venv/dev

@@ -3,11 +3,11 @@
 import re
 from pathlib import Path
 
+import pytest
 import yaml
 from packaging.requirements import Requirement
 
 ENVS = Path(__file__).parents[2] / "envs"
-CONDA = yaml.safe_load((ENVS / "flowpose.yaml").read_text())["dependencies"]
 CONTAINER = (ENVS / "Containerfile").read_text()
 # Snakemake makes the environment for the scripts of rules: itself it runs outside of it.
 SNAKEMAKE = {"snakemake", "snakemake-executor-plugin-slurm", "pygments", "jsonschema", "pyyaml"}
@@ -27,16 +27,16 @@ def locked(file: str) -> set[tuple[str, str]]:
 
 ALL = locked("requirements.txt")
 REQUIRED = requirements(ENVS / "requirements-pose.in") | requirements(ENVS / "requirements.in")
-CONDA_PIP = {
-    requirement.name: requirement
-    for requirement in map(Requirement, next(d for d in CONDA if isinstance(d, dict))["pip"])
-}
 
 
-def test_conda_environment_has_what_scripts_need():
-    assert set(CONDA_PIP) == set(REQUIRED) - SNAKEMAKE
-    for name, requirement in CONDA_PIP.items():
-        assert (name, str(requirement.specifier).removeprefix("==")) in ALL, name
+@pytest.mark.parametrize(
+    ("file", "without"), [("raft.yaml", set()), ("base.yaml", {"torch", "torchvision"})]
+)
+def test_conda_environments_have_what_scripts_need(file, without):
+    *_, pip = yaml.safe_load((ENVS / file).read_text())["dependencies"]
+    pins = {tuple(line.split("==")) for line in pip["pip"]}
+    assert {name for name, _ in pins} == set(REQUIRED) - SNAKEMAKE - without
+    assert pins <= ALL
 
 
 def test_the_small_installation_has_the_same_versions_without_pytorch():

@@ -13,6 +13,21 @@ def test_no_job_imports_what_plans():
         assert "planning" not in script.read_text(), script.name
 
 
+def test_planning_needs_only_what_comes_with_snakemake():
+    """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
+    modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
+    code = f"""
+import sys, snakemake.api, snakemake.utils, jsonschema, yaml
+before = {{name.partition(".")[0] for name in sys.modules}} - {{"numpy", "pandas"}}
+import {modules}
+print(sorted({{name.partition(".")[0] for name in sys.modules}} - before - sys.stdlib_module_names))
+"""
+    done = subprocess.run(
+        [sys.executable, "-c", code], cwd=SCRIPTS, capture_output=True, text=True, check=True
+    )
+    assert done.stdout == "['flowpose', 'planning']\n"
+
+
 def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     """PyTorch takes seconds, parts of SciPy one, several times what the others take together."""
     modules = [

@@ -2,7 +2,6 @@
 
 import weakref
 
-import h5py
 import pytest
 import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
@@ -54,9 +53,10 @@ def counted_mb(size, adaptation):
 def frames(tmp_path):
     """Makes a file of frames of a size, with nothing in them."""
 
-    def make(*size):
-        with h5py.File(tmp_path / "frames.h5", "w") as h5:
-            h5.create_dataset("frames", (3, *size, 3), "uint8", chunks=(1, 8, 8, 3))
+    def make(height, width):
+        (tmp_path / "frames.h5").touch()
+        (tmp_path / "logs").mkdir(exist_ok=True)
+        (tmp_path / "logs" / "frames.size").write_text(f"{width} {height}\n")
         return str(tmp_path / "frames.h5")
 
     return make

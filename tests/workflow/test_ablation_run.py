@@ -11,7 +11,7 @@ from flowpose.evaluation.mean_tables import MAIN_METRICS, WITHOUT_TRUTH
 from flowpose.flow.field_file import open_flows
 from flowpose.pose.pose_file import read_pose
 from flowpose.refinement.smoothing import gaussian
-from flowpose.storage.whole_files import read_hdf5
+from flowpose.storage.stage_files import read_hdf5
 
 ABLATION = {
     "composed": {"flow": {"adaptation": "fuse"}},

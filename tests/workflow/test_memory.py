@@ -34,6 +34,14 @@ def machine(project):
     return has
 
 
+def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project):
+    size = project.folder / "results" / "toy" / "right" / "logs" / "frames.size"
+    assert size.read_text() == "128 128\n"
+    small = asked(project)
+    size.unlink()
+    assert asked(project) > 2 * small
+
+
 def test_jobs_ask_for_what_they_may_hold(project):
     expected = {
         "pose_1.h5": {"pose_refined": 1000},

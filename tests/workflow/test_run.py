@@ -48,6 +48,12 @@ def test_table(finished):
     assert "| Walking 1" in readable and "PA-MPJPE (mm)" in readable
 
 
+def test_snakemake_measures_the_long_jobs(finished):
+    logs = finished.folder / "results" / "toy" / "right" / "logs"
+    for job in ("frames", "flow_0", "pose_1", "flow_1"):
+        assert pd.read_csv(logs / f"{job}.benchmark.tsv", sep="\t")["s"].item() > 0
+
+
 def test_every_stage_explains_itself(finished):
     folder = finished.folder / "results" / "toy" / "Walking 1"
     for stage in STAGES:

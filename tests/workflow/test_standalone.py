@@ -21,6 +21,6 @@ def test_a_script_alone_does_not_change_results(project, target):
     assert done.returncode == 0, done.stderr
     folder = project.folder / "standalone"
     assert (folder / "assemble_truth/truth.h5").is_file()
-    assert "took" in (folder / "assemble_truth/logs/truth.log").read_text()
+    assert "finished" in (folder / "assemble_truth/logs/truth.log").read_text()
     assert (folder / "inputs/toy/Walking 1/frames.h5").exists() == (not target)
     assert sha256(project.folder / "results") == before

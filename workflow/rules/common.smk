@@ -25,7 +25,8 @@ FOLDER, DATASET = config["results"], config["dataset"]
 TABLES, LABELS, SEQUENCES = dataset.folder, dataset.labels, dataset.sequences
 RESULTS = f"{TABLES}/{{sequence}}"
 LOGS = f"{RESULTS}/logs"
-ENVIRONMENT = "../../envs/flowpose.yaml"
+ENVIRONMENT = "../../envs/base.yaml"
+TORCH_ENVIRONMENT = "../../envs/raft.yaml"
 # Many users only need the pose. The ground truth comes next, so that bad labels are found before RAFT runs.
 POSE_PRIORITY, TRUTH_PRIORITY = 10, 1
 
@@ -93,6 +94,12 @@ def raft_weights(w):
     if (cycle := int(w.get("cycle", 0))) > 1:
         return sequence(w).result(f"flow_{cycle - 1}{w.get('window', '')}.pt")
     return sequence(w).given(sequence(w).config["flow"]["weights"])
+
+
+def truth_environment(w):
+    """Human3.6M's labels are projected with PyTorch, to get the digits of VideoPose3D."""
+    is_human36m = sequence(w).entry["truth"]["format"] == "human36m"
+    return TORCH_ENVIRONMENT if is_human36m else ENVIRONMENT
 
 
 def human36m_videos(w):

@@ -9,6 +9,8 @@ rule frames:
         kept("frames", f"{RESULTS}/frames.h5"),
     log:
         f"{LOGS}/frames.log",
+    benchmark:
+        f"{LOGS}/frames.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
@@ -43,7 +45,7 @@ rule truth:
         f"{LOGS}/truth.log",
     priority: TRUTH_PRIORITY
     conda:
-        ENVIRONMENT
+        truth_environment
     params:
         truth=lambda w: sequence(w).reader("truth"),
         content=lambda w: content(sequence(w).files("truth")),
@@ -121,6 +123,8 @@ rule people:
         images=kept("frames", f"{RESULTS}/images.h5"),
     log:
         f"{LOGS}/people.log",
+    benchmark:
+        f"{LOGS}/people.benchmark.tsv"
     wildcard_constraints:
         # Estimates can be the people of an earlier run, whose sequence the config no longer has.
         sequence=any_of(SEQUENCES),
@@ -157,7 +161,7 @@ rule labels:
     log:
         f"{LABELS}/logs/labels.log",
     conda:
-        ENVIRONMENT
+        TORCH_ENVIRONMENT
     params:
         raw=lambda w: config["human36m"]["raw"],
         joints_2d=lambda w: config["human36m"]["joints_2d"],

@@ -20,6 +20,8 @@ rule flow_fast:
         kept("flows", f"{RESULTS}/flow_0{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_0{WINDOW}.log",
+    benchmark:
+        f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.with_flow(lambda flow: flow["model"] == FAST),
     priority: POSE_PRIORITY
@@ -38,6 +40,8 @@ use rule flow_fast as flow_for_pose with:
         kept("flows", f"{RESULTS}/flow_fast.h5"),
     log:
         f"{LOGS}/flow_fast.log",
+    benchmark:
+        f"{LOGS}/flow_fast.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.with_flow(lambda flow: flow["model"] != FAST),
 
@@ -51,10 +55,12 @@ rule flow_initial:
         kept("flows", f"{RESULTS}/flow_0{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_0{WINDOW}.log",
+    benchmark:
+        f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.with_flow(lambda flow: flow["model"] != FAST),
     conda:
-        ENVIRONMENT
+        TORCH_ENVIRONMENT
     threads: 4
     resources:
         gpu=FLOW_GPUS,
@@ -82,6 +88,8 @@ rule pose_refined:
         f"{RESULTS}/pose_{{cycle}}.h5",
     log:
         f"{LOGS}/pose_{{cycle}}.log",
+    benchmark:
+        f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
@@ -105,6 +113,8 @@ rule flow_composed:
         kept("flows", f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
+    benchmark:
+        f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.with_flow(lambda flow: flow["adaptation"] == "fuse"),
     conda:
@@ -129,10 +139,12 @@ rule flow_finetuned:
         ),
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
+    benchmark:
+        f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.with_flow(lambda flow: flow["adaptation"] != "fuse"),
     conda:
-        ENVIRONMENT
+        TORCH_ENVIRONMENT
     threads: 4
     resources:
         gpu=FLOW_GPUS,

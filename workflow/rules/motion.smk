@@ -57,6 +57,8 @@ rule overlay:
         f"{RESULTS}/overlay.mp4",
     log:
         f"{LOGS}/overlay.log",
+    benchmark:
+        f"{LOGS}/overlay.benchmark.tsv"
     conda:
         ENVIRONMENT
     threads: 4

@@ -108,6 +108,8 @@ rule comparison:
         f"{RESULTS}/comparison.mp4",
     log:
         f"{LOGS}/comparison.log",
+    benchmark:
+        f"{LOGS}/comparison.benchmark.tsv"
     conda:
         ENVIRONMENT
     threads: 4

@@ -2,9 +2,12 @@
 
 from functools import partial
 from importlib import import_module
+from pathlib import Path
 
 from jobs import job, progress, read_part
+from flowpose.storage.whole_files import write_text
 from flowpose.video.frame_extraction import FrameSettings, extract_frames
+from flowpose.video.frames_file import read_header
 
 with job(snakemake) as provenance:
     params, crop, part = snakemake.params, snakemake.params.crop, None
@@ -32,3 +35,6 @@ with job(snakemake) as provenance:
         images=next(iter(snakemake.input.images), None),
         progress=progress(snakemake, "frame"),
     )
+    # The memory that flow jobs reserve depends on this size.
+    width, height = read_header(snakemake.output[0]).view.size
+    write_text(Path(snakemake.log[0]).with_suffix(".size"), f"{width} {height}\n")

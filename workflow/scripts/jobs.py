@@ -4,10 +4,8 @@ import builtins
 import logging
 import os
 import platform
-import resource
 import signal
 import sys
-import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -53,7 +51,7 @@ def job(snakemake) -> Iterator[Provenance]:
     """
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, _stopped)
-    start, log = time.monotonic(), Path(snakemake.log[0])
+    log = Path(snakemake.log[0])
     lock = _wait_for_same_job(log)
     _start_log(snakemake, log)
     try:
@@ -74,8 +72,7 @@ def job(snakemake) -> Iterator[Provenance]:
         logging.error("failed: %s: %s", title(snakemake), message)
         sys.exit(f"\n{title(snakemake)}: {message}\n")
     else:
-        seconds = time.monotonic() - start
-        logging.info("took %.1f s, %.0f MB of memory at most", seconds, _peak_mb())
+        logging.info("finished")
     finally:
         lock.release()
 
@@ -172,10 +169,3 @@ def _wait_for_same_job(log: Path) -> FileLock:
             print(f"{log}: waits for the same job of an earlier run", file=sys.stderr)
             lock.acquire(poll_interval=0.5)
     return lock
-
-
-def _peak_mb() -> float:
-    """The largest memory of this process or of one that it ran, MB."""
-    units = 2**20 if sys.platform == "darwin" else 2**10
-    who = (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)
-    return max(resource.getrusage(of).ru_maxrss for of in who) / units

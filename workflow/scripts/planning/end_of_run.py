@@ -2,13 +2,14 @@
 
 import re
 from collections.abc import Collection
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from planning.dataset import Dataset
 
 # The last lines of the log of a job that was not killed; see `jobs.job`.
-_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|took .* at most)\s*\Z", re.M | re.S)
+_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
 _KILLED = "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
 
 
@@ -35,17 +36,28 @@ def after_failure(dataset: Dataset, jobs: Collection[Any], since: float, table_i
         jobs: Snakemake's jobs that are not finished; some may not have begun.
         since: the start of the run, as `time.time()`.
     """
+    logs = sorted(log for job in jobs for log in job.log)
+    errors = {log: error for log in logs if (error := _error(Path(log), since))}
+    lines = [f"{log}: {error}" for log, error in errors.items()]
+    # With --sdm conda, Snakemake's own environment may lack the packages that write a table.
+    with suppress(ModuleNotFoundError):
+        # If these files exist, they are of earlier settings.
+        outdated = {path for job in jobs for path in job.output}
+        if table := _write_partial_table(dataset, table_input, outdated, errors):
+            lines.append(f"What is complete: {table}")
+    return "\n".join(lines)
+
+
+def _write_partial_table(
+    dataset: Dataset, table_input: Any, outdated: set[str], errors: dict[str, str]
+) -> str | None:
+    """Write a table of the complete sequences if others are not complete, and return its path."""
     # These take half a second to load, and every job reads the Snakefile.
     from flowpose.evaluation.scores import files_by_name
     from flowpose.evaluation.sequence_table import collect, write
 
     folder, title = dataset.folder, dataset.config["dataset"]
     scores = files_by_name(list(dataset.sequences), table_input.poses, table_input.flows)
-    logs = sorted(log for job in jobs for log in job.log)
-    errors = {log: error for log in logs if (error := _error(Path(log), since))}
-    lines = [f"{log}: {error}" for log, error in errors.items()]
-    # If these files exist, they are of earlier settings.
-    outdated = {path for job in jobs for path in job.output}
     complete, missing = {}, {}
     for name, files in scores.items():
         if outdated.isdisjoint([files.poses, *files.flows]):
@@ -56,8 +68,8 @@ def after_failure(dataset: Dataset, jobs: Collection[Any], since: float, table_i
     if f"{folder}/table.csv" in outdated and complete and missing:
         table = f"{folder}/partial_table"
         write(collect(title, complete, left_out=missing), f"{table}.csv", f"{table}.md")
-        lines.append(f"What is complete: {table}.csv")
-    return "\n".join(lines)
+        return f"{table}.csv"
+    return None
 
 
 def _error(log: Path, since: float) -> str:

@@ -23,7 +23,8 @@ from flowpose.datasets.h36m_labels import H36M_32, Positions, coordinate_frame
 from flowpose.datasets.h36m_names import RAW_FOLDERS, RAW_KINDS, UNLABELLED, canonical_action
 from flowpose.errors import InputError, check, parsing
 from flowpose.pose.skeletons import Skeleton
-from flowpose.storage.whole_files import read_hdf5, replacing
+from flowpose.storage.stage_files import read_hdf5
+from flowpose.storage.whole_files import replacing
 
 # VideoPose3D requires exactly this number of actions of a subject. Here, fewer are allowed.
 ACTIONS_OF_A_SUBJECT = 30

@@ -16,7 +16,7 @@ from flowpose.errors import check, parsing
 from flowpose.pose.estimates import Detections
 from flowpose.pose.geometry import is_known
 from flowpose.pose.skeletons import COCO_17, Skeleton, skeleton_of
-from flowpose.storage.whole_files import read_hdf5
+from flowpose.storage.stage_files import read_hdf5
 
 BODY_25 = Skeleton.of(
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "

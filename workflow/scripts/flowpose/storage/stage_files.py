@@ -20,7 +20,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.runtime.streams import Lazy, Stream
 from flowpose.storage.provenance import Provenance
-from flowpose.storage.whole_files import FileForHdf5, damage_named, read_hdf5, replacing
+from flowpose.storage.whole_files import FileForHdf5, damage_named, replacing
 
 _CHUNK_BYTES = 2**16
 _FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
@@ -39,6 +39,11 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
             plain = isinstance(value, str)
             set_text(h5, name, value if plain else json.dumps(value, sort_keys=True))
         yield h5
+
+
+def read_hdf5(path: Path | str) -> h5py.File:
+    """Open an HDF5 file without a lock, which some network disks do not support."""
+    return h5py.File(path, "r", locking=False)
 
 
 @contextmanager

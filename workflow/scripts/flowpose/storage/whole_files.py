@@ -11,8 +11,6 @@ from errno import EDQUOT, ENOSPC
 from pathlib import Path
 from typing import Any
 
-import h5py
-
 from flowpose.errors import FlowposeError, InputError
 
 # If a write fails with fewer free bytes than this, the disk is full.
@@ -102,11 +100,6 @@ class FileForHdf5(io.FileIO):
         super().__exit__(kind, *details)
         if self.error and kind is None:
             raise self.error
-
-
-def read_hdf5(path: Path | str) -> h5py.File:
-    """Open an HDF5 file without a lock, which some network disks do not support."""
-    return h5py.File(path, "r", locking=False)
 
 
 @contextmanager

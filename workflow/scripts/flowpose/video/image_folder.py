@@ -1,6 +1,5 @@
 """A folder of images instead of a video."""
 
-import re
 from collections.abc import Container, Iterator
 from pathlib import Path
 
@@ -10,10 +9,10 @@ from PIL import ExifTags, Image, ImageOps
 from flowpose.arrays import File, Picture, Size
 from flowpose.errors import InputError, check
 from flowpose.storage.whole_files import check_readable
+from flowpose.video.file_names import PICTURES, by_number, is_picture
 from flowpose.video.frames_file import VideoInfo
 
 _FOCAL_LENGTH = ExifTags.Base.FocalLengthIn35mmFilm
-PICTURES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 
 
 class ImageFolder:
@@ -45,18 +44,6 @@ class ImageFolder:
             problem = "{} x {} px, {} has {} x {}".format(*own, first, *self.size)
             check(own == self.size, file, problem, "all images of a folder must be of one size")
             yield index, np.array(Image.fromarray(picture).resize(size)) if size else picture
-
-
-def is_picture(path: Path) -> bool:
-    """Whether a file has the suffix of an image."""
-    return path.suffix.lower() in PICTURES
-
-
-def by_number(path: Path) -> tuple[list[int | str], str]:
-    """A key that sorts file names by the numbers in them: 10 after 9."""
-    # Text and numbers alternate, so Python never compares one with the other.
-    parts = re.split(r"(\d+)", path.name.lower())
-    return [int(part) if n % 2 else part for n, part in enumerate(parts)], path.name
 
 
 def _read(path: Path) -> Picture:

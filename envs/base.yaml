@@ -1,12 +1,11 @@
-# For users of conda (snakemake --software-deployment-method conda); the versions of requirements.txt.
+# For snakemake --sdm conda: the environment of most rules, in the versions of requirements.txt.
 channels:
   - conda-forge
+  - nodefaults
 dependencies:
   - python=3.12
   - pip
   - pip:
-      - torch==2.14.1
-      - torchvision==0.29.1
       - numpy==2.5.5
       - scipy==1.18.1
       - opencv-python-headless==5.1.0.95
@@ -23,6 +22,7 @@ dependencies:
       - matplotlib==3.11.2
       - pillow==13.0.0
       - jaxtyping==0.3.11
+      - jinja2==3.1.6
       - tabulate==0.10.0
       - tqdm==4.70.2
       - gdown==6.5.2

@@ -1,0 +1,60 @@
+"""`snakemake --sdm conda` works if nothing but Snakemake and conda is installed."""
+
+import os
+import shutil
+import subprocess
+import sys
+from importlib.metadata import version
+
+import pandas as pd
+import pytest
+from toy import CONFIG, ONE_THREAD, TABLE, Run, new_project, write_inputs
+
+pytestmark = pytest.mark.skipif(
+    "FLOWPOSE_CONDA" not in os.environ,
+    reason="left out, as it installs conda and PyTorch: make test-conda",
+)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """A folder with conda in `conda`, and with Snakemake alone in `bare`."""
+    folder = tmp_path_factory.mktemp("conda")
+    options = ["--yes", "--quiet", "--prefix", folder / "conda", "--channel", "conda-forge"]
+    subprocess.run(["micromamba", "create", *options, "conda", "python=3.12"], check=True)
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder / "bare"], check=True)
+    package = ["--python", folder / "bare/bin/python", f"snakemake=={version('snakemake')}"]
+    subprocess.run([sys.executable, "-m", "uv", "pip", "install", *package], check=True)
+    assert not list(folder.glob("bare/lib/*/site-packages/numpy"))
+    yield folder
+    # PyTorch takes several GB.
+    shutil.rmtree(folder)
+
+
+def run_bare(folder, *arguments) -> Run:
+    """Run the bare Snakemake in the project."""
+    command = [folder / "bare/bin/snakemake", *arguments, "--sdm", "conda", "--cores", "2"]
+    command += ["--configfile", "config/toy.yaml", *ONE_THREAD]
+    path = os.pathsep.join([str(folder / "conda/condabin"), os.environ["PATH"]])
+    environment = os.environ | {"PATH": path}
+    done = subprocess.run(
+        command, cwd=folder / "project", env=environment, capture_output=True, text=True
+    )
+    return Run(done.returncode == 0, done.stdout + done.stderr)
+
+
+def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder, finished):
+    project = new_project(folder / "project", CONFIG | {"exports": ["page.html", "motion.csv"]})
+    write_inputs(project.folder / "inputs")
+    run = run_bare(folder)
+    assert run.ok and "Results: results/toy" in run.text, run.text
+    tables = (pd.read_csv(each.folder / TABLE) for each in (project, finished))
+    pd.testing.assert_frame_equal(*tables, rtol=1e-3)
+    packages = project.folder.glob(".snakemake/conda/*/lib/python3.12/site-packages")
+    assert sorted((path / "torch").exists() for path in packages) == [False, True]
+    assert "Nothing to be done" in run_bare(folder).text
+
+    (project.folder / "inputs" / "right.avi").write_text("no video")
+    run = run_bare(folder, TABLE)
+    assert not run.ok and "ModuleNotFoundError" not in run.text, run.text
+    assert "right/logs/frames.log: frames right: inputs/right.avi: not a video that" in run.text
