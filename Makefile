@@ -11,11 +11,21 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
+.PHONY: table paper h36m pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
 	$(BIN)/snakemake --cores $(CORES) results/table.csv
+
+# The paper's method and ours on a part of the demo, side by side in results/all_runs.md.
+paper: .venv/workflow
+	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/demo_paper.yaml
+	$(BIN)/snakemake --cores $(CORES) all_runs --configfile config/demo_paper.yaml --config dataset=demo-ours mode=default
+
+# The same on Human3.6M. README.md lists the licensed files that it needs.
+h36m: .venv/workflow
+	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/h36m.yaml
+	$(BIN)/snakemake --cores $(CORES) all_runs --configfile config/h36m.yaml config/h36m_ours.yaml
 
 # Install only what the pose of your own videos needs: a tenth of the download, without PyTorch.
 pose: .venv/pose

@@ -1,22 +1,26 @@
-# The paper's experiment: Human3.6M, S9 and S11, camera 60457274. config/README.md explains all keys.
+# The paper's experiment: Human3.6M, S9 and S11, camera 60457274. README.md lists the licensed files that it needs.
+#     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
+# config/README.md explains all keys. For flowpose's own method, see h36m_ours.yaml.
 dataset: h36m
+# All of RAFT is finetuned, in 2 cycles of 8 passes with 20 updates. The pose is refined with the paper's energy.
+mode: paper
 
 human36m:
   folder: data/h36m
   labels_3d: data/h36m/data_3d_h36m.npz
   labels_2d: data/h36m/data_2d_h36m_gt.npz
-  # If you do not have these two files, they can be made from the data set:
-  # raw: {S9: data/h36m/S9, S11: data/h36m/S11}
+  # If one of these two folders does not exist, the download of the same name takes its place.
   metro: metro_estimates_h36m
   dcpose: dcpose_estimates_h36m
 
 flow:
-  weights: resources/downloads/raft/models/raft-things.pth
+  weights: resources/downloads/raft-things/raft-things.pth
 
 downloads:
-  # The authors publish no SHA-256 of it.
-  raft: {url: "https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip"}
-  # To download the authors' estimates, too, remove the # from these two lines, and set human36m.metro to
-  # resources/downloads/metro and human36m.dcpose to resources/downloads/dcpose.
-  # metro: {gdrive: 1w4lOmWpRwNDm88B__YB3_w2pcatcFwu0}
-  # dcpose: {gdrive: 13Js77b5LjDC1YzEJh268jfZjGWeZkpM3}
+  raft-things:
+    file: raft-things.pth
+    sha256: fcfa4125d6418f4de95d84aec20a3c5f4e205101715a79f193243c186ac9a7e1
+    url: https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip
+  # The estimates of the paper's authors.
+  metro: {gdrive: 1w4lOmWpRwNDm88B__YB3_w2pcatcFwu0}
+  dcpose: {gdrive: 13Js77b5LjDC1YzEJh268jfZjGWeZkpM3}

@@ -4,5 +4,6 @@
 #     snakemake --cores 2 --configfile config/h36m.yaml config/h36m_lifter.yaml
 # Cycle 1 of the table is the result. Cycle 0 is the pose of the network that comes with flowpose.
 dataset: h36m-lifter
+mode: default
 human36m: {metro: null}
 pose: {network: data/h36m/lifter.npz}

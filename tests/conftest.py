@@ -28,7 +28,10 @@ settings.load_profile("flowpose")
 
 
 # The slowest test files, the slowest first. If they ran last, the other workers would be idle.
-_LONGEST = ["paper", "demo", "human36m", "keep", "faults", "reruns", "repair_rates"]
+_LONGEST = [
+    *("human36m_paper", "paper", "demo", "human36m"),
+    *("keep", "faults", "reruns", "repair_rates"),
+]
 
 # METRO_14 joints of a man who stands with his arms out, relative to the middle of his hips, mm.
 _BODY_MM = [

@@ -4,7 +4,9 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from urllib.parse import unquote
+from urllib.parse import unquote, urlsplit
+
+import requests
 
 Fault = Callable[["Handler", bytes], None]
 
@@ -74,6 +76,23 @@ def page(html: str) -> Fault:
         handler.wfile.write(html.encode())
 
     return answer
+
+
+def redirect_https(address: str) -> Callable:
+    """A replacement for `HTTPAdapter.send` of requests, which sends https to a local server.
+
+    The paths that the server sees start with the host.
+    """
+    send = requests.adapters.HTTPAdapter.send
+
+    def send_here(adapter, request, **settings):
+        parts = urlsplit(request.url)
+        if parts.scheme == "https":
+            query = f"?{parts.query}" if parts.query else ""
+            request.url = f"{address}/{parts.netloc}{parts.path}{query}"
+        return send(adapter, request, **settings)
+
+    return send_here
 
 
 @contextmanager

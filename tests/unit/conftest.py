@@ -5,13 +5,12 @@ With FLOWPOSE_DEVICE=cuda, only tests that can use a GPU are run, and they use i
 
 import os
 import zipfile
-from urllib.parse import urlsplit
 
 import numpy as np
 import pytest
 import requests
 import torch
-from web import serving
+from web import redirect_https, serving
 
 from flowpose.evaluation.flow_metrics import FLOW_METRICS
 from flowpose.evaluation.metric import Scores, add_scores
@@ -58,16 +57,7 @@ def server(monkeypatch):
 @pytest.fixture
 def web(server, monkeypatch):
     """The local server, which also receives all https requests. Paths then start with the host."""
-    send = requests.adapters.HTTPAdapter.send
-
-    def send_here(adapter, request, **settings):
-        parts = urlsplit(request.url)
-        if parts.scheme == "https":
-            query = f"?{parts.query}" if parts.query else ""
-            request.url = server.url(f"/{parts.netloc}{parts.path}{query}")
-        return send(adapter, request, **settings)
-
-    monkeypatch.setattr(requests.adapters.HTTPAdapter, "send", send_here)
+    monkeypatch.setattr(requests.adapters.HTTPAdapter, "send", redirect_https(server.url("")))
     return server
 
 

@@ -14,7 +14,14 @@ from flowpose.pose.camera import Camera, place, pointing_at, set_intrinsics, vid
 from flowpose.pose.geometry import root_relative
 from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.video.decoding import open_video
-from flowpose.video.frames_file import FollowingView, FramesHeader, VideoInfo, View, add_header, read_header
+from flowpose.video.frames_file import (
+    FollowingView,
+    FramesHeader,
+    VideoInfo,
+    View,
+    add_header,
+    read_header,
+)
 
 SIZE = (1920, 1080)
 

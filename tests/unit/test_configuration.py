@@ -10,7 +10,7 @@ from planning.configuration import complete
 
 FOLDER = Path(__file__).parents[2] / "config"
 # These are only added to others. See test_ablation.py for the first.
-ADDITIONS = ("ablation.yaml", "h36m_lifter.yaml", "sintel_paper.yaml")
+ADDITIONS = ("ablation.yaml", "h36m_lifter.yaml", "h36m_ours.yaml", "sintel_paper.yaml")
 CONFIGS = [path for path in sorted(FOLDER.glob("*.yaml")) if path.name not in ADDITIONS]
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 SEQUENCE = {"video": "video.mp4", "estimates": RECORDING, "truth": RECORDING}
@@ -46,6 +46,13 @@ def test_the_papers_settings_for_sintel_are_an_addition():
     for scene in ("alley_2", "bamboo_2", "cave_2", "cave_4"):
         estimates = full["sequences"][scene]["estimates"]
         assert [estimates[part]["format"] for part in ("pose", "keypoints")] == ["none", "people"]
+
+
+@pytest.mark.parametrize("name", ["h36m.yaml", "demo_paper.yaml"])
+def test_the_papers_experiments_have_its_schedule(name):
+    full = complete(yaml.safe_load((FOLDER / name).read_text()))
+    assert (full["mode"], full["cycles"], full["flow"]["model"]) == ("paper", 2, "raft_large")
+    assert (full["flow"]["passes"], full["flow"]["updates"]) == (8, 20)
 
 
 def test_only_raft_needs_weights(config):
@@ -252,6 +259,7 @@ DRIVE = {"gdrive": "1" * 33}
         {},
         DRIVE | {"url": "https://a.org/b.zip"},
         {"requirement": "a==1"},
+        {"file": "a.pth", "sha256": "0" * 64},
     ],
 )
 def test_a_download_from_no_place_or_two_is_refused_with_what_is_possible(config, download):
@@ -259,7 +267,7 @@ def test_a_download_from_no_place_or_two_is_refused_with_what_is_possible(config
     assert line.startswith(f"downloads.a: {download!r} is not valid")
     assert line.endswith(
         "allowed: url, with or without sha256; or requirement and sha256; or gdrive; "
-        "or file, sha256, url and requirement"
+        "or file and sha256 with url, requirement or both"
     )
 
 

@@ -1,6 +1,5 @@
 """An ablation of the toy project, with its table."""
 
-
 import h5py
 import numpy as np
 import pandas as pd

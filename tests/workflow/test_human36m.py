@@ -1,4 +1,4 @@
-"""config/h36m.yaml works, with a small synthetic data set in the formats of Human3.6M."""
+"""Our method runs on a small synthetic data set in the formats of Human3.6M."""
 
 import shutil
 import subprocess
@@ -11,6 +11,7 @@ import pytest
 import torch
 import yaml
 from human36m_files import write_cdf
+from mini_human36m_body import Camera
 from snakemake.utils import update_config
 from torchvision.models.optical_flow import raft_small
 from toy import ROOT, TABLE, Project, copy_sources
@@ -19,6 +20,7 @@ from flowpose.datasets.h36m_names import canonical_action
 from flowpose.npz import read_pickled
 from flowpose.pose.lifting import WEIGHTS
 from flowpose.pose.pose_file import read_pose
+from flowpose.video.frames_file import read_header
 
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
@@ -27,12 +29,12 @@ LABELS = "results/h36m/labels"
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory) -> Project:
-    """A project with config/h36m.yaml, a small RAFT and small frames. The data set is not there."""
+    """config/h36m.yaml with our method, a small RAFT and small frames, without the data set."""
     folder = tmp_path_factory.mktemp("human36m") / "project"
     copy_sources(folder)
     config = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())
     config["human36m"]["raw"] = {subject: f"data/h36m/{subject}" for subject in ("S9", "S11")}
-    config |= {"device": "cpu", "cycles": 1, "frames": {"width": 128}}
+    config |= {"mode": "default", "device": "cpu", "cycles": 1, "frames": {"width": 128}}
     config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2, "passes": 1}
     torch.manual_seed(0)
     torch.save(raft_small().state_dict(), folder / "raft.pth")
@@ -55,16 +57,34 @@ def table(project, finished_errors) -> pd.DataFrame:
     return pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
 
 
-def test_a_folder_without_videos_says_what_it_should_hold(project, tmp_path):
-    empty = project.copy(tmp_path / "project")
-    shutil.rmtree(empty.folder / "data", ignore_errors=True)
-    run = empty.snakemake("--dry-run")
-    assert not run.ok
-    assert f"human36m.folder: {empty.folder}/data/h36m should hold the videos of " in run.text
-    assert "has no S9/Videos/*.60457274.mp4, S11/Videos/*.60457274.mp4 (" in run.text
-    assert "README.md, Human3.6M, lists all files" in run.text
-    assert "\n## Human3.6M\n" in (ROOT / "README.md").read_text()
-    assert empty.planned(target="fetch")["fetch"] == 1
+def test_missing_estimates_in_the_users_folders_are_named(project, finished_errors, tmp_path):
+    project = project.copy(tmp_path / "project")
+    shutil.rmtree(project.folder / "results")
+    missing = [
+        "metro_estimates_h36m/S9/Walking 1.60457274_results.npz",
+        "dcpose_estimates_h36m/S11/result_TakingPhoto.60457274.json",
+    ]
+    for path in missing:
+        (project.folder / path).unlink()
+    run = project.snakemake("--dry-run")
+    assert not run.ok and all(f"    {path}\n" in run.text for path in missing), run.text
+
+
+def test_estimates_that_are_or_were_there_are_not_fetched(project, finished_errors, tmp_path):
+    project = project.copy(tmp_path / "project")
+    # Only RAFT's weights.
+    assert project.planned(target="fetch") == {"fetch_download": 1, "fetch": 1}
+    shutil.rmtree(project.folder / "metro_estimates_h36m")
+    assert "fetch_download" not in project.planned()
+
+
+def test_the_poses_have_the_camera_of_the_data_set(project, table):
+    header = read_header(project.folder / "results/h36m/S9 Walking 1/pose_0.h5")
+    assert header.video.intrinsics == pytest.approx([*Camera.focal_px, *Camera.centre_px])
+    truth = mini.Truth.of(RECORDINGS[0], 30).camera[mini.FIRST :: mini.STEP]
+    pose = read_pose(project.folder / "results/h36m/S9 Walking 1/pose_1.h5")
+    # With a guessed focal length, the person would be 26 % nearer.
+    assert pose.origin[:, 2].mean() == pytest.approx(truth[:, 0, 2].mean(), rel=0.05)
 
 
 def test_table(project, finished_errors, table):

@@ -7,7 +7,7 @@ from planning.code_digest import code_digest
 from planning.configuration import DOWNLOADS, FAST
 from planning.dataset import DETECTOR, Dataset, any_of, errors_for_users
 from planning.given_files import digest
-from planning.human36m import check_videos, raw_files
+from planning.human36m import raw_files
 from planning.memory import flow_job_mb
 from planning.sequence import Sequence, first_flow_settings
 
@@ -96,17 +96,23 @@ def raft_weights(w):
     return sequence(w).given(sequence(w).config["flow"]["weights"])
 
 
-def truth_environment(w):
-    """Human3.6M's labels are projected with PyTorch, to get the digits of VideoPose3D."""
-    is_human36m = sequence(w).entry["truth"]["format"] == "human36m"
-    return TORCH_ENVIRONMENT if is_human36m else ENVIRONMENT
+def reader_environment(*parts):
+    """A function that gives the conda environment for reading these parts of a sequence."""
+
+    def choose(w):
+        formats = {sequence(w).entry[part]["format"] for part in parts}
+        # The first two pickle tensors. Human3.6M's labels are projected as VideoPose3D does it.
+        needs_torch = formats & {"metro", "phalp", "human36m"}
+        return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
+
+    return choose
 
 
-def human36m_videos(w):
-    """No files, but ends the run if videos of Human3.6M are missing."""
+def check_human36m(w):
+    """No files, but ends the run if files of Human3.6M are missing."""
     if config["human36m"] and not config["allow_missing"]:
         with errors_for_users():
-            check_videos(config["human36m"])
+            dataset.check_human36m()
     return []
 
 

@@ -13,7 +13,7 @@ rule frames:
         f"{LOGS}/frames.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
-        ENVIRONMENT
+        reader_environment("keypoints")
     params:
         video=lambda w: sequence(w).entry["video"],
         frames=lambda w: sequence(w).entry["frames"],
@@ -45,7 +45,7 @@ rule truth:
         f"{LOGS}/truth.log",
     priority: TRUTH_PRIORITY
     conda:
-        truth_environment
+        reader_environment("truth")
     params:
         truth=lambda w: sequence(w).reader("truth"),
         content=lambda w: content(sequence(w).files("truth")),
@@ -93,7 +93,7 @@ rule estimates:
         f"{LOGS}/estimates.log",
     priority: POSE_PRIORITY
     conda:
-        ENVIRONMENT
+        reader_environment("pose", "keypoints")
     params:
         pose=lambda w: sequence(w).reader("pose"),
         keypoints=lambda w: sequence(w).reader("keypoints"),

@@ -44,7 +44,7 @@ rule flow_scores:
 rule table:
     """Mean scores of every sequence and cycle, and for Human3.6M of every action."""
     input:
-        human36m_videos,
+        check_human36m,
         poses=expand(f"{RESULTS}/pose_scores.h5", sequence=SEQUENCES),
         # All cycles of a sequence, then those of the next one.
         flows=expand(

@@ -131,12 +131,12 @@ properties:
         default: 17
         description: 17 or 32
       metro:
-        meaning: folder of the poses; `null` uses our network
+        meaning: folder of the poses; `null` uses our network. If the default folder does not exist, the download `metro` is used
         type: [string, "null"]
         description: the path of a folder, or null
         default: metro_estimates_h36m
       dcpose:
-        meaning: folder of the keypoints
+        meaning: folder of the keypoints; the same with the download `dcpose`
         $ref: "#/$defs/path"
         default: dcpose_estimates_h36m
       subjects:
@@ -443,12 +443,12 @@ $defs:
   download:
     type: object
     additionalProperties: false
-    description: "url, with or without sha256; or requirement and sha256; or gdrive; or file, sha256, url and requirement"
+    description: "url, with or without sha256; or requirement and sha256; or gdrive; or file and sha256 with url, requirement or both"
     oneOf:
       - {required: [url], propertyNames: {enum: [url, sha256]}}
       - {required: [requirement, sha256], maxProperties: 2}
       - {required: [gdrive], maxProperties: 1}
-      - {required: [file, sha256, requirement], propertyNames: {enum: [file, sha256, url, requirement]}}
+      - {required: [file, sha256], minProperties: 3, propertyNames: {enum: [file, sha256, url, requirement]}}
     properties:
       file:
         type: string

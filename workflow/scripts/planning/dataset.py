@@ -15,7 +15,7 @@ from planning.ablation import variants
 from planning.configuration import DOWNLOADS, FAST, key_of
 from planning.formats import FORMATS
 from planning.given_files import digest, nearby, was_read
-from planning.human36m import human36m_sequences
+from planning.human36m import find_missing_videos, human36m_sequences, locate_estimates
 
 # In the download `mediapipe`, which every config has.
 DETECTOR = f"{DOWNLOADS}/mediapipe/mediapipe/modules/pose_detection/pose_detection.tflite"
@@ -50,6 +50,7 @@ class Dataset:
         self.labels = f"{self.folder}/labels"
         entries, self.left_out = config["sequences"], {}
         if config["human36m"]:
+            locate_estimates(config, self.folder)
             entries, self.left_out = human36m_sequences(config["human36m"], labels=self.labels)
         shared = {key: config[key] for key in _SHARED_KEYS}
         self.sequences = {name: shared | own | own["estimates"] for name, own in entries.items()}
@@ -88,6 +89,29 @@ class Dataset:
         names = (name for name, config in self.variants.items() if condition(config["flow"]))
         folders = [f"{name}/" if name else "" for name in names]
         return f"(?:{any_of(folders)})[^/]+"
+
+    def check_human36m(self) -> None:
+        """Check that all files of Human3.6M exist which the workflow cannot download.
+
+        Raises:
+            InputError: files are missing. The message names all of them.
+        """
+        human36m = self.config["human36m"]
+        missing = find_missing_videos(human36m)
+        # In a module, the user's own rules may make the other files.
+        if not self.is_module:
+            labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
+            missing += [path for path in labels if self._is_missing(path, self.folder)]
+            for name, entry in self.sequences.items():
+                paths, results = paths_of(entry, "pose", "keypoints"), f"{self.folder}/{name}"
+                missing += [path for path in paths if self._is_missing(path, results)]
+        if missing:
+            listing = "".join(f"    {path}\n" for path in missing)
+            raise InputError(
+                f"human36m: these files are missing in {Path.cwd()}:\n{listing}"
+                "README.md, Human3.6M, says how to get them. To use only a part of the data set, "
+                "set human36m.subjects, human36m.cameras or allow_missing."
+            )
 
     def _leave_out_missing(self) -> None:
         for name, entry in list(self.sequences.items()):

@@ -13,7 +13,8 @@ from flowpose.datasets.h36m_names import (
     UNLABELLED,
     split_video_name,
 )
-from flowpose.errors import check
+from planning.configuration import DOWNLOADS
+from planning.given_files import was_read
 
 
 def human36m_sequences(
@@ -64,19 +65,37 @@ def human36m_sequences(
     return sequences, left_out
 
 
-def check_videos(human36m: Mapping[str, Any]) -> None:
-    """Raise an InputError if a subject or camera has no videos."""
+def locate_estimates(config: dict[str, Any], results: str) -> None:
+    """Choose between the user's folders of estimates and the downloads `metro` and `dcpose`.
+
+    Args:
+        config: the complete config. It gets the folders that are used, and loses the downloads
+            that are not needed.
+        results: the folder of the data set's results. Estimates may be deleted after their use.
+    """
+    for name in config["downloads"].keys() & {"metro", "dcpose"}:
+        folder = config["human36m"][name]
+        # Any other folder that does not exist is probably a typing error.
+        is_default = folder == f"{name}_estimates_h36m"
+        if is_default and not Path(folder).exists() and not was_read(folder, results):
+            config["human36m"][name] = f"{DOWNLOADS}/{name}"
+        elif not (folder and Path(folder).is_relative_to(DOWNLOADS)):
+            del config["downloads"][name]
+
+
+def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
+    """Find the subjects and cameras that have no videos.
+
+    Args:
+        human36m: this part of the config.
+
+    Returns:
+        For each of them, the pattern of the paths that its videos should have.
+    """
     folder = Path(human36m["folder"])
     recordings = product(human36m["subjects"], human36m["cameras"])
-    expected = (f"{subject}/Videos/*.{camera}.mp4" for subject, camera in recordings)
-    lacking = [pattern for pattern in expected if not any(folder.glob(pattern))]
-    check(
-        not lacking,
-        "human36m.folder",
-        f"{folder.absolute()} should hold the videos of Human3.6M, and has no {', '.join(lacking)}",
-        "README.md, Human3.6M, lists all files; set human36m.subjects and human36m.cameras to "
-        "those that you have",
-    )
+    patterns = (f"{subject}/Videos/*.{camera}.mp4" for subject, camera in recordings)
+    return [str(folder / pattern) for pattern in patterns if not any(folder.glob(pattern))]
 
 
 def raw_files(raw: Mapping[str, str]) -> list[str]:

@@ -1,0 +1,155 @@
+"""The README's commands for Human3.6M, with the configs as they are, on a synthetic data set.
+
+A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and full frames
+take too long on a CPU. So the last test changes the weights' checksum and the size of the frames.
+"""
+
+import hashlib
+import io
+import os
+import shlex
+import shutil
+import zipfile
+
+import mini_human36m as mini
+import pandas as pd
+import pytest
+import torch
+import yaml
+from forked_snakemake import run_snakemake
+from torchvision.models.optical_flow import raft_large
+from toy import ROOT, TABLE, Run, copy_sources
+from web import serving
+
+from flowpose.datasets.h36m_labels import H36M_17
+from flowpose.datasets.h36m_raw import read_raw, write_labels
+
+PAPER = "results/table.csv --configfile config/h36m.yaml"
+OURS = "all_runs --configfile config/h36m.yaml config/h36m_ours.yaml"
+DOWNLOADS = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())["downloads"]
+SUBJECTS = ("S9", "S11")
+RECORDINGS = [r for r in mini.RECORDINGS if r.action == "Walking 1"]
+# Python runs this at the start of every job.
+SITECUSTOMIZE = """
+import requests, web
+requests.adapters.HTTPAdapter.send = web.redirect_https({address!r})
+"""
+
+
+def run(folder, arguments, *more) -> Run:
+    code, text = run_snakemake(["--cores", "2", *shlex.split(arguments), *more], folder)
+    return Run(code == 0, text)
+
+
+@pytest.fixture
+def folder(tmp_path):
+    copy_sources(tmp_path / "project")
+    return tmp_path / "project"
+
+
+@pytest.fixture
+def server(tmp_path, monkeypatch):
+    """The server that gets the https requests of all jobs."""
+    site = tmp_path / "site"
+    site.mkdir()
+    shutil.copy(ROOT / "tests" / "web.py", site)
+    monkeypatch.setenv("PYTHONPATH", str(site), prepend=os.pathsep)
+    monkeypatch.setenv("NO_PROXY", "*")
+    with serving() as server:
+        (site / "sitecustomize.py").write_text(SITECUSTOMIZE.format(address=server.url("")))
+        yield server
+
+
+def write_licensed_files(folder) -> list[float]:
+    """Write videos, labels and estimates. Returns METRO's MPJPE for each subject, mm."""
+    errors = mini.write_data_set(folder, n_frames=12, recordings=RECORDINGS)
+    data = folder / "data" / "h36m"
+    raw = {subject: read_raw(data / subject, subject, on_bad_file=print) for subject in SUBJECTS}
+    write_labels(data / "data_3d_h36m.npz", data / "data_2d_h36m_gt.npz", raw, H36M_17)
+    return list(errors.values())
+
+
+def move_to_drive(server, folder, folder_id) -> None:
+    """Serve a folder as Google Drive does, and delete it."""
+    links = []
+    for path in sorted(folder.iterdir()):
+        path_id = hashlib.md5(bytes(path)).hexdigest()
+        if path.is_dir():
+            move_to_drive(server, path, path_id)
+            address = f"drive/folders/{path_id}"
+        else:
+            server.files[f"/drive.google.com/uc?id={path_id}"] = path.read_bytes()
+            address = f"file/d/{path_id}/view"
+        links.append(f'<a href="https://drive.google.com/{address}">{path.name}</a>')
+    page = f"<title>{folder.name}</title>{''.join(links)}"
+    server.files[f"/drive.google.com/embeddedfolderview?id={folder_id}"] = page.encode()
+    shutil.rmtree(folder)
+
+
+def serve_random_weights(server) -> str:
+    """Serve an archive like that of RAFT's authors. Returns the SHA-256 of its weights."""
+    weights, archive = io.BytesIO(), io.BytesIO()
+    torch.manual_seed(0)
+    torch.save(raft_large().state_dict(), weights)
+    with zipfile.ZipFile(archive, "w") as zipped:
+        zipped.writestr("models/raft-things.pth", weights.getvalue())
+    server.files[DOWNLOADS["raft-things"]["url"].removeprefix("https:/")] = archive.getvalue()
+    return hashlib.sha256(weights.getvalue()).hexdigest()
+
+
+def test_these_are_the_documented_commands():
+    assert f"    snakemake --cores 2 {PAPER}\n" in (ROOT / "README.md").read_text()
+    recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
+    assert [line.partition("$(CORES) ")[2] for line in recipe.splitlines()[1:]] == [PAPER, OURS]
+
+
+def test_all_missing_licensed_files_are_named_before_any_download(folder, server):
+    failed = run(folder, PAPER)
+    assert not failed.ok and not server.requests
+    assert (
+        f"human36m: these files are missing in {folder}:\n"
+        "    data/h36m/S9/Videos/*.60457274.mp4\n"
+        "    data/h36m/S11/Videos/*.60457274.mp4\n"
+        "    data/h36m/data_3d_h36m.npz\n"
+        "    data/h36m/data_2d_h36m_gt.npz\n"
+        "README.md, Human3.6M, says"
+    ) in failed.text
+    assert "\n## Human3.6M\n" in (ROOT / "README.md").read_text()
+    # Downloads alone need no licensed files.
+    assert run(folder, "fetch --configfile config/h36m.yaml -n").jobs()["fetch_download"] == 3
+
+
+@pytest.mark.slow
+def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
+    errors = write_licensed_files(folder)
+    for name in ("metro", "dcpose"):
+        move_to_drive(server, folder / f"{name}_estimates_h36m", DOWNLOADS[name]["gdrive"])
+    sha256 = serve_random_weights(server)
+    refused = run(folder, PAPER)
+    assert not refused.ok, refused.text
+    assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
+    assert not list(folder.glob("results/h36m/*/flow_0.h5"))
+
+    small = ["--config", "frames={width: 128}", "device=cpu"]
+    small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
+    small += ["--set-threads", "flow_initial=1", "flow_finetuned=1"]
+    paper = run(folder, PAPER, *small)
+    assert paper.ok and paper.jobs()["flow_finetuned"] == 4, paper.text
+    trained = torch.load(folder / "results/h36m/S9 Walking 1/flow_2.pt")
+    initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
+    first_layer = "feature_encoder.convnormrelu.0.weight"
+    assert not torch.equal(trained[first_layer], initial[first_layer])
+
+    server.requests.clear()
+    ours = run(folder, OURS, *small)
+    assert ours.ok and not server.requests, ours.text
+    assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
+    table = pd.read_csv(folder / "results" / "all_runs.csv")
+    means = table[table["sequence"] == "mean"].set_index(["dataset", "cycle"])["mpjpe_mm"]
+    assert sorted(means.index) == [
+        *(("h36m", cycle) for cycle in range(3)),
+        *(("h36m-ours", cycle) for cycle in range(2)),
+    ]
+    # Both start from METRO's estimates.
+    assert means.xs(0, level="cycle").tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
+    assert means["h36m", 2] != means["h36m-ours", 1]
