@@ -12,8 +12,8 @@ sequences:
     estimates: {file: resources/demo/mediapipe.npz, camera: cam01}
     truth: {file: resources/demo/multiview.npz, camera: cam01}
 
-# Each pair of frames costs 16 training steps. So this uses only the first camera and the first half of the clip.
-frames: {first: 0, step: 6, count: 9, width: 256}
+# Each pair of frames costs 16 training steps. So this uses small frames, of the first camera and the first 0.6 s.
+frames: {first: 0, step: 6, count: 7, width: 160}
 
 flow:
   weights: resources/downloads/raft-sintel/raft-sintel.pth

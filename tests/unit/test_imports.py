@@ -17,8 +17,11 @@ def test_planning_needs_only_what_comes_with_snakemake():
     """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
     code = f"""
-import sys, snakemake.api, snakemake.utils, jsonschema, yaml
-before = {{name.partition(".")[0] for name in sys.modules}} - {{"numpy", "pandas"}}
+import sys
+# Snakemake itself imports these if it can.
+sys.modules["numpy"] = sys.modules["pandas"] = None
+import snakemake.api, snakemake.utils, jsonschema, yaml
+before = {{name.partition(".")[0] for name in sys.modules}}
 import {modules}
 print(sorted({{name.partition(".")[0] for name in sys.modules}} - before - sys.stdlib_module_names))
 """

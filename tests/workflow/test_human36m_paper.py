@@ -1,7 +1,8 @@
 """The README's commands for Human3.6M, with the configs as they are, on a synthetic data set.
 
-A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and full frames
-take too long on a CPU. So the last test changes the weights' checksum and the size of the frames.
+A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and the whole
+training takes too long on a CPU. So after the weights are refused, the last test changes their
+checksum, the size of the frames and the number of passes.
 """
 
 import hashlib
@@ -130,7 +131,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
     assert not list(folder.glob("results/h36m/*/flow_0.h5"))
 
-    small = ["--config", "frames={width: 128}", "device=cpu"]
+    small = ["--config", "frames={width: 128}", "flow={passes: 1}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
     small += ["--set-threads", "flow_initial=1", "flow_finetuned=1"]
     paper = run(folder, PAPER, *small)
