@@ -8,6 +8,7 @@ import torch
 
 from flowpose.errors import FlowposeError
 from flowpose.runtime.devices import (
+    choose_device,
     compute_device,
     precision_on,
     prepare,
@@ -20,8 +21,13 @@ def two_gpus(monkeypatch):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "set_device", lambda index: None)
-    names = [SimpleNamespace(uuid=f"{os.getpid()}-{index}") for index in range(2)]
-    monkeypatch.setattr(torch.cuda, "get_device_properties", names.__getitem__)
+    monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_100", "compute_120"])
+    gpus = [
+        SimpleNamespace(uuid=f"{os.getpid()}-{index}", name="Tesla T4", major=7, minor=5)
+        for index in range(2)
+    ]
+    monkeypatch.setattr(torch.cuda, "get_device_properties", gpus.__getitem__)
+    return gpus
 
 
 def test_every_job_gets_a_gpu_of_its_own(two_gpus):
@@ -42,10 +48,33 @@ def test_the_cpu_is_used_without_a_gpu(monkeypatch):
         assert device == torch.device("cpu")
 
 
-def test_a_gpu_that_is_asked_for_must_be_there(monkeypatch):
+@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 0), ("auto", 1)])
+@pytest.mark.parametrize(
+    ("cuda", "message"),
+    [
+        ("13.0", r"too old for CUDA 13.0 .*update the driver or install .* CUDA 12.6.*to cpu"),
+        (None, r"built without CUDA \(install a build with CUDA; or set device to cpu"),
+    ],
+)
+def test_a_gpu_that_is_asked_for_or_reserved_must_work(
+    monkeypatch, configured, reserved, cuda, message
+):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
-    message = "device is cuda, but PyTorch finds no GPU"
-    with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
+    monkeypatch.setattr(torch.version, "cuda", cuda)
+    device = choose_device(configured, reserved)
+    with pytest.raises(FlowposeError, match=message), compute_device(device):
+        pass
+
+
+def test_the_config_can_choose_the_cpu_although_a_gpu_is_reserved():
+    assert [choose_device("cpu", 1), choose_device("auto", 0)] == ["cpu", "auto"]
+
+
+@pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
+def test_a_gpu_without_kernels_is_an_error(two_gpus, name, major):
+    vars(two_gpus[0]).update(name=name, major=major, minor=0)
+    message = rf"{name} has the compute capability {major}.0, .* at least 7.5 .* CUDA 12.6"
+    with pytest.raises(FlowposeError, match=message), compute_device("auto"):
         pass
 
 

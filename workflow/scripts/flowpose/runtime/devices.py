@@ -4,6 +4,7 @@ import ctypes
 import errno
 import logging
 import os
+import re
 import socket
 import time
 from collections.abc import Iterator
@@ -18,30 +19,50 @@ Device = Literal["auto", "cpu", "cuda"]
 # RAFT computes in float32 (exact), or its networks in bfloat16 (fast).
 Precision = Literal["exact", "fast"]
 
+_OLDER_BUILD = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
+_OR_CPU = "or set device to cpu"
 _SECONDS_BETWEEN_LOOKS = 5
 # Parameters of mallopt, from malloc.h.
 _M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
 
 
+def choose_device(configured: Device, reserved_gpus: int) -> Device:
+    """Choose the device of a job, which must not hold a GPU while it computes on the CPU.
+
+    Args:
+        configured: `device` of the config.
+        reserved_gpus: The number of GPUs that Snakemake has reserved for the job.
+
+    Returns:
+        The argument for `compute_device`.
+    """
+    return "cuda" if configured == "auto" and reserved_gpus else configured
+
+
 @contextmanager
 def compute_device(device: Device) -> Iterator[torch.device]:
-    """The device to compute on; `auto` is a GPU if there is one.
+    """Reserve a device within a `with`.
 
     Each GPU is used by one process at a time; others wait here. CUDA_VISIBLE_DEVICES, which
     clusters set, limits the choice.
 
-    Raises a FlowposeError if `cuda` is required, and PyTorch finds no GPU; or its memory is too
-    small.
+    Args:
+        device: `auto` is a GPU if PyTorch finds one.
+
+    Yields:
+        The device to compute on.
+
+    Raises:
+        FlowposeError: PyTorch finds no GPU for `cuda`, or has no kernels for the GPU, or the GPU's
+            memory is too small.
     """
-    found = torch.cuda.is_available()
-    if device == "cuda" and not found:
-        remedy = "set device to auto or cpu, or check the driver with nvidia-smi"
-        raise FlowposeError(f"device is cuda, but PyTorch finds no GPU ({remedy})")
-    if device == "cpu" or not found:
+    if device == "cpu" or (device == "auto" and not torch.cuda.is_available()):
         yield torch.device("cpu")
         return
+    _check_driver()
     with socket.socket(socket.AF_UNIX) as lock:
         index = _reserve_gpu(lock)
+        _check_architecture(index)
         torch.cuda.set_device(index)
         try:
             yield torch.device("cuda", index)
@@ -50,6 +71,32 @@ def compute_device(device: Device) -> Iterator[torch.device]:
                 f"the GPU's memory is too small: {str(error).splitlines()[0]} "
                 "(lower frames.width, or crop the sequence)"
             ) from error
+
+
+def _check_driver() -> None:
+    """Raise a FlowposeError if PyTorch cannot start CUDA."""
+    if torch.cuda.is_available():
+        return
+    if torch.version.cuda is None:
+        reason, remedy = "it was built without CUDA", "install a build with CUDA"
+    else:
+        reason = f"there is none, or the driver is too old for CUDA {torch.version.cuda}"
+        remedy = f"see what nvidia-smi says, then update the driver or {_OLDER_BUILD}"
+    raise FlowposeError(
+        f"this job needs a GPU, but PyTorch finds no GPU: {reason} ({remedy}; {_OR_CPU})"
+    )
+
+
+def _check_architecture(index: int) -> None:
+    """Raise a FlowposeError if a GPU is older than all for which PyTorch has kernels."""
+    # Such as sm_75, for the compute capability 7.5. AMD's architectures have other names.
+    supported = re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))
+    gpu, oldest = torch.cuda.get_device_properties(index), min(map(int, supported), default=0)
+    if 10 * gpu.major + gpu.minor < oldest:
+        raise FlowposeError(
+            f"{gpu.name} has the compute capability {gpu.major}.{gpu.minor}, but this build of "
+            f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD}; {_OR_CPU})"
+        )
 
 
 def _reserve_gpu(lock: socket.socket) -> int:
@@ -75,6 +122,7 @@ def prepare(threads: int, *, fast: bool = False) -> None:
     """Set the number of threads, full float32 precision and reproducible algorithms.
 
     The same input then gives the same result on the same machine with the same number of threads.
+    The exception is the training of all of RAFT on a GPU, which sums some gradients in any order.
     If `fast`, a GPU may multiply float32 matrices as TF32, which has 10 bits of precision.
     """
     torch.set_num_threads(threads)
