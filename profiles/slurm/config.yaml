@@ -6,7 +6,8 @@ cores: 4
 
 # Adapt the partitions. If your cluster requires an account, add `slurm_account: NAME` to the defaults.
 # Memory (MB) and time (minutes) grow with every attempt. For videos much larger than 1000x1000 px or
-# much longer than 1000 frames, use larger values. The two flow rules compute their own memory.
+# much longer than 1000 frames, use larger values. The rules of RAFT compute their own memory.
+# For frames of 1000x1000 px, any GPU with 8 GB will do, even if all of RAFT is trained.
 retries: 2
 default-resources:
   slurm_partition: cpu
@@ -18,10 +19,18 @@ set-resources:
     # With `device: auto`, the rule itself asks for a GPU only if the login node has one.
     gpu: 1
     runtime: 60 * attempt
+  flow_adapted:
+    slurm_partition: gpu
+    gpu: 1
+    runtime: 60 * attempt
   flow_finetuned:
     slurm_partition: gpu
     gpu: 1
     runtime: 240 * attempt
+  flow_paper:
+    slurm_partition: gpu
+    gpu: 1
+    runtime: 480 * attempt
 
 # All steps before the flows of a sequence are one SLURM job, and all steps after them another one.
 groups:
@@ -30,6 +39,7 @@ groups:
   truth: prepare
   true_flow: prepare
   estimates: prepare
+  crops: prepare
   pose_scores: measure
   flow_scores: measure
   moment: measure

@@ -29,6 +29,8 @@ ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/raft.yaml"
 # Many users only need the pose. The ground truth comes next, so that bad labels are found before RAFT runs.
 POSE_PRIORITY, TRUTH_PRIORITY = 10, 1
+# The adaptations that train all of RAFT.
+TRAINING_ALL = ("finetune_all", "paper")
 
 if dataset.raft_weights() and not workflow.deployment_settings.deployment_method:
     if importlib.util.find_spec("torch") is None:
@@ -90,10 +92,21 @@ def depth_network(w):
 
 
 def raft_weights(w):
-    """The weights that a flow job starts from: those of the cycle before, or of the config."""
-    if (cycle := int(w.get("cycle", 0))) > 1:
+    """The weights that a flow job starts from: the config's, or the checkpoint of the cycle before."""
+    flow, cycle = sequence(w).config["flow"], int(w.get("cycle", 0))
+    if cycle > 1 and flow["adaptation"] in TRAINING_ALL:
         return sequence(w).result(f"flow_{cycle - 1}{w.get('window', '')}.pt")
-    return sequence(w).given(sequence(w).config["flow"]["weights"])
+    return sequence(w).given(flow["weights"])
+
+
+def guide_files(w):
+    """What the adaptation of a cycle reads."""
+    return {
+        "flow": sequence(w).flow(int(w.cycle) - 1),
+        "pose": sequence(w).pose(int(w.cycle)),
+        "frames": sequence(w).result("frames.h5"),
+        "crops": sequence(w).result("crops.h5"),
+    }
 
 
 def reader_environment(*parts):
@@ -149,6 +162,11 @@ def crops_to_person(w):
     return sequence(w).entry["crop"] == "person"
 
 
+def allows_nobody(w):
+    """With a true flow, a sequence can be scored even if MediaPipe finds nobody in it."""
+    return bool(true_flow(w)) and not crops_to_person(w) and not is_paper(w)
+
+
 def refinement(w):
     """The settings of the pose's refinement."""
     if is_paper(w):
@@ -161,6 +179,7 @@ def has_height(w):
 
 
 def raft_mem_mb(w, input, attempt):
-    training = "paper" if is_paper(w) else "finetune"
-    adaptation = training if w.get("cycle") else "none"
-    return attempt * flow_job_mb(input.frames, adaptation, gpu=FLOW_GPUS > 0)
+    flow = sequence(w).config["flow"]
+    trains_all = bool(w.get("cycle")) and flow["adaptation"] in TRAINING_ALL
+    updates = flow["updates"] if trains_all else None
+    return attempt * flow_job_mb(input.frames, updates, gpu=FLOW_GPUS > 0)

@@ -24,6 +24,7 @@ rule frames:
         # True flow does not contain the motion of a crop.
         follow=lambda w: crops_to_person(w) and not true_flow(w),
         jpeg=is_paper,
+        allow_nobody=allows_nobody,
         content=lambda w: content(video(w), estimates_for_frames(w)),
         code=lambda w: code_digest(
             "extract_frames.py",
@@ -101,6 +102,7 @@ rule estimates:
         intrinsics=lambda w: sequence(w).entry["intrinsics"],
         # Only known for Human3.6M, whose videos some users have scaled.
         calibrated_size=lambda w: sequence(w).entry.get("calibrated_size"),
+        allow_nobody=allows_nobody,
         content=lambda w: content(sequence(w).files("pose", "keypoints")),
         code=lambda w: code_digest(
             "assemble_estimates.py", *sequence(w).reader_modules("pose", "keypoints")
@@ -142,6 +144,7 @@ rule people:
         # The crop around the person is computed from these people.
         crop=lambda w: None if crops_to_person(w) else sequence(w).entry["crop"],
         fps=lambda w: sequence(w).entry["fps"],
+        allow_nobody=allows_nobody,
         content=lambda w: content(video(w), mediapipe_model(w), onnx_model(w)),
         code=code_digest("find_people.py"),
     script:

@@ -1,4 +1,4 @@
-# The method: the first flow, the pose refined against it, and the flow adapted to the motion of the pose.
+# The method: the first flow, the pose refined against it, and the flow adapted with the pose as a guide.
 # A cycle begins with its pose. In mode: paper, it begins with its flow.
 
 # GPUs of a flow job. On a cluster, the profile sets this resource.
@@ -104,11 +104,32 @@ rule pose_refined:
         "../scripts/refine_pose.py"
 
 
-rule flow_composed:
-    """The flow of the cycle before, in which the person moves as the pose does."""
+rule crops:
+    """Zoomed crops of the person, from the video's own pixels."""
     input:
-        flow=lambda w: sequence(w).flow(int(w.cycle) - 1),
-        pose=lambda w: sequence(w).pose(int(w.cycle)),
+        video=video,
+        pose=result("pose_0.h5"),
+    output:
+        kept("frames", f"{RESULTS}/crops.h5"),
+    log:
+        f"{LOGS}/crops.log",
+    benchmark:
+        f"{LOGS}/crops.benchmark.tsv"
+    conda:
+        ENVIRONMENT
+    params:
+        video=lambda w: sequence(w).entry["video"],
+        fps=lambda w: sequence(w).entry["fps"],
+        content=lambda w: content(video(w)),
+        code=code_digest("extract_crops.py"),
+    script:
+        "../scripts/extract_crops.py"
+
+
+rule flow_fast_adapted:
+    """The flow without a network, estimated again on the crops with the pose as a guide."""
+    input:
+        unpack(guide_files),
     output:
         kept("flows", f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5"),
     log:
@@ -116,22 +137,49 @@ rule flow_composed:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["adaptation"] == "fuse"),
+        sequence=dataset.with_flow(lambda flow: flow["model"] == FAST),
     conda:
         ENVIRONMENT
+    threads: 4
     params:
-        code=code_digest("compose_flow.py"),
+        code=code_digest("adapt_fast_flow.py"),
     script:
-        "../scripts/compose_flow.py"
+        "../scripts/adapt_fast_flow.py"
+
+
+rule flow_adapted:
+    """RAFT's flow, estimated again on the crops with the pose as a guide."""
+    input:
+        unpack(guide_files),
+        weights=raft_weights,
+    output:
+        kept("flows", f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5"),
+    log:
+        f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
+    benchmark:
+        f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
+    wildcard_constraints:
+        sequence=dataset.with_flow(
+            lambda flow: flow["model"] != FAST and flow["adaptation"] == "fuse"
+        ),
+    conda:
+        TORCH_ENVIRONMENT
+    threads: 4
+    resources:
+        gpu=FLOW_GPUS,
+        mem_mb=raft_mem_mb,
+    params:
+        flow=lambda w: first_flow_settings(sequence(w).config),
+        code=code_digest("adapt_flow.py"),
+    script:
+        "../scripts/adapt_flow.py"
 
 
 rule flow_finetuned:
-    """RAFT finetuned toward the motion of a pose, from the weights of the cycle before."""
+    """The same, and RAFT finetuned with that flow as its teacher."""
     input:
-        frames=result("frames.h5"),
+        unpack(guide_files),
         weights=raft_weights,
-        flow=lambda w: sequence(w).flow(int(w.cycle) - 1),
-        pose=lambda w: sequence(w).pose(int(w.cycle) - (1 if is_paper(w) else 0)),
     output:
         kept(
             "flows",
@@ -142,7 +190,9 @@ rule flow_finetuned:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["adaptation"] != "fuse"),
+        sequence=dataset.with_flow(
+            lambda flow: flow["adaptation"] in ("finetune", "finetune_all")
+        ),
     conda:
         TORCH_ENVIRONMENT
     threads: 4
@@ -151,11 +201,36 @@ rule flow_finetuned:
         mem_mb=raft_mem_mb,
     params:
         flow=lambda w: sequence(w).config["flow"],
-        lossless=is_paper,
-        module=lambda w: sequence(w).module("adapt"),
-        code=lambda w: code_digest("finetune_flow.py", sequence(w).module("adapt")),
+        code=code_digest("finetune_flow.py"),
     script:
         "../scripts/finetune_flow.py"
+
+
+rule flow_paper:
+    """The paper's finetuning: all of RAFT, toward the motion of the pose of the cycle before."""
+    input:
+        frames=result("frames.h5"),
+        weights=raft_weights,
+        pose=lambda w: sequence(w).pose(int(w.cycle) - 1),
+    output:
+        kept("flows", multiext(f"{RESULTS}/flow_{{cycle}}", flow=".h5", weights=".pt")),
+    log:
+        f"{LOGS}/flow_{{cycle}}.log",
+    benchmark:
+        f"{LOGS}/flow_{{cycle}}.benchmark.tsv"
+    wildcard_constraints:
+        sequence=dataset.with_flow(lambda flow: flow["adaptation"] == "paper"),
+    conda:
+        TORCH_ENVIRONMENT
+    threads: 4
+    resources:
+        gpu=FLOW_GPUS,
+        mem_mb=raft_mem_mb,
+    params:
+        flow=lambda w: sequence(w).config["flow"],
+        code=code_digest("finetune_paper.py"),
+    script:
+        "../scripts/finetune_paper.py"
 
 
 if WINDOW:

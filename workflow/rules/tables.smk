@@ -25,6 +25,10 @@ rule flow_scores:
         true_flow=true_flow,
         pose=lambda w: sequence(w).pose(int(w.cycle)),
         flow=lambda w: sequence(w).flow(int(w.cycle)),
+        # For the photometric error, on the same pixels in every cycle.
+        frames=result("frames.h5"),
+        estimate=result("pose_0.h5"),
+        keypoints=result("keypoints.h5"),
     output:
         f"{RESULTS}/flow_scores_{{cycle}}.h5",
     log:

@@ -325,11 +325,12 @@ properties:
         description: auto, exact or fast
       adaptation:
         meaning: >-
-          `fuse` composes the flow with the motion of the pose, `finetune` also trains RAFT, and `none` keeps
-          the flow
-        enum: [finetune, fuse, none]
+          how [the pose improves the flow](../docs/method.md#adapting-the-flow). `fuse` estimates it again on
+          crops of the person. `finetune` also trains RAFT's last layers, and `finetune_all` all of RAFT. `none`
+          keeps the flow
+        enum: [finetune, finetune_all, fuse, none]
         default: finetune
-        description: finetune, fuse or none
+        description: finetune, finetune_all, fuse or none
   pose_first:
     meaning: whether the pose uses the fast flow even if `flow.model` is RAFT, so that it does not wait for RAFT
     $ref: "#/$defs/switch"

@@ -1,19 +1,12 @@
-"""Rule flow_composed: a flow in which the person moves as the pose does."""
+"""Rule flow_fast_adapted: adapt the flow without a network to a pose."""
 
 from jobs import job, progress
-from flowpose.adaptation.composing import ComposedFlows
-from flowpose.flow.field_file import open_flows, pairs_of, write_flows
-from flowpose.pose.pose_file import read_pose
-from flowpose.runtime.streams import part_of
+from flowpose.adaptation.guidance import open_guide
+from flowpose.flow.field_file import write_flows
+from flowpose.method.adapt_fast_flow import adapt_fast_flow
 
-with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
-    pairs = pairs_of(snakemake.wildcards.get("window"), len(flows))
-    composed = ComposedFlows(flows, read_pose(snakemake.input.pose))
-    part = part_of(composed, pairs)
-    write_flows(
-        snakemake.output[0],
-        progress(snakemake, "pair", len(pairs))(part[t] for t in range(len(pairs))),
-        provenance,
-        precision=flows.precision,
-        device=flows.device,
-    )
+with job(snakemake) as provenance:
+    inputs, window = snakemake.input, snakemake.wildcards.get("window")
+    with open_guide(inputs.flow, inputs.pose, inputs.frames, inputs.crops, window) as guide:
+        flows = adapt_fast_flow(guide, snakemake.threads)
+        write_flows(snakemake.output[0], progress(snakemake, "pair", len(guide))(flows), provenance)

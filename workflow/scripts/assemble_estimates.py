@@ -4,10 +4,22 @@ from dataclasses import replace
 from importlib import import_module
 
 from jobs import job, read_part, warn
-from flowpose.pose.assembly import assemble_estimates, detections_in_video
+from flowpose.errors import NobodyFoundError
+from flowpose.pose.assembly import assemble_estimates, detections_in_video, make_empty_estimates
 from flowpose.pose.camera import Camera, set_intrinsics
 from flowpose.pose.pose_file import Refined, write_keypoints, write_pose
-from flowpose.video.frames_file import read_header
+from flowpose.video.frames_file import FramesHeader, read_header
+
+
+def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeader):
+    """Read the pose and the keypoints. Another tool's keypoints select the person."""
+    detections = read_part(keypoint_reader)
+    if pose_reader.get("person") == "largest" and "person" not in keypoint_reader:
+        in_video = detections_in_video(detections, header)
+        person = import_module(pose_reader["module"]).person_of(pose_reader["file"], in_video)
+        pose_reader = pose_reader | {"person": person}
+    return assemble_estimates(read_part(pose_reader), detections, header, Camera.of(header))
+
 
 with job(snakemake) as provenance:
     params, output = snakemake.params, snakemake.output
@@ -19,11 +31,12 @@ with job(snakemake) as provenance:
         warn(snakemake, f"the camera's intrinsics are not used: they are for {sizes}")
     elif params.intrinsics is not None:
         header = replace(header, video=set_intrinsics(header.video, params.intrinsics))
-    detections = read_part(params.keypoints)
-    found = dict(params.pose)
-    if found.get("person") == "largest" and "person" not in params.keypoints:
-        in_video = detections_in_video(detections, header)
-        found["person"] = import_module(found["module"]).person_of(found["file"], in_video)
-    pose, keypoints = assemble_estimates(read_part(found), detections, header, Camera.of(header))
+    try:
+        pose, keypoints = read_estimates(params.pose, params.keypoints, header)
+    except NobodyFoundError:
+        if not params.allow_nobody:
+            raise
+        warn(snakemake, "nobody was found, so this sequence keeps its first flow")
+        pose, keypoints = make_empty_estimates(len(header.index))
     write_pose(output.pose, Refined(pose), provenance, header)
     write_keypoints(output.keypoints, keypoints, provenance)

@@ -3,18 +3,14 @@
 from importlib import import_module
 
 from jobs import job, progress
+from raft_jobs import start_raft
 from flowpose.flow.field_file import pairs_of, write_flows
-from flowpose.raft.checkpoint import running_raft
 from flowpose.runtime.streams import part_of
 from flowpose.video.frames_file import open_frames
 
 with job(snakemake) as provenance:
     inputs, params, flow = snakemake.input, snakemake.params, snakemake.params.flow
-    where = {"device": snakemake.config["device"], "threads": snakemake.threads}
-    with (
-        running_raft(inputs.weights, flow["model"], precision=flow["precision"], **where) as raft,
-        open_frames(inputs.frames) as frames,
-    ):
+    with start_raft(snakemake) as raft, open_frames(inputs.frames) as frames:
         pairs = pairs_of(snakemake.wildcards.get("window"), len(frames) - 1)
         flows = import_module(params.module).estimate_flow(
             raft.model,

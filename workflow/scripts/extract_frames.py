@@ -1,10 +1,12 @@
 """Rule frames: decode, crop and scale the frames that are used."""
 
+from contextlib import nullcontext, suppress
 from functools import partial
 from importlib import import_module
 from pathlib import Path
 
 from jobs import job, progress, read_part
+from flowpose.errors import NobodyFoundError
 from flowpose.storage.whole_files import write_text
 from flowpose.video.frame_extraction import FrameSettings, extract_frames
 from flowpose.video.frames_file import read_header
@@ -12,8 +14,10 @@ from flowpose.video.frames_file import read_header
 with job(snakemake) as provenance:
     params, crop, part = snakemake.params, snakemake.params.crop, None
     if params.readers:
-        detections = read_part(params.readers["keypoints"])
-        part = detections.part if params.only_with_person else None
+        # Without a person, all frames are used.
+        with suppress(NobodyFoundError) if params.allow_nobody else nullcontext():
+            detections = read_part(params.readers["keypoints"])
+            part = detections.part if params.only_with_person else None
         if crop == "person":
             if "pose" in params.readers and len(detections.crowded):
                 detections = read_part(params.readers["pose"] | {"function": "read_detections"})

@@ -20,6 +20,7 @@ with job(snakemake) as provenance:
             fps=params.fps,
             stronger=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
             images=ImageWriter(h5),
+            allow_nobody=params.allow_nobody,
             progress=progress(snakemake, "frame"),
         )
     write_people(output.people, people, provenance)

@@ -13,9 +13,10 @@ with job(snakemake) as provenance, ExitStack() as files:
     n_pairs = len(read_header(snakemake.input.frames).index) - 1
     pairs = [pairs_of(window, n_pairs) for window in snakemake.params.windows]
     first = windows[0]
-    flows = blended(windows, pairs)
-    if first.misses is not None:
-        flows = zip(flows, blended([of.misses for of in windows], pairs), strict=True)
+    streams = [windows, [window.misses for window in windows]]
+    if first.network_flows is not None:
+        streams.append([window.network_flows for window in windows])
+    flows = zip(*(blended(stream, pairs) for stream in streams), strict=True)
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", n_pairs)(flows),

@@ -1,17 +1,23 @@
 """Rule flow_scores: the errors of a cycle's flow."""
 
 from jobs import job
+from flowpose.adaptation.body import draw_person_masks
 from flowpose.evaluation.flow_metrics import write_flow_scores
-from flowpose.pose.pose_file import read_pose
+from flowpose.pose.pose_file import read_keypoints, read_pose
 from flowpose.pose.truth_file import read_truth
+from flowpose.video.frames_file import open_frames
 
-with job(snakemake) as provenance:
+with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
+    inputs = snakemake.input
+    estimate, keypoints = read_pose(inputs.estimate), read_keypoints(inputs.keypoints)
     write_flow_scores(
         snakemake.output[0],
-        snakemake.input.flow,
-        read_truth(snakemake.input.truth),
-        read_pose(snakemake.input.pose),
-        next(iter(snakemake.input.true_flow), None),
+        inputs.flow,
+        read_truth(inputs.truth),
+        read_pose(inputs.pose),
+        next(iter(inputs.true_flow), None),
         provenance,
+        frames=frames,
+        persons=draw_person_masks(estimate, keypoints, frames[0].shape[:2]),
         as_paper=snakemake.params.paper,
     )

@@ -26,7 +26,9 @@ _FAST = ["dataset=fast", "flow={model: dis, adaptation: fuse}"]
 _ABLATION = [*_FAST, "ablation={no repair: {pose: {repair: false}}}"]
 _CONFIGS = {
     "estimate_fast_flow": _FAST,
-    "compose_flow": _FAST,
+    "adapt_fast_flow": _FAST,
+    "adapt_flow": ["dataset=fused", "flow={adaptation: fuse}"],
+    "finetune_paper": ["dataset=paper", "mode=paper"],
     "join_flows": [*_FAST, "dataset=windows", "windows=2"],
     "tabulate_ablation": _ABLATION,
 }
@@ -75,6 +77,7 @@ def mock_snakemake(script: Path) -> SimpleNamespace:
             log=log,
             params=job.params,
             threads=job.threads,
+            resources=job.resources,
             config=workflow.globals["config"],
         )
 

@@ -5,10 +5,7 @@ from flowpose.pictures.excerpts import pair_to_show, take_moment, write_moment
 
 with job(snakemake) as provenance:
     inputs = snakemake.input
-    moment = take_moment(
-        pair_to_show(*inputs.flow_scores),
-        inputs.frames,
-        inputs.flows,
-        next(iter(inputs.true_flow), None),
-    )
+    true_flow = next(iter(inputs.true_flow), None)
+    pair = pair_to_show(*inputs.flow_scores, true_flow)
+    moment = take_moment(pair, inputs.frames, inputs.flows, true_flow)
     write_moment(snakemake.output[0], moment, provenance)

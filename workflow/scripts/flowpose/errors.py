@@ -13,6 +13,10 @@ class InputError(FlowposeError):
     """An invalid file or setting."""
 
 
+class NobodyFoundError(InputError):
+    """A video in which no person was found."""
+
+
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
     """Raise an InputError unless a condition is true; `where` is the file and the field in it."""
     if not condition:

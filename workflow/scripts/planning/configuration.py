@@ -71,7 +71,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
     if not problems and filled["flow"]["model"] == FAST:
         if filled["mode"] == "paper":
             problems.append((("flow", "model"), "must be RAFT's with mode: paper"))
-        elif filled["flow"]["adaptation"] == "finetune":
+        elif filled["flow"]["adaptation"] in ("finetune", "finetune_all"):
             said = "only RAFT can be finetuned; set it to fuse or none, or set flow.model"
             problems.append((("flow", "adaptation"), said))
     if problems:
@@ -80,7 +80,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
         raise InputError("\n".join(sorted(lines)))
     if filled["mode"] == "paper":
         # The authors' code has no alternatives to these.
-        filled["flow"] |= {"precision": "exact", "adaptation": "finetune"}
+        filled["flow"] |= {"precision": "exact", "adaptation": "paper"}
     # Snakemake also removes the ./ of targets such as ./results/table.csv.
     filled["results"] = os.path.normpath(filled["results"])
     folder = f"{filled['results']}/{filled['dataset']}"

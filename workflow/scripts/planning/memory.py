@@ -1,32 +1,44 @@
 """The memory that flow jobs need, so that Snakemake runs only as many as fit into the machine."""
 
+import math
 from pathlib import Path
 
-# Measured on a CPU, rounded up: MB per process; MB per cell of 8 x 8 px, by how RAFT is trained;
-# and MB per pair of cells, because RAFT correlates all pairs.
-_PROCESS_MB, _PER_PAIR = 1200, 1e-5
-_PER_CELL = {"paper": 0.9, "finetune": 0.15, "none": 0.15}
+from flowpose.runtime.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
+
+# If a training step needs more than this to store all activations, the job reserves only what it
+# needs to recompute them. That takes about 1.3 times as long.
+_MAX_STORED_MB = 4000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 # Height and width of frames whose logs were deleted, px: those of Human3.6M.
 _ASSUMED_SIZE = (1002, 1000)
 
 
-def flow_job_mb(frames: str, adaptation: str, *, gpu: bool) -> int:
-    """MB of memory that a flow job needs at most.
+def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) -> int:
+    """Estimate the memory that a job with RAFT needs at most.
 
     Args:
-        frames: its frames.h5.
-        adaptation: `flow.adaptation` of the config, or `reference`.
+        frames: Its frames.h5.
+        training_updates: RAFT's number of updates, if all of it is trained.
+        gpu: Whether its tensors are on a GPU.
+
+    Returns:
+        The memory, MB.
 
     Raises:
-        FileNotFoundError: there are no frames yet.
+        FileNotFoundError: There are no frames yet.
     """
     if gpu:
         return _GPU_JOB_MB
-    height, width = _read_frame_size(Path(frames))
-    cells = max(height, 128) * max(width, 128) / 64
-    return round(_PROCESS_MB + _PER_CELL[adaptation] * cells + _PER_PAIR * cells**2)
+    shape = _read_frame_size(Path(frames))
+    tensors_mb = estimate_inference_mb(*shape)
+    if training_updates is not None:
+        stored_mb, recomputed_mb = (
+            estimate_training_mb(*shape, updates=training_updates, recompute=recompute)
+            for recompute in (False, True)
+        )
+        tensors_mb = max(tensors_mb, stored_mb if stored_mb <= _MAX_STORED_MB else recomputed_mb)
+    return math.ceil(PROCESS_MB + tensors_mb)
 
 
 def _read_frame_size(frames: Path) -> tuple[int, int]:

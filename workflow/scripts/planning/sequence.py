@@ -11,7 +11,7 @@ from planning.given_files import check_same_video
 from planning.named_videos import sequence_name
 
 # Files that do not depend on the pose or the adaptation of the flow.
-_INPUTS = ("frames.h5", "truth.h5", "true_flow.h5", "keypoints.h5", "pose_0.h5")
+_INPUTS = ("frames.h5", "crops.h5", "truth.h5", "true_flow.h5", "keypoints.h5", "pose_0.h5")
 
 
 def first_flow_settings(config: dict[str, Any]) -> dict[str, Any]:

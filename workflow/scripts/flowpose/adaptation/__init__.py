@@ -1,1 +1,1 @@
-"""Adapting the flow to the pose: the target, and the finetuning of RAFT (paper section 3.2)."""
+"""Adapting the flow to the pose: crops of the person, the pose's proposal, and RAFT's training."""

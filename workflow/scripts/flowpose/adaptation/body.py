@@ -1,12 +1,15 @@
 """The body in the image: limbs with the width of a person's, drawn with correct occlusion."""
 
+from typing import NamedTuple
+
 import numpy as np
 from jaxtyping import Float, Int16
 
-from flowpose.arrays import Pixels, Values
-from flowpose.pose.geometry import is_known, only, person_height
-from flowpose.pose.pose_file import Pose
+from flowpose.arrays import Flow, Mask, Pixels, Values
+from flowpose.pose.geometry import is_known, only
+from flowpose.pose.pose_file import Keypoints, Pose
 from flowpose.pose.skeletons import METRO_14
+from flowpose.runtime.streams import Lazy, Stream
 
 POINTS_PER_LIMB = 22
 # Avoids a division by 0 for limbs that point at the camera, px squared.
@@ -23,29 +26,77 @@ _LIMBS = (
 # The torso consists of strips from the line of the shoulders to that of the hips.
 _STRIPS, _STRIP = 5, 0.06
 HALF_WIDTHS = np.array([_STRIP] * _STRIPS + [half_width for *_, half_width in _LIMBS])
+# A limb occludes another one if it is nearer by at least this, m. Neighbours differ by less.
+_MIN_DEPTH_GAP_M = 0.1
+
+
+class RenderedLimbs(NamedTuple):
+    """The limbs in the first frame of a pair."""
+
+    mask: Mask  # the pixels that show a limb
+    flow: Flow  # their motion, px; 0 elsewhere
+    occluded: Mask  # those of them that another limb covers in the second frame
+    px_per_m: float  # the scale of the person
 
 
 class Body:
-    """The limbs of a pose, to draw their motion over a flow (paper section 3.2).
+    """The limbs of a pose, as capsules in the image (paper section 3.2).
 
     They are drawn at the detected joints (`Pose.seen_2d`) if these are known. Their motion is that
-    of the pose. Nothing is drawn for pairs with an interpolated pose.
+    of the pose. Nothing is drawn in frames with an interpolated pose.
+
+    Args:
+        pose: The pose in px of the images.
     """
 
     def __init__(self, pose: Pose) -> None:
-        self._joints, self._px_per_m = only(pose.joints_2d, pose.estimated[:, None]), pose.px_per_m
-        seen = self._joints if pose.seen_2d is None else pose.seen_2d
-        self._places, self._depth = only(seen, is_known(self._joints)), pose.joints_3d[..., 2]
-        self.height_px = person_height(self._joints)
+        self._joints = only(pose.joints_2d, pose.estimated[:, None])
+        # Without a person nothing is drawn, and any scale will do.
+        self._px_per_m = pose.px_per_m if pose.estimated.any() else np.ones(len(self._joints))
+        keypoints = self._joints if pose.seen_2d is None else pose.seen_2d
+        self._keypoints, self._joints_3d = only(keypoints, is_known(self._joints)), pose.joints_3d
 
-    def drawing(
-        self, t: int, size: tuple[int, int]
-    ) -> tuple[Int16[np.ndarray, "H W"], Float[np.ndarray, "308 2"]]:
-        """The `visible_limbs` of pair `t`, and the motion of the `limb_points`, px."""
+    def render(self, t: int, shape: tuple[int, int]) -> RenderedLimbs:
+        """Draw the person in frame t, with the motion to frame t + 1.
+
+        Args:
+            t: The number of the pair of frames.
+            shape: Height and width of the images, px.
+
+        Returns:
+            The limbs whose joints are known in both frames.
+        """
         motion = limb_points(self._joints[t + 1]) - limb_points(self._joints[t])
-        shown = visible_limbs(self._places[t], self._depth[t], size, float(self._px_per_m[t]))
-        shown[~is_known(motion)[shown]] = -1
-        return shown, motion
+        points, next_points = self._draw(t, shape), self._draw(t + 1, shape)
+        mask = (points >= 0) & is_known(motion)[points]
+        points = points[mask]
+        flow, occluded = np.zeros((*shape, 2), np.float32), np.zeros(shape, bool)
+        flow[mask] = motion[points]
+
+        ends = np.rint(np.argwhere(mask) + motion[points, ::-1]).astype(int)
+        covering = next_points[tuple(np.clip(ends, 0, np.array(shape) - 1).T)]
+        depth = limb_points(self._joints_3d[t + 1])[:, 2]
+        occluded[mask] = (covering >= 0) & (depth[covering] < depth[points] - _MIN_DEPTH_GAP_M)
+        return RenderedLimbs(mask, flow, occluded, float(self._px_per_m[t]))
+
+    def _draw(self, t: int, shape: tuple[int, int]) -> Int16[np.ndarray, "H W"]:
+        depth = self._joints_3d[t, :, 2]
+        return visible_limbs(self._keypoints[t], depth, shape, float(self._px_per_m[t]))
+
+
+def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) -> Stream[Mask]:
+    """Draw the person at the detected keypoints, for data without masks of the person.
+
+    Args:
+        pose: The first estimate, in px of the frames.
+        keypoints: The detections in these frames.
+        shape: Height and width of the frames, px.
+
+    Returns:
+        For each pair of frames, the limbs in its first frame. They are narrower than real ones.
+    """
+    body = Body(pose.with_detections(keypoints.joints_2d, keypoints.weights()))
+    return Lazy(lambda t: body.render(t, shape).mask, range(len(pose.joints_2d) - 1))
 
 
 def _limb_ends(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "14 2 dim"]:

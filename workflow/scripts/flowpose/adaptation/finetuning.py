@@ -1,4 +1,4 @@
-"""Finetuning RAFT on one video, with checkpoints from which an interrupted run continues."""
+"""The training loop of every finetuning, with checkpoints from which a run can be resumed."""
 
 import json
 import logging
@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 import torch
-from jaxtyping import Float, Shaped
+from jaxtyping import Float
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT
 
@@ -23,108 +23,147 @@ from flowpose.storage.whole_files import full_disk_named, replacing
 
 
 @dataclass(frozen=True)
-class PassesDone:
-    """A checkpoint after a pass. Finetuning is deterministic, so it needs no random state."""
+class Checkpoint:
+    """The state of a finetuning after an epoch. Training uses no random numbers."""
 
     weights: Mapping[str, Tensor]
-    adam: dict[str, Any]
-    losses: Float[Tensor, "passes n_pairs"]
+    optimizer: dict[str, Any]
+    losses: Float[Tensor, "epochs n_pairs"]
 
 
-class PassesFile:
-    """The checkpoint of an unfinished finetuning, rewritten after every pass.
+class CheckpointFile:
+    """The checkpoint of an unfinished finetuning, rewritten after every epoch.
 
-    It is beside the job's output, and no output itself, which Snakemake would delete. It is only
-    used if `belongs_to`, everything that the result depends on, is the same.
+    It lies beside the job's output. It is not an output itself, which Snakemake would delete.
+
+    Args:
+        output: The file that the finetuning will write.
+        fingerprint: Everything that the result depends on. A checkpoint with another fingerprint
+            is ignored.
     """
 
-    def __init__(self, output: File, belongs_to: Mapping[str, object]) -> None:
+    def __init__(self, output: File, fingerprint: Mapping[str, object]) -> None:
         self.path = Path(output).with_name(f".{Path(output).stem}.checkpoint")
-        self._belongs_to = json.dumps(belongs_to, sort_keys=True)
+        self._fingerprint = json.dumps(fingerprint, sort_keys=True)
 
-    def read(self) -> PassesDone | None:
-        """The checkpoint, if there is a valid one; the log says why a file is ignored."""
+    def read(self) -> Checkpoint | None:
+        """Return the checkpoint, if there is a valid one. The log says why a file is ignored."""
         if not self.path.is_file():
             return None
         try:
             check(zipfile.is_zipfile(self.path), self.path, "not a zip archive")
-            found = load_tensors(self.path)
-            if found.pop("belongs_to") == self._belongs_to:
-                return PassesDone(**found)
+            content = load_tensors(self.path)
+            if content.pop("fingerprint") == self._fingerprint:
+                return Checkpoint(**content)
             reason = "was made with other inputs, settings or code"
         except Exception as error:  # torch raises many types for damaged files
             reason = f"is damaged: {error}"
         logging.warning("starts from the beginning: %s %s", self.path, reason)
         return None
 
-    def write(self, done: PassesDone) -> None:
+    def write(self, checkpoint: Checkpoint) -> None:
         """Replace the checkpoint. A failure is logged, and does not stop the finetuning."""
         try:
             with replacing(self.path) as temporary:
-                torch.save({**vars(done), "belongs_to": self._belongs_to}, temporary)
+                torch.save({**vars(checkpoint), "fingerprint": self._fingerprint}, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
             logging.warning("an interruption would lose the passes so far: %s", error)
 
 
 @dataclass(frozen=True)
-class Course:
-    """The length of a finetuning, its checkpoints and its progress."""
+class FinetuneConfig:
+    """How a finetuning runs.
 
-    passes: int  # over all pairs of frames
-    start: PassesDone | None = None  # the result is identical to that of an uninterrupted run
-    save: Callable[[PassesDone], None] | None = None  # after every pass; must not keep the tensors
+    Attributes:
+        epochs: Number of passes over all pairs of frames.
+        resume_from: The checkpoint of an interrupted run. On a CPU, the result is identical to
+            that of an uninterrupted run.
+        save: Called after every epoch. It must not keep the checkpoint's tensors.
+        progress: Shows the progress of the steps.
+        output: Temporary files are written beside this file. None is the system's folder.
+        memory_mb: The memory that the process may use on a CPU. None is no limit.
+    """
+
+    epochs: int
+    resume_from: Checkpoint | None = None
+    save: Callable[[Checkpoint], None] | None = None
     progress: Progress = iter
-    output: File | None = None  # temporary files are written beside it
+    output: File | None = None
+    memory_mb: float | None = None
 
 
 def train(
     model: RAFT,
-    adam: torch.optim.Adam,
-    course: Course,
+    optimizer: torch.optim.Optimizer,
+    config: FinetuneConfig,
     n_pairs: int,
-    read: Callable[[int], tuple[Tensor, ...]],
-    loss_of: Callable[..., Tensor],
-    falling: bool = False,
-) -> Float[np.ndarray, "{course.passes} {n_pairs}"]:
-    """Take a step of Adam for each pair, in order, in each pass; returns the loss before each.
+    *,
+    load_pair: Callable[[int], tuple[Tensor, ...]],
+    compute_loss: Callable[..., Tensor],
+    linear_decay: bool = False,
+) -> Float[np.ndarray, "{config.epochs} {n_pairs}"]:
+    """Take one step of the optimizer for each pair of frames, in order, in every epoch.
 
     Args:
-        read: the arguments of `loss_of` for a pair. It runs during the previous step, and should
-            not compute with PyTorch, which would start more threads than there are cores.
-        falling: whether the learning rate falls linearly to nearly 0.
+        model: RAFT, which is changed in place.
+        optimizer: Has the parameters to train, in one group.
+        config: The number of epochs, and the checkpoints.
+        n_pairs: Number of pairs of frames.
+        load_pair: Returns the arguments of `compute_loss` for a pair. It runs during the previous
+            step, and should not compute with PyTorch, which would start too many threads.
+        compute_loss: Returns the loss of a pair.
+        linear_decay: Whether the learning rate falls linearly to nearly 0.
+
+    Returns:
+        The loss before each step.
     """
     device = next(model.parameters()).device
     # On the device, so that no step waits for a GPU.
-    losses = torch.zeros(course.passes, n_pairs, dtype=torch.float64, device=device)
-    done = 0
-    if course.start:
-        model.load_state_dict(course.start.weights)
-        adam.load_state_dict(course.start.adam)
-        done = len(course.start.losses)
-        losses[:done] = course.start.losses
-    steps = range(done * n_pairs, course.passes * n_pairs)
-    coming = worked_behind(read, (step % n_pairs for step in steps), threads=1)
-    for step, tensors in zip(course.progress(steps), coming, strict=True):
-        adam.param_groups[0]["lr"] = adam.defaults["lr"] * (1 - falling * step / steps.stop)
-        loss = loss_of(*tensors)
-        adam.zero_grad()
+    losses = torch.zeros(config.epochs, n_pairs, dtype=torch.float64, device=device)
+    first_epoch = 0
+    if checkpoint := config.resume_from:
+        model.load_state_dict(checkpoint.weights)
+        optimizer.load_state_dict(checkpoint.optimizer)
+        first_epoch = len(checkpoint.losses)
+        losses[:first_epoch] = checkpoint.losses.to(device)
+    steps = range(first_epoch * n_pairs, config.epochs * n_pairs)
+    batches = worked_behind(load_pair, (step % n_pairs for step in steps), threads=1)
+    for step, batch in zip(config.progress(steps), batches, strict=True):
+        if linear_decay:
+            optimizer.param_groups[0]["lr"] = optimizer.defaults["lr"] * (1 - step / steps.stop)
+        optimizer.zero_grad()
+        loss = compute_loss(*batch)
         loss.backward()
-        adam.step()
-        done, t = divmod(step, n_pairs)
-        losses[done, t] = loss.detach()
-        if course.save is not None and t == n_pairs - 1:
-            course.save(PassesDone(model.state_dict(), adam.state_dict(), losses[: done + 1]))
+        optimizer.step()
+        epoch, t = divmod(step, n_pairs)
+        losses[epoch, t] = loss.detach()
+        if config.save is not None and t == n_pairs - 1:
+            config.save(Checkpoint(model.state_dict(), optimizer.state_dict(), losses[: epoch + 1]))
     return losses.cpu().numpy()
 
 
-def spooled(
-    arrays: Iterable[Shaped[np.ndarray, "*shape"]], n: int, output: File | None = None
-) -> Shaped[np.ndarray, "{n} *shape"]:
-    """Keep `n` arrays, which may take gigabytes, in a temporary file beside `output`."""
-    path = Path(output or Path(tempfile.gettempdir(), "arrays"))
-    with full_disk_named(path), tempfile.TemporaryFile(dir=path.parent) as spool:
+def spool(
+    records: Iterable[Mapping[str, np.ndarray]], n_pairs: int, config: FinetuneConfig
+) -> np.memmap:
+    """Keep arrays for each pair of frames, which may take gigabytes, in a temporary file.
+
+    Args:
+        records: The named arrays of each pair. All pairs have the same names and shapes.
+        n_pairs: Their number.
+        config: Says where the file is, and shows the progress.
+
+    Returns:
+        A structured array in float32, so that `array[t][name]` is an array of pair t.
+
+    Raises:
+        FlowposeError: The disk is full.
+    """
+    path = Path(config.output or Path(tempfile.gettempdir(), "arrays"))
+    with full_disk_named(path), tempfile.TemporaryFile(dir=path.parent) as file:
         # Not written through the memory map: with a full disk, that would kill the process.
-        for array in arrays:
-            spool.write(np.ascontiguousarray(array).data)
-        spool.flush()
-        return np.memmap(spool, array.dtype, "c", shape=(n, *array.shape))
+        for record, _ in zip(records, config.progress(range(n_pairs)), strict=True):
+            for array in record.values():
+                file.write(np.ascontiguousarray(array, np.float32).data)
+        file.flush()
+        fields = [(name, np.float32, array.shape) for name, array in record.items()]
+        return np.memmap(file, np.dtype(fields), "c", shape=n_pairs)

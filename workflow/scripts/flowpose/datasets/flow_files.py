@@ -28,10 +28,13 @@ class FlowFiles:
     occlusions: Sequence[Path] | None
 
     def of_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
-        """The flow, the person and the occluded pixels of each pair of frames that are used."""
+        """The flow, the person and the occluded pixels of each pair of frames that are used.
+
+        The flow of a pair without a file is NaN.
+        """
         flows = _of_pairs(self.flows, header)
-        persons = self.persons and _of_first_frames(self.persons, header)
-        occlusions = self.occlusions and _of_pairs(self.occlusions, header)
+        persons = _of_first_frames(self.persons, header) if self.persons else None
+        occlusions = _of_pairs(self.occlusions, header) if self.occlusions else None
         # Interpolation would mix the motions at a border. These frames do not follow a person.
         view, size = header.view.at(0), header.video.size
         axes = zip(view.crop[:2], view.size, view.scale, strict=True)
@@ -44,9 +47,19 @@ class FlowFiles:
             check(field.shape[1::-1] == size, path, problem, remedy)
             return field[rows[:, None], columns]
 
-        for t, path in enumerate(flows):
-            flow = cut(path, _read_flo if path.suffix == ".flo" else _read_kitti)
-            person, occluded = (cut(of[t]) > 0 if of else None for of in (persons, occlusions))
+        def read_mask(files: Sequence[Path | None] | None, t: int) -> Mask | None:
+            if files is None:
+                return None
+            if path := files[t]:
+                return cut(path) > 0
+            check(not flows[t], flows[t], "no mask has its name", "give a mask for every flow")
+            return np.zeros(view.size[::-1], bool)
+
+        for t, flow_file in enumerate(flows):
+            flow = np.full((*view.size[::-1], 2), np.nan, np.float32)
+            if flow_file:
+                flow = cut(flow_file, _read_flo if flow_file.suffix == ".flo" else _read_kitti)
+            person, occluded = read_mask(persons, t), read_mask(occlusions, t)
             yield flow * np.array(view.scale, np.float32), person, occluded
 
 
@@ -64,8 +77,18 @@ def read_true_flow(
     return FlowFiles(flows, *masks)
 
 
-def _of_pairs(files: Sequence[Path], header: FramesHeader) -> Sequence[Path]:
-    """One file per pair of frames, selected from the existing files."""
+def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
+    """For each pair, the file with the name of its first image; no list if names do not match."""
+    images, by_name = header.video.pictures, {path.stem: path for path in files}
+    if (np.diff(header.index) != 1).any() or not by_name.keys() <= set(images):
+        return []
+    return [by_name.get(images[frame]) for frame in header.index[:-1]]
+
+
+def _of_pairs(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """One file per pair of frames, selected from the existing files; None if a pair has none."""
+    if named := _match_by_name(files, header):
+        return named
     n, n_video = len(header.index) - 1, header.video.n_frames
     if len(files) == n:
         return files
@@ -73,12 +96,15 @@ def _of_pairs(files: Sequence[Path], header: FramesHeader) -> Sequence[Path]:
     # Some data sets also have a file for the last frame.
     problem = f"{len(files)} files for {n} pairs of frames that are used"
     remedy = f"give one for each; or for the {n_video - 1} pairs of the video, with frames.step: 1"
+    remedy += ". If only some pairs have one, use a folder of images, and give it the image's name"
     check(every and len(files) in (n_video - 1, n_video), files[0].parent, problem, remedy)
     return [files[frame] for frame in header.index[:-1].tolist()]
 
 
-def _of_first_frames(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path]:
+def _of_first_frames(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
     """The mask of the first frame of each pair, selected from the existing files."""
+    if named := _match_by_name(masks, header):
+        return named
     n, n_video = len(header.index), header.video.n_frames
     problem = f"{len(masks)} masks for {n} frames that are used"
     remedy = f"give one for each of these, or one for each of the video's {n_video} frames"

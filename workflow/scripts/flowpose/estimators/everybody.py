@@ -52,6 +52,7 @@ def find_people(
     fps: float | None = None,
     stronger: InstantHMR | None = None,
     images: ImageWriter | None = None,
+    allow_nobody: bool = False,
     progress: Progress = iter,
 ) -> People:
     """Follow everybody in a video; raises an InputError if it is damaged or shows nobody.
@@ -62,6 +63,7 @@ def find_people(
         fps: see `open_video`.
         stronger: finds the joints of the people whom MediaPipe follows.
         images: gets the frames that are used.
+        allow_nobody: return no rows instead of raising an error.
     """
     times = probe(video, fps=fps).time
     used = frames.used(times)
@@ -100,7 +102,7 @@ def find_people(
     found = _real_people(np.frombuffer(rows, row), source.times, used, rate)
     problem = f"MediaPipe finds nobody in {len(used)} frames, or only for a moment"
     remedy = "is a person visible from head to hips, and large enough?"
-    check(len(found), video, problem, f"{remedy} If so, see docs/own-estimates.md")
+    check(len(found) or allow_nobody, video, problem, f"{remedy} If so, see docs/own-estimates.md")
     joints, name = found["joints"], (stronger or networks).name
     parts = found["frame"], found["number"], joints[..., :2], joints[..., 2:5], joints[..., 5]
     return People(*parts, skeleton, source.times, source.size, name)

@@ -5,12 +5,13 @@ from contextlib import nullcontext
 import cv2
 import numpy as np
 
-from flowpose.arrays import File, Flows, Joints2D, Mask, Points2D
+from flowpose.arrays import File, Flows, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check
 from flowpose.evaluation.metric import Metric, Scores, add_scores
 from flowpose.flow.field_file import open_flows
 from flowpose.flow.sampling import flow_at
 from flowpose.flow.true_flow_file import TrueField, open_true_flow
+from flowpose.flow.warping import photometric_error
 from flowpose.pose.geometry import is_known, norm, only, person_height
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import METRO_14
@@ -44,6 +45,10 @@ FLOW_METRICS = (
     Metric("epe_px", "EPE", "px", digits=3, span=2, at_truth=True),
     Metric("epe_height_percent", "EPE per person height", "%", digits=2, span=2, at_truth=True),
     *DENSE_METRICS,
+    Metric("photometric_error", "Photometric error", "grey levels", digits=2, span=2),
+    Metric("network_epe_px", "Network's own EPE", "px", digits=3, span=2, at_truth=True),
+    Metric("network_epe_person_px", "Network's own EPE on the person", "px", digits=3, span=None),
+    Metric("network_photometric_error", "Network's own photometric error", "grey levels", 2, 2),
     Metric("epe_reference", "EPE, reference's count", "px", digits=3, span=2),
     Metric("pose_flow_px", "Pose from flow", "px", digits=3, span=2),
     Metric("pose_flow_height_percent", "Pose from flow per person height", "%", digits=2, span=2),
@@ -57,9 +62,27 @@ def write_flow_scores(
     pose: Pose,
     true_flow: File | None,
     provenance: Provenance,
+    *,
+    frames: Frames,
+    persons: Stream[Mask],
     as_paper: bool = False,
 ) -> None:
-    """Write flow_scores_k.h5; raises an InputError if the numbers of frames differ."""
+    """Write flow_scores_k.h5.
+
+    Args:
+        path: The file to write.
+        flows: The flow_k.h5 to score.
+        truth: The true joints.
+        pose: The pose of the same cycle.
+        true_flow: true_flow.h5, if there is one.
+        provenance: Of the new file.
+        frames: The frames of the flows.
+        persons: Where the photometric error is measured in each pair. The same for all cycles.
+        as_paper: See `pixelwise_errors`.
+
+    Raises:
+        InputError: The numbers of frames differ.
+    """
     joints, projected = truth.joints_2d, only(pose.joints_2d, pose.estimated[:, None]).astype(float)
     but = f"but the ground truth has {len(joints)}"
     with (
@@ -73,6 +96,8 @@ def write_flow_scores(
         check(len(projected) == len(joints), path, f"the pose has {len(projected)} frames, {but}")
         scores = joint_scores(fields, joints, projected, as_paper)
         scores |= dense_scores(fields, true_fields)
+        scores["photometric_error"] = photometric_errors(fields, frames, persons)
+        scores |= _score_network(fields.network_flows, joints, true_fields, frames, persons)
         for metric in FLOW_METRICS:
             names = truth.names_2d if metric.at_truth else METRO_14.joints
             axes = "pair" if metric.span else "sequence", "joint"
@@ -95,6 +120,45 @@ def joint_scores(flows: Flows, true: Points2D, pose: Joints2D, as_paper: bool) -
 def end_point_errors(flows: Flows, joints: Points2D) -> Scores:
     """The distance between the flow at each joint and the joint's motion, px. The mean is EPE."""
     return Scores(norm(flow_at(joints, flows) - np.diff(joints, axis=0)))
+
+
+def photometric_errors(flows: Flows, frames: Frames, persons: Stream[Mask]) -> Scores:
+    """Compute how badly the flows explain the images on the person.
+
+    Args:
+        flows: T-1 flows, px.
+        frames: The T frames.
+        persons: The pixels that count in each pair.
+
+    Returns:
+        The mean `photometric_error` of each pair, in grey levels; NaN without a person.
+    """
+    values = np.full(len(flows), np.nan)
+    for t in range(len(flows)):
+        if (person := persons[t]).any():
+            values[t] = photometric_error(frames[t], frames[t + 1], flows[t])[person].mean()
+    return Scores(values)
+
+
+def _score_network(
+    flows: Flows | None,
+    joints: Points2D,
+    true_flows: Stream[TrueField] | None,
+    frames: Frames,
+    persons: Stream[Mask],
+) -> dict[str, Scores]:
+    """The metrics of a finetuned network's own flows; NaN if there are none."""
+    if flows is None:
+        return {
+            "network_epe_px": Scores(np.full(joints[1:].shape[:2], np.nan)),
+            "network_epe_person_px": Scores(np.full(1, np.nan)),
+            "network_photometric_error": Scores(np.full(len(persons), np.nan)),
+        }
+    return {
+        "network_epe_px": end_point_errors(flows, joints),
+        "network_epe_person_px": dense_scores(flows, true_flows)["epe_person_px"],
+        "network_photometric_error": photometric_errors(flows, frames, persons),
+    }
 
 
 def pixelwise_errors(flows: Flows, joints: Points2D, as_paper: bool = False) -> Scores:

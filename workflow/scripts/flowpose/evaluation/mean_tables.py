@@ -22,9 +22,11 @@ from flowpose.storage.whole_files import write_text
 # The metrics in the table of variants. It has those without ground truth only if no other is known.
 _WITH_TRUTH = (
     *("mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "pck_150_percent", "motion_px", "epe_px"),
-    *("epe_person_px", "epe_border_px", "epe_background_px"),
+    *("epe_person_px", "epe_border_px", "epe_background_px", "network_epe_person_px"),
 )
-WITHOUT_TRUTH = ("pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_flow_px")
+WITHOUT_TRUTH = (
+    *("pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_flow_px", "photometric_error"),
+)
 MAIN_METRICS = tuple(BY_NAME[name] for name in (*_WITH_TRUTH, *WITHOUT_TRUTH))
 # Suffixes of a metric's columns: for the mean or difference, and for the bounds of its interval.
 MEAN = ("", "_low", "_high")

@@ -174,6 +174,7 @@ def write_pose_scores(
     true_2d = truth.metro_joints_2d()
     _check_size(true_2d, detections)
     with stage_files.create(path, provenance) as h5:
+        h5.attrs["has_person"] = there.any()
         stage_files.add(h5, "scored", np.all(known[:, HIPS], axis=1), axes="frame")
         for k, pose in enumerate(poses):
             group = h5.create_group(f"pose_{k}")

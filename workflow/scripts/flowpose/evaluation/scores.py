@@ -44,6 +44,11 @@ SUMMARIES = {
     "epe_below_3_percent": "percentage of all pixels with an end-point error below 3 px",
     "epe_below_5_percent": "percentage of all pixels with an end-point error below 5 px",
     "fl_percent": "percentage of all pixels with an error above 3 px and 5 % of their motion",
+    "photometric_error": "mean difference on the person between a frame and the next one, warped "
+    "back by the flow. The adaptation itself looks at this error, so a lower one is no proof",
+    "network_epe_px": "EPE at the joints of the finetuned network's own flow, before it is fused",
+    "network_epe_person_px": "the same on the person",
+    "network_photometric_error": "the photometric error of that flow",
     "epe_reference": "the end-point error as in the authors' code: the flow is read at the nearest "
     "pixel, joints on the same pixel count once, and the sum is divided by 32 joints",
     "pose_flow_px": "mean distance between the joints' motion in the image and the flow there",
@@ -99,6 +104,7 @@ class SequenceScores:
     # For each of these poses, the frames that have each of `MARKS`.
     marks: Sequence[Mapping[str, Marks]]
     flows: Sequence[Mapping[str, Scores]]  # metrics of the flow of each cycle
+    has_person: bool = True  # false if nobody was found
 
     def cycles(self) -> list[dict[str, Scores]]:
         """The metrics of pose and flow of each cycle."""
@@ -120,7 +126,7 @@ class SequenceScores:
 def read_sequence_scores(files: ScoreFiles) -> SequenceScores:
     """Read the metrics of a sequence."""
     with stage_files.opened(files.poses) as h5:
-        scored = stage_files.read(h5, "scored")
+        scored, has_person = stage_files.read(h5, "scored"), bool(h5.attrs.get("has_person", True))
         groups = [h5[f"pose_{k}"] for k in range(sum(name.startswith("pose_") for name in h5))]
         poses = [read_scores(group, POSE_METRICS) for group in groups]
         marks = [{mark: stage_files.read(group, mark) for mark in MARKS} for group in groups]
@@ -128,4 +134,4 @@ def read_sequence_scores(files: ScoreFiles) -> SequenceScores:
     for path in files.flows:
         with stage_files.opened(path) as h5:
             flows.append(read_scores(h5, FLOW_METRICS))
-    return SequenceScores(scored, poses, marks, flows)
+    return SequenceScores(scored, poses, marks, flows, has_person)

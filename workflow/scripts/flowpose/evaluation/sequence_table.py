@@ -58,6 +58,8 @@ def collect(
             marks = {"scored": of.scored, **of.marks[of.pose_of(k)]}
             row = {"sequence": name, "cycle": k, "n_frames": len(of.scored)}
             row |= {f"n_{mark}": frames.sum() for mark, frames in marks.items()}
+            if not of.has_person:
+                row["missing"] = "nobody was found, so the first flow is kept"
             rows.append(row | {metric: values.mean() for metric, values in cycle.items()})
     table = pd.DataFrame(rows)
     shown = table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})

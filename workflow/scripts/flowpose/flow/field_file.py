@@ -2,14 +2,17 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
+from typing import NamedTuple
 
 import cv2
 import h5py
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Flow, Miss
+from flowpose.arrays import File, Flow, Flows, Miss
 from flowpose.errors import check
+from flowpose.flow.warping import forward_backward_error
 from flowpose.runtime.streams import Lazy, Stream
 from flowpose.storage import stage_files
 from flowpose.storage.provenance import Provenance
@@ -23,6 +26,14 @@ CheckedFlow = tuple[Flow, Miss]
 _CELL = 8
 
 
+class FlowResult(NamedTuple):
+    """What flow_k.h5 stores for a pair of frames."""
+
+    flow: Flow
+    fb_error: Miss | None = None
+    network_flow: Flow | None = None  # the finetuned network's own flow, before it is fused
+
+
 class FlowReader:
     """The fields of an open flow_k.h5, read one at a time, and what else `write_flows` stores."""
 
@@ -33,12 +44,19 @@ class FlowReader:
         self.loss = stage_files.read(h5, "loss") if "loss" in h5 else None
         halves = stage_files.read_stream(h5, "miss") if "miss" in h5 else None
         self.misses = halves and Lazy(lambda t: halves[t].astype(np.float32), range(len(self)))
+        self.network_flows: Flows | None = None
+        if "network_flow" in h5:
+            network_flows = stage_files.read_stream(h5, "network_flow")
+            self.network_flows = Lazy(partial(self._read_px, network_flows), range(len(self)))
 
     def __len__(self) -> int:
         return len(self._flows)
 
     def __getitem__(self, t: int) -> Flow:
-        return self._flows[t].astype(np.float32) * np.float32(self._unit[t])
+        return self._read_px(self._flows, t)
+
+    def _read_px(self, stored: Stream[np.ndarray], t: int) -> Flow:
+        return stored[t].astype(np.float32) * np.float32(self._unit[t])
 
 
 @contextmanager
@@ -50,7 +68,7 @@ def open_flows(path: File) -> Iterator[FlowReader]:
 
 def write_flows(
     path: File,
-    flows: Iterable[Flow | CheckedFlow],
+    flows: Iterable[Flow | CheckedFlow | FlowResult],
     provenance: Provenance,
     *,
     lossless: bool = False,
@@ -67,17 +85,23 @@ def write_flows(
     """
     with stage_files.create(path, provenance) as h5:
         units = []
-        for t, found in enumerate(flows):
-            flow, miss = found if isinstance(found, tuple) else (found, None)
+        for t, item in enumerate(flows):
+            result = FlowResult(*item) if isinstance(item, tuple) else FlowResult(item)
+            fields = {"flow": result.flow, "network_flow": result.network_flow}
+            present = {name: field for name, field in fields.items() if field is not None}
+            largest = np.max([np.abs(field).max() for field in present.values()])
             remedy = "the finetuning diverged: set flow.adaptation to fuse"
-            check(np.isfinite(flow).all(), path, f"the flow of pair {t} is not finite", remedy)
+            check(np.isfinite(largest), path, f"the flow of pair {t} is not finite", remedy)
             units.append(1.0 if lossless else _UNIT)
-            while not lossless and np.abs(flow).max() > units[t] * np.iinfo(np.int16).max:
+            while not lossless and largest > units[t] * np.iinfo(np.int16).max:
                 units[t] *= 2
-            stored = flow.astype("f4") if lossless else np.rint(flow / units[t]).astype("i2")
-            stage_files.append(h5, "flow", stored, "pair row column xy", "flow_unit px")
-            if miss is not None:
-                stage_files.append(h5, "miss", miss.astype("f2"), "pair row column", "px")
+            for name, field in present.items():
+                stored = field.astype("f4") if lossless else np.rint(field / units[t]).astype("i2")
+                stage_files.append(h5, name, stored, "pair row column xy", "flow_unit px")
+            if result.fb_error is not None:
+                stage_files.append(
+                    h5, "miss", result.fb_error.astype("f2"), "pair row column", "px"
+                )
         stage_files.add(h5, "flow_unit", units, axes="pair", unit="px")
         stage_files.set_text(h5, "precision", precision)
         stage_files.set_text(h5, "device", device)
@@ -115,12 +139,17 @@ def blended(
         yield mean
 
 
-def forward_backward_error(forward: Flow, backward: Flow) -> Miss:
-    """Distance between a point and where it ends after both flows, px, as the mean over cells."""
+def check_flow(forward: Flow, backward: Flow) -> CheckedFlow:
+    """Add the forward-backward error to a flow, in the form in which it is stored.
+
+    Args:
+        forward: From a frame to the next, px.
+        backward: From that frame back, px.
+
+    Returns:
+        The forward flow, and its mean error in cells of 8 x 8 px.
+    """
     height, width = forward.shape[:2]
-    columns, rows = np.indices((height, width), np.float32, sparse=True)[::-1]
-    ends = forward[..., 0] + columns, forward[..., 1] + rows
-    back = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    miss = cv2.magnitude(*cv2.split(forward + back))
     size = max(width // _CELL, 1), max(height // _CELL, 1)
-    return cv2.resize(miss, size, interpolation=cv2.INTER_AREA)
+    error = forward_backward_error(forward, backward)
+    return forward, cv2.resize(error, size, interpolation=cv2.INTER_AREA)

@@ -8,29 +8,37 @@ from itertools import pairwise
 
 import cv2
 import numpy as np
-from jaxtyping import UInt8
 
-from flowpose.arrays import Frames
-from flowpose.flow.field_file import CheckedFlow, forward_backward_error
+from flowpose.arrays import Flow, Frame, Frames
+from flowpose.flow.field_file import CheckedFlow, check_flow
 from flowpose.runtime.streams import worked_behind
 
 
 def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[CheckedFlow]:
     """Estimate the flow from each frame to the next, px, and its forward-backward error."""
-    images = (cv2.cvtColor(frames[t], cv2.COLOR_RGB2GRAY) for t in range(len(frames)))
-    return worked_behind(_both_ways, pairwise(images), threads)
+
+    def estimate(pair: tuple[Frame, Frame]) -> CheckedFlow:
+        no_motion = np.zeros((*pair[0].shape[:2], 2), np.float32)
+        return check_flow(search_flow(*pair, no_motion), search_flow(*pair[::-1], no_motion))
+
+    return worked_behind(estimate, pairwise(frames[t] for t in range(len(frames))), threads)
 
 
-def _both_ways(pair: tuple[UInt8[np.ndarray, "H W"], UInt8[np.ndarray, "H W"]]) -> CheckedFlow:
-    """The flow from one image to the next, and its forward-backward error."""
+def search_flow(image: Frame, next_image: Frame, initial_flow: Flow) -> Flow:
+    """Estimate the flow between two images by dense inverse search.
+
+    Args:
+        image: The first image, RGB.
+        next_image: The second one.
+        initial_flow: Where the search starts, px.
+
+    Returns:
+        The flow from the first image to the second, px.
+    """
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     # This halves the time, and the pose is as good.
     search.setPatchStride(4)
     search.setGradientDescentIterations(12)
     search.setVariationalRefinementIterations(2)
-    # The search begins without motion.
-    forward, backward = (
-        search.calc(first, second, np.zeros((*first.shape, 2), np.float32))
-        for first, second in (pair, pair[::-1])
-    )
-    return forward, forward_backward_error(forward, backward)
+    first, second = (cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY) for rgb in (image, next_image))
+    return search.calc(first, second, initial_flow.copy())

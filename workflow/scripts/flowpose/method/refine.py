@@ -64,6 +64,8 @@ def refine(
     Raises an InputError if the times of the frames do not increase.
     """
     check((np.diff(time) > 0).all(), "frames", "their times are not known, or do not increase")
+    if not estimate.estimated.any():
+        return Refined(estimate)
     if smooth is not None:
         return Refined(smoothed(estimate, time, camera, smooth))
     size, px_per_m = flow[0].shape[:2], estimate.px_per_m

@@ -9,14 +9,14 @@ from torch import Tensor
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.adaptation.finetuning import Course, spooled, train
-from flowpose.arrays import Flow, Flows, Frames, Pixels
-from flowpose.paper.estimate_flow import estimate_flow, torchvision_flow
+from flowpose.adaptation.finetuning import FinetuneConfig, spool, train
+from flowpose.arrays import Flow, Frames, Pixels
+from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.pose.geometry import only
 from flowpose.pose.pose_file import Pose
 from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.raft.padding import as_images, padded, unpadded, upload
-from flowpose.runtime.devices import Precision
+from flowpose.raft.training import predict_flow, should_recompute
 
 _LEARNING_RATE = 1e-5
 POINTS_PER_BONE = 22
@@ -85,50 +85,71 @@ def with_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) ->
 
 
 def adapt(
-    model: RAFT,
-    frames: Frames,
-    flow: Flows,
-    pose: Pose,
-    course: Course,
-    *,
-    pairs: range,
-    updates: int,
-    precision: Precision = "exact",
-) -> tuple[Float[np.ndarray, "passes pairs"], Iterator[Flow]]:
-    """Finetune all of RAFT toward its own flow with a skeleton's motion over it.
+    model: RAFT, frames: Frames, pose: Pose, config: FinetuneConfig, *, updates: int
+) -> tuple[Float[np.ndarray, "epochs pairs"], Iterator[Flow]]:
+    """Finetune all of RAFT toward its own flow with a skeleton's motion drawn over it.
 
-    That flow is estimated with BatchNorm in training mode (docs/paper.md, B9). The arguments
-    are those of `flowpose.method.adapt`. `flow` is not used, and `pairs` must be all. The model
-    must have the weights from before the first pass, even if there is a checkpoint.
+    That flow is estimated with BatchNorm in training mode (docs/paper.md, B9).
+
+    Args:
+        model: RAFT, which is changed in place. It must have the weights from before the first
+            epoch, even if the run is resumed.
+        frames: The T frames of the sequence.
+        pose: The pose in these frames.
+        config: The number of epochs, the checkpoints and the memory.
+        updates: Number of recurrent updates.
+
+    Returns:
+        The loss before each step, px, and the T-1 flows of the finetuned network, px.
     """
-    assert precision == "exact" and len(pairs) == len(frames) - 1
     estimated = estimate_flow(model.train(), frames, updates=updates)
-    flows = spooled(course.progress(estimated), len(frames) - 1, course.output)
+    flows = spool(({"flow": flow} for flow in estimated), len(frames) - 1, config)["flow"]
 
     def target(t: int) -> Flow:
         if pose.scored_2d is not None:
             return joints_target(flows[t], pose.scored_2d[t], pose.scored_2d[t + 1])
         return skeleton_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
 
-    loss = finetune_toward(model, frames, target, course, updates=updates)
+    loss = finetune_toward(model, frames, target, config, updates=updates)
     return loss, estimate_flow(model, frames, updates=updates)
 
 
 def finetune_toward(
-    model: RAFT, frames: Frames, target: Callable[[int], Flow], course: Course, *, updates: int
-) -> Float[np.ndarray, "{course.passes} {len(frames)-1}"]:
-    """Train with BatchNorm in training mode; returns the loss of each pair before its step, px."""
-    device, size = next(model.parameters()).device, frames[0].shape[:2]
+    model: RAFT,
+    frames: Frames,
+    target: Callable[[int], Flow],
+    config: FinetuneConfig,
+    *,
+    updates: int,
+) -> Float[np.ndarray, "{config.epochs} {len(frames)-1}"]:
+    """Train all of RAFT with the smooth L1 loss, and with BatchNorm in training mode.
 
-    def read(t: int) -> tuple[Tensor, Tensor, Tensor]:
+    Args:
+        model: RAFT, which is changed in place.
+        frames: The T frames of the sequence.
+        target: Returns the flow that pair t should have, px.
+        config: The number of epochs, the checkpoints and the memory.
+        updates: Number of recurrent updates.
+
+    Returns:
+        The loss before each step, px.
+    """
+    device, size = next(model.parameters()).device, frames[0].shape[:2]
+    recompute = should_recompute(device, size, updates=updates, memory_mb=config.memory_mb)
+
+    def load_pair(t: int) -> tuple[Tensor, Tensor, Tensor]:
         return padded(frames[t], device), padded(frames[t + 1], device), upload(target(t), device)
 
-    def loss_of(frame: Tensor, next_frame: Tensor, wanted: Float[Tensor, "H W 2"]) -> Tensor:
-        flow = torchvision_flow(model, as_images(torch.stack([frame, next_frame])), updates=updates)
-        return smooth_l1_loss(unpadded(flow, size).to(wanted.dtype), wanted.permute(2, 0, 1)[None])
+    def compute_loss(frame: Tensor, next_frame: Tensor, target: Float[Tensor, "H W 2"]) -> Tensor:
+        images = as_images(torch.stack([frame, next_frame]))
+        flow = predict_flow(model, images, updates=updates, recompute=recompute)
+        return smooth_l1_loss(unpadded(flow, size).to(target.dtype), target.permute(2, 0, 1)[None])
 
     # The fused version rounds differently.
     adam = torch.optim.Adam(model.parameters(), _LEARNING_RATE, fused=False)
-    loss = train(model.train(), adam, course, len(frames) - 1, read, loss_of)
+    n_pairs = len(frames) - 1
+    loss = train(
+        model.train(), adam, config, n_pairs, load_pair=load_pair, compute_loss=compute_loss
+    )
     model.eval()
     return loss

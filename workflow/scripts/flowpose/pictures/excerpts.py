@@ -31,18 +31,31 @@ class Moment:
     true_flow: Flow | None = None
 
 
-def pair_to_show(before: File, after: File) -> int:
-    """The pair in which the flow's error, or else its distance from the pose, changes most."""
+def pair_to_show(before: File, after: File, true_flow: File | None = None) -> int:
+    """Choose the pair in which the flow's error, or else its distance from the pose, changes most.
+
+    Args:
+        before: flow_scores_0.h5.
+        after: The same of the last cycle.
+        true_flow: true_flow.h5. Only pairs that have a true flow are chosen then.
+
+    Returns:
+        The number of the pair.
+    """
     scores = []
     for path in (before, after):
         with stage_files.opened(path) as h5:
             scores.append(read_scores(h5, FLOW_METRICS))
+    eligible = np.ones(len(scores[0]["epe_px"].values), bool)
+    if true_flow is not None:
+        with open_true_flow(true_flow) as fields:
+            eligible[:] = [np.isfinite(fields[t].flow).any() for t in range(len(fields))]
     for name in ("epe_px", "pose_flow_px"):
         first, last = (of[name].frame_means() for of in scores)
-        change = np.abs(last - first)
+        change = np.where(eligible, np.abs(last - first), np.nan)
         if np.isfinite(change).any():
             return int(np.nanargmax(change))
-    return 0
+    return int(eligible.argmax())
 
 
 def take_moment(pair: int, frames: File, flows: Sequence[File], true_flow: File | None) -> Moment:

@@ -124,6 +124,8 @@ def _draw_poses(axes: Axes, picture: Frame, poses: Mapping[str, Pixels]) -> tupl
         x, y = joints[np.array(FLOW_BONES)].T
         axes.plot(x, y, color=COLOURS[who], linewidth=WIDTHS[who], solid_capstyle="round")
     points, size = np.concatenate(list(poses.values())), np.array(picture.shape[1::-1])
+    if not is_known(points).any():
+        return slice(0, size[1]), slice(0, size[0])
     low, high = np.nanmin(points, axis=0), np.nanmax(points, axis=0)
     sides = np.clip(np.ceil(_MARGIN * (high - low).max()), 2, size).astype(int)
     left, top = np.clip((low + high - sides) / 2, 0, size - sides).astype(int)

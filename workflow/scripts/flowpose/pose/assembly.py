@@ -71,12 +71,27 @@ def assemble_estimates(
     return with_feet(pose, keypoints, camera, header.time), keypoints
 
 
+def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
+    """Make the pose and the keypoints of a sequence in which nobody was found.
+
+    Args:
+        n_frames: The number of frames that are used.
+
+    Returns:
+        A pose without an estimate in any frame, and keypoints with the confidence 0.
+    """
+    joints = np.full((n_frames, len(METRO_14), 3), np.nan)
+    pose = Pose(joints, joints[:, 0], joints[..., :2], missing=tuple(range(n_frames)))
+    return pose, Keypoints(joints[..., :2], np.zeros(joints.shape[:2]))
+
+
 def _from_3d(
     joints: Joints, detections: Detections, header: FramesHeader, camera: Camera
 ) -> tuple[Pose, Keypoints]:
     used, missing = _joints_in_used_frames(joints, header)
     points, picture, weak_camera = used.points, used.picture, used.camera
-    check_size(points, joints.source)
+    if joints.is_foreign:
+        check_size(points, joints.source)
     if weak_camera is not None:
         picture = weak_camera.project(points)
         square = header.video.aspect == 1
@@ -89,7 +104,7 @@ def _from_3d(
     # Estimators that see a crop always have the camera's axes.
     if joints.camera is None and not joints.of_crop:
         points = _in_camera_axes(points, seen, camera, joints.source)
-    if joints.camera is None:
+    if joints.camera is None and joints.is_foreign:
         check_shape(points, seen, header, joints.source)
     where = f"{joints.source} and {detections.source}"
     origin = _placed(place(points, seen, sure, camera), sure, header, where)

@@ -83,6 +83,7 @@ class Joints(Estimates):
     camera: WeakCamera | None = None
     of_crop: bool = False  # whether the estimator has seen only a crop (`turned_toward`)
     rough_depth: bool = False  # whether they are MediaPipe's, whose depth a network corrects
+    is_foreign: bool = True  # false if flowpose made them, so that units and axes are known
 
 
 _Found = TypeVar("_Found", bound=Estimates)

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Any, Literal, NamedTuple
 
 import torch
+from torch import nn
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose.arrays import File
@@ -16,6 +17,7 @@ from flowpose.storage.whole_files import damage_named, replacing
 
 Model = Literal["raft_large", "raft_small"]
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
+_HEADS = ("update_block.flow_head.", "mask_predictor.")
 
 # Names in princeton-vl's checkpoints -> names in torchvision's.
 _RENAMES = [
@@ -62,6 +64,12 @@ def load_raft(path: File, size: Model) -> RAFT:
         if any(key.removeprefix("module.").startswith("fnet.") for key in state):
             state = {new: value for key, value in state.items() if (new := torchvision_key(key))}
         found = {name: value.shape for name, value in state.items()}
+    check(
+        not found or not all(name.startswith(_HEADS) for name in found),
+        path,
+        "only RAFT's finetuned heads, which are valid for a single warm-started update",
+        "for a checkpoint that can be flow.weights, set flow.adaptation to finetune_all",
+    )
     model, (other,) = _BUILDERS[size](), _BUILDERS.keys() - {size}
     expected = {name: value.shape for name, value in model.state_dict().items()}
     if found != expected and found.keys() == _BUILDERS[other]().state_dict().keys():
@@ -91,9 +99,28 @@ def place_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RA
     return model.to(device, memory_format=layout)
 
 
-def save_raft(model: RAFT, path: File) -> None:
-    """Write a checkpoint that `load_raft` reads."""
-    state = {name: value.cpu().contiguous() for name, value in model.state_dict().items()}
+def select_heads(model: RAFT) -> dict[str, nn.Parameter]:
+    """Select the layers that turn RAFT's hidden state into flow.
+
+    Args:
+        model: RAFT.
+
+    Returns:
+        The parameters of the flow head and of the upsampling mask, by name.
+    """
+    return {name: value for name, value in model.named_parameters() if name.startswith(_HEADS)}
+
+
+def save_raft(model: RAFT, path: File, *, only_heads: bool = False) -> None:
+    """Write RAFT's weights, with torchvision's names.
+
+    Args:
+        model: RAFT, on any device.
+        path: The file to write.
+        only_heads: Write only those of `select_heads`. `load_raft` refuses such a file.
+    """
+    weights = select_heads(model) if only_heads else model.state_dict()
+    state = {name: value.detach().cpu().contiguous() for name, value in weights.items()}
     with replacing(path) as temporary:
         torch.save(state, temporary)
 

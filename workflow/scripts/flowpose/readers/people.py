@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.arrays import File
-from flowpose.errors import check
+from flowpose.errors import NobodyFoundError, check
 from flowpose.pose.estimates import Detections, Joints, joints_of
 from flowpose.pose.geometry import norm, only
 from flowpose.pose.people_file import People, read_people
@@ -26,7 +26,8 @@ def read_joints(file: File, person: int | str = "largest") -> Joints:
     """The 3D landmarks of a person, in the frames in which they were seen."""
     people, detections = _read(file, person), read_detections(file, person)
     mediapipe = people.skeleton.joints == MEDIAPIPE_33.joints
-    return joints_of(detections, people.joints_3d, f"{file}: joints_3d", mediapipe)
+    joints = joints_of(detections, people.joints_3d, f"{file}: joints_3d", mediapipe)
+    return replace(joints, is_foreign=False)
 
 
 def person_of(file: File, detections: Detections) -> int:
@@ -53,6 +54,8 @@ def _read(file: File, person: int | str) -> People:
     people = read_people(file)
     numbers = np.unique(people.numbers).tolist()
     number = 1 if person == "largest" else int(person)
+    if not numbers:
+        raise NobodyFoundError(f"{file}: nobody was found in the video")
     remedy = f"{Path(file).with_suffix('.png')} shows their numbers"
     check(number in numbers, f"person: {person}", f"{file} has {len(numbers)}", remedy)
     return people.of(number)

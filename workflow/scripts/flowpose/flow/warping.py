@@ -1,0 +1,72 @@
+"""Warping images by a flow, and the two errors that need no ground truth."""
+
+from functools import lru_cache
+
+import cv2
+import numpy as np
+from jaxtyping import Float, Shaped
+
+from flowpose.arrays import Flow, Frame
+
+ErrorMap = Float[np.ndarray, "H W"]
+
+
+@lru_cache(maxsize=4)
+def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
+    """Return x and y of every pixel of an image.
+
+    Args:
+        shape: Height and width, px.
+
+    Returns:
+        The coordinates, px. The array is shared, and cannot be changed.
+    """
+    grid = np.dstack(np.indices(shape, np.float32)[::-1])
+    grid.flags.writeable = False
+    return grid
+
+
+def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, "H W *c"]:
+    """Sample the second image of a pair where the flow leads (backward warping).
+
+    Args:
+        image: Its border is repeated outside.
+        flow: From the first image to this one, px.
+
+    Returns:
+        The bilinearly interpolated image, aligned with the first one.
+    """
+    ends = np.add(pixel_grid(flow.shape[:2]), flow, dtype=np.float32)
+    return cv2.remap(image, ends, np.empty(0), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+
+
+def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
+    """Compute how badly a flow explains two images.
+
+    Args:
+        image: The first image, RGB from 0 to 255.
+        next_image: The second one.
+        flow: From the first to the second, px.
+
+    Returns:
+        The absolute difference between the first image and the warped second one, as the mean over
+        the colours, in grey levels.
+    """
+    difference = cv2.absdiff(image, warp(next_image, flow)).astype(np.float32)
+    return cv2.transform(difference, np.full((1, 3), 1 / 3))
+
+
+def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
+    """Compute how far each pixel ends from its start if it follows a flow and then the flow back.
+
+    The error is large where a flow is wrong, and where the pixel becomes occluded (Sundaram et al.,
+    ECCV 2010).
+
+    Args:
+        forward: From the first image to the second, px.
+        backward: From the second image to the first, px.
+
+    Returns:
+        The distance, px.
+    """
+    return cv2.magnitude(*cv2.split(forward + warp(backward, forward)))
