@@ -1,7 +1,6 @@
 # For snakemake --sdm conda: the environment of most rules, in the versions of requirements.txt.
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
   - python=3.12
   - pip

@@ -1,7 +1,6 @@
 # For snakemake --sdm conda: base.yaml with PyTorch, for the rules that need it.
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
   - python=3.12
   - pip

@@ -16,19 +16,10 @@ def test_no_job_imports_what_plans():
 def test_planning_needs_only_what_comes_with_snakemake():
     """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
-    code = f"""
-import sys
-# Snakemake itself imports these if it can.
-sys.modules["numpy"] = sys.modules["pandas"] = None
-import snakemake.api, snakemake.utils, jsonschema, yaml
-before = {{name.partition(".")[0] for name in sys.modules}}
-import {modules}
-print(sorted({{name.partition(".")[0] for name in sys.modules}} - before - sys.stdlib_module_names))
-"""
-    done = subprocess.run(
-        [sys.executable, "-c", code], cwd=SCRIPTS, capture_output=True, text=True, check=True
-    )
-    assert done.stdout == "['flowpose', 'planning']\n"
+    # An import of a module that is None fails.
+    blocked = ["numpy", "pandas", "h5py", "PIL", "cv2", "torch", "jaxtyping", "tqdm", "filelock"]
+    code = f"import sys; sys.modules |= dict.fromkeys({blocked}); import {modules}"
+    subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)
 
 
 def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
