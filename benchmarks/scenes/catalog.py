@@ -1,0 +1,41 @@
+"""The scenes: who moves how, in which clothes, before which camera."""
+
+from dataclasses import dataclass
+
+from clothing import Outfit
+
+# anny's parameters. Its gender is 0 for men and 1 for women.
+MAN = {"gender": 0.0, "age": 0.75, "height": 0.42, "muscle": 0.6}
+HEAVY_MAN = {"gender": 0.0, "age": 0.85, "height": 0.35, "weight": 1.0, "muscle": 0.3}
+THIN_MAN = {"gender": 0.1, "age": 0.7, "height": 0.5, "weight": 0.2}
+WOMAN = {"gender": 1.0, "age": 0.75, "height": 0.45}
+HEAVY_WOMAN = {"gender": 1.0, "age": 0.8, "height": 0.38, "weight": 1.0, "muscle": 0.3}
+
+
+@dataclass(frozen=True)
+class Scene:
+    """One video. Its name is also that of its motion in resources/mocap/scenes.npz."""
+
+    name: str
+    phenotype: dict[str, float]
+    outfit: Outfit
+    azimuth_deg: float  # in the middle of the video: 0 shows the front, 90 the right side
+    distance_m: float
+    camera_height_m: float = 1.3
+    camera_speed_m_s: float = 0.0  # to the right
+    pan_deg_s: float = 0.0  # to the right
+    fps: int = 30
+
+
+SCENES = (
+    Scene("walk", MAN, Outfit("checks", "plain", long_sleeves=True), 80, 4.2, 1.3, 0.0, 8),
+    Scene("run", WOMAN, Outfit("plain", "plain", shorts=True), -70, 4.5, 1.1, -2.0, -8),
+    Scene("squat", HEAVY_MAN, Outfit("stripes", "plain"), 40, 3.3, 1.2, 0.3, -2),
+    Scene("jump", THIN_MAN, Outfit("print", "plain", shorts=True), -50, 5.2, 0.8, 0.0, -6),
+    Scene("kick", MAN, Outfit("plain", "plain", long_sleeves=True), 60, 4.0, 1.4, -0.5, 3),
+    Scene("boxing", THIN_MAN, Outfit("plain", "print", shorts=True), -35, 3.5, 1.6, 0.6, -4),
+    Scene("dance", WOMAN, Outfit("print", "stripes"), 20, 3.8, 1.0, 0.0, 5),
+    Scene("wave", HEAVY_WOMAN, Outfit("checks", "plain"), -10, 3.1, 1.4, 0.15, 0),
+    Scene("jacks", WOMAN, Outfit("stripes", "plain"), 10, 7.5, 2.6, 0.4, 0, fps=15),
+    Scene("turn", HEAVY_MAN, Outfit("plain", "checks"), 140, 6.0, 2.0, 0.0, 4, fps=10),
+)
