@@ -11,7 +11,7 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table paper h36m pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench gpu-check docs lock
+.PHONY: table paper h36m pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes gpu-check docs lock
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -79,6 +79,10 @@ faults: .venv/dev
 bench: .venv/workflow
 	$(BIN)/python benchmarks/bench.py --device $(DEVICE) --baseline "$(BASELINE)" --video "$(VIDEO)"
 
+# Render the scenes of config/scenes.yaml to data/scenes.
+scenes: .venv/scenes/installed
+	PYTHONPATH=.venv/scenes $(BIN)/python benchmarks/scenes/render.py
+
 # Check flowpose on a GPU. DEVICE=cpu tries the checks without one.
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev
@@ -93,6 +97,8 @@ lock: .venv/dev
 	cd envs && for name in requirements requirements-pose requirements-dev; do \
 	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
 	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
+	cd benchmarks/scenes && ../../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps \
+	  --generate-hashes --no-emit-index-url --no-annotate --no-header requirements.in --output-file requirements.txt
 
 .venv/bin/python:
 	@$(PYTHON) -c 'import sys; v = sys.version_info; (3, 11) <= v < (3, 15) or sys.exit( \
@@ -116,4 +122,9 @@ lock: .venv/dev
 
 .venv/dev: envs/requirements-dev.txt .venv/workflow
 	$(INSTALL) -r $<
+	@touch $@
+
+# In a folder of its own, so that the workflow's packages stay as they are locked.
+.venv/scenes/installed: benchmarks/scenes/requirements.txt .venv/workflow
+	$(PIP) --require-hashes --no-deps --upgrade --target $(@D) -r $<
 	@touch $@
