@@ -36,8 +36,8 @@ def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, 
     Returns:
         The bilinearly interpolated image, aligned with the first one.
     """
-    ends = np.add(pixel_grid(flow.shape[:2]), flow, dtype=np.float32)
-    return cv2.remap(image, ends, np.empty(0), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    x, y = cv2.split(np.add(pixel_grid(flow.shape[:2]), flow, dtype=np.float32))
+    return cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
 def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
