@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import torch
 from measure import TURNS, row
 
@@ -62,16 +63,19 @@ def _measure(folder: Path, config: list[str], precision: str) -> list[float]:
     start, before = time.time(), _cpu_time()
     subprocess.run(command, cwd=folder, env=environment, check=True)
     ready = max(file.stat().st_mtime for file in results.rglob("pose.csv"))
-    took = {
-        log.stem: [*map(float, re.findall(r"took (\S+) s, (\d+) MB", log.read_text())[0])]
-        for log in sorted(results.rglob("*.log"))
-    }
-    return [
-        ready - start,
-        _cpu_time() - before,
-        took["pose_1"][0],
-        max(mb for _, mb in took.values()),
-    ]
+    usage = dict(_read_usage(results))
+    peak_mb = max(mb for _, mb in usage.values())
+    return [ready - start, _cpu_time() - before, usage["pose_1"][0], peak_mb]
+
+
+def _read_usage(results: Path) -> Iterator[tuple[str, tuple[float, float]]]:
+    """The seconds and MB of each job. Old commits have them in the logs."""
+    for file in sorted(results.rglob("*.benchmark.tsv")):
+        seconds, mb = pd.read_csv(file, sep="\t").loc[0, ["s", "max_rss"]]
+        yield file.name.partition(".")[0], (seconds, mb)
+    for log in sorted(results.rglob("*.log")):
+        for seconds, mb in re.findall(r"took (\S+) s, (\d+) MB", log.read_text()):
+            yield log.stem, (float(seconds), float(mb))
 
 
 def _cpu_time() -> float:

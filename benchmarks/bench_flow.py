@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from functools import partial
+from unittest.mock import patch
 
 import cv2
 import numpy as np
@@ -10,30 +11,33 @@ from measure import in_turns, row
 from reference_flow import UPDATES, finetune_step_by_step, flows_pair_by_pair
 from torchvision.models.optical_flow import RAFT, raft_large
 
-from flowpose.adaptation.finetuning import Course
-from flowpose.method.adapt import finetune_read_out
+from flowpose.adaptation.finetuning import FinetuneConfig
 from flowpose.method.estimate_flow import estimate_flow
+from flowpose.paper.adapt import finetune_toward
 from flowpose.raft.checkpoint import place_raft
 from flowpose.runtime.devices import precision_on, prepare
 
-N_PAIRS, PASSES = 4, 3
+N_PAIRS = 4
 
 
 def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
     """Times for a pair of square frames. flowpose's flow includes the backward flow."""
     frames = moving_frames((side, side), N_PAIRS + 1)
+    theirs = network("exact", device)
     for precision in sorted({"exact", precision_on(device, "auto")}):
-        ours, theirs = network(precision, device), network("exact", device)
-        flow, finetuning, their_flow, their_step = in_turns(
-            partial(estimated, ours, frames, precision),
-            partial(finetuned, ours, frames, precision),
+        flow, their_flow = in_turns(
+            partial(estimated, network(precision, device), frames, precision),
             partial(as_the_authors, flows_pair_by_pair, theirs, frames[:2]),
-            partial(as_the_authors, finetune_step_by_step, theirs, frames[:2], no_flow(frames)),
         )
-        label = f"{side}x{side}, {precision}"
-        yield row(f"flow of a pair, {label}", flow / N_PAIRS, "s", their_flow)
-        name = f"finetuning, a pair in {PASSES} passes, {label}"
-        yield row(name, finetuning / N_PAIRS, "s", PASSES * their_step)
+        yield row(f"flow of a pair, {side}x{side}, {precision}", flow / N_PAIRS, "s", their_flow)
+    ours = network("exact", device)
+    stored, recomputed, their_step = in_turns(
+        partial(train_step, ours, frames, recompute=False),
+        partial(train_step, ours, frames, recompute=True),
+        partial(as_the_authors, finetune_step_by_step, theirs, frames[:2], no_flow(frames)),
+    )
+    yield row(f"the paper's training step, {side}x{side}", stored, "s", their_step)
+    yield row("the same with recomputed activations, against stored ones", recomputed, "s", stored)
 
 
 def estimated(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
@@ -42,11 +46,12 @@ def estimated(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     return np.stack([flow for flow, _ in flows])
 
 
-def finetuned(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
-    prepare(torch.get_num_threads(), fast=precision == "fast")
-    zeros = no_flow(frames)
-    _, flows = finetune_read_out(model, frames, zeros, zeros, Course(PASSES), precision)
-    return np.stack(list(flows))
+def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
+    """Take one step as `mode: paper` does, toward a flow of zeros. Returns the loss."""
+    prepare(torch.get_num_threads())
+    with patch("flowpose.paper.adapt.should_recompute", return_value=recompute):
+        target = no_flow(frames).__getitem__
+        return finetune_toward(model, frames[:2], target, FinetuneConfig(1), updates=UPDATES).item()
 
 
 def as_the_authors(function, *arguments) -> None:

@@ -21,11 +21,14 @@ ROOT = Path(__file__).parents[1]
 for folder in ("workflow/scripts", "tests", "tests/golden", "tests/workflow"):
     sys.path.insert(0, str(ROOT / folder))
 
-from bench_flow import estimated, finetuned, flow_rows, moving_frames, network  # noqa: E402
+from bench_flow import estimated, flow_rows, moving_frames, network, train_step  # noqa: E402
 from golden_check import check_all  # noqa: E402
+from guided_scene import make_scene  # noqa: E402
 from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
 
+from flowpose.adaptation.finetuning import FinetuneConfig  # noqa: E402
+from flowpose.method.adapt import finetune_all, finetune_heads  # noqa: E402
 from flowpose.runtime.devices import prepare  # noqa: E402
 
 REPORT = ROOT / "results" / "gpu-check.md"
@@ -61,14 +64,34 @@ def golden(device: torch.device) -> Iterator[Check]:
         yield at_most(row.name, row.difference, row.tolerance)
 
 
+def finetune(layers: str, precision: str, side: int, device: torch.device) -> np.ndarray:
+    """The flow after an epoch of flowpose's own finetuning, of the heads or of all layers."""
+    prepare(torch.get_num_threads(), fast=precision == "fast")
+    model, scene = network(precision, device), make_scene(3, (side, side))
+    options = {"config": FinetuneConfig(1), "updates": 6, "precision": precision}
+    if layers == "heads":
+        _, results = finetune_heads(model, scene.make_guide(), **options)
+    else:
+        _, results = finetune_all(model, scene.frames, scene.make_guide(), **options)
+    return np.stack([result.network_flow for result in results])
+
+
 def repeats(device: torch.device) -> Iterator[Check]:
-    """Two runs give the same flow, to the last digit."""
+    """Two runs give the same flow: to the last digit, unless all of RAFT is trained."""
     frames = moving_frames((128, 128), 3)
     for precision in ("exact", "fast"):
-        for run in (estimated, finetuned):
-            first, second = (run(network(precision, device), frames, precision) for _ in range(2))
-            what = f"{run.__name__} twice, {precision}, px apart"
-            yield at_most(what, np.abs(first - second).max(), 0)
+        first, second = (estimated(network(precision, device), frames, precision) for _ in range(2))
+        yield at_most(f"flow twice, {precision}, px apart", np.abs(first - second).max(), 0)
+        for layers, limit in (("heads", 0), ("all", 0.05)):
+            first, second = (finetune(layers, precision, 128, device) for _ in range(2))
+            what = f"{layers} finetuned twice, {precision}, mean px apart"
+            yield at_most(what, np.abs(first - second).mean(), limit)
+    losses = [
+        [train_step(model, frames, recompute=recompute) for _ in range(2)]
+        for recompute, model in ((flag, network("exact", device)) for flag in (False, True))
+    ]
+    difference = abs(losses[0][1] / losses[1][1] - 1)
+    yield at_most("the paper's second loss with and without recomputing, apart", difference, 0.01)
 
 
 def workflow(device: torch.device) -> Iterator[Check]:
@@ -93,19 +116,33 @@ def toy_errors(device: str) -> pd.DataFrame:
     return table[table["sequence"] != "mean"].groupby("cycle")[["epe_px", "mpjpe_mm"]].mean()
 
 
-def speed(device: torch.device) -> Iterator[Check]:
-    """Memory and time with frames as large as in the paper."""
+def memory(device: torch.device) -> Iterator[Check]:
+    """The peak memory with frames as large as in the paper. It must fit a card of 8 GB."""
     side = SIDE[device.type]
-    if device.type == "cuda":
-        for run in (estimated, finetuned):
+    frames = moving_frames((side, side), 3)
+    runs = {
+        "inference": lambda: estimated(network("exact", device), frames, "exact"),
+        "heads": lambda: finetune("heads", "exact", side, device),
+        "the paper's step": lambda: train_step(network("exact", device), frames, recompute=True),
+    }
+    for name, run in runs.items():
+        if device.type == "cuda":
             torch.cuda.reset_peak_memory_stats()
-            run(network("exact", device), moving_frames((side, side), 3), "exact")
-            yield at_most(f"memory, {run.__name__}, GB", torch.cuda.max_memory_allocated() / 1e9, 9)
+        run()
+        if device.type == "cuda":
+            yield at_most(f"{name}, GB", torch.cuda.max_memory_allocated() / 1e9, 7)
+        else:
+            yield f"{name} has run; memory is measured only on a GPU", None
+
+
+def speed(device: torch.device) -> Iterator[Check]:
+    """Times with frames of 512 px. The authors' way needs more than 16 GB for the paper's."""
+    side = min(SIDE[device.type], 512)
     for row in flow_rows(side, device):
-        yield "{name}: {value:.3g} {unit}, the authors' way {baseline:.3g}".format(**row), None
+        yield "{name}: {value:.3g} {unit}, baseline {baseline:.3g}".format(**row), None
 
 
-PARTS = {part.__name__: part for part in (tests, golden, repeats, workflow, speed)}
+PARTS = {part.__name__: part for part in (tests, golden, repeats, workflow, memory, speed)}
 
 
 def checks_of(part: str, device: torch.device) -> Iterator[Check]:

@@ -12,7 +12,7 @@ ablation:
     <<: *smoothed
     pose: {smooth: savitzky_golay}
   "mode: paper": {mode: paper, flow: {model: raft_large}}
-  flow composed only: {flow: {adaptation: fuse}}
+  no finetuning: {flow: {adaptation: fuse}}
 
   # To save time, the rows that change only the pose keep the first flow, and are compared with this first row.
   flow not adapted: &pose {cycles: 1, flow: {adaptation: none}}

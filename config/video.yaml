@@ -17,7 +17,7 @@ flow:
   weights: resources/downloads/raft-sintel/raft-sintel.pth
   # As accurate as the paper's 20, in half the time.
   updates: 6
-  # Adapt the flow to the pose without finetuning. Only RAFT can be finetuned, which takes longer and gains little.
+  # Adapt the flow to the pose without finetuning. Only RAFT can be finetuned.
   adaptation: fuse
 
 downloads:

@@ -42,7 +42,7 @@ from golden_compare import (
 from golden_e2e import check_e2e
 from golden_labels import check_labels
 
-from flowpose.adaptation.finetuning import Course
+from flowpose.adaptation.finetuning import FinetuneConfig
 from flowpose.errors import FlowposeError
 from flowpose.paper.adapt import finetune_toward, skeleton_points
 from flowpose.paper.estimate_flow import estimate_flow
@@ -186,7 +186,7 @@ def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> It
     other = load_raft(weights, "raft_large").to(device)
     trained = next(estimate_flow(other.train(), frames, updates=20))
     yield absolute("train_up_20 (px)", trained, case["train_up_20"], RAFT_PX)
-    loss = finetune_toward(model, frames, lambda _: case["target"], Course(1), updates=20)
+    loss = finetune_toward(model, frames, lambda _: case["target"], FinetuneConfig(1), updates=20)
     yield relative("loss", loss[0, 0], case["loss"], LOSS_EARLY)
     yield from compare_parameters(model, case)
     stepped = next(estimate_flow(model, frames, updates=20))

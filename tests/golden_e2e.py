@@ -29,7 +29,7 @@ from golden_compare import (
 )
 from video_files import decode
 
-from flowpose.adaptation.finetuning import Course
+from flowpose.adaptation.finetuning import FinetuneConfig
 from flowpose.npz import read_pickled
 from flowpose.paper.adapt import finetune_toward
 from flowpose.paper.estimate_flow import estimate_flow
@@ -120,8 +120,8 @@ class Run:
         yield from self._compare_flow(trained, base, FLOW_PX[1] if cycle else RAFT_PX)
         wanted = targets(base, pose.joints_2d)
         golden_loss = self._golden(f"flow{cycle}/loss")
-        course = Course(len(golden_loss))
-        loss = finetune_toward(model, self._frames, wanted.__getitem__, course, updates=UPDATES)
+        config = FinetuneConfig(len(golden_loss))
+        loss = finetune_toward(model, self._frames, wanted.__getitem__, config, updates=UPDATES)
         tolerance = FLOW_PX[cycle + 1]
         yield relative(f"{self._prefix}flow{cycle}/loss", loss, golden_loss, tolerance)
         flow = self._flows(model)

@@ -19,7 +19,7 @@ from mini_human36m import pose_noise
 from mini_human36m_render import Doll
 from walker import FOCAL_PX, SIZE, Scene, walker, walking
 
-from flowpose.adaptation.composing import ComposedFlows
+from flowpose.adaptation.body import Body
 from flowpose.pose.pose_file import Keypoints, Pose, Refined
 from flowpose.pose.skeletons import METRO_14, orders_of
 
@@ -80,7 +80,7 @@ def estimated() -> tuple[Pose, Keypoints]:
 
 
 def run(rough_depth: bool) -> tuple[Refined, Float[np.ndarray, "T-1 H W 2"]]:
-    """The refined pose, and the flow that is composed with its motion, px.
+    """The refined pose, and the motion of its limbs at every pixel, px.
 
     Args:
         rough_depth: treat the estimate like MediaPipe's.
@@ -90,8 +90,8 @@ def run(rough_depth: bool) -> tuple[Refined, Float[np.ndarray, "T-1 H W 2"]]:
     mediapipe = {"of_crop": rough_depth, "rough_depth": rough_depth}
     given = Pose(**vars(estimate) | mediapipe)
     refined = scene.refined(given, keypoints, flow, misses=misses, height=HEIGHT)
-    composed = ComposedFlows(flow, refined.pose)
-    return refined, np.stack([composed[t] for t in range(T - 1)])
+    limbs = [Body(refined.pose).render(t, SIZE[::-1]) for t in range(T - 1)]
+    return refined, np.stack([rendered.flow for rendered in limbs])
 
 
 def results() -> dict[str, Float[np.ndarray, "..."]]:

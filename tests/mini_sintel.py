@@ -69,7 +69,7 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
         "flow": demo["flow"],
         "downloads": demo["downloads"],
         "ablation": {
-            "flow composed only": {"flow": {"adaptation": "fuse"}},
+            "no finetuning": {"flow": {"adaptation": "fuse"}},
             "the same, flow not in the energy": {
                 "flow": {"adaptation": "fuse"},
                 "pose": {"follow_flow": False},

@@ -12,7 +12,7 @@ from golden_compare import CPU, EXACT_RAFT_PX, Row, absolute, as_rounded
 from golden_labels import check_labels
 from torch.nn.functional import smooth_l1_loss
 
-from flowpose.paper import estimate_flow
+from flowpose.raft import training
 from flowpose.raft.checkpoint import load_raft
 
 GOLDEN = Path(__file__).parent / "golden"
@@ -52,13 +52,13 @@ def test_raft_step(weights):
 
 def test_raft_step_without_rounding(weights, monkeypatch):
     """In float64, gradients differ from the authors' only by the rounding of their float32."""
-    grid = estimate_flow.make_coords_grid
-    monkeypatch.setattr(estimate_flow, "make_coords_grid", lambda *size: grid(*size).double())
+    grid = training.make_coords_grid
+    monkeypatch.setattr(training, "make_coords_grid", lambda *size: grid(*size).double())
     case = golden_check.Case(GOLDEN / "raft_step_s0.npz")
     pair = torch.tensor(np.stack([case["image1"], case["image2"]])).permute(0, 3, 1, 2)
     model = load_raft(weights, "raft_large").double().train()
     images = 2 * (pair.double() / 255) - 1
-    flow = estimate_flow.torchvision_flow(model, images, updates=20)
+    flow = training.predict_flow(model, images, updates=20)
     flow = flow[0].permute(1, 2, 0)
     smooth_l1_loss(flow, torch.tensor(case["target"])).backward()
     rows = [

@@ -80,44 +80,53 @@ def person(n=3, missing=()):
 def test_all_that_is_drawn_moves_as_the_pose_does():
     pose = person()
     np.testing.assert_allclose(pose.px_per_m, PX_PER_M, rtol=1e-6)
-    target = Body(pose)
     for t in range(2):
-        part, motion = target.drawing(t, SIZE)
-        np.testing.assert_allclose(motion, np.tile([3, -2], (308, 1)), atol=1e-3)
-        points = limb_points(pose.joints_2d[t])
-        seen = np.rint(points).astype(int)
-        inside = ((seen >= 0) & (seen < [SIZE[1], SIZE[0]])).all(-1)
-        assert (part[seen[inside, 1], seen[inside, 0]] >= 0).all()
-    assert target.height_px == pytest.approx(np.ptp(pose.joints_2d[0], axis=0).max(), rel=1e-5)
+        limbs = Body(pose).render(t, SIZE)
+        np.testing.assert_allclose(limbs.flow, limbs.mask[..., None] * [3, -2], atol=1e-3)
+        points = np.rint(limb_points(pose.joints_2d[t])).astype(int)
+        inside = ((points >= 0) & (points < [SIZE[1], SIZE[0]])).all(-1)
+        assert limbs.mask[points[inside, 1], points[inside, 0]].all()
 
 
-def test_a_joint_between_moves_with_both_ends():
-    pose = person(2)
-    pose.joints_2d[1, AT["r_ankle"], 0] += 50
-    motion = Body(pose).drawing(0, SIZE)[1].reshape(-1, POINTS_PER_LIMB, 2)
-    np.testing.assert_allclose(motion[R_SHIN, :, 0], np.linspace(3, 53, 22), atol=1e-3)
+def crossing_limbs(arm_depth):
+    """A shin whose ankle moves down by 20 px, and a forearm that moves to the right onto it."""
+    joints = np.full((2, 14, 3), np.nan)
+    joints[:, AT["r_knee"]], joints[:, AT["r_ankle"]] = (0, 0, 0), [(0.84, 0, 0), (0.84, 0.2, 0)]
+    for joint, y in (("r_elbow", -0.3), ("r_wrist", 0.3)):
+        joints[:, AT[joint]] = [(-0.3, y, arm_depth), (0.21, y, arm_depth)]
+    return Body(far_pose(joints, PX_PER_M, [60, 100])).render(0, SIZE)
+
+
+def test_a_point_between_two_joints_moves_with_both():
+    flow = crossing_limbs(0).flow
+    np.testing.assert_allclose(flow[100, 60:145:4, 1], np.linspace(0, 20, 22), atol=1e-3)
+
+
+def test_a_limb_is_occluded_where_a_nearer_one_will_cover_it():
+    in_front, behind = crossing_limbs(-0.3).occluded, crossing_limbs(0.3).occluded
+    # The forearm arrives at x = 81, and its half width is 3.5 px.
+    assert np.flatnonzero(in_front.any(0)).tolist() == list(range(78, 85))
+    assert np.flatnonzero(behind.any(0)).tolist() == list(range(27, 34))
 
 
 def test_a_body_is_drawn_where_it_was_seen_and_moves_as_the_pose_does():
-    """Detections 8 px to the right of the pose, of which every other is only half sure."""
+    """Detections 8 px to the right of the pose, of which every other has a confidence of 0.5."""
     pose = person(2)
-    sure = np.tile([1.0, 0.5], (2, 7))
+    confidence = np.tile([1.0, 0.5], (2, 7))
     detections = pose.joints_2d + [8, 0]
-    detections[:, AT["head"]], sure[:, AT["head"]] = np.nan, 0
-    seen = pose.with_detections(detections, sure)
-    away = np.stack([8 * sure, 0 * sure], -1)
-    np.testing.assert_allclose(seen.seen_2d, pose.joints_2d + away, atol=1e-4)
+    detections[:, AT["head"]], confidence[:, AT["head"]] = np.nan, 0
+    detected = pose.with_detections(detections, confidence)
+    offset = np.stack([8 * confidence, 0 * confidence], -1)
+    np.testing.assert_allclose(detected.seen_2d, pose.joints_2d + offset, atol=1e-4)
 
-    part, motion = Body(seen).drawing(0, SIZE)
-    np.testing.assert_allclose(motion, np.tile([3, -2], (308, 1)), atol=1e-3)
-    expected = visible_limbs(
-        seen.seen_2d[0], pose.joints_3d[0, :, 2], SIZE, px_per_m=float(pose.px_per_m[0])
-    )
-    np.testing.assert_array_equal(part, expected)
+    limbs = Body(detected).render(0, SIZE)
+    np.testing.assert_allclose(limbs.flow, limbs.mask[..., None] * [3, -2], atol=1e-3)
+    expected = shown(detected.seen_2d[0], pose.joints_3d[0, :, 2], float(pose.px_per_m[0])) >= 0
+    np.testing.assert_array_equal(limbs.mask, expected)
     # Where the pose is projected, if no detection tells.
-    assert (Body(pose).drawing(0, SIZE)[0] != expected).any()
+    assert (Body(pose).render(0, SIZE).mask != expected).any()
 
 
-def test_pairs_with_an_interpolated_frame_have_no_target():
-    target = Body(person(4, missing=(2,)))
-    assert [bool((target.drawing(t, SIZE)[0] >= 0).any()) for t in range(3)] == [True, False, False]
+def test_pairs_with_an_interpolated_frame_have_no_limbs():
+    body = Body(person(4, missing=(2,)))
+    assert [bool(body.render(t, SIZE).mask.any()) for t in range(3)] == [True, False, False]

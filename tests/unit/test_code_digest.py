@@ -130,6 +130,7 @@ def test_only_rules_that_use_a_module_depend_on_it():
 
     flow = used("estimate_flow.py", "method.estimate_flow")
     adapted = used("finetune_flow.py", "method.adapt")
+    assert "guidance" not in used("finetune_paper.py", "paper.adapt")
     refined = used("refine_pose.py", "method.refine")
     paper = used("refine_pose.py", "paper.refine")
     assert {"refine", "minimising"} <= refined and "paper" in paper

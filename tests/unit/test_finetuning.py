@@ -1,3 +1,5 @@
+"""Adapting RAFT's flow to a pose, and finetuning its heads or all of it."""
+
 import copy
 import time
 
@@ -5,36 +7,29 @@ import numpy as np
 import psutil
 import pytest
 import torch
+from guided_scene import make_scene
 from torch.optim.optimizer import register_optimizer_step_pre_hook
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.adaptation.finetuning import Course
-from flowpose.method import adapt
-from flowpose.method.adapt import LEARNING_RATE, finetune_read_out
+from flowpose.adaptation.finetuning import FinetuneConfig
+from flowpose.adaptation.losses import distillation_loss, photometric_loss
+from flowpose.errors import InputError
+from flowpose.method.adapt import HEADS_LEARNING_RATE, adapt, finetune_all, finetune_heads
 from flowpose.method.estimate_flow import estimate_flow
-from flowpose.raft.inference import map_pairs, read_out, run_updates
-from flowpose.raft.padding import padded
+from flowpose.raft.checkpoint import load_raft, save_raft
 
-SIDE = 128
-ZEROS = np.zeros((2, SIDE, SIDE, 2), np.float32)
+SCENE = make_scene()
 
 
-@pytest.fixture(scope="module")
-def frames():
-    """Three frames of coarse noise that moves to the right by 3 px a frame."""
-    noise = np.random.default_rng(0).integers(0, 255, (SIDE // 8, SIDE // 8 + 2, 3), np.uint8)
-    picture = noise.repeat(8, 0).repeat(8, 1)
-    return np.stack([picture[:, 9 - 3 * t : 9 - 3 * t + SIDE] for t in range(3)])
+@pytest.fixture
+def guide():
+    return SCENE.make_guide()
 
 
 @pytest.fixture
 def model(device):
     torch.manual_seed(0)
     return raft_small().eval().to(device)
-
-
-def estimate(model, frames):
-    return np.stack([flow for flow, _ in estimate_flow(model, frames, updates=1)])
 
 
 @pytest.fixture
@@ -44,103 +39,121 @@ def with_batch_norm(device):
     return raft_large().eval().to(device)
 
 
-@pytest.fixture
-def learning(monkeypatch):
-    """Sets how finetuning learns."""
-
-    def learn(rate, knee=adapt.KNEE_PX):
-        for name, value in (("LEARNING_RATE", rate), ("KNEE_PX", knee)):
-            monkeypatch.setattr(adapt, name, value)
-
-    return learn
+def finetune(layers, model, guide, config, **options):
+    if layers == "heads":
+        return finetune_heads(model, guide, config, updates=1, **options)
+    return finetune_all(model, SCENE.frames, guide, config, updates=1, **options)
 
 
-def finetuned(model, frames, targets, course, **how):
-    """Losses and flows of the first update: from a flow of zeros."""
-    return finetune_read_out(model, frames, ZEROS, targets, course, **how)
-
-
-def test_finetuned_flow_is_closer_to_the_target(model, frames, learning):
-    learning(1e-4)
-    before = estimate(model, frames)
-    targets = before + np.float32([0.3, -0.2])
-    losses, flows = finetuned(model, frames, targets, Course(3))
-    after = np.stack(list(flows))
+@pytest.mark.parametrize("layers", ["heads", "all"])
+def test_the_loss_falls(model, guide, layers):
+    losses, results = finetune(layers, model, guide, FinetuneConfig(3))
     assert losses.shape == (3, 2)
-    distance = np.abs(before - targets).mean(), np.abs(after - targets).mean()
-    assert distance[1] < 0.8 * distance[0]
     assert (losses[2] < losses[0]).all()
+    assert [result.network_flow.shape for result in results] == [(128, 128, 2)] * 2
 
 
-def test_without_a_pass_nothing_is_learned(model, frames):
-    before = estimate(model, frames)
-    losses, flows = finetuned(model, frames, ZEROS, Course(0))
+@pytest.mark.parametrize("layers", ["heads", "all"])
+def test_without_an_epoch_the_flow_is_that_of_adapt(model, guide, layers):
+    expected = list(adapt(model, guide, updates=1))
+    losses, results = finetune(layers, model, guide, FinetuneConfig(0))
     assert losses.shape == (0, 2)
-    np.testing.assert_allclose(np.stack(list(flows)), before, atol=1e-5)
+    for result, other in zip(results, expected, strict=True):
+        np.testing.assert_allclose(result.flow, other.flow, atol=1e-4)
+        assert np.abs(result.network_flow - result.flow).max() > 0.1
 
 
-def test_the_read_out_starts_from_the_known_flow(model, frames, device):
-    """Of 16 and -8 px: 2 and -1 cells. The frames are padded by two rows above and below."""
-    frames = frames[:, :-4]
-    known = np.full((2, SIDE - 4, SIDE, 2), np.float32([16, -8]))
-    _, flows = finetune_read_out(model, frames, known, known, Course(0))
-    start = padded(known[0], device)[None]
-    (hidden, flow), _ = map_pairs(
-        lambda _, *pair: run_updates(model, *pair, 1, "exact", start), model, frames, "exact"
-    )
-    assert flow[0, :, 3, 4].tolist() == [2, -1]
-    with torch.no_grad():
-        expected = read_out(model, hidden, flow, "exact")[0, :, 2:-2].permute(1, 2, 0).cpu()
-    np.testing.assert_allclose(next(flows), expected, atol=1e-5)
+def test_the_network_starts_from_the_motion_of_the_pose(model):
+    """A flow head of zeros changes nothing. The old flow is 10 px wrong on the person."""
+    for parameter in model.update_block.flow_head.parameters():
+        parameter.data.zero_()
+    scene = make_scene(2, (256, 256), (6, -4))
+    guide = scene.make_guide(scene.masks[:1, ..., None] * np.float32([-4, -4]))
+    _, (result,) = finetune_heads(model, guide, FinetuneConfig(0), updates=2)
+    np.testing.assert_allclose(result.network_flow[108, 128], [6, -4], atol=0.1)
 
 
-def test_the_read_out_is_all_that_changes(with_batch_norm, frames):
-    before = {name: value.clone() for name, value in with_batch_norm.state_dict().items()}
-    finetune_read_out(with_batch_norm, frames[:2], ZEROS[:1], ZEROS[:1], Course(1))
+def test_only_the_heads_change(with_batch_norm, guide):
+    before = copy.deepcopy(with_batch_norm.state_dict())
+    finetune("heads", with_batch_norm, guide, FinetuneConfig(1))
     for name, value in with_batch_norm.state_dict().items():
-        read_out = name.startswith(("update_block.flow_head", "mask_predictor"))
-        assert torch.equal(value, before[name]) != read_out, name
+        is_head = name.startswith(("update_block.flow_head", "mask_predictor"))
+        assert torch.equal(value, before[name]) != is_head, name
 
 
-def test_loss_is_the_mean_smooth_l1_distance_before_the_step(model, frames, learning):
-    """Residuals of 3 px and of 0.25 px, a knee of 0.5 px: 3 - 0.25, and 0.25 squared over 1."""
-    learning(1e-4, knee=0.5)
-    targets = estimate(model, frames) + np.float32([3, 0.25])
-    losses, _ = finetuned(model, frames, targets, Course(1))
-    assert losses[0, 0] == pytest.approx((2.75 + 0.0625) / 2, rel=1e-3)
+def test_all_weights_change_but_not_the_statistics_of_batch_norm(with_batch_norm, guide):
+    before = copy.deepcopy(with_batch_norm.state_dict())
+    finetune("all", with_batch_norm.train(), guide, FinetuneConfig(1))
+    for name, value in with_batch_norm.named_parameters():
+        assert not name.endswith("weight") or not torch.equal(value, before[name]), name
+    for name, value in with_batch_norm.named_buffers():
+        assert torch.equal(value, before[name]), name
 
 
-def test_only_one_thread_reads_ahead(model, frames, two_threads):
+def test_all_of_raft_is_an_ordinary_checkpoint(model, guide, device, tmp_path):
+    """Loaded as any other, it gives the network's own flow without a pose."""
+    _, results = finetune("all", model, guide, FinetuneConfig(1))
+    save_raft(model, tmp_path / "all.pt")
+    loaded = load_raft(tmp_path / "all.pt", "raft_small").to(device)
+    flows = [flow for flow, _ in estimate_flow(loaded, SCENE.frames, updates=1)]
+    np.testing.assert_allclose(flows, [result.network_flow for result in results], atol=1e-5)
+
+
+@pytest.mark.parametrize("build", [raft_small, raft_large])
+def test_finetuned_heads_are_refused_as_weights(build, tmp_path):
+    save_raft(build(), tmp_path / "flow_1.pt", only_heads=True)
+    message = r"flow_1.pt: only RAFT's finetuned heads, .* flow.adaptation to finetune_all"
+    with pytest.raises(InputError, match=message):
+        load_raft(tmp_path / "flow_1.pt", build.__name__)
+
+
+def test_the_distillation_loss_is_the_weighted_smooth_l1_distance():
+    """Residuals of 3 px and of 0.15 px, with a beta of 0.3 px; one of two pixels counts half."""
+    teacher = torch.tensor([3, 0.15])[:, None, None].expand(2, 1, 2)
+    loss = distillation_loss(torch.zeros(2, 1, 2), teacher, torch.tensor([[0.5, 0]]))
+    assert loss.item() == pytest.approx(0.5 * (2.85 + 0.15**2 / 0.6) / 4)
+
+
+def test_the_photometric_loss_pulls_toward_the_true_flow():
+    images = torch.tensor(SCENE.frames[:2]).permute(0, 3, 1, 2).float()
+    true, person = torch.tensor(SCENE.true_flows[0]).permute(2, 0, 1), torch.tensor(SCENE.masks[0])
+    assert photometric_loss(true, images, person.float()) < 1e-6
+    offset = torch.tensor([0.4, -0.3], requires_grad=True)
+    photometric_loss(true + offset[:, None, None], images, person.float()).backward()
+    assert offset.grad.sign().tolist() == [1, -1]
+
+
+def test_only_one_thread_reads_ahead(model, guide, two_threads):
     """Threads of torch's own for it would cost as much as all of the speed gained."""
     process, counted = psutil.Process(), []
 
     def count(steps):
-        # The threads that computed the hidden states need a moment to end.
-        time.sleep(0.5)
+        # Before the four steps of the training, two pairs are prepared, with more threads.
+        if len(steps) == 4:
+            # These need a moment to end.
+            time.sleep(0.5)
         for step in steps:
-            counted.append(process.num_threads())
+            counted.extend([process.num_threads()] * (len(steps) == 4))
             yield step
 
     for _ in range(2):  # those that compute are there after the first
         before = process.num_threads()
-        finetuned(model, frames, ZEROS, Course(2, progress=count))
+        finetune("heads", model, guide, FinetuneConfig(2, progress=count))
     assert max(counted) <= before + 1
 
 
-def test_result_hardly_depends_on_the_precision(model, frames, learning):
-    learning(1e-6)
-    targets = estimate(model, frames) + np.float32([0.3, -0.2])
+def test_result_hardly_depends_on_the_precision(model, guide):
     other = copy.deepcopy(model)
-    losses, _ = finetuned(model, frames, targets, Course(1))
-    changed, _ = finetuned(other, frames, targets, Course(1), precision="fast")
+    losses, _ = finetune("heads", model, guide, FinetuneConfig(1))
+    changed, _ = finetune("heads", other, guide, FinetuneConfig(1), precision="fast")
     np.testing.assert_allclose(changed, losses, rtol=0.1)
 
 
-def test_the_learning_rate_falls_over_all_passes(model, frames):
+def test_the_learning_rate_falls_over_all_epochs(model, guide):
     rates = []
     hook = register_optimizer_step_pre_hook(
         lambda adam, *_: rates.append(adam.param_groups[0]["lr"])
     )
-    finetuned(model, frames, ZEROS, Course(2))
+    finetune("heads", model, guide, FinetuneConfig(2))
     hook.remove()
-    np.testing.assert_allclose(rates, LEARNING_RATE * np.array([1, 0.75, 0.5, 0.25]))
+    np.testing.assert_allclose(rates, HEADS_LEARNING_RATE * np.array([1, 0.75, 0.5, 0.25]))

@@ -10,7 +10,7 @@ from flowpose.evaluation.flow_metrics import (
     write_flow_scores,
 )
 from flowpose.evaluation.metric import read_scores
-from flowpose.flow.field_file import write_flows
+from flowpose.flow.field_file import FlowResult, write_flows
 from flowpose.flow.true_flow_file import TrueField, write_true_flow
 from flowpose.pose.geometry import person_height
 from flowpose.pose.pose_file import Pose
@@ -157,11 +157,38 @@ def written(tmp_path, provenance):
 
     def run(truth, *, pose=STILL, true_flow=None, as_paper=False):
         path = tmp_path / "flow_scores_0.h5"
-        write_flow_scores(path, flows, truth, pose, true_flow, provenance, as_paper)
+        frames = np.zeros((T, HEIGHT, WIDTH, 3), np.uint8)
+        images = {"frames": frames, "persons": np.zeros((T - 1, HEIGHT, WIDTH), bool)}
+        write_flow_scores(
+            path, flows, truth, pose, true_flow, provenance, **images, as_paper=as_paper
+        )
         with stage_files.opened(path) as h5:
             return read_scores(h5, FLOW_METRICS)
 
     return run
+
+
+def test_the_network_is_scored_apart_from_the_final_flow(tmp_path, provenance, truth):
+    """The images have a slope of 3 grey levels a px, and move by 1 px to the right."""
+    ramps = 3 * np.arange(WIDTH) - 3 * np.arange(T)[:, None] + 50
+    frames = np.broadcast_to(ramps[:, None, :, None], (T, HEIGHT, WIDTH, 3)).astype(np.uint8)
+    person = np.zeros((HEIGHT, WIDTH), bool)
+    person[5:15, 5:15] = True
+    true = np.full((HEIGHT, WIDTH, 2), np.float32([1, 0.5]))
+    # Off the person, both flows are very wrong.
+    final, network = (
+        np.where(person[..., None], true + [px, 0], 9).astype(np.float32) for px in (1, 2)
+    )
+    files = [tmp_path / name for name in ("scores.h5", "flow.h5", "true.h5")]
+    write_flows(files[1], [FlowResult(final, None, network)] * (T - 1), provenance)
+    write_true_flow(files[2], [TrueField(true, person)] * (T - 1), provenance)
+    images = {"frames": frames, "persons": [person] * (T - 1)}
+    write_flow_scores(files[0], files[1], truth, STILL, files[2], provenance, **images)
+    with stage_files.opened(files[0]) as h5:
+        scores = read_scores(h5, FLOW_METRICS)
+    names = ("epe_person_px", "photometric_error")
+    means = [scores[prefix + name].mean() for prefix in ("", "network_") for name in names]
+    np.testing.assert_allclose(means, [1, 3, 2, 6], rtol=1e-5)
 
 
 def test_the_file_has_all_scores(tmp_path, truth, written):

@@ -8,13 +8,12 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import InputError
 from flowpose.method.estimate_flow import estimate_flow
-from flowpose.paper import estimate_flow as as_paper
 from flowpose.paper.estimate_flow import estimate_flow as reference_flow
-from flowpose.paper.estimate_flow import torchvision_flow
-from flowpose.raft import inference
+from flowpose.raft import inference, training
 from flowpose.raft.checkpoint import load_raft, save_raft, torchvision_key
 from flowpose.raft.inference import Encoded, read_out, run_updates
 from flowpose.raft.padding import as_images
+from flowpose.raft.training import predict_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
@@ -181,7 +180,7 @@ def test_flow_is_that_of_torchvision(device, size):
 def in_float64(monkeypatch):
     """Lets torchvision's RAFT run in float64; it makes its coordinates in float32."""
     grid = torchvision_raft.make_coords_grid
-    for module in (torchvision_raft, as_paper):
+    for module in (torchvision_raft, training):
         monkeypatch.setattr(module, "make_coords_grid", lambda *size: grid(*size).double())
 
 
@@ -201,7 +200,7 @@ def assert_same_gradients(flow, other, parameters):
 def test_gradient_is_that_of_torchvision(in_float64, device, size):
     model = random_model(size, device).double()
     images = random_images(128, 136, device).double()
-    flow = torchvision_flow(model, images, updates=3)
+    flow = predict_flow(model, images, updates=3)
     theirs = model(images[:1], images[1:], num_flow_updates=3)[-1]
     assert_same_gradients(flow, theirs, list(model.parameters()))
 
@@ -257,12 +256,12 @@ def test_flow_is_estimated_for_every_pair_in_order(frames, device):
         np.testing.assert_allclose(flow, expected.permute(1, 2, 0), atol=1e-4)
 
 
-@pytest.mark.parametrize(("training", "batches"), [(False, 0), (True, 2)])
-def test_the_reference_lets_batch_norm_learn_only_in_training(frames, device, training, batches):
+@pytest.mark.parametrize(("train_mode", "batches"), [(False, 0), (True, 2)])
+def test_the_reference_lets_batch_norm_learn_only_in_training(frames, device, train_mode, batches):
     model = random_model("raft_large", device)
     plain = list(estimate_flows(model, frames, updates=1))
-    flows = list(reference_flow(model.train(training), frames, updates=1))
-    assert np.allclose(flows, plain, atol=1e-4) != training
+    flows = list(reference_flow(model.train(train_mode), frames, updates=1))
+    assert np.allclose(flows, plain, atol=1e-4) != train_mode
     seen = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
     assert seen == {batches}
 

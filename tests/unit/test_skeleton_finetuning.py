@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.adaptation.finetuning import Course
+from flowpose.adaptation.finetuning import FinetuneConfig
 from flowpose.paper.adapt import adapt, finetune_toward, skeleton_target
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.pose.pose_file import Pose
@@ -128,7 +128,7 @@ def test_finetuning_takes_a_step_of_adam_a_pair(frames, device):
         loss.backward()
         adam.step()
         losses.append(loss.item())
-    finetuned = finetune_toward(model, frames, targets.__getitem__, Course(2), updates=2)
+    finetuned = finetune_toward(model, frames, targets.__getitem__, FinetuneConfig(2), updates=2)
     np.testing.assert_allclose(finetuned.ravel(), losses, rtol=1e-3)
 
 
@@ -143,9 +143,7 @@ def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     joints = np.stack([joints, joints + np.float32([2, 1])])
     pose = Pose(np.zeros((2, 14, 3)), np.zeros((2, 3)), joints)
     other = copy.deepcopy(model).train()
-    not_used = np.zeros((1, SIDE, SIDE, 2), np.float32)
-    pairs = range(1)
-    losses, flows = adapt(model, frames[:2], not_used, pose, Course(2), pairs=pairs, updates=1)
+    losses, flows = adapt(model, frames[:2], pose, FinetuneConfig(2), updates=1)
     (flow,) = estimate_flow(other, frames[:2], updates=1)
     distance = np.abs(skeleton_target(flow, *joints) - flow)
     expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()

@@ -4,16 +4,14 @@ import h5py
 import numpy as np
 import pandas as pd
 
-from flowpose.adaptation.composing import ComposedFlows
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
 from flowpose.evaluation.mean_tables import MAIN_METRICS, WITHOUT_TRUTH
 from flowpose.flow.field_file import open_flows
 from flowpose.pose.pose_file import read_pose
 from flowpose.refinement.smoothing import gaussian
-from flowpose.storage.stage_files import read_hdf5
 
 ABLATION = {
-    "composed": {"flow": {"adaptation": "fuse"}},
+    "fused": {"flow": {"adaptation": "fuse"}},
     "no finetuning": {"cycles": 1, "flow": {"adaptation": "none"}},
     "only smoothed": {
         "cycles": 1,
@@ -22,6 +20,7 @@ ABLATION = {
         "compared_with": "as estimated",
     },
 }
+DENSE_NAMES = ["network_epe_person_px", *(metric.name for metric in DENSE_METRICS)]
 # Frame rate of the frames that are used, Hz.
 FPS = 25.0
 
@@ -34,7 +33,7 @@ def test_the_rows_that_come_with_the_workflow(project):
     # RAFT, which the toy does not.
     own = {"frames": 2, "truth": 2, "estimates": 2, "flow_initial": 2}
     assert {rule: planned[rule] for rule in own} == own
-    assert planned["flow_finetuned"] == 4 and planned["flow_composed"] == 4
+    assert planned["flow_paper"] == 4 and planned["flow_adapted"] == 4
     assert planned["pose_scores"] == 18
 
 
@@ -45,7 +44,7 @@ def test_variants_are_compared(project):
     run = project.snakemake(target="ablation")
     assert run.ok, run.text
     assert run.jobs() == {
-        "flow_composed": 2,
+        "flow_adapted": 2,
         "pose_refined": 4,
         "pose_scores": 3,
         "flow_scores": 3,
@@ -53,26 +52,19 @@ def test_variants_are_compared(project):
         "ablation": 1,
     }
     folder = project.folder / "results" / "toy"
-    composed, smoothed = (
-        folder / "ablation" / name / "right" for name in ("composed", "only-smoothed")
-    )
+    fused, smoothed = (folder / "ablation" / name / "right" for name in ("fused", "only-smoothed"))
     # The variant uses the file of the config itself.
-    assert not (composed / "flow_0.h5").exists()
+    assert not (fused / "flow_0.h5").exists() and not (fused / "crops.h5").exists()
     estimate = read_pose(folder / "right" / "pose_0.h5")
     np.testing.assert_allclose(
         read_pose(smoothed / "pose_1.h5").joints_3d, gaussian(estimate.joints_3d, FPS)
     )
-    refined = read_pose(folder / "right" / "pose_1.h5")
     with (
-        open_flows(folder / "right" / "flow_0.h5") as flows,
-        open_flows(composed / "flow_1.h5") as found,
-        read_hdf5(composed / "flow_1.h5") as h5,
+        open_flows(folder / "right" / "flow_0.h5") as first,
+        open_flows(fused / "flow_1.h5") as new,
     ):
-        expected = ComposedFlows(flows, refined)
-        for t in range(len(flows)):
-            # Near the outline of the body, rounding of the flow can change which flow is chosen.
-            assert np.isclose(found[t], expected[t], atol=1 / 64).mean() > 0.99
-        assert "loss" not in h5 and found.precision == flows.precision
+        assert np.abs(new[0] - first[0]).max() > 0.1
+        assert new.loss is None and new.network_flows is None and new.precision == first.precision
     with h5py.File(smoothed / "pose_1.h5") as h5:
         assert "loss" not in h5
 
@@ -82,9 +74,7 @@ def test_variants_are_compared(project):
     # With ground truth, the table has no metrics that work without it.
     assert not [name for name in WITHOUT_TRUTH if name in table]
     # The true flow is not known.
-    for metric in (
-        of.name for of in MAIN_METRICS if of.name not in WITHOUT_TRUTH and of not in DENSE_METRICS
-    ):
+    for metric in (of.name for of in MAIN_METRICS if of.name not in (*WITHOUT_TRUTH, *DENSE_NAMES)):
         ours, before, after = (table[metric], own.loc[0, metric], own.loc[2, metric])
         np.testing.assert_allclose(ours["as estimated"], before, rtol=1e-5)
         np.testing.assert_allclose(ours["as configured"], after, rtol=1e-5)

@@ -133,9 +133,9 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
 
     small = ["--config", "frames={width: 128}", "flow={passes: 1}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
-    small += ["--set-threads", "flow_initial=1", "flow_finetuned=1"]
+    small += ["--set-threads", "flow_initial=1", "flow_finetuned=1", "flow_paper=1"]
     paper = run(folder, PAPER, *small)
-    assert paper.ok and paper.jobs()["flow_finetuned"] == 4, paper.text
+    assert paper.ok and paper.jobs()["flow_paper"] == 4, paper.text
     trained = torch.load(folder / "results/h36m/S9 Walking 1/flow_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"

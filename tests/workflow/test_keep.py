@@ -26,7 +26,7 @@ def lean(finished, tmp_path_factory):
 
 def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
     results = lean.folder / "results"
-    gone = {"frames.h5", *(f"flow_{k}.h5" for k in range(3)), "flow_1.pt", "flow_2.pt"}
+    gone = {"frames.h5", "crops.h5", *(f"flow_{k}.h5" for k in range(3)), "flow_1.pt", "flow_2.pt"}
     left = {path.name for path in results.glob("toy/right/*.*")}
     all_of_it = {path.name for path in (finished.folder / "results").glob("toy/right/*.*")}
     assert left == all_of_it - gone | {

@@ -10,10 +10,10 @@ FINETUNED = [f"results/toy/{sequence}/flow_1.h5" for sequence in ("Walking 1", "
 SLURM = ["--workflow-profile", "profiles/slurm"]
 
 
-def asked(project, finetuned=True):
+def asked(project):
     """The memory that a flow job of the toy project requests, MB."""
     frames = str(project.folder / "results" / "toy" / "right" / "frames.h5")
-    return flow_job_mb(frames, "finetune" if finetuned else "none", gpu=False)
+    return flow_job_mb(frames, gpu=False)
 
 
 def asked_by_rule(text):
@@ -46,7 +46,7 @@ def test_jobs_ask_for_what_they_may_hold(project):
     expected = {
         "pose_1.h5": {"pose_refined": 1000},
         "flow_2.h5": {"flow_finetuned": asked(project)},
-        "flow_0.h5": {"flow_initial": asked(project, finetuned=False)},
+        "flow_0.h5": {"flow_initial": asked(project)},
     }
     for name, memory in expected.items():
         target = f"results/toy/right/{name}"

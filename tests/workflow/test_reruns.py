@@ -11,6 +11,7 @@ TABLES = {"table": 1, "current_table": 1}
 # Jobs that depend on the estimates of one sequence.
 OF_ONE_ESTIMATE = {
     "estimates": 1,
+    "crops": 1,
     "flow_finetuned": 2,
     "pose_refined": 2,
     "pose_scores": 1,
@@ -89,6 +90,13 @@ EDITS = [
         "adaptation/body.py",
         "POINTS_PER_LIMB = 22",
         "POINTS_PER_LIMB = 23",
+        # The photometric error of every flow is measured on the limbs.
+        {"flow_finetuned": 4, "pose_refined": 2, **ALL_SCORES},
+    ),
+    (
+        "adaptation/guidance.py",
+        "_FADE_M = 0.05",
+        "_FADE_M = 0.06",
         {"flow_finetuned": 4, "pose_refined": 2, **LATER_SCORES},
     ),
     (
@@ -287,7 +295,7 @@ def test_added_sequence(project):
     assert planned.pop("flow_finetuned") == 2
     assert planned.pop("flow_scores") == 3
     assert planned.pop("pose_refined") == 2
-    stages = ("frames", "truth", "estimates", "flow_initial")
+    stages = ("frames", "truth", "estimates", "crops", "flow_initial")
     assert planned == dict.fromkeys((*stages, "pose_scores"), 1)
 
 

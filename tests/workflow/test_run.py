@@ -15,6 +15,7 @@ from toy import ROOT
 from flowpose import __version__
 from flowpose.evaluation.flow_metrics import DENSE_METRICS
 from flowpose.evaluation.scores import METRICS, REPLACES
+from flowpose.flow.field_file import open_flows
 from flowpose.storage.stage_files import set_text, text
 
 STAGES = [
@@ -23,6 +24,7 @@ STAGES = [
     "keypoints",
     "pose_0",
     "flow_0",
+    "crops",
     "flow_1",
     "pose_1",
     "flow_2",
@@ -31,7 +33,8 @@ STAGES = [
     "flow_scores_2",
 ]
 # All sequences of the project have 3D ground truth, and none has a true flow.
-NAMES = [m.name for m in METRICS if m not in DENSE_METRICS and m.name not in REPLACES]
+LEFT_OUT = {*(metric.name for metric in DENSE_METRICS), "network_epe_person_px", *REPLACES}
+NAMES = [metric.name for metric in METRICS if metric.name not in LEFT_OUT]
 
 
 def test_table(finished):
@@ -41,7 +44,10 @@ def test_table(finished):
     assert list(table["cycle"]) == [0, 1, 2] * 3
     for counts in ("n_frames", "n_scored"):
         assert list(table[counts]) == [5] * 6 + [10] * 3
-    assert np.isfinite(table[NAMES].to_numpy()).all()
+    # Only a finetuned network has a flow of its own.
+    for name in NAMES:
+        expected = [not name.startswith("network_"), True, True] * 3
+        assert np.isfinite(table[name]).tolist() == expected, name
     mean = table.set_index(["sequence", "cycle"])["mpjpe_mm"]
     np.testing.assert_allclose(mean["mean"], (mean["Walking 1"] + mean["right"]) / 2, rtol=1e-5)
     readable = (finished.folder / "results" / "table.md").read_text()
@@ -95,6 +101,35 @@ def test_figures_and_report(project):
     assert len(log.read_text().splitlines()) == 2
     tex = (project.folder / "results" / "toy" / "summary.tex").read_text()
     assert rf"\caption{{toy, flowpose {__version__}, 2 sequences" in tex
+
+
+def test_only_the_weights_of_finetune_all_can_be_used_again(project):
+    project.keep_only("right")
+    weights, target = "results/toy/right/flow_1.pt", "results/again/right/flow_0.h5"
+    reuse = ["--config", "dataset=again", f"flow={{weights: {weights}}}"]
+    run = project.snakemake(*reuse, target=target)
+    assert not run.ok and f"{weights}: only RAFT's finetuned heads" in run.text
+
+    # The second cycle continues from the checkpoint of the first.
+    run = project.snakemake("--config", "flow={adaptation: finetune_all}")
+    assert run.ok, run.text
+    record = (project.folder / "results/toy/right/logs/flow_2.json").read_text()
+    assert weights in record
+    run = project.snakemake(*reuse, target=target)
+    assert run.ok, run.text
+    with (
+        open_flows(project.folder / target) as again,
+        open_flows(project.folder / "results/toy/right/flow_1.h5") as finetuned,
+    ):
+        np.testing.assert_allclose(again[0], finetuned.network_flows[0], atol=1 / 64)
+
+
+def test_a_reserved_gpu_is_never_replaced_by_the_cpu(project, monkeypatch):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+    (project.folder / "results/toy/right/flow_0.h5").unlink()
+    reserve = ["--set-resources", "flow_initial:gpu=1", "--config", "device=auto"]
+    run = project.snakemake(*reserve, target="results/toy/right/flow_0.h5")
+    assert not run.ok and "needs a GPU, but PyTorch finds no GPU" in run.text
 
 
 def test_two_precisions_in_a_sequence_are_reported(project):

@@ -99,6 +99,30 @@ def test_2d_joints_alone_give_a_pose_in_space(project):
     assert table.loc[0, "pose_detections_px"] < 1e-3 < table.loc[1, "pose_detections_px"]
 
 
+def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
+    """MediaPipe runs, and finds nobody in noise. Only the second pair has a true flow."""
+    project = project.copy(tmp_path / "project")
+    for folder in ("images", "flow"):
+        (project.folder / folder).mkdir()
+    noise = np.random.default_rng(0).integers(0, 255, (96, 128, 3), np.uint8)
+    for n in range(4):
+        cv2.imwrite(f"{project.folder}/images/frame_{n + 1:04}.png", np.roll(noise, n, axis=1))
+    true = np.full((96, 128, 2), np.float32([1, 0]))
+    cv2.writeOpticalFlow(f"{project.folder}/flow/frame_0002.flo", true)
+    empty = {"video": "images", "true_flow": {"folder": "flow"}}
+    config = project.config | {"sequences": {"empty": empty}, "frames": {"first": 0, "step": 1}}
+    project.write_config(config)
+    run = project.snakemake(target="all")
+    assert run.ok, run.text
+    table = pd.read_csv(project.folder / TABLE).set_index("sequence").loc["empty"]
+    assert set(table["missing"]) == {"nobody was found, so the first flow is kept"}
+    results = project.folder / "results" / "mini-sintel" / "empty"
+    with open_flows(results / "flow_0.h5") as first, open_flows(results / "flow_1.h5") as last:
+        np.testing.assert_array_equal([first[t] for t in range(3)], [last[t] for t in range(3)])
+        expected = np.linalg.norm(first[1] - true, axis=-1).mean()
+    np.testing.assert_allclose(table["epe_everywhere_px"], expected, rtol=1e-4)
+
+
 def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     paper = yaml.safe_load((project.folder / "config" / "sintel_paper.yaml").read_text())
     config = project.config | {key: paper[key] for key in ("dataset", "mode", "paper")}

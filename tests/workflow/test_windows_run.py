@@ -26,7 +26,7 @@ def test_windows_change_nothing_but_the_finetuning(project):
         run = project.snakemake("--config", f"windows={windows}")
         assert run.ok, run.text
         tables.append(pd.read_csv(project.folder / TABLE))
-    assert {"flow_fast": 2, "flow_composed": 2, "flow_joined": 2}.items() <= run.jobs().items()
+    assert {"flow_fast": 2, "flow_fast_adapted": 2, "flow_joined": 2}.items() <= run.jobs().items()
     pd.testing.assert_frame_equal(*tables)
     assert not list(project.folder.glob("results/toy/right/*_of_*"))
     assert project.planned("--config", "windows=2") == {}
@@ -38,6 +38,7 @@ def test_windows_change_nothing_but_the_finetuning(project):
     assert run.ok and run.jobs()["flow_joined"] == 2, run.text
     flows, loss = flow_of(project, 1)
     assert len(flows) == 8 and loss.shape == (1, 8)
+    assert pd.read_csv(project.folder / TABLE)["network_epe_px"].notna().tolist()[:2] == [0, 1]
     # The flow changes as little between the windows as elsewhere.
     changes = [np.abs(after - before).mean() for before, after in itertools.pairwise(flows)]
     assert max(changes) < 1.2 * np.median(changes)

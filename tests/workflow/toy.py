@@ -46,7 +46,8 @@ CONFIG = {
 
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.
-ONE_THREAD = ["--set-threads", "flow_initial=1", "flow_finetuned=1"]
+_RAFT_RULES = ("flow_initial", "flow_adapted", "flow_finetuned", "flow_paper")
+ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in _RAFT_RULES)]
 
 
 @dataclass

@@ -87,7 +87,7 @@ properties:
     default: {}
     properties:
       frames:
-        meaning: "`false` deletes `frames.h5` and `images.h5` when the run no longer needs them. After a change, the people may have to be found again"
+        meaning: "`false` deletes `frames.h5`, `crops.h5` and `images.h5` when the run no longer needs them. After a change, the people may have to be found again"
         $ref: "#/$defs/switch"
         default: true
       flows:

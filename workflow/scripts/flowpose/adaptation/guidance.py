@@ -12,7 +12,7 @@ from jaxtyping import Float
 
 from flowpose.adaptation.body import Body, RenderedLimbs
 from flowpose.adaptation.crops import ViewPair, convert_flow, convert_image
-from flowpose.arrays import File, Flow, Frame, Frames, Mask
+from flowpose.arrays import File, Flow, Frame, Frames, Mask, Miss
 from flowpose.flow.field_file import CheckedFlow, FlowResult, open_flows, pairs_of
 from flowpose.flow.warping import ErrorMap, forward_backward_error, photometric_error
 from flowpose.pose.pose_file import Pose, read_pose
@@ -34,6 +34,7 @@ _WINDOW_SIGMA_M = 0.045
 _MAX_ERROR_RATIO = 2 / 3
 
 Weights = Float[np.ndarray, "H W"]  # 0 to 1
+FrameFlow = Float[np.ndarray, "h w 2"]  # between frames; H and W are the size of the crops
 
 
 class FusedFlow(NamedTuple):
@@ -141,7 +142,7 @@ class GuidedPair:
         self,
         images: tuple[Frame, Frame],
         limbs: RenderedLimbs,
-        old_flow: CheckedFlow,
+        old_flow: tuple[FrameFlow, Miss],
         *,
         views: ViewPair,
         crop_views: ViewPair,
@@ -237,7 +238,7 @@ class GuidedPair:
             self.paste(fused.flow), self.paste_map(fused.fb_error / zoom, self._old_fb_error)
         )
 
-    def paste(self, flow: Flow) -> Float[np.ndarray, "h w 2"]:
+    def paste(self, flow: Flow) -> FrameFlow:
         """Put a flow of the crops into the old flow, near the person.
 
         Args:

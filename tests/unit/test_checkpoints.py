@@ -6,23 +6,23 @@ import random
 import numpy as np
 import pytest
 import torch
+from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.adaptation import finetuning
 from flowpose.adaptation.finetuning import (
-    Course,
-    PassesDone,
-    PassesFile,
+    Checkpoint,
+    CheckpointFile,
+    FinetuneConfig,
 )
-from flowpose.method.adapt import finetune_read_out
+from flowpose.method.adapt import finetune_all, finetune_heads
 from flowpose.method.estimate_flow import estimate_flow
 from flowpose.paper.adapt import adapt
-from flowpose.pose.pose_file import Pose
 from flowpose.raft.checkpoint import place_raft
 
-SIDE, N_FRAMES = 128, 3
-N_PAIRS = N_FRAMES - 1
-BELONGS_TO = {"threads": 1, "inputs": {"frames.h5": "d1gest"}}
+N_PAIRS = 2
+SCENE = make_scene(N_PAIRS + 1)
+FINGERPRINT = {"threads": 1, "inputs": {"frames.h5": "d1gest"}}
 BUILDERS = {"small": raft_small, "large": raft_large}
 
 
@@ -30,23 +30,14 @@ class InterruptionError(Exception):
     """As a job that is killed."""
 
 
-@pytest.fixture(scope="module")
-def video():
-    """Frames, targets of their flow, and a pose."""
-    rng = np.random.default_rng(0)
-    frames = rng.integers(0, 255, (N_FRAMES, SIDE + 16, SIDE, 3), np.uint8)
-    flows = rng.normal(0, 2, (N_FRAMES - 1, SIDE + 16, SIDE, 2)).astype(np.float32)
-    joints = rng.uniform(40, 90, (14, 2)) + 2.0 * np.arange(N_FRAMES)[:, None, None]
-    pose = Pose(np.zeros((N_FRAMES, 14, 3)), np.zeros((N_FRAMES, 3)), joints.astype(np.float32))
-    return frames, flows, pose
-
-
-def finetune(way, model, video, course, precision="exact"):
+def finetune(way, model, config, precision):
     """The losses of a finetuning."""
-    frames, flows, pose = video
     if way == "paper":
-        return adapt(model, frames, flows, pose, course, pairs=range(N_PAIRS), updates=1)[0]
-    return finetune_read_out(model, frames, flows, flows, course, precision=precision)[0]
+        return adapt(model, SCENE.frames, SCENE.pose, config, updates=1)[0]
+    guide, options = SCENE.make_guide(), {"updates": 1, "precision": precision}
+    if way == "heads":
+        return finetune_heads(model, guide, config, **options)[0]
+    return finetune_all(model, SCENE.frames, guide, config, **options)[0]
 
 
 def network(device, size="small", precision="exact"):
@@ -58,11 +49,12 @@ class Steps:
     """Counts the steps of finetuning; interrupts the work before one of them."""
 
     def __init__(self, interrupted=None):
-        self.interrupted, self.n = interrupted, 0
+        self.interrupted, self.n, self.is_prepared = interrupted, 0, False
 
     def __call__(self, order):
-        # The reference's estimates of the flow to draw on are no steps.
-        return self.counted(order) if isinstance(order, range) else order
+        # The first loop prepares the targets, and takes no steps.
+        is_training, self.is_prepared = self.is_prepared, True
+        return self.counted(order) if is_training else order
 
     def counted(self, order):
         for n in order:
@@ -74,36 +66,36 @@ class Steps:
 
 @pytest.mark.parametrize(
     ("way", "precision"),
-    [("read_out", "exact"), ("read_out", "fast"), ("paper", "exact")],
+    [("heads", "exact"), ("heads", "fast"), ("all", "exact"), ("paper", "exact")],
 )
-def test_going_on_gives_what_no_interruption_gives(tmp_path, video, device, way, precision):
-    """Interrupted in the second of three passes."""
-    if device.type == "cuda" and way != "read_out":
-        pytest.skip("on a GPU the gradient of torchvision's lookups has no fixed order")
+def test_going_on_gives_what_no_interruption_gives(tmp_path, device, way, precision):
+    """Interrupted in the second of three epochs."""
+    # On a GPU, the gradients of RAFT's lookups are summed in any order.
+    tolerance = 0.02 if device.type == "cuda" and way != "heads" else 0
 
     def run(steps, **how):
         model = network(device, "large", precision)
-        losses = finetune(way, model, video, Course(3, progress=steps, **how), precision)
-        flow, _ = zip(*estimate_flow(model, video[0], updates=1, precision=precision), strict=True)
-        return model.state_dict(), losses, np.stack(list(flow))
+        losses = finetune(way, model, FinetuneConfig(3, progress=steps, **how), precision)
+        flows = estimate_flow(model, SCENE.frames, updates=1, precision=precision)
+        return model.state_dict(), losses, np.stack([flow for flow, _ in flows])
 
     whole = run(Steps())
-    file = PassesFile(tmp_path / "passes", BELONGS_TO)
+    file = CheckpointFile(tmp_path / "passes", FINGERPRINT)
     with pytest.raises(InterruptionError):
         run(Steps(interrupted=N_PAIRS + 1), save=file.write)
-    start = file.read()
-    assert start.losses.shape == (1, N_PAIRS)
+    checkpoint = file.read()
+    assert checkpoint.losses.shape == (1, N_PAIRS)
     left = Steps()
-    resumed = run(left, start=start, save=file.write)
+    resumed = run(left, resume_from=checkpoint, save=file.write)
     assert left.n == 2 * N_PAIRS
     # What was kept last is all of it: nothing but the flow is left to be done then.
     last = file.read()
     assert last.losses.shape == (3, N_PAIRS)
-    again = run(Steps(interrupted=0), start=last)
+    again = run(Steps(interrupted=0), resume_from=last)
     for weights, losses, flow in (resumed, again):
-        assert all(torch.equal(value, whole[0][name]) for name, value in weights.items())
-        np.testing.assert_array_equal(losses, whole[1])
-        np.testing.assert_array_equal(flow, whole[2])
+        torch.testing.assert_close(weights, whole[0], rtol=0, atol=tolerance)
+        np.testing.assert_allclose(losses, whole[1], rtol=tolerance)
+        np.testing.assert_allclose(flow, whole[2], rtol=0, atol=tolerance)
 
 
 @pytest.fixture
@@ -113,23 +105,23 @@ def kept(tmp_path):
     adam = torch.optim.Adam([weight], fused=True)
     weight.sum().backward()
     adam.step()
-    file = PassesFile(tmp_path / "passes", BELONGS_TO)
-    file.write(PassesDone({"weight": weight.detach()}, adam.state_dict(), torch.rand(2, 3)))
+    file = CheckpointFile(tmp_path / "passes", FINGERPRINT)
+    file.write(Checkpoint({"weight": weight.detach()}, adam.state_dict(), torch.rand(2, 3)))
     return file.path
 
 
 def test_passes_are_of_use_to_the_same_finetuning_only(kept, caplog):
-    assert PassesFile(kept.with_name("passes"), BELONGS_TO).read() is not None
+    assert CheckpointFile(kept.with_name("passes"), FINGERPRINT).read() is not None
     with caplog.at_level(logging.INFO):
-        for other in ({**BELONGS_TO, "threads": 2}, {"threads": 1}, {}):
-            assert PassesFile(kept.with_name("passes"), other).read() is None
+        for other in ({**FINGERPRINT, "threads": 2}, {"threads": 1}, {}):
+            assert CheckpointFile(kept.with_name("passes"), other).read() is None
             assert "was made with other inputs, settings or code" in caplog.messages[-1]
 
 
 def test_damage_is_never_gone_on_from(kept, caplog):
     """Truncated anywhere, or with any byte flipped: as it was, or not used, and the log says so."""
     whole = kept.read_bytes()
-    expected = PassesFile(kept.with_name("passes"), BELONGS_TO).read()
+    expected = CheckpointFile(kept.with_name("passes"), FINGERPRINT).read()
     rng = random.Random(0)
     damaged = [whole[: rng.randrange(len(whole))] for _ in range(20)]
     for place in [*rng.sample(range(len(whole)), 200), *range(len(whole) - 100, len(whole))]:
@@ -140,16 +132,16 @@ def test_damage_is_never_gone_on_from(kept, caplog):
     for content in damaged:
         kept.write_bytes(content)
         caplog.clear()
-        found = PassesFile(kept.with_name("passes"), BELONGS_TO).read()
+        found = CheckpointFile(kept.with_name("passes"), FINGERPRINT).read()
         if found is None:
             refused += 1
             assert str(kept) in caplog.messages[-1]
         else:
             assert torch.equal(found.weights["weight"], expected.weights["weight"])
             assert torch.equal(found.losses, expected.losses)
-            assert found.adam["param_groups"] == expected.adam["param_groups"]
-            for name, value in expected.adam["state"][0].items():
-                assert torch.equal(found.adam["state"][0][name], value)
+            assert found.optimizer["param_groups"] == expected.optimizer["param_groups"]
+            for name, value in expected.optimizer["state"][0].items():
+                assert torch.equal(found.optimizer["state"][0][name], value)
     assert refused > 20
 
 
@@ -159,13 +151,13 @@ def test_code_in_the_file_is_not_run(kept, tmp_path, caplog):
             return (tmp_path.joinpath("made").touch, ())
 
     torch.save({"weights": Evil()}, kept)
-    assert PassesFile(kept.with_name("passes"), BELONGS_TO).read() is None
+    assert CheckpointFile(kept.with_name("passes"), FINGERPRINT).read() is None
     assert not (tmp_path / "made").exists()
 
 
 @pytest.mark.parametrize("error", [OSError(28, "No space left on device"), RuntimeError("write")])
 def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(kept, monkeypatch, caplog, error):
-    file = PassesFile(kept.with_name("passes"), BELONGS_TO)
+    file = CheckpointFile(kept.with_name("passes"), FINGERPRINT)
     done = file.read()
 
     def refuse(*_):
