@@ -19,7 +19,7 @@ BOXES = {
     "estimates": (2.6, 1.5, RULE_COLOUR, "3D pose, 2D joints", "estimates"),
     "truth": (2.6, 0, RULE_COLOUR, "Ground truth", "truth"),
     "flow": (5.2, 3, RULE_COLOUR, "RAFT's flow", "flow_initial"),
-    "finetune": (7.9, 3, CYCLE_COLOUR, "Finetune RAFT", "flow_paper, flow_finetuned"),
+    "finetune": (7.9, 3, CYCLE_COLOUR, "Finetune RAFT", "flow_paper"),
     "refine": (7.9, 1.5, CYCLE_COLOUR, "Refine the pose", "pose_refined"),
     "scores": (10.7, 1.5, RULE_COLOUR, "Errors", "flow_scores, pose_scores"),
     "table": (10.7, 0, RULE_COLOUR, "Table", "table"),
