@@ -39,7 +39,7 @@ test-slurm: .venv/dev
 
 # Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
 test-browser: .venv/dev
-	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/unit/test_page_in_browser.py
+	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/unit/viz/test_page_in_browser.py
 
 # An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
 test-pythons: .venv/dev
@@ -69,7 +69,7 @@ lint-workflow: .venv/dev
 # The random weights of RAFT are not stored there, but generated from their seed.
 golden: .venv/workflow
 	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
-	$(BIN)/python tests/golden_check.py tests/golden --weights .venv/raft-random.pth
+	$(BIN)/python tests/helpers/golden_check.py tests/golden --weights .venv/raft-random.pth
 
 # Interrupt twenty runs at random moments, and finish them. `make test` does this with two.
 faults: .venv/dev

@@ -28,10 +28,13 @@ from bench_flow import flow_rows  # noqa: E402
 from measure import in_turns, row  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
+from flowpose.geometry.camera import PinholeCamera  # noqa: E402
+from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
 from flowpose.paper.refine import refine  # noqa: E402
-from flowpose.pose.camera import Camera  # noqa: E402
-from flowpose.pose.pose_file import Keypoints, Pose  # noqa: E402
-from flowpose.pose.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
+from flowpose.types.pose import (  # noqa: E402
+    Keypoints,
+    Pose,
+)
 
 SIDE = 256
 OUR_STEPS, THEIR_STEPS = 100, 2
@@ -72,7 +75,9 @@ def pose_step(n_frames: int) -> dict[str, object]:
     square = np.full((n_frames, 2), SIDE)
     options = {"weights": {}, "steps": OUR_STEPS, "stop_patience": 0}
     ours, theirs = in_turns(
-        lambda: refine(*inputs, Camera(square, square / 2), np.arange(n_frames) / 10, **options),
+        lambda: refine(
+            *inputs, PinholeCamera(square, square / 2), np.arange(n_frames) / 10, **options
+        ),
         lambda: refine_frame_by_frame(*inputs, THEIR_STEPS),
     )
     value, baseline = 1000 * ours / OUR_STEPS, 1000 * theirs / THEIR_STEPS

@@ -22,7 +22,7 @@ import pandas as pd
 import torch
 from measure import TURNS, row
 
-from flowpose.runtime.devices import precision_on
+from flowpose._utils.devices import precision_on
 
 ROOT = Path(__file__).parents[1]
 # Without the instructions for bfloat16, oneDNN computes in float32, as on most laptops.

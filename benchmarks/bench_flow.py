@@ -11,11 +11,11 @@ from measure import in_turns, row
 from reference_flow import UPDATES, finetune_step_by_step, flows_pair_by_pair
 from torchvision.models.optical_flow import RAFT, raft_large
 
-from flowpose.adaptation.finetuning import FinetuneConfig
-from flowpose.method.estimate_flow import estimate_flow
+from flowpose._utils.devices import precision_on, prepare
+from flowpose.flow.raft.estimation import estimate_flow
+from flowpose.flow.raft.finetuning import FinetuneConfig
+from flowpose.flow.raft.weights import place_raft
 from flowpose.paper.adapt import finetune_toward
-from flowpose.raft.checkpoint import place_raft
-from flowpose.runtime.devices import precision_on, prepare
 
 N_PAIRS = 4
 

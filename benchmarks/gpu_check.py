@@ -18,7 +18,7 @@ import pandas as pd
 import torch
 
 ROOT = Path(__file__).parents[1]
-for folder in ("workflow/scripts", "tests", "tests/golden", "tests/workflow"):
+for folder in ("workflow/scripts", "tests/helpers", "tests/golden"):
     sys.path.insert(0, str(ROOT / folder))
 
 from bench_flow import estimated, flow_rows, moving_frames, network, train_step  # noqa: E402
@@ -27,9 +27,9 @@ from guided_scene import make_scene  # noqa: E402
 from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
 
-from flowpose.adaptation.finetuning import FinetuneConfig  # noqa: E402
-from flowpose.method.adapt import finetune_all, finetune_heads  # noqa: E402
-from flowpose.runtime.devices import prepare  # noqa: E402
+from flowpose._utils.devices import prepare  # noqa: E402
+from flowpose.flow.raft.adaptation import finetune_all, finetune_heads  # noqa: E402
+from flowpose.flow.raft.finetuning import FinetuneConfig  # noqa: E402
 
 REPORT = ROOT / "results" / "gpu-check.md"
 # The side of the paper's frames, and of those that are used without a GPU, px.
@@ -44,7 +44,7 @@ def at_most(what: str, value: float, limit: float) -> Check:
 
 def tests(device: torch.device) -> Iterator[Check]:
     """The unit tests that can use the device; tests/unit/conftest.py selects them."""
-    files = "tests/unit" if device.type == "cuda" else "tests/unit/test_finetuning.py"
+    files = "tests/unit" if device.type == "cuda" else "tests/unit/flow/test_finetuning.py"
     environment = os.environ | {"FLOWPOSE_DEVICE": device.type}
     run = subprocess.run([sys.executable, "-m", "pytest", "-q", files], cwd=ROOT, env=environment)
     yield files, run.returncode == 0

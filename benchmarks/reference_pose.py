@@ -4,9 +4,9 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from flowpose.geometry.skeletons import LENGTH_BONES
 from flowpose.paper.refine import PoseWeights
-from flowpose.pose.pose_file import Keypoints, Pose
-from flowpose.pose.skeletons import LENGTH_BONES
+from flowpose.types.pose import Keypoints, Pose
 
 CROP = 224
 

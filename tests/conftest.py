@@ -19,7 +19,7 @@ from jaxtyping import install_import_hook
 # This must come before the first import of flowpose: it has no effect on imported modules.
 install_import_hook("flowpose", "shapes.checked")
 
-from flowpose.storage.provenance import Provenance  # noqa: E402
+from flowpose.io.provenance import Provenance  # noqa: E402
 
 torch.set_num_threads(1)
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.

@@ -12,8 +12,8 @@ from golden_compare import CPU, EXACT_RAFT_PX, Row, absolute, as_rounded
 from golden_labels import check_labels
 from torch.nn.functional import smooth_l1_loss
 
-from flowpose.raft import training
-from flowpose.raft.checkpoint import load_raft
+from flowpose.flow.raft import training
+from flowpose.flow.raft.weights import load_raft
 
 GOLDEN = Path(__file__).parent / "golden"
 sys.path.insert(0, str(GOLDEN))
@@ -92,14 +92,14 @@ def test_command_fails_on_a_folder_without_cases(tmp_path, monkeypatch, capsys):
     assert "no case found" in capsys.readouterr().out
 
 
-@pytest.mark.parametrize(("name", "rough_depth"), [("accurate", False), ("rough", True)])
-def test_the_default_method_gives_the_same_as_before(name, rough_depth):
+@pytest.mark.parametrize(("name", "needs_lifting"), [("accurate", False), ("rough", True)])
+def test_the_default_method_gives_the_same_as_before(name, needs_lifting):
     """If results should change, store new ones: tests/golden/README.md."""
-    refined, flow = golden_method.run(rough_depth)
+    refined, flow = golden_method.run(needs_lifting)
     with np.load(golden_method.STORED) as stored:
         joints, places = stored[f"{name}_joints_m"], stored[f"{name}_flow_px"]
     # Other versions of NumPy round differently, which moves joints by up to 0.2 mm.
-    assert np.abs(refined.pose.in_space - joints).max() < 5e-4
+    assert np.abs(refined.pose.joints_camera - joints).max() < 5e-4
     # At the outline of a limb, a rounding error can decide which of two motions a pixel has.
     differs = np.abs(flow[:, ::6, ::6] - places).max(-1) > 0.01
     assert differs.mean() < 1e-3

@@ -5,7 +5,7 @@
 Each FOLDER has the results of a sequence with ground truth, whose first estimate is MediaPipe's.
 Several views of the same person follow one `--person`, so that each person counts once.
 
-This writes workflow/scripts/flowpose/pose/joint_centres.npz. It also prints the errors of each
+This writes workflow/scripts/flowpose/pose/joint_regressor.npz. It also prints the errors of each
 person's refined pose with a map that has learned only from the others, with and without the network
 for the depth (docs/lifter.md).
 """
@@ -22,15 +22,22 @@ import pandas as pd
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
-from flowpose.flow.field_file import open_flows
-from flowpose.method.refine import refine, scale_to_height
-from flowpose.pose.camera import Camera
-from flowpose.pose.joint_angles import joint_angles
-from flowpose.pose.joint_centres import FILE, Map, N, features, joint_centres, trunk
-from flowpose.pose.pose_file import read_keypoints, read_pose
-from flowpose.pose.skeletons import HIPS, METRO_14, MIRRORED
-from flowpose.pose.truth_file import read_truth
-from flowpose.video.frames_file import read_header
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED
+from flowpose.io.flow_file import open_flows
+from flowpose.io.frames_file import read_header
+from flowpose.io.pose_file import read_keypoints, read_pose
+from flowpose.io.truth_file import read_truth
+from flowpose.kinematics.joint_angles import joint_angles
+from flowpose.pose.joint_regressor import (
+    FILE,
+    JointRegressor,
+    N,
+    features,
+    regress_joint_centres,
+    trunk,
+)
+from flowpose.pose.refinement.refine import refine, scale_to_height
 
 # The strength of the ridge regression, and what is added to the spread of each feature.
 RIDGE, LEAST_SPREAD = 3.0, 0.05
@@ -45,12 +52,12 @@ def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]
     header, truth = read_header(folder / "pose_0.h5"), read_truth(folder / "truth.h5").joints_3d
     with (
         open_flows(folder / "flow_0.h5") as flow,
-        patch("flowpose.method.refine.joint_centres", side_effect=correct) as used,
+        patch("flowpose.pose.refinement.refine.joint_centres", side_effect=correct) as used,
     ):
-        given = estimate, keypoints, flow, Camera.of(header), header.time
+        given = estimate, keypoints, flow, PinholeCamera.of(header), header.time
         pose = refine(*given, misses=flow.misses, network=network).pose
     known = np.isfinite(truth[:, :N]).all((1, 2)) & estimate.estimated
-    return (used.call_args.args[0][known], truth[known]), (pose.in_space[known], truth[known])
+    return (used.call_args.args[0][known], truth[known]), (pose.joints_camera[known], truth[known])
 
 
 def similar(points: np.ndarray, to: np.ndarray) -> np.ndarray:
@@ -61,7 +68,7 @@ def similar(points: np.ndarray, to: np.ndarray) -> np.ndarray:
     return (sizes @ signs) / (a**2).sum() * a @ (u * signs) @ v + to.mean(0)
 
 
-def learn(people: list[list[Pair]]) -> Map:
+def learn(people: list[list[Pair]]) -> JointRegressor:
     """The map for the views of some people, and for their mirror images."""
     x, y, weights = [], [], []
     for views in people:
@@ -82,7 +89,9 @@ def learn(people: list[list[Pair]]) -> Map:
     spread = np.sqrt(weights @ (x - mean) ** 2) + LEAST_SPREAD
     x = (x - mean) / spread
     matrix = weights * x.T @ x + RIDGE * np.eye(x.shape[1])
-    return Map(mean, spread, offsets, np.linalg.solve(matrix, weights * x.T @ (y - offsets)))
+    return JointRegressor(
+        mean, spread, offsets, np.linalg.solve(matrix, weights * x.T @ (y - offsets))
+    )
 
 
 def errors(found: np.ndarray, true: np.ndarray) -> list[float]:
@@ -110,7 +119,7 @@ def main() -> None:
         maps = [learn(pairs[:n] + pairs[n + 1 :]) for n in range(len(people))]
         for column, corrections in (
             (name, [np.copy] * len(people)),
-            (f"{name} and map", [partial(joint_centres, learned=of) for of in maps]),
+            (f"{name} and map", [partial(regress_joint_centres, learned=of) for of in maps]),
         ):
             rows = [
                 np.mean([errors(*refined(view, network, correct)[1]) for view in views], axis=0)

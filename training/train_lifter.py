@@ -23,8 +23,10 @@ from torch import Tensor, nn
 ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
+from flowpose._utils.devices import precision_on  # noqa: E402
 from flowpose.datasets.h36m_labels import H36M_32, read_motions  # noqa: E402
-from flowpose.pose.gaps import at_times  # noqa: E402
+from flowpose.geometry.interpolation import resample_linear  # noqa: E402
+from flowpose.geometry.skeletons import METRO_14, convert_joints  # noqa: E402
 from flowpose.pose.lifting import (  # noqa: E402
     AVERAGE_SIZE_M,
     MIRROR,
@@ -34,8 +36,6 @@ from flowpose.pose.lifting import (  # noqa: E402
     features,
     in_pointing_camera,
 )
-from flowpose.pose.skeletons import METRO_14, convert  # noqa: E402
-from flowpose.runtime.devices import precision_on  # noqa: E402
 
 # This person's clips are for the tests alone.
 HELD_BACK = "07"
@@ -64,10 +64,12 @@ def human36m_clips(path: Path, *, held_back: bool) -> "Clips":
     clips = []
     for subject in ("S9", "S11") if held_back else ("S1", "S5", "S6", "S7", "S8"):
         for joints in read_motions(path, subject):
-            x, y, z = np.moveaxis(convert(joints, H36M_32, METRO_14)[:, :12], -1, 0)
+            x, y, z = np.moveaxis(convert_joints(joints, H36M_32, METRO_14)[:, :12], -1, 0)
             times = np.arange(len(joints)) / HUMAN36M_RATE
             wanted = np.arange(0, times[-1], 1 / CLIP_RATE)
-            clips.append(at_times(np.stack([x, z, -y], -1).astype(np.float32), times, wanted))
+            clips.append(
+                resample_linear(np.stack([x, z, -y], -1).astype(np.float32), times, wanted)
+            )
     return Clips(clips)
 
 

@@ -12,13 +12,13 @@ import requests
 import torch
 from web import redirect_https, serving
 
-from flowpose.evaluation.flow_metrics import FLOW_METRICS
-from flowpose.evaluation.metric import Scores, add_scores
-from flowpose.evaluation.pose_metrics import MARKS, POSE_METRICS
-from flowpose.evaluation.scores import ScoreFiles
-from flowpose.pose.skeletons import METRO_14
-from flowpose.runtime.devices import prepare
-from flowpose.storage import stage_files
+from flowpose._utils.devices import prepare
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.io import hdf5
+from flowpose.metrics.flow import FLOW_METRICS
+from flowpose.metrics.metric import Scores, add_scores
+from flowpose.metrics.pose import MARKS, POSE_METRICS
+from flowpose.metrics.sequence import ScoreFiles
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 
@@ -123,16 +123,16 @@ def score_files(tmp_path, provenance):
             [tmp_path / name / f"flow_scores_{k}.h5" for k in range(len(flows))],
         )
         (tmp_path / name).mkdir()
-        with stage_files.create(files.poses, provenance) as h5:
-            stage_files.add(h5, "scored", scored, axes="frame")
+        with hdf5.create(files.poses, provenance) as h5:
+            hdf5.add(h5, "scored", scored, axes="frame")
             for k, mean in enumerate(poses):
                 group = h5.create_group(f"pose_{k}")
                 add(group, POSE_METRICS, mean)
                 for mark in MARKS:
                     n = repaired[k] if repaired and mark == "repaired" else 0
-                    stage_files.add(group, mark, np.arange(n_frames) < n, axes="frame")
+                    hdf5.add(group, mark, np.arange(n_frames) < n, axes="frame")
         for path, mean in zip(files.flows, flows, strict=True):
-            with stage_files.create(path, provenance) as h5:
+            with hdf5.create(path, provenance) as h5:
                 add(h5, FLOW_METRICS, mean)
         return files
 

@@ -4,11 +4,11 @@ import h5py
 import numpy as np
 import pandas as pd
 
-from flowpose.evaluation.flow_metrics import DENSE_METRICS
-from flowpose.evaluation.mean_tables import MAIN_METRICS, WITHOUT_TRUTH
-from flowpose.flow.field_file import open_flows
-from flowpose.pose.pose_file import read_pose
-from flowpose.refinement.smoothing import gaussian
+from flowpose.io.flow_file import open_flows
+from flowpose.io.pose_file import read_pose
+from flowpose.metrics.flow import DENSE_METRICS
+from flowpose.metrics.summary_tables import MAIN_METRICS, WITHOUT_TRUTH
+from flowpose.pose.refinement.smoothing import gaussian
 
 ABLATION = {
     "fused": {"flow": {"adaptation": "fuse"}},

@@ -21,13 +21,11 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     assert project.planned(target=TARGET) == {"pose_refined": 1, "comparison": 1}
     project.write_config(config)
     # Code of other pictures and of metrics does not matter.
-    project.edit("workflow/scripts/flowpose/pictures/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
-    project.edit(
-        "workflow/scripts/flowpose/evaluation/pose_metrics.py", "_PCK_MM = 150", "_PCK_MM = 99"
-    )
+    project.edit("workflow/scripts/flowpose/viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
+    project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 99")
     assert project.planned(target=TARGET) == {}
     project.edit(
-        "workflow/scripts/flowpose/pictures/comparison.py",
+        "workflow/scripts/flowpose/viz/comparison_video.py",
         "_PERIOD_S, _RAISED = 8.0",
         "_PERIOD_S, _RAISED = 9.0",
     )

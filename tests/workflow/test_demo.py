@@ -6,12 +6,12 @@ import pytest
 import yaml
 from toy import ONE_THREAD, Project, copy_sources
 
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.sampling import flow_at
-from flowpose.method.refine import refine
-from flowpose.pose.camera import Camera
-from flowpose.pose.pose_file import read_keypoints, read_pose
-from flowpose.video.frames_file import read_header
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.sampling import sample_flow_at_joints
+from flowpose.io.flow_file import open_flows
+from flowpose.io.frames_file import read_header
+from flowpose.io.pose_file import read_keypoints, read_pose
+from flowpose.pose.refinement.refine import refine
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]
 
@@ -25,10 +25,10 @@ def distances_from_flow(folder):
     estimate, refined = (read_pose(folder / f"pose_{cycle}.h5") for cycle in (0, 1))
     keypoints, header = read_keypoints(folder / "keypoints.h5"), read_header(folder / "pose_0.h5")
     with open_flows(folder / "flow_0.h5") as flows:
-        given = (estimate, keypoints, flows, Camera.of(header), header.time)
+        given = (estimate, keypoints, flows, PinholeCamera.of(header), header.time)
         without = refine(*given, misses=flows.misses, follow_flow=False).pose
         return [
-            np.nanmedian(np.abs(np.diff(joints, axis=0) - flow_at(joints, flows)))
+            np.nanmedian(np.abs(np.diff(joints, axis=0) - sample_flow_at_joints(joints, flows)))
             for joints in (refined.joints_2d, without.joints_2d)
         ]
 

@@ -10,8 +10,8 @@ from test_verify import verdicts
 from toy import N_FRAMES, Project
 from web import serving
 
-from flowpose.pose.skeletons import MEDIAPIPE_33, METRO_14, convert
-from flowpose.readers.keypoints import BODY_25
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.io.readers.keypoints import BODY_25
 
 POSE = "results/toy/right/pose_0.h5"
 FOLDER = "inputs/openpose"
@@ -32,7 +32,7 @@ def with_folder(finished, tmp_path_factory) -> Project:
     """The finished toy project, in which one sequence has keypoints of OpenPose."""
     project = finished.copy(tmp_path_factory.mktemp("folder") / "project")
     pixels = np.load(project.folder / "inputs" / "estimates.npz")["image_px"][1]
-    write_openpose(project.folder / FOLDER, convert(pixels, MEDIAPIPE_33, METRO_14))
+    write_openpose(project.folder / FOLDER, convert_joints(pixels, MEDIAPIPE_33, METRO_14))
     config = project.config
     sequence = config["sequences"]["right"]
     sequence["estimates"] = {

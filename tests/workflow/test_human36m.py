@@ -17,10 +17,10 @@ from torchvision.models.optical_flow import raft_small
 from toy import ROOT, TABLE, Project, copy_sources
 
 from flowpose.datasets.h36m_names import canonical_action
-from flowpose.npz import read_pickled
+from flowpose.io.frames_file import read_header
+from flowpose.io.npz import read_pickled
+from flowpose.io.pose_file import read_pose
 from flowpose.pose.lifting import WEIGHTS
-from flowpose.pose.pose_file import read_pose
-from flowpose.video.frames_file import read_header
 
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]

@@ -53,7 +53,7 @@ def server(tmp_path, monkeypatch):
     """The server that gets the https requests of all jobs."""
     site = tmp_path / "site"
     site.mkdir()
-    shutil.copy(ROOT / "tests" / "web.py", site)
+    shutil.copy(ROOT / "tests" / "helpers" / "web.py", site)
     monkeypatch.setenv("PYTHONPATH", str(site), prepend=os.pathsep)
     monkeypatch.setenv("NO_PROXY", "*")
     with serving() as server:

@@ -73,7 +73,7 @@ def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_pat
     before, old = picture.read_bytes(), "const FRAMES_IN_CHARTS = 200;"
     picture.unlink()
     assert old in page.read_text()
-    script = "workflow/scripts/flowpose/pictures/comparison_page.html"
+    script = "workflow/scripts/flowpose/viz/comparison_page.html"
     project.edit(script, old, "const FRAMES_IN_CHARTS = 300;")
     run = project.snakemake(target="all")
     assert run.ok and run.jobs() == {"figure": 1, "comparison_page": 1, "all": 1}, run.text
@@ -84,9 +84,7 @@ def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_pat
 def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):
     """After an edit of such a metric, no flow is computed again, and only its columns change."""
     project = lean.copy(tmp_path / "project")
-    project.edit(
-        "workflow/scripts/flowpose/evaluation/pose_metrics.py", "_PCK_MM = 150", "_PCK_MM = 600"
-    )
+    project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 600")
     before = pd.read_csv(project.folder / TABLE)
     run = project.snakemake()
     assert run.ok and run.jobs() == {"pose_scores": 1, "table": 1, "current_table": 1}, run.text

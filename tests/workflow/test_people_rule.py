@@ -12,8 +12,8 @@ from fake_instant_hmr import JOINTS, write_network
 from toy import ROOT, Project, copy_sources
 from video_files import write_video
 
-from flowpose.pose.people_file import read_people
-from flowpose.video.frames_file import read_header
+from flowpose.io.frames_file import read_header
+from flowpose.io.people_file import read_people
 
 DOWNLOAD = "resources/downloads/mediapipe"
 NETWORKS = [
@@ -31,12 +31,12 @@ def without_estimates(project):
 
 @pytest.fixture
 def spots(project):
-    """Instead of the networks, tests/fake_mediapipe.py finds a person at each bright spot."""
+    """Instead of the networks, tests/helpers/fake_mediapipe.py finds a person at each bright spot."""
     for file in ("fetched/VERIFIED.sha256", *NETWORKS):
         path = project.folder / DOWNLOAD / file
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
-    real = "from flowpose.estimators.mediapipe_pose import MediaPipe"
+    real = "from flowpose.pose.estimation.mediapipe_pose import MediaPipe"
     fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
     path = f"import sys; sys.path.append({str(ROOT / 'tests')!r})"
     project.edit("workflow/scripts/find_people.py", real, f"{path}\n{fake}")
@@ -191,7 +191,7 @@ def test_a_video_is_decoded_once_for_its_pose(project, spots):
     pictures[:, 102:118, 150:166] = 255
     write_video(project.folder / "a.mp4", pictures, "libx264", fps=30)
     counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
-    project.edit("workflow/scripts/flowpose/video/decoding.py", "damaged = []", counting)
+    project.edit("workflow/scripts/flowpose/io/video/decoding.py", "damaged = []", counting)
     project = replace(project, configfile=None)
     run = project.snakemake("--config", "video=a.mp4", target="results/video/a/pose.csv")
     assert run.ok, run.text

@@ -68,33 +68,33 @@ def test_changed_key(project, key, value, jobs):
 # Edits (file, old text, new text), and the jobs that they re-run.
 EDITS = [
     (
-        "refinement/energy.py",
+        "pose/refinement/energy.py",
         "BONE_M = 0.01",
         "BONE_M = 0.02",
         ALL_POSES,
     ),
     (
-        "evaluation/pose_metrics.py",
+        "metrics/pose.py",
         "_PCK_MM = 150",
         "_PCK_MM = 100",
         {"pose_scores": 2, **TABLES},
     ),
     (
-        "evaluation/flow_metrics.py",
+        "metrics/flow.py",
         "PAPER_JOINTS = 32",
         "PAPER_JOINTS = 17",
         {"flow_scores": 6, **TABLES},
     ),
-    ("evaluation/sequence_table.py", '"frames that are used"', '"frames used"', TABLES),
+    ("metrics/sequence_table.py", '"frames that are used"', '"frames used"', TABLES),
     (
-        "adaptation/body.py",
+        "flow/limbs.py",
         "POINTS_PER_LIMB = 22",
         "POINTS_PER_LIMB = 23",
         # The photometric error of every flow is measured on the limbs.
         {"flow_finetuned": 4, "pose_refined": 2, **ALL_SCORES},
     ),
     (
-        "adaptation/guidance.py",
+        "flow/guidance.py",
         "_FADE_M = 0.05",
         "_FADE_M = 0.06",
         {"flow_finetuned": 4, "pose_refined": 2, **LATER_SCORES},
@@ -107,13 +107,13 @@ EDITS = [
     ),
     # Readers: only the sequence that uses them.
     (
-        "readers/poses.py",
+        "io/readers/poses.py",
         "33, 3)",
         "33, 3) * 2",
         OF_ONE_ESTIMATE,
     ),
     (
-        "readers/paper.py",
+        "io/readers/paper.py",
         "return values.reshape(shape)",
         "return 1.1 * values.reshape(shape)",
         OF_ONE_ESTIMATE,
@@ -137,18 +137,18 @@ def test_edits_that_change_no_result(project):
     """
     for file, old, new in (
         # Comments and docstrings.
-        ("refinement/energy.py", "BONE_M = 0.01", "BONE_M = 0.01  # 1 cm"),
-        ("evaluation/pose_metrics.py", '"""Metrics of', '"""The metrics of'),
+        ("pose/refinement/energy.py", "BONE_M = 0.01", "BONE_M = 0.01  # 1 cm"),
+        ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
-        ("pictures/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
+        ("viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("readers/keypoints.py", "_BOX, _LINE = 5", "_BOX, _LINE = 4"),
+        ("io/readers/keypoints.py", "_BOX, _LINE = 5", "_BOX, _LINE = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),
-        ("storage/whole_files.py", "the disk is full", "no space is left"),
-        ("flow/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
+        ("io/atomic.py", "the disk is full", "no space is left"),
+        ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
         ("__init__.py", '__version__ = "', '__version__ = "1'),
         ("../jobs.py", "_LOG_INTERVAL = 15", "_LOG_INTERVAL = 16"),
     ):
@@ -165,7 +165,7 @@ def test_edits_that_change_no_result(project):
 
 
 def test_plot_style(project):
-    project.edit(f"{LIBRARY}/pictures/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
+    project.edit(f"{LIBRARY}/viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
     assert project.planned(target="all") == {"all": 1, "figure": 2}
 
 
@@ -233,7 +233,7 @@ def test_touched_but_unchanged_files(project):
     for file in (
         "inputs/right.avi",
         "results/toy/right/flow_1.h5",
-        f"{LIBRARY}/refinement/energy.py",
+        f"{LIBRARY}/pose/refinement/energy.py",
     ):
         os.utime(project.folder / file, (later, later))
     assert project.planned() == {}

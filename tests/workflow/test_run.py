@@ -13,10 +13,10 @@ import pandas as pd
 from toy import ROOT
 
 from flowpose import __version__
-from flowpose.evaluation.flow_metrics import DENSE_METRICS
-from flowpose.evaluation.scores import METRICS, REPLACES
-from flowpose.flow.field_file import open_flows
-from flowpose.storage.stage_files import set_text, text
+from flowpose.io.flow_file import open_flows
+from flowpose.io.hdf5 import read_text_attribute, write_text_attribute
+from flowpose.metrics.flow import DENSE_METRICS
+from flowpose.metrics.sequence import METRICS, REPLACES
 
 STAGES = [
     "frames",
@@ -64,21 +64,21 @@ def test_every_stage_explains_itself(finished):
     folder = finished.folder / "results" / "toy" / "Walking 1"
     for stage in STAGES:
         with h5py.File(folder / f"{stage}.h5") as h5:
-            assert text(h5, "flowpose_version") == __version__
-            assert len(text(h5, "code")) == 12
-            assert isinstance(json.loads(text(h5, "parameters")), dict), stage
-            digests = json.loads(text(h5, "inputs")).values()
+            assert read_text_attribute(h5, "flowpose_version") == __version__
+            assert len(read_text_attribute(h5, "code")) == 12
+            assert isinstance(json.loads(read_text_attribute(h5, "parameters")), dict), stage
+            digests = json.loads(read_text_attribute(h5, "inputs")).values()
             assert digests and all(len(digest) == 64 for digest in digests), stage
             items = []
             h5.visititems(lambda _, item, items=items: items.append(item))
             datasets = [item for item in items if isinstance(item, h5py.Dataset)]
             assert datasets
             for item in datasets:
-                assert len(text(item, "axes").split()) == item.ndim, item.name
+                assert len(read_text_attribute(item, "axes").split()) == item.ndim, item.name
                 assert item.fletcher32 and item.shuffle and item.compression == "gzip", item.name
                 assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
     with h5py.File(folder / "flow_1.h5") as h5:
-        flow = json.loads(text(h5, "parameters"))["flow"]
+        flow = json.loads(read_text_attribute(h5, "parameters"))["flow"]
     assert (flow["updates"], flow["passes"], flow["adaptation"]) == (2, 1, "finetune")
 
 
@@ -136,9 +136,9 @@ def test_two_precisions_in_a_sequence_are_reported(project):
     """This can happen on a cluster whose nodes have different GPUs."""
     folder = project.folder / "results" / "toy" / "right"
     with h5py.File(folder / "flow_0.h5", "r+") as h5:
-        own = text(h5, "precision")
+        own = read_text_attribute(h5, "precision")
         other = {"fast": "exact", "exact": "fast"}[own]
-        set_text(h5, "precision", other)
+        write_text_attribute(h5, "precision", other)
     # Without this record, the workflow does not notice that the file was changed here.
     (folder / "logs" / "flow_0.json").unlink()
     run = project.snakemake(target="results/toy/right/flow_1.h5")
@@ -151,8 +151,8 @@ def test_two_precisions_in_a_sequence_are_reported(project):
 
 def test_the_example_of_the_documents_runs(project):
     """The Python code in docs/results.md runs on the results of this project."""
-    text = (ROOT / "docs" / "results.md").read_text()
-    (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    read_text_attribute = (ROOT / "docs" / "results.md").read_text()
+    (code,) = re.findall(r"```python\n(.*?)```", read_text_attribute, re.DOTALL)
     (project.folder / "example.py").write_text(code.replace("demo/cam04", "toy/right"))
     environment = os.environ | {"MPLBACKEND": "agg"}
     subprocess.run([sys.executable, "example.py"], cwd=project.folder, env=environment, check=True)

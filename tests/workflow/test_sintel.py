@@ -12,10 +12,10 @@ import yaml
 from torchvision.models.optical_flow import raft_small
 from toy import TABLE, Project, new_project
 
-from flowpose.evaluation.flow_metrics import DENSE_METRICS
-from flowpose.flow.field_file import open_flows
-from flowpose.flow.true_flow_file import open_true_flow
-from flowpose.pose.pose_file import read_pose
+from flowpose.io.flow_file import open_flows
+from flowpose.io.pose_file import read_pose
+from flowpose.io.true_flow_file import open_true_flow
+from flowpose.metrics.flow import DENSE_METRICS
 
 SCENE, N_FRAMES = "alley_2", 5
 # Of the frames that are used, the last does not show the person, as far as the estimates tell.
@@ -133,7 +133,9 @@ def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
     results = project.folder / "results" / "sintel-paper" / IN_2D
-    before, after = (read_pose(results / f"pose_{cycle}.h5").scored_2d for cycle in (0, 1))
+    before, after = (
+        read_pose(results / f"pose_{cycle}.h5").keypoints_with_confidence for cycle in (0, 1)
+    )
     moved = np.abs(after - before)[0, :, :2]
     # In the first frame, the flow pulls with 300 at most, and the detection with 400 d.
     assert 0.1 < moved.max() < 0.76

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from flowpose.storage.whole_files import sha256
+from flowpose.io.atomic import sha256
 
 
 def start(project, script: str, *arguments: str) -> subprocess.CompletedProcess:

@@ -5,7 +5,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from flowpose.pose.skeletons import METRO_14
+from flowpose.geometry.skeletons import METRO_14
 
 COUNTS = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
 PLAUSIBLE = ["pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3"]

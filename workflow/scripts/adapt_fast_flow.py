@@ -1,9 +1,9 @@
 """Rule flow_fast_adapted: adapt the flow without a network to a pose."""
 
 from jobs import job, progress
-from flowpose.adaptation.guidance import open_guide
-from flowpose.flow.field_file import write_flows
-from flowpose.method.adapt_fast_flow import adapt_fast_flow
+from flowpose.flow.dis_adaptation import adapt_fast_flow
+from flowpose.flow.guidance import open_guide
+from flowpose.io.flow_file import write_flows
 
 with job(snakemake) as provenance:
     inputs, window = snakemake.input, snakemake.wildcards.get("window")

@@ -2,9 +2,9 @@
 
 from jobs import job, progress
 from raft_jobs import start_raft
-from flowpose.adaptation.guidance import open_guide
-from flowpose.flow.field_file import write_flows
-from flowpose.method.adapt import adapt
+from flowpose.flow.guidance import open_guide
+from flowpose.flow.raft.adaptation import adapt
+from flowpose.io.flow_file import write_flows
 
 with job(snakemake) as provenance, start_raft(snakemake) as raft:
     inputs, window = snakemake.input, snakemake.wildcards.get("window")

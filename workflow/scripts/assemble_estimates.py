@@ -5,10 +5,12 @@ from importlib import import_module
 
 from jobs import job, read_part, warn
 from flowpose.errors import NobodyFoundError
+from flowpose.geometry.camera import PinholeCamera, set_intrinsics
+from flowpose.geometry.frames import FramesHeader
+from flowpose.io.frames_file import read_header
+from flowpose.io.pose_file import write_keypoints, write_pose
 from flowpose.pose.assembly import assemble_estimates, detections_in_video, make_empty_estimates
-from flowpose.pose.camera import Camera, set_intrinsics
-from flowpose.pose.pose_file import Refined, write_keypoints, write_pose
-from flowpose.video.frames_file import FramesHeader, read_header
+from flowpose.types.pose import RefinedPose
 
 
 def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeader):
@@ -18,7 +20,7 @@ def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeade
         in_video = detections_in_video(detections, header)
         person = import_module(pose_reader["module"]).person_of(pose_reader["file"], in_video)
         pose_reader = pose_reader | {"person": person}
-    return assemble_estimates(read_part(pose_reader), detections, header, Camera.of(header))
+    return assemble_estimates(read_part(pose_reader), detections, header, PinholeCamera.of(header))
 
 
 with job(snakemake) as provenance:
@@ -38,5 +40,5 @@ with job(snakemake) as provenance:
             raise
         warn(snakemake, "nobody was found, so this sequence keeps its first flow")
         pose, keypoints = make_empty_estimates(len(header.index))
-    write_pose(output.pose, Refined(pose), provenance, header)
+    write_pose(output.pose, RefinedPose(pose), provenance, header)
     write_keypoints(output.keypoints, keypoints, provenance)

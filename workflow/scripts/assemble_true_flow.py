@@ -1,10 +1,11 @@
 """Rule true_flow: the true flow of a data set, for the frames that are used."""
 
 from jobs import job, read_part
-from flowpose.adaptation.body import draw_person_masks
-from flowpose.flow.true_flow_file import TrueField, write_true_flow
-from flowpose.pose.pose_file import read_keypoints, read_pose
-from flowpose.video.frames_file import read_header
+from flowpose.flow.limbs import draw_person_masks
+from flowpose.io.frames_file import read_header
+from flowpose.io.pose_file import read_keypoints, read_pose
+from flowpose.io.true_flow_file import write_true_flow
+from flowpose.types.ground_truth import GroundTruthFlow
 
 with job(snakemake) as provenance:
     inputs = snakemake.input
@@ -15,7 +16,7 @@ with job(snakemake) as provenance:
     write_true_flow(
         snakemake.output[0],
         (
-            TrueField(flow, drawn[t] if person is None else person, occluded)
+            GroundTruthFlow(flow, drawn[t] if person is None else person, occluded)
             for t, (flow, person, occluded) in enumerate(files.of_pairs(header))
         ),
         provenance,

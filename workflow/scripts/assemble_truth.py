@@ -3,8 +3,9 @@
 import logging
 
 from jobs import job, read_part
-from flowpose.pose.truth_file import assemble_truth, write_truth
-from flowpose.video.frames_file import read_header
+from flowpose.io.frames_file import read_header
+from flowpose.io.truth_file import write_truth
+from flowpose.pose.ground_truth import assemble_truth
 
 with job(snakemake) as provenance:
     labels = read_part(snakemake.params.truth)

@@ -1,9 +1,9 @@
 """Rule comparison: the video of a sequence with its poses and flows."""
 
 from jobs import job, progress
-from flowpose.pictures.comparison import write_comparison
-from flowpose.pictures.scene import read_scene
-from flowpose.video.encoding import Recording
+from flowpose.io.video.encoding import Recording
+from flowpose.viz.comparison_video import write_comparison
+from flowpose.viz.scene import read_scene
 
 with job(snakemake) as provenance:
     inputs, params = snakemake.input, snakemake.params

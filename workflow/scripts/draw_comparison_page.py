@@ -1,10 +1,10 @@
 """Rule comparison_page: the poses and errors of a sequence in the browser."""
 
 from jobs import job
-from flowpose.evaluation.scores import ScoreFiles, read_sequence_scores
-from flowpose.pictures.comparison_page import write_comparison_page
-from flowpose.pictures.scene import read_scene
-from flowpose.video.images_file import Images
+from flowpose.io.images_file import Images
+from flowpose.metrics.sequence import ScoreFiles, read_sequence_scores
+from flowpose.viz.comparison_page import write_comparison_page
+from flowpose.viz.scene import read_scene
 
 with job(snakemake):
     inputs = snakemake.input

@@ -3,11 +3,11 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.evaluation.scores import ScoreFiles, read_sequence_scores
-from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.pictures.excerpts import read_moment
-from flowpose.pictures.figures import draw_angle_curves, draw_figure
-from flowpose.pictures.scene import read_scene
+from flowpose.io.pose_file import read_exported_pose
+from flowpose.metrics.sequence import ScoreFiles, read_sequence_scores
+from flowpose.viz.figures import draw_angle_curves, draw_figure
+from flowpose.viz.previews import read_moment
+from flowpose.viz.scene import read_scene
 
 with job(snakemake):
     title, output = snakemake.wildcards.sequence, snakemake.output

@@ -1,9 +1,9 @@
 """Rule overlay: the video of a sequence with its refined pose."""
 
 from jobs import job, progress
-from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.pictures.overlay import write_overlay
-from flowpose.video.encoding import Recording
+from flowpose.io.pose_file import read_exported_pose
+from flowpose.io.video.encoding import Recording
+from flowpose.viz.overlay import write_overlay
 
 with job(snakemake):
     pose = read_exported_pose(snakemake.input.before, snakemake.input.after)

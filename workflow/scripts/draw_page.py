@@ -3,10 +3,10 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.motion.measures import measure
-from flowpose.pictures.motion_page import write_motion_page
-from flowpose.video.encoding import slowdown
+from flowpose.io.pose_file import read_exported_pose
+from flowpose.io.video.encoding import slowdown
+from flowpose.kinematics.measures import measure
+from flowpose.viz.motion_page import write_motion_page
 
 with job(snakemake):
     pose = read_exported_pose(snakemake.input.before, snakemake.input.after)

@@ -3,13 +3,13 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.exports import pose_formats
-from flowpose.exports.exported_pose import read_exported_pose
+from flowpose.io.exports import pose_formats
+from flowpose.io.pose_file import read_exported_pose
 
 
 def write_bvh(*arguments) -> None:
     """Write pose.bvh. The other formats should not wait for the import of SciPy."""
-    from flowpose.exports import pose_bvh
+    from flowpose.io.exports import pose_bvh
 
     pose_bvh.write_bvh(*arguments)
 

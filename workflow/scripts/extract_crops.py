@@ -1,10 +1,10 @@
 """Rule crops: cut zoomed crops of the person out of the video."""
 
 from jobs import job, progress
-from flowpose.adaptation.crops import follow_person
-from flowpose.pose.pose_file import read_pose
-from flowpose.video.frame_extraction import FrameSettings, extract_frames
-from flowpose.video.frames_file import read_header
+from flowpose.flow.crops import follow_person
+from flowpose.io.frames_file import read_header
+from flowpose.io.pose_file import read_pose
+from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
 
 with job(snakemake) as provenance:
     header = read_header(snakemake.input.pose)

@@ -7,9 +7,9 @@ from pathlib import Path
 
 from jobs import job, progress, read_part
 from flowpose.errors import NobodyFoundError
-from flowpose.storage.whole_files import write_text
-from flowpose.video.frame_extraction import FrameSettings, extract_frames
-from flowpose.video.frames_file import read_header
+from flowpose.io.atomic import write_text
+from flowpose.io.frames_file import read_header
+from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
 
 with job(snakemake) as provenance:
     params, crop, part = snakemake.params, snakemake.params.crop, None

@@ -4,10 +4,10 @@ import shutil
 from pathlib import Path
 
 from jobs import job, warn
-from flowpose.download.manifest import write_manifest
-from flowpose.download.sources import fetch
-from flowpose.storage.provenance import read_records
-from flowpose.storage.whole_files import sha256
+from flowpose.io.atomic import sha256
+from flowpose.io.download import fetch
+from flowpose.io.manifest import write_manifest
+from flowpose.io.provenance import read_records
 
 with job(snakemake):
     manifest, download = Path(snakemake.output[0]), dict(snakemake.params.download)

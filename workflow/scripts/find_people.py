@@ -1,17 +1,17 @@
 """Rule people: find everybody in the video with MediaPipe Pose."""
 
 from jobs import job, progress
-from flowpose.estimators.everybody import draw_people, find_people, write_people_table
-from flowpose.estimators.instant_hmr import InstantHMR
-from flowpose.estimators.mediapipe_pose import MediaPipe
-from flowpose.pose.people_file import write_people
-from flowpose.storage import stage_files
-from flowpose.video.frame_extraction import FrameSettings
-from flowpose.video.images_file import Images, ImageWriter
+from flowpose.io import hdf5
+from flowpose.io.images_file import Images, ImageWriter
+from flowpose.io.people_file import write_people
+from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.pose.estimation.instant_hmr import InstantHMR
+from flowpose.pose.estimation.mediapipe_pose import MediaPipe
+from flowpose.pose.estimation.people import draw_people, find_people, write_people_table
 
 with job(snakemake) as provenance:
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    with stage_files.create(output.images, provenance) as h5:
+    with hdf5.create(output.images, provenance) as h5:
         people = find_people(
             params.video,
             MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),

@@ -2,12 +2,12 @@
 
 from jobs import job, progress, warn
 from raft_jobs import resumable_finetuning, start_raft
-from flowpose.adaptation.guidance import open_guide
-from flowpose.flow.field_file import open_flows, write_flows
-from flowpose.method.adapt import finetune_all, finetune_heads
-from flowpose.raft.checkpoint import save_raft
-from flowpose.runtime.streams import part_of
-from flowpose.video.frames_file import open_frames
+from flowpose._utils.streams import slice_stream
+from flowpose.flow.guidance import open_guide
+from flowpose.flow.raft.adaptation import finetune_all, finetune_heads
+from flowpose.flow.raft.weights import save_raft
+from flowpose.io.flow_file import open_flows, write_flows
+from flowpose.io.frames_file import open_frames
 
 inputs, settings = snakemake.input, snakemake.params.flow
 window = snakemake.wildcards.get("window")
@@ -31,7 +31,7 @@ with (
     if only_heads:
         loss, flows = finetune_heads(raft.model, guide, config, **options)
     else:
-        frames = part_of(frames, guide.frame_numbers)
+        frames = slice_stream(frames, guide.frame_numbers)
         loss, flows = finetune_all(raft.model, frames, guide, config, **options)
     write_flows(
         snakemake.output.flow,

@@ -2,11 +2,11 @@
 
 from jobs import job, progress
 from raft_jobs import resumable_finetuning, start_raft
-from flowpose.flow.field_file import write_flows
+from flowpose.flow.raft.weights import save_raft
+from flowpose.io.flow_file import write_flows
+from flowpose.io.frames_file import open_frames
+from flowpose.io.pose_file import read_pose
 from flowpose.paper.adapt import adapt
-from flowpose.pose.pose_file import read_pose
-from flowpose.raft.checkpoint import save_raft
-from flowpose.video.frames_file import open_frames
 
 with (
     job(snakemake) as provenance,

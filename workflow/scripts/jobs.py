@@ -16,10 +16,10 @@ from typing import Any
 from filelock import FileLock, Timeout
 from tqdm import tqdm
 
-from flowpose.download.manifest import FOLDER_MANIFEST, check_folder
 from flowpose.errors import FlowposeError, check
-from flowpose.storage.provenance import Provenance, loaded_software, read_records, write_record
-from flowpose.storage.whole_files import sha256
+from flowpose.io.atomic import sha256
+from flowpose.io.manifest import FOLDER_MANIFEST, check_folder
+from flowpose.io.provenance import Provenance, loaded_software, read_records, write_record
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)

@@ -5,18 +5,18 @@ from contextlib import ExitStack
 import numpy as np
 
 from jobs import job, progress
-from flowpose.flow.field_file import blended, open_flows, pairs_of, write_flows
-from flowpose.video.frames_file import read_header
+from flowpose.io.flow_file import blend_windows, open_flows, window_pairs, write_flows
+from flowpose.io.frames_file import read_header
 
 with job(snakemake) as provenance, ExitStack() as files:
     windows = [files.enter_context(open_flows(path)) for path in snakemake.input.windows]
     n_pairs = len(read_header(snakemake.input.frames).index) - 1
-    pairs = [pairs_of(window, n_pairs) for window in snakemake.params.windows]
+    pairs = [window_pairs(window, n_pairs) for window in snakemake.params.windows]
     first = windows[0]
     streams = [windows, [window.misses for window in windows]]
     if first.network_flows is not None:
         streams.append([window.network_flows for window in windows])
-    flows = zip(*(blended(stream, pairs) for stream in streams), strict=True)
+    flows = zip(*(blend_windows(stream, pairs) for stream in streams), strict=True)
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", n_pairs)(flows),
@@ -27,6 +27,6 @@ with job(snakemake) as provenance, ExitStack() as files:
         loss=(
             None
             if first.loss is None
-            else np.stack([*blended([of.loss.T for of in windows], pairs)], axis=1)
+            else np.stack([*blend_windows([of.loss.T for of in windows], pairs)], axis=1)
         ),
     )

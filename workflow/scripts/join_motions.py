@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.motion.measures import write_motions
+from flowpose.io.exports.motion_report import write_motions
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output

@@ -1,8 +1,8 @@
 """Rule summary: mean scores of a data set in every cycle, with intervals, for papers."""
 
 from jobs import job
-from flowpose.evaluation.mean_tables import VariantScores, collect_ablation, write_ablation
-from flowpose.evaluation.scores import ScoreFiles, files_by_name
+from flowpose.metrics.sequence import ScoreFiles, files_by_name
+from flowpose.metrics.summary_tables import VariantScores, collect_ablation, write_ablation
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output

@@ -4,9 +4,9 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.datasets.h36m_names import ACTIVITIES, activity_of
-from flowpose.evaluation.mean_tables import collect_by_action, write_by_action
-from flowpose.evaluation.scores import files_by_name
-from flowpose.evaluation.sequence_table import collect, write
+from flowpose.metrics.sequence import files_by_name
+from flowpose.metrics.sequence_table import collect, write
+from flowpose.metrics.summary_tables import collect_by_action, write_by_action
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output

@@ -1,8 +1,9 @@
 """Rule motion: the ranges of motion, repetitions and steps of a sequence."""
 
 from jobs import job
-from flowpose.exports.exported_pose import read_exported_pose
-from flowpose.motion.measures import measure, write_motion
+from flowpose.io.exports.motion_report import write_motion
+from flowpose.io.pose_file import read_exported_pose
+from flowpose.kinematics.measures import measure
 
 with job(snakemake):
     pose = read_exported_pose(snakemake.input.before, snakemake.input.after)

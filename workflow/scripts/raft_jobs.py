@@ -5,10 +5,10 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import asdict
 
 from jobs import progress, warn
-from flowpose.adaptation.finetuning import CheckpointFile, FinetuneConfig
-from flowpose.raft.checkpoint import RunningRaft, running_raft
-from flowpose.runtime.devices import choose_device
-from flowpose.storage.provenance import Provenance
+from flowpose._utils.devices import choose_device
+from flowpose.flow.raft.finetuning import CheckpointFile, FinetuneConfig
+from flowpose.flow.raft.weights import RunningRaft, running_raft
+from flowpose.io.provenance import Provenance
 
 
 def start_raft(snakemake) -> AbstractContextManager[RunningRaft]:

@@ -3,10 +3,10 @@
 from importlib import import_module
 
 from jobs import job, progress
-from flowpose.flow.field_file import open_flows
-from flowpose.pose.camera import Camera
-from flowpose.pose.pose_file import read_keypoints, read_pose, write_pose
-from flowpose.video.frames_file import read_header
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.io.flow_file import open_flows
+from flowpose.io.frames_file import read_header
+from flowpose.io.pose_file import read_keypoints, read_pose, write_pose
 
 # Before the job begins, so that its record has the versions of all packages.
 method = import_module(snakemake.params.module)
@@ -19,7 +19,7 @@ with job(snakemake) as provenance:
             read_pose(inputs.pose),
             read_keypoints(inputs.keypoints),
             flows,
-            Camera.of(header),
+            PinholeCamera.of(header),
             header.time,
             misses=flows.misses,
             progress=progress(snakemake, "step"),

@@ -1,11 +1,11 @@
 """Rule flow_scores: the errors of a cycle's flow."""
 
 from jobs import job
-from flowpose.adaptation.body import draw_person_masks
-from flowpose.evaluation.flow_metrics import write_flow_scores
-from flowpose.pose.pose_file import read_keypoints, read_pose
-from flowpose.pose.truth_file import read_truth
-from flowpose.video.frames_file import open_frames
+from flowpose.flow.limbs import draw_person_masks
+from flowpose.io.frames_file import open_frames
+from flowpose.io.pose_file import read_keypoints, read_pose
+from flowpose.io.truth_file import read_truth
+from flowpose.metrics.flow import write_flow_scores
 
 with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
     inputs = snakemake.input

@@ -1,9 +1,9 @@
 """Rule pose_scores: the errors of the poses of all cycles, and how plausible they are."""
 
 from jobs import job
-from flowpose.evaluation.pose_metrics import read_marks, write_pose_scores
-from flowpose.pose.pose_file import read_keypoints, read_pose, read_repairs
-from flowpose.pose.truth_file import read_truth
+from flowpose.io.pose_file import read_keypoints, read_pose, read_repairs
+from flowpose.io.truth_file import read_truth
+from flowpose.metrics.pose import read_marks, write_pose_scores
 
 with job(snakemake) as provenance:
     paths, truth = snakemake.input.poses, read_truth(snakemake.input.truth)

@@ -1,7 +1,7 @@
 """Rule small_frames: the frames of a sequence as small JPEGs."""
 
 from jobs import job, progress
-from flowpose.pictures.excerpts import write_small_frames
+from flowpose.viz.previews import write_small_frames
 
 with job(snakemake) as provenance:
     write_small_frames(

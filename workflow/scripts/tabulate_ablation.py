@@ -1,8 +1,8 @@
 """Rule ablation_table: the scores of all variants of an ablation, and their differences."""
 
 from jobs import job
-from flowpose.evaluation.mean_tables import VariantScores, collect_ablation, write_ablation
-from flowpose.evaluation.scores import ScoreFiles
+from flowpose.metrics.sequence import ScoreFiles
+from flowpose.metrics.summary_tables import VariantScores, collect_ablation, write_ablation
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output

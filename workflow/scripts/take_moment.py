@@ -1,7 +1,7 @@
 """Rule moment: a pair of frames with its flows."""
 
 from jobs import job
-from flowpose.pictures.excerpts import pair_to_show, take_moment, write_moment
+from flowpose.viz.previews import pair_to_show, take_moment, write_moment
 
 with job(snakemake) as provenance:
     inputs = snakemake.input

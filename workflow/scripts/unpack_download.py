@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.download.manifest import FOLDER_MANIFEST, take, write_manifest
+from flowpose.io.manifest import FOLDER_MANIFEST, take, write_manifest
 
 with job(snakemake):
     output, member = Path(snakemake.output[0]), Path(snakemake.wildcards.member)

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 import jobs  # noqa: F401 (lets this script run alone)
-from flowpose.storage.provenance import problems, read_records
+from flowpose.io.provenance import problems, read_records
 
 found = problems(read_records(snakemake.params.folder))
 wrong = sum(map(bool, found.values()))

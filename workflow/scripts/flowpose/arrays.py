@@ -15,11 +15,11 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Bool, Float, Int, UInt8
 
-from flowpose.runtime.streams import Stream
+from flowpose._utils.streams import Stream
 
 Times = Float[np.ndarray, "T"]  # s after the first frame of the video, increasing
 VideoTimes = Float[np.ndarray, "F"]  # the same for all of its frames
-Marks = Bool[np.ndarray, "T"]  # selects frames
+FrameMask = Bool[np.ndarray, "T"]  # selects frames
 Angle = Float[np.ndarray, "T"]  # degrees
 Vectors = Float[np.ndarray, "T 3"]  # a point or a direction in each frame
 Joints3D = Float[np.ndarray, "T 14 3"]
@@ -35,11 +35,13 @@ Indices = Int[np.ndarray, "n"]
 File = Path | str  # or a folder
 Size = tuple[int, int]  # width and height, px
 Box = tuple[int, int, int, int]  # x, y, width and height, px of the video
-Picture = UInt8[np.ndarray, "h w 3"]  # RGB
+RgbImage = UInt8[np.ndarray, "h w 3"]  # RGB
 Frame = UInt8[np.ndarray, "H W 3"]  # RGB, cropped and scaled
 Mask = Bool[np.ndarray, "H W"]
 Flow = Float[np.ndarray, "H W 2"]  # from a frame to the next
-Miss = Float[np.ndarray, "r c"]  # its forward-backward error, px, as the mean over equal cells
+FbErrorMap = Float[
+    np.ndarray, "r c"
+]  # its forward-backward error, px, as the mean over equal cells
 Frames = Stream[Frame]
 Flows = Stream[Flow]
 Progress = Callable[[Iterable], Iterable]  # shows the progress of a loop, like tqdm

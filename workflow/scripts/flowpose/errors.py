@@ -24,7 +24,9 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
 
 
 @contextmanager
-def parsing(path: Path | str, expected: str, remedy: str = "", name: str = "") -> Iterator[None]:
+def wrap_parse_errors(
+    path: Path | str, expected: str, remedy: str = "", name: str = ""
+) -> Iterator[None]:
     """Raise an InputError for the many types of errors of a wrong file, with its `name` or path."""
     check(Path(path).is_file(), path, "no such file", remedy)
     try:

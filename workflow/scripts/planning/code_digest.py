@@ -17,7 +17,7 @@ SCRIPTS = Path(__file__).parents[1]
 # So is what only these import.
 UNCOUNTED = (
     *("jobs.py", "flowpose/errors.py", "flowpose/arrays.py", "flowpose/__init__.py"),
-    *(f"flowpose/storage/{name}.py" for name in ("provenance", "whole_files")),
+    *(f"flowpose/io/{name}.py" for name in ("provenance", "atomic")),
 )
 # A module's other files, such as a network's weights, have its name, and are in the same folder.
 _BESIDE = (".html", ".js", ".npz")

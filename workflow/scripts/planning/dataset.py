@@ -9,8 +9,8 @@ from typing import Any
 
 from snakemake.io import ancient
 
-from flowpose.download.manifest import FOLDER_MANIFEST
 from flowpose.errors import InputError
+from flowpose.io.manifest import FOLDER_MANIFEST
 from planning.ablation import variants
 from planning.configuration import DOWNLOADS, FAST, key_of
 from planning.formats import FORMATS

@@ -53,8 +53,8 @@ def _write_partial_table(
 ) -> str | None:
     """Write a table of the complete sequences if others are not complete, and return its path."""
     # These take half a second to load, and every job reads the Snakefile.
-    from flowpose.evaluation.scores import files_by_name
-    from flowpose.evaluation.sequence_table import collect, write
+    from flowpose.metrics.sequence import files_by_name
+    from flowpose.metrics.sequence_table import collect, write
 
     folder, title = dataset.folder, dataset.config["dataset"]
     scores = files_by_name(list(dataset.sequences), table_input.poses, table_input.flows)

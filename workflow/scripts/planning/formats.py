@@ -32,25 +32,29 @@ _FILE: dict[str, Kind] = {"file": "path"}
 _CAMERA: dict[str, Kind] = {"file": "path", "camera": "text"}
 _PERSON: dict[str, Kind] = {"file": "path", "person": "person"}
 POSES = {
-    "mediapipe": Format("flowpose.readers.poses", "read_mediapipe_joints", _CAMERA),
-    "metro": Format("flowpose.readers.paper", "read_metro", _FILE),
-    "people": Format("flowpose.readers.people", "read_joints", _PERSON, optional=("person",)),
-    "phalp": Format("flowpose.readers.poses", "read_phalp_joints", _FILE),
-    "npz": Format("flowpose.readers.poses", "read_npz_joints", _FILE),
-    "trc": Format("flowpose.readers.poses", "read_trc", _FILE),
-    "none": Format("flowpose.readers.poses", "read_no_pose"),
+    "mediapipe": Format("flowpose.io.readers.poses", "read_mediapipe_joints", _CAMERA),
+    "metro": Format("flowpose.io.readers.paper", "read_metro", _FILE),
+    "people": Format("flowpose.io.readers.people", "read_joints", _PERSON, optional=("person",)),
+    "phalp": Format("flowpose.io.readers.poses", "read_phalp_joints", _FILE),
+    "npz": Format("flowpose.io.readers.poses", "read_npz_joints", _FILE),
+    "trc": Format("flowpose.io.readers.poses", "read_trc", _FILE),
+    "none": Format("flowpose.io.readers.poses", "read_no_pose"),
 }
 KEYPOINTS = {
-    "mediapipe": Format("flowpose.readers.poses", "read_mediapipe_detections", _CAMERA),
-    "dcpose": Format("flowpose.readers.paper", "read_dcpose", _FILE),
-    "openpose": Format("flowpose.readers.keypoints", "read_openpose", {"folder": "folder"}),
-    "ultralytics": Format("flowpose.readers.keypoints", "read_ultralytics", {"folder": "folder"}),
-    "mmpose": Format("flowpose.readers.keypoints", "read_mmpose", _FILE),
-    "coco": Format("flowpose.readers.keypoints", "read_coco", _FILE),
-    "movement": Format("flowpose.readers.keypoints", "read_movement", _FILE),
-    "people": Format("flowpose.readers.people", "read_detections", _PERSON, optional=("person",)),
-    "phalp": Format("flowpose.readers.poses", "read_phalp_detections", _FILE),
-    "npz": Format("flowpose.readers.poses", "read_npz_detections", _FILE),
+    "mediapipe": Format("flowpose.io.readers.poses", "read_mediapipe_detections", _CAMERA),
+    "dcpose": Format("flowpose.io.readers.paper", "read_dcpose", _FILE),
+    "openpose": Format("flowpose.io.readers.keypoints", "read_openpose", {"folder": "folder"}),
+    "ultralytics": Format(
+        "flowpose.io.readers.keypoints", "read_ultralytics", {"folder": "folder"}
+    ),
+    "mmpose": Format("flowpose.io.readers.keypoints", "read_mmpose", _FILE),
+    "coco": Format("flowpose.io.readers.keypoints", "read_coco", _FILE),
+    "movement": Format("flowpose.io.readers.keypoints", "read_movement", _FILE),
+    "people": Format(
+        "flowpose.io.readers.people", "read_detections", _PERSON, optional=("person",)
+    ),
+    "phalp": Format("flowpose.io.readers.poses", "read_phalp_detections", _FILE),
+    "npz": Format("flowpose.io.readers.poses", "read_npz_detections", _FILE),
 }
 TRUTHS = {
     "multiview": Format("flowpose.datasets.joint_labels", "read_multiview", _CAMERA),

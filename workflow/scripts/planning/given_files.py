@@ -8,8 +8,8 @@ from functools import cache
 from pathlib import Path
 
 from flowpose.errors import check
-from flowpose.storage.provenance import read_records
-from flowpose.storage.whole_files import sha256
+from flowpose.io.atomic import sha256
+from flowpose.io.provenance import read_records
 
 VIDEOS = (
     *(".3gp", ".avi", ".gif", ".m4v", ".mkv", ".mov"),

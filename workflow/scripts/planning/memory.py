@@ -3,7 +3,7 @@
 import math
 from pathlib import Path
 
-from flowpose.runtime.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
+from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
 
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes about 1.3 times as long.

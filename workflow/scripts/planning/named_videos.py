@@ -10,7 +10,7 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import check
-from flowpose.video.file_names import by_number, is_picture
+from flowpose.io.video.file_names import by_number, is_picture
 from planning.given_files import VIDEOS, nearby
 
 # A config has one of these.

@@ -12,6 +12,10 @@ from planning.named_videos import sequence_name
 
 # Files that do not depend on the pose or the adaptation of the flow.
 _INPUTS = ("frames.h5", "crops.h5", "truth.h5", "true_flow.h5", "keypoints.h5", "pose_0.h5")
+_DEFAULT_MODULES = {
+    "estimate_flow": "flowpose.flow.raft.estimation",
+    "refine": "flowpose.pose.refinement.refine",
+}
 
 
 def first_flow_settings(config: dict[str, Any]) -> dict[str, Any]:
@@ -90,8 +94,8 @@ class Sequence:
         return [self.reader(part)["module"] for part in parts]
 
     def module(self, step: str) -> str:
-        """The module that does a step of the method in its mode."""
-        return f"flowpose.{'paper' if self.is_paper else 'method'}.{step}"
+        """The module that does a step of the method, `estimate_flow` or `refine`, in its mode."""
+        return f"flowpose.paper.{step}" if self.is_paper else _DEFAULT_MODULES[step]
 
     def is_found(self) -> bool:
         """Whether MediaPipe finds the person. Estimates of other tools have frames of their own."""

@@ -10,8 +10,8 @@ import numpy as np
 
 from flowpose.arrays import File, Flow, Mask
 from flowpose.errors import check
-from flowpose.video.file_names import by_number
-from flowpose.video.frames_file import FramesHeader
+from flowpose.geometry.frames import FramesHeader
+from flowpose.io.video.file_names import by_number
 
 # The first bytes of Middlebury's format, and the value from which flow is unknown.
 _FLO_MAGIC, _FLO_UNKNOWN = b"PIEH", 1e9

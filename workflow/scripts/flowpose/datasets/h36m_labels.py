@@ -15,10 +15,10 @@ from flowpose.arrays import File, Points2D
 from flowpose.datasets.h36m_cameras import Camera
 from flowpose.datasets.h36m_names import CAMERAS, SHIFTED, UNLABELLED, canonical_action
 from flowpose.errors import check
-from flowpose.npz import read_pickled, shaped
-from flowpose.pose.geometry import is_known, norm
-from flowpose.pose.skeletons import Skeleton, convert
-from flowpose.pose.truth_file import Labels
+from flowpose.geometry.skeletons import Skeleton, convert_joints
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.io.npz import read_pickled, shaped
+from flowpose.types.ground_truth import Labels
 
 # Names as in Human3.6M's files. A star marks a joint that coincides with an earlier one.
 H36M_32 = Skeleton.of(
@@ -126,7 +126,7 @@ def read_motions(path: File, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:
 
 def coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
     """The coordinate system of joints in m: is the pelvis's z a height in the room, or a depth?"""
-    joints = joints[is_known(joints[:, _PELVIS])]
+    joints = joints[is_finite(joints[:, _PELVIS])]
     pelvis = joints[:, _PELVIS]
     check(len(pelvis) > 0, where, "the pelvis is known in no frame")
     problem = "the pelvis is at the origin in all frames: the labels are relative to it"
@@ -149,7 +149,7 @@ def _fitting_camera(
 ) -> Camera | None:
     """The camera that projects world joints to these px. The expected one is tried first."""
     some = slice(None, None, max(1, len(world) // _FRAMES_COMPARED))
-    joints = convert(world[some], H36M_32, SKELETONS[pixels.shape[1]])
+    joints = convert_joints(world[some], H36M_32, SKELETONS[pixels.shape[1]])
     for name in sorted(CAMERAS, key=lambda name: name != expected):
         camera = Camera(subject, name)
         projected = camera.project(camera.from_world(joints))

@@ -21,10 +21,10 @@ from flowpose.datasets import h36m_names
 from flowpose.datasets.h36m_cameras import Camera
 from flowpose.datasets.h36m_labels import H36M_32, Positions, coordinate_frame
 from flowpose.datasets.h36m_names import RAW_FOLDERS, RAW_KINDS, UNLABELLED, canonical_action
-from flowpose.errors import InputError, check, parsing
-from flowpose.pose.skeletons import Skeleton
-from flowpose.storage.stage_files import read_hdf5
-from flowpose.storage.whole_files import replacing
+from flowpose.errors import InputError, check, wrap_parse_errors
+from flowpose.geometry.skeletons import Skeleton
+from flowpose.io.atomic import atomic_write
+from flowpose.io.hdf5 import read_hdf5
 
 # VideoPose3D requires exactly this number of actions of a subject. Here, fewer are allowed.
 ACTIONS_OF_A_SUBJECT = 30
@@ -78,9 +78,9 @@ def write_labels(
     left = [i for i, name in enumerate(skeleton.joints) if name.startswith("l_")]
     right = [i for i, name in enumerate(skeleton.joints) if name.startswith("r_")]
     metadata = {"num_joints": len(skeleton), "keypoints_symmetry": [left, right]}
-    with replacing(path_3d) as temporary, temporary.open("wb") as stream:
+    with atomic_write(path_3d) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, positions_3d=np.array(world))
-    with replacing(path_2d) as temporary, temporary.open("wb") as stream:
+    with atomic_write(path_2d) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, positions_2d=np.array(projected), metadata=np.array(metadata))
 
 
@@ -101,7 +101,11 @@ def _from_folder(folder: Path, subject: str) -> Iterator[tuple[str, Path, str]]:
 def _from_tar(path: Path, subject: str) -> Iterator[tuple[str, Path, str]]:
     """The same for an archive. Read each file at once: the next file replaces this one."""
     count = 0
-    with parsing(path, *_DAMAGED), TemporaryDirectory() as folder, tarfile.open(path) as archive:
+    with (
+        wrap_parse_errors(path, *_DAMAGED),
+        TemporaryDirectory() as folder,
+        tarfile.open(path) as archive,
+    ):
         for member in archive:
             name = PurePosixPath(member.name)
             if name.parent.name != "D3_Positions" or name.suffix != ".cdf":
@@ -130,7 +134,7 @@ def _check_subject(found: str, subject: str, where: object) -> None:
 
 def _read(name: str, file: Path, where: str) -> Float32[np.ndarray, "F 32 3"]:
     """Read and check the positions of a file, m."""
-    with parsing(file, *_DAMAGED, name=where):
+    with wrap_parse_errors(file, *_DAMAGED, name=where):
         values = np.asarray(_read_columns(file, where))
     columns = values.shape[-1] if values.ndim else 0
     found = f"{columns}: {_OTHER_POSES[columns]}" if columns in _OTHER_POSES else columns

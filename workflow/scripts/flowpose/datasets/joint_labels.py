@@ -10,11 +10,11 @@ import cv2
 import numpy as np
 
 from flowpose.arrays import File, Joints3D
-from flowpose.errors import check, parsing
-from flowpose.npz import names, numbers, of_camera, read_npz
-from flowpose.pose.geometry import is_known, only
-from flowpose.pose.skeletons import METRO_14, Skeleton, convert, skeleton_of
-from flowpose.pose.truth_file import Labels
+from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
+from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.io.npz import names, numbers, of_camera, read_npz
+from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3
 # If all joints are within this distance of the upper left corner, px, they are not in px.
@@ -40,14 +40,16 @@ def read_multiview(file: File, camera: str) -> Labels:
 def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     """Joint centres in the JSON of OpenCap's visualizer: see resources/opencap/README.md."""
     bodies = [f"{body}_{side}" for side in "rl" for body in _BODIES]
-    with parsing(file, "the JSON of a motion that OpenCap's visualizer shows"):
+    with wrap_parse_errors(file, "the JSON of a motion that OpenCap's visualizer shows"):
         content = json.loads(Path(file).read_text())
         time = np.array(content["time"], np.float64)
         origins = [content["bodies"][body]["translation"] for body in bodies]
         joints = np.array(origins, np.float64).reshape(len(bodies), len(time), 3).swapaxes(0, 1)
     check(np.isfinite(joints).all(), f"{file}: translation", "values that are not finite")
     check((np.diff(time) > 0).all(), f"{file}: time", "the times do not increase")
-    labels = _seen_by(calibration, camera, 1000 * convert(joints, _OPENSIM, METRO_14), str(file))
+    labels = _seen_by(
+        calibration, camera, 1000 * convert_joints(joints, _OPENSIM, METRO_14), str(file)
+    )
     return replace(labels, time=time - of_camera(calibration, camera)("start_s"))
 
 
@@ -57,14 +59,14 @@ def read_annotated(file: File) -> Labels:
     NaN, or 0 in the optional array `confidence` (F, K), means that a joint is not marked.
     """
     data, source = read_npz(file), f"{file}: joints_2d"
-    skeleton = skeleton_of(names(data, file, "joints"), f"{file}: joints")
+    skeleton = find_skeleton(names(data, file, "joints"), f"{file}: joints")
     points = numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
     if "confidence" in data:
-        points = only(points, numbers(data, file, "confidence", *points.shape[:2]) > 0)
-    check(is_known(points).any(), source, "no joint is known")
+        points = mask_points(points, numbers(data, file, "confidence", *points.shape[:2]) > 0)
+    check(is_finite(points).any(), source, "no joint is known")
     problem = f"all are within {_FRACTIONS_END:g} px of the corner"
     remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
-    check((np.abs(points[is_known(points)]) > _FRACTIONS_END).any(), source, problem, remedy)
+    check((np.abs(points[is_finite(points)]) > _FRACTIONS_END).any(), source, problem, remedy)
     return Labels(source, np.full((len(points), 14, 3), np.nan), METRO_14, points, skeleton)
 
 

@@ -1,1 +1,1 @@
-"""Flow fields: their files, and sampling at points."""
+"""Estimating optical flow, and adapting it to a pose."""

@@ -9,14 +9,14 @@ from torch import Tensor
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.adaptation.finetuning import FinetuneConfig, spool, train
 from flowpose.arrays import Flow, Frames, Pixels
+from flowpose.flow.raft.finetuning import FinetuneConfig, spool, train
+from flowpose.flow.raft.padding import as_images, pad_image, unpad, upload
+from flowpose.flow.raft.training import predict_flow, should_recompute
+from flowpose.geometry.skeletons import FLOW_BONES, METRO_AND_NOSE
+from flowpose.geometry.vectors import mask_points
 from flowpose.paper.estimate_flow import estimate_flow
-from flowpose.pose.geometry import only
-from flowpose.pose.pose_file import Pose
-from flowpose.pose.skeletons import FLOW_BONES, METRO_AND_NOSE
-from flowpose.raft.padding import as_images, padded, unpadded, upload
-from flowpose.raft.training import predict_flow, should_recompute
+from flowpose.types.pose import Pose
 
 _LEARNING_RATE = 1e-5
 POINTS_PER_BONE = 22
@@ -60,7 +60,7 @@ def joints_target(
 
     Points beyond the right or lower border are not drawn, see `with_blocks` for the others.
     """
-    sure = (only(of[:, :2], of[:, 2] > _LEAST_SCORE) for of in (joints, next_joints))
+    sure = (mask_points(of[:, :2], of[:, 2] > _LEAST_SCORE) for of in (joints, next_joints))
     points, next_points = (skeleton_points(of, _BONES_2D) for of in sure)
     beyond = (np.round(points) >= flow.shape[1::-1]).any(-1)
     points[beyond] = np.nan
@@ -106,8 +106,10 @@ def adapt(
     flows = spool(({"flow": flow} for flow in estimated), len(frames) - 1, config)["flow"]
 
     def target(t: int) -> Flow:
-        if pose.scored_2d is not None:
-            return joints_target(flows[t], pose.scored_2d[t], pose.scored_2d[t + 1])
+        if pose.keypoints_with_confidence is not None:
+            return joints_target(
+                flows[t], pose.keypoints_with_confidence[t], pose.keypoints_with_confidence[t + 1]
+            )
         return skeleton_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
 
     loss = finetune_toward(model, frames, target, config, updates=updates)
@@ -138,12 +140,16 @@ def finetune_toward(
     recompute = should_recompute(device, size, updates=updates, memory_mb=config.memory_mb)
 
     def load_pair(t: int) -> tuple[Tensor, Tensor, Tensor]:
-        return padded(frames[t], device), padded(frames[t + 1], device), upload(target(t), device)
+        return (
+            pad_image(frames[t], device),
+            pad_image(frames[t + 1], device),
+            upload(target(t), device),
+        )
 
     def compute_loss(frame: Tensor, next_frame: Tensor, target: Float[Tensor, "H W 2"]) -> Tensor:
         images = as_images(torch.stack([frame, next_frame]))
         flow = predict_flow(model, images, updates=updates, recompute=recompute)
-        return smooth_l1_loss(unpadded(flow, size).to(target.dtype), target.permute(2, 0, 1)[None])
+        return smooth_l1_loss(unpad(flow, size).to(target.dtype), target.permute(2, 0, 1)[None])
 
     # The fused version rounds differently.
     adam = torch.optim.Adam(model.parameters(), _LEARNING_RATE, fused=False)

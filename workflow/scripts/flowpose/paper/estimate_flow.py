@@ -5,10 +5,10 @@ from collections.abc import Iterator
 import torch
 from torchvision.models.optical_flow import RAFT
 
+from flowpose._utils.devices import Precision
 from flowpose.arrays import Flow, Frames
-from flowpose.raft.padding import as_array, as_images, padded, unpadded
-from flowpose.raft.training import predict_flow
-from flowpose.runtime.devices import Precision
+from flowpose.flow.raft.padding import as_array, as_images, pad_image, unpad
+from flowpose.flow.raft.training import predict_flow
 
 
 def estimate_flow(
@@ -22,7 +22,9 @@ def estimate_flow(
     assert precision == "exact"
     device, size = next(model.parameters()).device, frames[0].shape[:2]
     for t in range(len(frames) - 1):
-        images = as_images(torch.stack([padded(frames[t], device), padded(frames[t + 1], device)]))
+        images = as_images(
+            torch.stack([pad_image(frames[t], device), pad_image(frames[t + 1], device)])
+        )
         with torch.no_grad():
             flow = predict_flow(model, images, updates=updates)
-        yield as_array(unpadded(flow, size))
+        yield as_array(unpad(flow, size))

@@ -9,14 +9,14 @@ from typing import Any
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
-from flowpose.arrays import Flows, Joints3D, Miss, Points2D, Points3D, Progress, Times
+from flowpose._utils.streams import Stream
+from flowpose.arrays import FbErrorMap, Flows, Joints3D, Points2D, Points3D, Progress, Times
 from flowpose.errors import check
-from flowpose.pose.camera import Camera, place
-from flowpose.pose.gaps import Samples, Series
-from flowpose.pose.pose_file import Keypoints, Pose, Refined
-from flowpose.pose.skeletons import LENGTH_BONES, METRO_14
-from flowpose.pose.weak_perspective import CROP_SIZE, Crop, WeakCamera
-from flowpose.runtime.streams import Stream
+from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.interpolation import Samples, Series
+from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
+from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # torch's PairwiseDistance adds this to every component of the difference.
 _DISTANCE_EPS = 1e-6
@@ -61,24 +61,24 @@ def refine(
     estimate: Pose,
     keypoints: Keypoints,
     flow: Flows,
-    camera: Camera,
+    camera: PinholeCamera,
     time: Times,
     *,
     weights: Mapping[str, float],
-    misses: Stream[Miss] | None = None,
+    misses: Stream[FbErrorMap] | None = None,
     progress: Progress = iter,
     **options: Any,
-) -> Refined:
+) -> RefinedPose:
     """Refine a pose with its weak-perspective camera, or 2D joints if there is no pose.
 
-    The arguments are those of `flowpose.method.refine`, with `PoseWeights` and `AdamOptions`.
+    The arguments are those of `flowpose.pose.refinement.refine`, with `PoseWeights` and `AdamOptions`.
     `time` and `misses` are not used, and the camera only places the refined pose in space.
 
     Raises an InputError if the energy is not finite, or a joint is where the lookup of the flow
     fails.
     """
     adam, weighted = AdamOptions(**options), PoseWeights(**weights)
-    if estimate.scored_2d is not None:
+    if estimate.keypoints_with_confidence is not None:
         return _refine_joints_2d(estimate, flow, weighted, adam, progress)
     weak = estimate.weak_camera or fit_weak_perspective(estimate.joints_3d, estimate.joints_2d)
     energy = PaperEnergy(estimate.joints_3d, weak, keypoints, flow, weighted)
@@ -86,9 +86,9 @@ def refine(
     joints, parameters = unpack(variables)
     weak = replace(weak, parameters=parameters)
     joints_2d = weak.project(joints)
-    origin = place(joints, joints_2d, np.ones(joints.shape[:2]), camera)
+    origin = solve_translation(joints, joints_2d, np.ones(joints.shape[:2]), camera)
     pose = replace(estimate, joints_3d=joints, origin=origin, joints_2d=joints_2d, weak_camera=weak)
-    return Refined(pose.with_detections(keypoints.joints_2d, keypoints.weights()), loss=loss)
+    return RefinedPose(pose.with_detections(keypoints.joints_2d, keypoints.weights()), loss=loss)
 
 
 def fit_weak_perspective(joints: Points3D, pixels: Points2D) -> WeakCamera:
@@ -277,17 +277,19 @@ def _add_difference(total: Series, force: Samples) -> None:
 
 def _refine_joints_2d(
     initial: Pose, flow: Flows, weights: PoseWeights, options: AdamOptions, progress: Progress
-) -> Refined:
+) -> RefinedPose:
     """Refine the detected 2D joints: they move with the flow, and stay near their start."""
-    assert initial.scored_2d is not None
-    start, scores = np.split(initial.scored_2d.astype(np.float64), [2], axis=-1)
+    assert initial.keypoints_with_confidence is not None
+    start, scores = np.split(initial.keypoints_with_confidence.astype(np.float64), [2], axis=-1)
     seen = np.any(scores > 0, axis=(1, 2))
     both_seen, patches = seen[:-1] & seen[1:], FlowPatches(flow, start.shape[1])
     energy = partial(joints_energy, start=start, both_seen=both_seen, flow=patches, weights=weights)
     joints, loss = minimise(start, energy, options, progress)
     moved = initial.joints_2d + np.where(scores > 0, joints - start, 0)[:, : len(METRO_14)]
     scored = np.dstack([joints, scores]).astype(np.float32)
-    return Refined(replace(initial, joints_2d=moved, scored_2d=scored), loss=loss)
+    return RefinedPose(
+        replace(initial, joints_2d=moved, keypoints_with_confidence=scored), loss=loss
+    )
 
 
 def joints_energy(

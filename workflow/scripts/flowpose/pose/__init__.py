@@ -1,1 +1,1 @@
-"""Poses, 2D detections and ground truth: skeletons, cameras, files."""
+"""Estimating a 3D pose, and refining it against the flow."""

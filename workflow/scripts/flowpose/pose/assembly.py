@@ -7,17 +7,21 @@ from itertools import compress
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Indices, Joints2D, Joints3D, Marks, Points2D, Values, Vectors, Weights
+from flowpose.arrays import (
+    FrameMask,
+    Indices,
+    Joints2D,
+    Joints3D,
+    Points2D,
+    Values,
+    Vectors,
+    Weights,
+)
 from flowpose.errors import check
-from flowpose.pose.camera import Camera, place
-from flowpose.pose.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_video
-from flowpose.pose.feet import with_feet
-from flowpose.pose.gaps import Samples, Series, at_times, interpolated
-from flowpose.pose.geometry import is_known, norm, only, root_relative
-from flowpose.pose.lifting import lifted
-from flowpose.pose.plausibility import check_one_person, check_shape, check_size
-from flowpose.pose.pose_file import Keypoints, Pose
-from flowpose.pose.skeletons import (
+from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
+from flowpose.geometry.interpolation import Samples, Series, fill_gaps, resample_linear
+from flowpose.geometry.skeletons import (
     HEAD,
     HEAD_ABOVE_NECK,
     METRO_14,
@@ -25,11 +29,16 @@ from flowpose.pose.skeletons import (
     NECK,
     WITH_FEET,
     Skeleton,
-    convert,
     convert_confidence,
+    convert_joints,
 )
-from flowpose.pose.weak_perspective import Crop, WeakCamera
-from flowpose.video.frames_file import FollowingView, FramesHeader, View
+from flowpose.geometry.vectors import is_finite, mask_points, norm, root_relative
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.pose.feet import add_feet
+from flowpose.pose.lifting import lift_pose
+from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.types.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_video
+from flowpose.types.pose import Keypoints, Pose
 
 # With at least this many joints, it is an error if the person cannot be placed.
 _ENOUGH_JOINTS = 7
@@ -51,7 +60,7 @@ _log = logging.getLogger(__name__)
 
 
 def assemble_estimates(
-    joints: Joints | None, detections: Detections, header: FramesHeader, camera: Camera
+    joints: Joints | None, detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     """The pose and the keypoints in the frames that are used.
 
@@ -68,7 +77,7 @@ def assemble_estimates(
     else:
         pose, keypoints = _from_3d(joints, detections, header, camera)
     check_one_person(keypoints.known(), header, detections)
-    return with_feet(pose, keypoints, camera, header.time), keypoints
+    return add_feet(pose, keypoints, camera, header.time), keypoints
 
 
 def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
@@ -86,7 +95,7 @@ def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
 
 
 def _from_3d(
-    joints: Joints, detections: Detections, header: FramesHeader, camera: Camera
+    joints: Joints, detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     used, missing = _joints_in_used_frames(joints, header)
     points, picture, weak_camera = used.points, used.picture, used.camera
@@ -100,28 +109,28 @@ def _from_3d(
     seen, sure = keypoints.known(), keypoints.confidence
     if picture is not None:
         seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
-        sure = is_known(seen).astype(float)
+        sure = is_finite(seen).astype(float)
     # Estimators that see a crop always have the camera's axes.
-    if joints.camera is None and not joints.of_crop:
+    if joints.camera is None and not joints.in_crop_camera:
         points = _in_camera_axes(points, seen, camera, joints.source)
     if joints.camera is None and joints.is_foreign:
         check_shape(points, seen, header, joints.source)
     where = f"{joints.source} and {detections.source}"
-    origin = _placed(place(points, seen, sure, camera), sure, header, where)
+    origin = _placed(solve_translation(points, seen, sure, camera), sure, header, where)
     # METRO's own projection is what the paper refines.
     joints_2d = camera.project(points + origin[:, None]) if joints.camera is None else seen
     pose = Pose(points, origin, joints_2d, tuple(np.flatnonzero(missing).tolist()))
-    pose = replace(pose, of_crop=joints.of_crop, rough_depth=joints.rough_depth)
+    pose = replace(pose, in_crop_camera=joints.in_crop_camera, needs_lifting=joints.needs_lifting)
     _check_picture(pose, header, joints.source)
     # `picture` is preferred to the projection, because any person can be placed somewhere.
     estimated = pose.joints_2d if picture is None else header.view.to_frame(picture)
-    check_one_person(only(estimated, ~missing[:, None]), header, joints, pose.px_per_m)
+    check_one_person(mask_points(estimated, ~missing[:, None]), header, joints, pose.px_per_m)
     _check_person(keypoints, estimated, detections.source)
     return replace(pose, weak_camera=weak_camera), keypoints
 
 
 def _from_2d(
-    detections: Detections, header: FramesHeader, camera: Camera
+    detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     """Joints that were not detected in a frame are interpolated; those that never were are NaN."""
     # PoseTrack's neck, head and hips are not quite METRO's, but here they are all there is.
@@ -131,14 +140,23 @@ def _from_2d(
     found = confidence > 0
     scored = np.where(found[..., None], np.dstack([points, confidence]), 0).astype(np.float32)
     keypoints = _keypoints(detections, header, None)
-    filled = interpolated(keypoints.known(), header.time)
+    filled = fill_gaps(keypoints.known(), header.time)
     missing = tuple(np.flatnonzero(~found.any(1)).tolist())
-    known = is_known(filled).astype(float)
-    joints_3d = lifted(filled, known, camera, header.time)
-    origin = _placed(place(joints_3d, filled, known, camera), known, header, detections.source)
-    pose = Pose(only(joints_3d, known > 0), origin, filled, missing, of_crop=True, rough_depth=True)
+    known = is_finite(filled).astype(float)
+    joints_3d = lift_pose(filled, known, camera, header.time)
+    origin = _placed(
+        solve_translation(joints_3d, filled, known, camera), known, header, detections.source
+    )
+    pose = Pose(
+        mask_points(joints_3d, known > 0),
+        origin,
+        filled,
+        missing,
+        in_crop_camera=True,
+        needs_lifting=True,
+    )
     _check_picture(pose, header, detections.source)
-    return replace(pose, scored_2d=scored), keypoints
+    return replace(pose, keypoints_with_confidence=scored), keypoints
 
 
 def _keypoints(detections: Detections, header: FramesHeader, near: Joints2D | None) -> Keypoints:
@@ -149,7 +167,9 @@ def _keypoints(detections: Detections, header: FramesHeader, near: Joints2D | No
     return Keypoints(points[:, :n], confidence[:, :n], feet)
 
 
-def _in_camera_axes(points: Joints3D, seen: Joints2D, camera: Camera, where: str) -> Joints3D:
+def _in_camera_axes(
+    points: Joints3D, seen: Joints2D, camera: PinholeCamera, where: str
+) -> Joints3D:
     """Turn joints (m) with other axes, so that the camera sees them where they were seen (px)."""
     # Imported here, because this takes longer than all else for MediaPipe's poses.
     from scipy.optimize import least_squares
@@ -157,13 +177,13 @@ def _in_camera_axes(points: Joints3D, seen: Joints2D, camera: Camera, where: str
 
     some = np.unique(np.linspace(0, len(points) - 1, _MOST_FRAMES).astype(int))
     joints, seen, camera = points[some], seen[some], camera.part(some)
-    known = is_known(seen) & is_known(joints)
+    known = is_finite(seen) & is_finite(joints)
     rays = camera.rays(seen)
 
     def off(further: Float[np.ndarray, "3"], start: Rotation) -> Values:
         """How far the placed joints are from where they were seen, as angles."""
         turned = joints @ (Rotation.from_rotvec(further) * start).as_matrix().T
-        origin = place(turned, seen, known, camera)
+        origin = solve_translation(turned, seen, known, camera)
         # A pose that can only be placed behind the camera is wrong everywhere.
         found = camera.rays(camera.project(turned + np.nan_to_num(origin)[:, None]))
         return np.where(known[..., None], found - rays, 0).ravel()
@@ -181,7 +201,7 @@ def _in_camera_axes(points: Joints3D, seen: Joints2D, camera: Camera, where: str
 
 
 def _placed(origin: Vectors, sure: Weights, header: FramesHeader, where: str) -> Vectors:
-    """Interpolate where `place` has found no origin, if too few joints were detected there."""
+    """Interpolate where `solve_translation` has found no origin, if too few joints were detected there."""
     fits = np.isfinite(origin).all(1)
     unfit = header.index[~fits & ((sure > 0).sum(1) >= _ENOUGH_JOINTS)]
     problem = "no place in front of the camera shows the pose where its joints were detected"
@@ -189,10 +209,10 @@ def _placed(origin: Vectors, sure: Weights, header: FramesHeader, where: str) ->
     check(fits.any() and not len(unfit), where, problem, "are they of the same person?")
     if not fits.all():
         _log.warning("%s: too few joints, place interpolated: %s", where, header.index[~fits])
-    return at_times(origin[fits], header.time[fits], header.time)
+    return resample_linear(origin[fits], header.time[fits], header.time)
 
 
-def _in_frames(camera: WeakCamera, view: View | FollowingView) -> WeakCamera:
+def _in_frames(camera: WeakCamera, view: CropTransform | TrackingCrop) -> WeakCamera:
     """Cameras in px of the frames. The scale in x is used for y, too, which is within half a px."""
     crop = camera.crop
     views = [view.at(t) for t in range(len(crop.scale))]
@@ -211,7 +231,7 @@ def _check_picture(pose: Pose, header: FramesHeader, where: str) -> None:
     problem = f"the person is {extent:.1f} px large in {frames}, less than {_LEAST_SIZE_PX} px"
     remedy = "are joints in the image given in px of the video, and not as fractions of it?"
     check(extent >= _LEAST_SIZE_PX, where, problem, remedy)
-    known = is_known(projected)
+    known = is_finite(projected)
     # The video may show only the upper body. Up to half of the joints may be outside of it.
     shown = header.view.to_video(projected)
     filmed = max(((shown >= 0) & (shown < header.video.size)).all(-1).sum(), known.sum() / 2)
@@ -256,18 +276,18 @@ def detections_in_video(detections: Detections, header: FramesHeader) -> Detecti
     return replace(detections, frames=header.index[detections.frames], numbering="video")
 
 
-def _joints_in_used_frames(joints: Joints, header: FramesHeader) -> tuple[Joints, Marks]:
+def _joints_in_used_frames(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
     """METRO_14 joints with a row for each frame that is used; and which rows are interpolated."""
     n, where, picture, camera = len(header.index), joints.source, joints.picture, joints.camera
     check((np.diff(joints.frames) > 0).all(), where, "the numbers of the frames do not increase")
     places = _places(joints.frames, joints, header)
     rows, points = places >= 0, np.full((n, len(METRO_14), 3), np.nan, joints.points.dtype)
-    points[places[rows]] = convert(joints.points[rows], joints.skeleton, METRO_14)
+    points[places[rows]] = convert_joints(joints.points[rows], joints.skeleton, METRO_14)
     if np.isnan(points[:, HEAD]).all():
         _log.warning("%s: no head, it is placed above the neck", where)
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
-    ever = np.any(is_known(points), axis=0)
-    missing = ~(is_known(points[:, ever]).all(1) & np.isin(range(n), places))
+    ever = np.any(is_finite(points), axis=0)
+    missing = ~(is_finite(points[:, ever]).all(1) & np.isin(range(n), places))
     _check_part(joints, n - int(missing.sum()), n)
     if absent := header.index[missing].tolist():
         problem = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
@@ -276,14 +296,14 @@ def _joints_in_used_frames(joints: Joints, header: FramesHeader) -> tuple[Joints
     check(not lacking, where, f"all 14 joints are needed, but {lacking} are not known")
 
     def filled(values: Samples) -> Series:
-        return at_times(values[rows], header.time[places[rows]], header.time)
+        return resample_linear(values[rows], header.time[places[rows]], header.time)
 
     if picture is not None:
-        picture = convert(filled(picture), joints.skeleton, METRO_14)
+        picture = convert_joints(filled(picture), joints.skeleton, METRO_14)
     if camera is not None:
         crop = Crop(filled(camera.crop.scale), filled(camera.crop.start), camera.crop.size)
         camera = WeakCamera(filled(camera.parameters), crop)
-    points = interpolated(points, header.time)
+    points = fill_gaps(points, header.time)
     return Joints(where, header.index, METRO_14, points, picture, camera), missing
 
 
@@ -291,12 +311,12 @@ def detections_of_one_person(
     detections: Detections, header: FramesHeader, near: Joints2D | None, skeleton: Skeleton
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
     """Joints, px of the frames, and confidences of the person nearest to `near` (video px)."""
-    points = convert(detections.points, detections.skeleton, skeleton)
+    points = convert_joints(detections.points, detections.skeleton, skeleton)
     confidence = np.where(detections.found, detections.confidence, 0)
     confidence = convert_confidence(confidence, detections.skeleton, skeleton)
     found, n = confidence > 0, len(header.index)
     # The joints that the pose has, too.
-    body = only(points, found)[:, : len(METRO_14)]
+    body = mask_points(points, found)[:, : len(METRO_14)]
     places = _places(_from_zero(detections, n, body, near), detections, header)
     rows = np.flatnonzero((places >= 0) & found.any(1))
     if near is not None:

@@ -10,11 +10,11 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Joints3D, Points2D, Times, Vectors
-from flowpose.pose.camera import Camera
-from flowpose.pose.gaps import low_pass
-from flowpose.pose.geometry import body_axes, norm, rightward, unit
-from flowpose.pose.pose_file import Keypoints, Pose
-from flowpose.pose.skeletons import HIPS, WITH_FEET
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.interpolation import low_pass
+from flowpose.geometry.skeletons import HIPS, WITH_FEET
+from flowpose.geometry.vectors import body_axes, norm, normalize, rightward
+from flowpose.types.pose import Keypoints, Pose
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
 # landmarks of people who are seen from the side.
@@ -27,28 +27,28 @@ _STEPS, _SMALL_RAD = 8, 1e-4
 _NOISE_S = 0.04
 
 
-def with_feet(pose: Pose, keypoints: Keypoints, camera: Camera, time: Times) -> Pose:
+def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Times) -> Pose:
     """The same pose with the `confidence` of the keypoints, and with `feet` if these have any."""
     found, feet = np.dstack([keypoints.joints_2d, keypoints.confidence]), None
     if keypoints.feet is not None:
         found = np.concatenate([found, keypoints.feet], axis=1)
         detections = np.where(found[..., 2:] > 0, found[..., :2], np.nan)
-        feet = fit_feet(np.asarray(pose.in_space, float), detections, camera, time)
+        feet = fit_feet(np.asarray(pose.joints_camera, float), detections, camera, time)
     exists = np.isfinite(found[..., 0]).any(0)
     return replace(pose, feet=feet, confidence=np.where(exists, found[..., 2].clip(0, 1), np.nan))
 
 
 def fit_feet(
-    joints: Joints3D, detections: Float[np.ndarray, "T 18 2"], camera: Camera, time: Times
+    joints: Joints3D, detections: Float[np.ndarray, "T 18 2"], camera: PinholeCamera, time: Times
 ) -> Float[np.ndarray, "T 4 3"]:
     """The FEET of a pose in space, each relative to its ankle. Unseen ones are at a right angle."""
     index, feet = WITH_FEET.index, []
-    hips = unit(rightward(joints, HIPS))
+    hips = normalize(rightward(joints, HIPS))
     for side in "rl":
         hip, knee, ankle = (joints[:, index[f"{side}_{of}"]] for of in ("hip", "knee", "ankle"))
-        up = unit(knee - ankle)
+        up = normalize(knee - ankle)
         # The more a knee is bent, the better it shows how the leg is turned.
-        axes = body_axes(up, hips + 2 * np.cross(up, unit(hip - knee)))
+        axes = body_axes(up, hips + 2 * np.cross(up, normalize(hip - knee)))
         axes *= np.median(norm(knee - ankle))
         seen = detections[:, [index[f"{side}_{of}"] for of in ("ankle", "heel", "toe")]]
         angles = low_pass(_angles(axes, ankle, seen, camera), _NOISE_S, time)
@@ -57,7 +57,7 @@ def fit_feet(
 
 
 def _angles(
-    axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, seen: Points2D, camera: Camera
+    axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, seen: Points2D, camera: PinholeCamera
 ) -> Float[np.ndarray, "T 2"]:
     """The most probable angles of a foot in each frame, by the Gauss-Newton method; radians."""
     scale = (ankle[:, 2:] / camera.focal / _DETECTION_M)[:, None]

@@ -15,11 +15,18 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Joints2D, Joints3D, Pixels, Points3D, Times, Values, Weights
 from flowpose.errors import check
-from flowpose.npz import read_npz
-from flowpose.pose.camera import Camera, pointing_at
-from flowpose.pose.gaps import Samples, at_times, interpolated
-from flowpose.pose.geometry import bone_lengths, is_known, only, root_relative
-from flowpose.pose.skeletons import HEAD, HEAD_ABOVE_NECK, LENGTH_BONES, MIRRORED, NECK, SHOULDERS
+from flowpose.geometry.camera import PinholeCamera, look_at_rotation
+from flowpose.geometry.interpolation import Samples, fill_gaps, resample_linear
+from flowpose.geometry.skeletons import (
+    HEAD,
+    HEAD_ABOVE_NECK,
+    LENGTH_BONES,
+    MIRRORED,
+    NECK,
+    SHOULDERS,
+)
+from flowpose.geometry.vectors import bone_lengths, is_finite, mask_points, root_relative
+from flowpose.io.npz import read_npz
 
 # The moments at which the network sees the joints, s from the frame whose pose it tells.
 MOMENTS_S = np.array([-0.8, -0.4, -0.2, -0.1, 0, 0.1, 0.2, 0.4, 0.8], np.float32)
@@ -49,9 +56,9 @@ def lift(
     """The joints around their middle, and the errors that the network expects, m.
 
     `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
-    average adult. Its inputs may have gaps, but not in all frames. See `lifted` for the rest.
+    average adult. Its inputs may have gaps, but not in all frames. See `lift_pose` for the rest.
     """
-    found = is_known(rays)
+    found = is_finite(rays)
     seen = np.where(found, confidence, 0).astype(np.float32)
     points, _ = in_pointing_camera(np.where(found[..., None], rays, 0).astype(np.float32), seen)
     known, posed = found.any(-1), np.ones(len(time), bool)
@@ -84,7 +91,7 @@ def in_pointing_camera(
     rays: Float[np.ndarray, "*batch 12 3"], seen: Float[np.ndarray, "*batch 12"]
 ) -> tuple[Float[np.ndarray, "*batch 12 2"], Float[np.ndarray, "*batch 3 3"]]:
     """Joints in a camera with a focal length of 1 that points at their middle; and its axes."""
-    turn = pointing_at((seen[..., None] * rays).sum(-2) + np.array([0, 0, 1e-6], rays.dtype))
+    turn = look_at_rotation((seen[..., None] * rays).sum(-2) + np.array([0, 0, 1e-6], rays.dtype))
     turned = rays @ turn.mT
     return turned[..., :2] / np.maximum(turned[..., 2:], 1e-3), turn
 
@@ -110,7 +117,9 @@ def _at_moments(
 ) -> tuple[Float[np.ndarray, "T moments 12 k"], AtMoments]:
     """Values around each frame, and their weights, interpolated between those at known times."""
     moments, weights = time[:, None] + MOMENTS_S, weights[..., None]
-    total, weight = (at_times(of, known, moments.ravel()) for of in (weights * values, weights))
+    total, weight = (
+        resample_linear(of, known, moments.ravel()) for of in (weights * values, weights)
+    )
     mean = (total / np.maximum(weight, 1e-6)).reshape(*moments.shape, _N, -1)
     return mean, weight.reshape(*moments.shape, _N)
 
@@ -147,10 +156,10 @@ def _gelu(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
     return x / 2 * (1 + np.tanh(np.sqrt(2 / np.pi).astype(x.dtype) * (x + 0.044715 * x * x * x)))
 
 
-def lifted(
+def lift_pose(
     detections: Joints2D,
     weights: Weights,
-    camera: Camera,
+    camera: PinholeCamera,
     time: Times,
     estimate: Joints3D | None = None,
     network: File = WEIGHTS,
@@ -162,7 +171,7 @@ def lifted(
     """
     rays = np.pad(camera.rays(detections[:, :_N]), ((0, 0), (0, 0), (0, 1)), constant_values=1)
     if estimate is None:
-        both = interpolated(only(np.dstack([rays, weights[:, :_N]]), weights[:, :_N] > 0), time)
+        both = fill_gaps(mask_points(np.dstack([rays, weights[:, :_N]]), weights[:, :_N] > 0), time)
         joints, _ = lift(both[..., :3], both[..., 3], time, None, network)
     else:
         known = estimate[:, :_N] - estimate[:, :_N].mean(1, keepdims=True)

@@ -9,10 +9,10 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.arrays import Box, Indices, Pixels, Points2D, Times, Values
 from flowpose.errors import InputError, check
-from flowpose.pose.estimates import Detections, in_video
-from flowpose.pose.gaps import at_times
-from flowpose.pose.geometry import is_known, norm, only, person_height
-from flowpose.video.frames_file import FollowingView, FramesHeader, View
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
+from flowpose.types.estimates import Detections, in_video
 
 # Margin on each side, in sizes of the person: joints are inside the body, and RAFT needs context.
 _MARGIN = 0.2
@@ -51,7 +51,7 @@ def person_crop(detections: Detections, used: range, whole: FramesHeader) -> Box
     # Sizes and distances are measured in square px.
     stretch = np.array([whole.video.aspect, 1.0])
     alone = ~np.isin(frames, detections.crowded)[:, None]
-    points = only(detections.points * stretch, found & alone)
+    points = mask_points(detections.points * stretch, found & alone)
     margin = _MARGIN * float(np.nan_to_num(person_height(points[rows])))
     first, last = _corners(points, rows, time, margin)
     start = np.maximum(np.floor((first - margin) / stretch), 0)
@@ -63,7 +63,7 @@ def person_crop(detections: Detections, used: range, whole: FramesHeader) -> Box
 
 def _corners(points: Points2D, rows: Indices, time: Times, margin: float) -> Pixels:
     """The least and the largest x and y in some rows; outliers count only if all joints are."""
-    found = is_known(points)
+    found = is_finite(points)
 
     def agrees(row: int, joint: int) -> bool:
         others = found[:, joint] & (np.arange(len(time)) != row)
@@ -102,7 +102,7 @@ def _at_zero(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarra
 
 def person_view(
     detections: Detections, used: range, whole: FramesHeader, *, max_side: int | None
-) -> Box | FollowingView:
+) -> Box | TrackingCrop:
     """The `person_crop`; or one that follows a person who walks far, for frames of `max_side`."""
     fixed, video = person_crop(detections, used, whole), whole.video
     if max_side is None or max(fixed[2:]) <= max_side or detections.numbering == "used":
@@ -118,17 +118,19 @@ def person_view(
         with suppress(InputError):
             x, y, width, height = person_crop(near, used[first : stop + 1], whole)
             boxes[centre] = x, y, x + width, y + height
-    corners = at_times(np.array(list(boxes.values()), float), np.array(list(boxes)), centres)
+    corners = resample_linear(np.array(list(boxes.values()), float), np.array(list(boxes)), centres)
     # Between two times, both boxes contain the joints, and so does every mean of them.
     sides = _steady_sides(corners[:, 2:] - corners[:, :2], max_side)
     if max(fixed[2:]) < _WORTH * np.median(sides.max(1)):
         return fixed
     middle = (corners[:, :2] + corners[:, 2:]) / 2
     start = np.clip(middle - sides / 2, 0, np.array(video.size) - sides)
-    crops = np.rint(at_times(np.hstack([start, sides]), centres, seconds)).astype(int)
+    crops = np.rint(resample_linear(np.hstack([start, sides]), centres, seconds)).astype(int)
     crops[:, :2] = np.minimum(crops[:, :2], np.array(video.size) - crops[:, 2:])
     largest = tuple(crops[crops[:, 2].argmax()].tolist())
-    return FollowingView(crops, View.of(video.size, largest, None, max_side, video.aspect).size)
+    return TrackingCrop(
+        crops, CropTransform.of(video.size, largest, None, max_side, video.aspect).size
+    )
 
 
 def _steady_sides(needed: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:

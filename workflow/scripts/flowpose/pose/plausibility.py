@@ -7,11 +7,18 @@ from jaxtyping import Int
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Values
 from flowpose.errors import InputError, check
-from flowpose.pose import geometry
-from flowpose.pose.estimates import Estimates
-from flowpose.pose.geometry import is_known, norm, only, rightward, root_relative, unit
-from flowpose.pose.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
-from flowpose.video.frames_file import FramesHeader
+from flowpose.geometry import vectors
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
+from flowpose.geometry.vectors import (
+    is_finite,
+    mask_points,
+    norm,
+    normalize,
+    rightward,
+    root_relative,
+)
+from flowpose.types.estimates import Estimates
 
 # The mean length of forearms, upper arms, shins and thighs, m: 0.08 in a newborn, 0.35 in an adult,
 # 0.5 in the tallest people. Unlike height, it does not depend on posture.
@@ -50,11 +57,11 @@ def check_size(joints: Joints3D, where: str) -> None:
     if np.isnan(limbs):
         return
     times = limbs / _ADULT_LIMBS_M
-    units = [unit for n, unit in _UNITS.items() if 0.4 < times / n < 2.5]
+    units = [normalize for n, normalize in _UNITS.items() if 0.4 < times / n < 2.5]
     problem = f"the bones of the limbs are {limbs:.3g} m long, an adult's {_ADULT_LIMBS_M} m"
     remedy = f"are the joints in {units[0]} are needed?" if units else "are the joints in m?"
     check(_LIMBS_M[0] <= limbs <= _LIMBS_M[1], where, problem, remedy)
-    height = geometry.person_height(joints[..., :2])
+    height = vectors.person_height(joints[..., :2])
     # An adult who crouches may be as high, but has longer limbs.
     in_heights = abs(height - 1) < _SAME_HEIGHT and limbs < _ADULTS_M[0]
     problem = f"the person is {height:.2f} high: are joints in units of the height?"
@@ -71,15 +78,18 @@ def _limb_length(joints: Joints3D) -> float:
 def check_shape(joints: Joints3D, picture: Joints2D, header: FramesHeader, where: str) -> None:
     """Raise an InputError if joints are mirrored, or are fractions of the image instead of m."""
     # How far the knees are from the lines between hip and ankle, m: forward, and at all.
-    ahead = unit(np.cross(root_relative(joints)[:, NECK], rightward(joints, HIPS)))[:, None]
-    legs, thighs = unit(joints[:, ANKLES] - joints[:, HIPS]), joints[:, KNEES] - joints[:, HIPS]
+    ahead = normalize(np.cross(root_relative(joints)[:, NECK], rightward(joints, HIPS)))[:, None]
+    legs, thighs = (
+        normalize(joints[:, ANKLES] - joints[:, HIPS]),
+        joints[:, KNEES] - joints[:, HIPS],
+    )
     off = np.nan_to_num(thighs - np.vecdot(thighs, legs)[..., None] * legs)
     forward, bent = np.vecdot(off, np.nan_to_num(ahead)).mean(), norm(off).mean()
     remedy = "use x right, y down and z forward, or other right-handed axes; or exchange the sides"
     natural = forward > -_LEAST_FORWARD * bent or bent < _LEAST_BENT_M
     check(natural, where, "the knees bend backward: the pose is mirrored", remedy)
     limbs, seen = _limb_length(joints), header.view.to_video(picture)[..., 1]
-    space = geometry.centred(only(joints, is_known(picture))[..., 1], 1)
+    space = vectors.subtract_mean(mask_points(joints, is_finite(picture))[..., 1], 1)
     spread = np.nansum(space**2, axis=1)
     px_per_unit = np.nansum(space * seen, axis=1)[spread > 0] / spread[spread > 0]
     if _ADULTS_M[0] <= limbs <= _ADULTS_M[1] or not len(px_per_unit):
@@ -127,7 +137,7 @@ def _people(picture: Joints2D, scale: Values, time: Times) -> list[Int[np.ndarra
         return []
     heights = (np.nanmax(picture, axis=1) - np.nanmin(picture, axis=1)).max(-1)
     # People who crouch can still move as far.
-    heights = np.maximum(heights, geometry.person_height(picture))
+    heights = np.maximum(heights, vectors.person_height(picture))
     place, rows = picture[:, HIPS].mean(1), np.arange(len(time))
     while True:
         step, height = np.diff(time[rows]), np.maximum(heights[rows[:-1]], heights[rows[1:]])

@@ -1,0 +1,117 @@
+"""A run of flowpose's own method, whose results are stored in tests/golden/method.npz.
+
+    .venv/bin/python tests/helpers/golden_method.py
+
+stores new results, and prints how far they are from the old ones. Do this after a change that is
+meant to change results.
+"""
+
+import sys
+from functools import cache
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parents[2] / "workflow" / "scripts"))
+
+import mini_human36m_body as body
+import numpy as np
+from jaxtyping import Float
+from mini_human36m import pose_noise
+from mini_human36m_render import Doll
+from walker import FOCAL_PX, SIZE, Scene, walker, walking
+
+from flowpose.flow.limbs import Body
+from flowpose.geometry.skeletons import METRO_14, swap_permutations
+from flowpose.types.pose import Keypoints, Pose, RefinedPose
+
+STORED = Path(__file__).parents[1] / "golden" / "method.npz"
+# The man of `walking` has long legs: his joints are those of an average person of 1.8 m.
+HEIGHT = 1.8
+T = 16
+# Every fifth frame of a video of 50 Hz.
+_FRAMES = range(0, 5 * T, 5)
+# Where left and right are exchanged: of everything, the shins, or the arms (see `swap_permutations`).
+CONFUSED = {5: (1, 1, 1), 6: (1, 1, 1), 10: (0, 1, 0), 13: (0, 0, 1)}
+# The frame and the joint of a detection that jumps.
+JUMP = 8, METRO_14.index["l_wrist"]
+# Forward-backward error of the flow where pixels are covered in the next frame, px.
+_MISS_PX = 20.0
+
+
+class _Camera(body.Camera):
+    """The camera of `walker`."""
+
+    size = SIZE
+    focal_px = np.array([FOCAL_PX, FOCAL_PX])
+    centre_px = (np.array(SIZE) - 1) / 2
+    radial = (0.0, 0.0, 0.0)
+    tangential = np.zeros(2)
+
+
+@cache
+def rendered() -> tuple[Scene, list[Float[np.ndarray, "H W 2"]], Float[np.ndarray, "T-1 H W"]]:
+    """A man who walks past, the true flow of his pictures, and its forward-backward errors, px."""
+    joints = walking(_FRAMES)
+    doll = Doll(_Camera((1, 0, 0, 0), (0, 0, 0)), np.random.default_rng(0))
+    motions = [doll.motion(*joints[t : t + 2]) for t in range(T - 1)]
+    misses = _MISS_PX * np.stack([motion.occluded for motion in motions]).astype(np.float32)
+    return walker(_FRAMES), [motion.flow for motion in motions], misses
+
+
+@cache
+def estimated() -> tuple[Pose, Keypoints]:
+    """An estimate with errors, of which some are exchanged sides and a detection that jumps."""
+    scene, *_ = rendered()
+    rng = np.random.default_rng(1)
+    parts = np.zeros((T, 3), bool)
+    parts[list(CONFUSED)] = list(CONFUSED.values())
+    order = swap_permutations(parts)
+    places = scene.pixels + rng.normal(0, 0.7, scene.pixels.shape)
+    places[JUMP] += 25
+    noise = pose_noise(scene.joints.shape, rng)
+    joints_3d = np.take_along_axis(
+        scene.estimate(lambda joints: 0.93 * joints + noise).joints_3d, order[..., None], axis=1
+    )
+    confidence = rng.uniform(0.4, 1, places.shape[:2])
+    keypoints = Keypoints(
+        np.take_along_axis(places, order[..., None], axis=1),
+        np.take_along_axis(confidence, order, axis=1),
+    )
+    return scene.estimate(lambda _: joints_3d, missing=(3,)), keypoints
+
+
+def run(needs_lifting: bool) -> tuple[RefinedPose, Float[np.ndarray, "T-1 H W 2"]]:
+    """The refined pose, and the motion of its limbs at every pixel, px.
+
+    Args:
+        needs_lifting: treat the estimate like MediaPipe's.
+    """
+    scene, flow, misses = rendered()
+    estimate, keypoints = estimated()
+    mediapipe = {"in_crop_camera": needs_lifting, "needs_lifting": needs_lifting}
+    given = Pose(**vars(estimate) | mediapipe)
+    refined = scene.refined(given, keypoints, flow, misses=misses, height=HEIGHT)
+    limbs = [Body(refined.pose).render(t, SIZE[::-1]) for t in range(T - 1)]
+    return refined, np.stack([rendered.flow for rendered in limbs])
+
+
+def results() -> dict[str, Float[np.ndarray, "..."]]:
+    """What is stored: joints in front of the camera, m, and every sixth pixel of the flow, px."""
+    found = {}
+    for name, needs_lifting in (("accurate", False), ("rough", True)):
+        refined, flow = run(needs_lifting)
+        found[f"{name}_joints_m"] = refined.pose.joints_camera.astype(np.float32)
+        found[f"{name}_flow_px"] = flow[:, ::6, ::6].astype(np.float32)
+    return found
+
+
+def main() -> None:
+    new = results()
+    if STORED.exists():
+        with np.load(STORED) as old:
+            for name, values in new.items():
+                print(f"{name}: changed by up to {np.abs(values - old[name]).max():.2g}")
+    np.savez_compressed(STORED, **new)
+
+
+if __name__ == "__main__":
+    main()

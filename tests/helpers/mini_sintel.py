@@ -1,0 +1,119 @@
+"""A mini MPI-Sintel data set with the folders, names and sizes of the real one.
+
+    python tests/helpers/mini_sintel.py
+    snakemake --cores 2 ablation --configfile data/mini-sintel/config.yaml
+
+The folder data/mini-sintel gets, for each scene,
+
+    training/final/<scene>/frame_0001.png, ...
+    training/flow/<scene>/frame_0001.flo, ...         one fewer than pictures
+    training/occlusions/<scene>/frame_0001.png, ...   as many as flows
+
+and what MPI-Sintel lacks: estimates/<scene>.npz, an estimate of the pose in 3D and in 2D, and
+persons/<scene>/frame_0001.png, masks of the person. The person is the doll of the mini Human3.6M
+data set, so that the motion of every pixel is known exactly.
+"""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import cv2
+import mini_human36m as mini
+import mini_human36m_body as body
+import mini_human36m_files as files
+import mini_human36m_render as render
+import numpy as np
+import yaml
+
+FOLDER = Path("data", "mini-sintel")
+SCENES = ("alley_2", "bamboo_2", "cave_2", "cave_4")
+# Names of the joints `files.METRO_14`.
+_JOINTS = (
+    *("r_ankle", "r_knee", "r_hip", "l_hip", "l_knee", "l_ankle"),
+    *("r_wrist", "r_elbow", "r_shoulder", "l_shoulder", "l_elbow", "l_wrist", "neck", "head"),
+)
+# The doll has 50 frames per second, Sintel 24.
+_STEP = 2
+# Error of the 2D joints, px.
+_NOISE_PX = 2.0
+
+
+class _Camera(body.Camera):
+    """The camera of the mini Human3.6M data set, with pictures of Sintel's size."""
+
+    size = (1024, 436)
+    focal_px = np.array([800.0, 800.0])
+    centre_px = np.array([560.0, 303.0])
+
+
+def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
+    """config/sintel.yaml with the scenes' own estimates, and frames of half the size.
+
+    RAFT is the demo's, which was not trained on these scenes.
+    """
+    text, demo = (
+        (Path(__file__).parents[2] / "config" / name).read_text()
+        for name in ("sintel.yaml", "config.yaml")
+    )
+    # Not where the real data set may be.
+    given, demo = yaml.safe_load(text.replace("data/sintel", str(FOLDER))), yaml.safe_load(demo)
+    sequences = {scene: given["sequences"][scene] for scene in scenes}
+    for scene, sequence in sequences.items():
+        estimate = {"format": "npz", "file": f"{FOLDER}/estimates/{scene}.npz"}
+        sequence["estimates"] = {"pose": estimate, "keypoints": estimate}
+    return given | {
+        "dataset": "mini-sintel",
+        "sequences": sequences,
+        "frames": given["frames"] | {"width": _Camera.size[0] // 2},
+        "flow": demo["flow"],
+        "downloads": demo["downloads"],
+        "ablation": {
+            "no finetuning": {"flow": {"adaptation": "fuse"}},
+            "the same, flow not in the energy": {
+                "flow": {"adaptation": "fuse"},
+                "pose": {"follow_flow": False},
+            },
+        },
+    }
+
+
+def write_scenes(folder: Path | str, n_frames: int, scenes: Sequence[str] = SCENES) -> None:
+    """Write scenes of `n_frames` pictures each, the same every time."""
+    for scene in scenes:
+        _write_scene(Path(folder), scene, n_frames, np.random.default_rng([*scene.encode()]))
+
+
+def _write_scene(folder: Path, scene: str, n_frames: int, rng: np.random.Generator) -> None:
+    kinds = ("final", "flow", "occlusions")
+    pictures, flows, occlusions = (folder / "training" / kind / scene for kind in kinds)
+    persons = folder / "persons" / scene
+    for made in (pictures, flows, occlusions, persons, folder / "estimates"):
+        made.mkdir(parents=True, exist_ok=True)
+    recording = mini.RECORDINGS[SCENES.index(scene)]
+    place = body.CAMERAS[recording.subject]
+    camera = _Camera(place.orientation, place.position)
+    doll = render.Doll(camera, rng)
+    joints = camera.to_camera(recording.motion.joints_world(_STEP * n_frames)[::_STEP])
+    for t in range(n_frames):
+        motion = doll.motion(joints[t], joints[min(t + 1, n_frames - 1)])
+        name = f"frame_{t + 1:04}"
+        cv2.imwrite(str(pictures / f"{name}.png"), doll.picture(joints[t]))
+        files.write_mask(persons / f"{name}.png", motion.person)
+        if t + 1 < n_frames:
+            cv2.writeOpticalFlow(str(flows / f"{name}.flo"), motion.flow)
+            files.write_mask(occlusions / f"{name}.png", motion.occluded)
+    points, pixels = joints[:, files.METRO_14], camera.to_pixels(joints)[:, files.METRO_14]
+    np.savez(
+        folder / "estimates" / f"{scene}.npz",
+        joints=_JOINTS,
+        joints_3d=points - points[:, :1] + mini.pose_noise(points.shape, rng),
+        joints_2d=pixels + rng.normal(0, _NOISE_PX, pixels.shape),
+    )
+
+
+if __name__ == "__main__":
+    write_scenes(FOLDER, n_frames=13)
+    for scene, sequence in (config := mini_config())["sequences"].items():
+        sequence["true_flow"]["persons"] = f"{FOLDER}/persons/{scene}"
+    (FOLDER / "config.yaml").write_text(yaml.safe_dump(config))

@@ -1,0 +1,66 @@
+"""A person with feet whose angles are known exactly, seen from their right side."""
+
+import numpy as np
+from video_files import write_video
+
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import WITH_FEET
+from flowpose.kinematics.comparison import exported_pose
+from flowpose.pose.feet import add_feet
+from flowpose.types.pose import Keypoints, Pose
+
+SIZE, BONE_M = (320, 240), 0.42
+
+
+def puppet(hip, knee, ankle=0):
+    """WITH_FEET, m from the hips, x forward and y down, for flexions (T, 2) in degrees."""
+    hip, knee, ankle = np.radians(np.broadcast_arrays(hip, knee, ankle))
+
+    def down(angle):
+        return BONE_M * np.stack([np.sin(angle), np.cos(angle), 0 * angle], -1)
+
+    at = {"hip": 0 * down(hip) + [[0, 0, -0.1], [0, 0, 0.1]]}
+    at["knee"] = at["hip"] + down(hip)
+    at["ankle"] = at["knee"] + down(hip - knee)
+    for name, ahead in (("heel", -0.105), ("toe", 0.415)):
+        foot = hip - knee + ankle
+        at[name] = at["ankle"] + 0.17 * down(foot) + ahead * down(foot + np.pi / 2)
+    for name, x, y in (("shoulder", 0, -0.5), ("elbow", 0.05, -0.2), ("wrist", 0.3, -0.2)):
+        at[name] = 2 * at["hip"] + [x, y, 0]
+    joints = {f"{side}_{name}": of[:, n] for name, of in at.items() for n, side in enumerate("rl")}
+    joints["neck"] = at["shoulder"].mean(1)
+    joints["head"] = 1.4 * joints["neck"]
+    return np.stack([joints[name] for name in WITH_FEET.joints], axis=1)
+
+
+def squats(n, fps=30):
+    """Joints and times of squats of 2 s: knees bend by 90 degrees, hips by 65, ankles by 25."""
+    time = np.arange(2 * n * fps + 1) / fps
+    deep = np.outer(np.sin(np.pi * time / 2) ** 2, [1, 1])
+    joints = puppet(65 * deep, 90 * deep, 25 * deep)
+    return joints - joints[:, [0, 5]].mean(1, keepdims=True) + [0, 0.8, 0], time
+
+
+def detected(joints, time, confidence=1.0):
+    """Pose, keypoints and header of somebody 4 m from a camera, where a metre is 100 px."""
+    fps = float((len(time) - 1) / time[-1])
+    video = VideoInfo(SIZE, fps, len(time), focal_length="400 px")
+    header = FramesHeader(np.arange(len(time)), time, video, CropTransform.of(SIZE, None, None))
+    origin = np.tile([0.0, 0, 4], (len(time), 1))
+    pixels = PinholeCamera.of(header).project(joints + origin[:, None])
+    found = np.dstack([pixels, np.broadcast_to(confidence, pixels.shape[:2])])
+    keypoints = Keypoints(pixels[:, :14], found[:, :14, 2], found[:, 14:])
+    return Pose(joints[:, :14], origin, pixels[:, :14]), keypoints, header
+
+
+def filmed(joints, time, confidence=1.0):
+    """The exported pose of the same."""
+    pose, keypoints, header = detected(joints, time, confidence)
+    pose = add_feet(pose, keypoints, PinholeCamera.of(header), time)
+    return exported_pose(pose, pose, header)
+
+
+def black_video(folder, pose):
+    pictures = np.zeros((pose.header.video.n_frames, *SIZE[::-1], 3), np.uint8)
+    return write_video(folder / "black.mp4", pictures, "libx264", fps=round(pose.header.video.fps))

@@ -1,0 +1,198 @@
+"""A small project for tests of the workflow. It runs in seconds and without downloads."""
+
+import json
+import re
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+import yaml
+from forked_snakemake import run_snakemake
+from torchvision.models.optical_flow import raft_small
+
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
+from flowpose.io.readers.paper import DCPOSE_17
+
+TABLE = "results/table.csv"
+ROOT = Path(__file__).parents[2]
+SIDE, N_FRAMES = 128, 9
+CAMERAS = ("left", "right")
+# File names in Human3.6M have spaces and several dots, too.
+VIDEOS = {"Walking 1": "Walking 1.60457274.avi", "right": "right.avi"}
+FIRST, STEP = 0, 2
+# Each sequence has another estimator, so that tests can change the reader of one of them.
+ESTIMATES = {
+    "Walking 1": {"format": "metro", "file": "inputs/metro.npz", "keypoints": "inputs/dcpose.json"},
+    "right": {"file": "inputs/estimates.npz", "camera": "right"},
+}
+CONFIG = {
+    "dataset": "toy",
+    "device": "cpu",
+    "cycles": 2,
+    "frames": {"first": FIRST, "step": STEP},
+    "sequences": {
+        name: {
+            "video": f"inputs/{video}",
+            "estimates": ESTIMATES[name],
+            "truth": {"file": "inputs/truth.npz", "camera": camera},
+        }
+        for (name, video), camera in zip(VIDEOS.items(), CAMERAS, strict=True)
+    },
+    "flow": {"model": "raft_small", "weights": "inputs/raft.pth", "updates": 2, "passes": 1},
+}
+
+
+# Two sequences at the same time, with one thread each, are faster than one with two threads.
+_RAFT_RULES = ("flow_initial", "flow_adapted", "flow_finetuned", "flow_paper")
+ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in _RAFT_RULES)]
+
+
+@dataclass
+class Run:
+    """The result of a call of Snakemake: whether it succeeded, and its output."""
+
+    ok: bool
+    text: str
+
+    def jobs(self) -> dict[str, int]:
+        """Number of jobs of each rule, from the table of job statistics."""
+        table = self.text.partition("Job stats:")[2].partition("total")[0]
+        return {name: int(n) for name, n in re.findall(r"^(\w+) +(\d+)$", table, re.MULTILINE)}
+
+
+@dataclass
+class Project:
+    """A folder with a copy of the workflow. `configfile` replaces the config of the demo."""
+
+    folder: Path
+    configfile: str | list[str] | None = "config/toy.yaml"
+
+    @property
+    def config(self) -> dict:
+        return yaml.safe_load((self.folder / "config" / "toy.yaml").read_text())
+
+    def write_config(self, config: dict) -> None:
+        (self.folder / "config" / "toy.yaml").write_text(yaml.safe_dump(config, sort_keys=False))
+
+    def snakemake(self, *arguments: str, target: str | list[str] = TABLE) -> Run:
+        targets = [target] if isinstance(target, str) else target
+        files = [self.configfile] if isinstance(self.configfile, str) else self.configfile
+        toy = ["--configfile", *files, *ONE_THREAD] if files else []
+        arguments = ["--cores", "2", *toy, *arguments, "--", *targets]
+        code, text = run_snakemake(arguments, self.folder)
+        return Run(code == 0, text)
+
+    def planned(self, *arguments: str, target: str | list[str] = TABLE) -> dict[str, int]:
+        """Number of jobs of each rule that a run would execute."""
+        run = self.snakemake("--dry-run", *arguments, target=target)
+        assert run.ok, run.text
+        return run.jobs()
+
+    def edit(self, file: str, old: str, new: str) -> None:
+        path = self.folder / file
+        text = path.read_text()
+        assert old in text, f"{file} has no {old!r}"
+        path.write_text(text.replace(old, new, 1))
+
+    def keep_only(self, sequence: str) -> None:
+        """Remove the other sequences from the config."""
+        config = self.config
+        config["sequences"] = {sequence: config["sequences"][sequence]}
+        self.write_config(config)
+
+    def copy(self, folder: Path) -> "Project":
+        shutil.copytree(self.folder, folder)
+        return Project(folder)
+
+
+def copy_sources(folder: Path) -> None:
+    """Copy the workflow with its configs and resources, but without downloads and results."""
+    ignored = shutil.ignore_patterns("__pycache__", "downloads")
+    for name in ("config", "envs", "profiles", "resources", "workflow"):
+        shutil.copytree(ROOT / name, folder / name, ignore=ignored, symlinks=True)
+    shutil.copy(ROOT / "Snakefile", folder)
+
+
+def new_project(folder: Path, config: dict) -> Project:
+    """Create a project with this config, without inputs and results."""
+    copy_sources(folder)
+    project = Project(folder)
+    project.write_config(config)
+    return project
+
+
+def write_inputs(folder: Path) -> None:
+    """Write videos of a moving texture, estimates, ground truth, and random weights of RAFT."""
+    folder.mkdir()
+    rng = np.random.default_rng(0)
+    drift = np.stack([np.arange(N_FRAMES) * 1.5, np.arange(N_FRAMES) * -1.0], axis=-1)
+    for video in VIDEOS.values():
+        write_video(folder / video, drift, rng)
+    body = rng.uniform(-0.4, 0.4, (len(MEDIAPIPE_33), 3))
+    # These random shoulders have left and right in the other order than the hips. The refinement
+    # would try to correct this.
+    shoulders = [MEDIAPIPE_33.index[f"{side}_shoulder"] for side in "lr"]
+    body[shoulders] = body[shoulders[::-1]]
+    world = np.tile(body, (len(CAMERAS), N_FRAMES, 1, 1)).astype(np.float32)
+    world += rng.normal(0, 0.01, world.shape).astype(np.float32)
+    pixels = world[..., :2] * 100 + SIDE / 2 + drift[:, None]
+    np.savez(
+        folder / "estimates.npz",
+        cameras=np.array(CAMERAS),
+        image_size_px=np.array([[SIDE, SIDE]] * len(CAMERAS)),
+        world_m=world,
+        image_px=pixels.astype(np.float32),
+        visibility=np.ones(world.shape[:3], np.float32),
+    )
+    write_metro_and_dcpose(folder, world[0], pixels[0])
+    joints = rng.uniform(-400, 400, (14, 3)) + [0, 0, 4000]
+    joints = joints + np.pad(drift, ((0, 0), (0, 1)))[:, None] * 10
+    intrinsics = np.array([[400.0, 0, SIDE / 2], [0, 400, SIDE / 2], [0, 0, 1]])
+    np.savez(
+        folder / "truth.npz",
+        cameras=np.array(CAMERAS),
+        joints_world_mm=joints,
+        R=np.tile(np.eye(3), (len(CAMERAS), 1, 1)),
+        t_mm=np.zeros((len(CAMERAS), 3)),
+        K=np.tile(intrinsics, (len(CAMERAS), 1, 1)),
+        distortion=np.zeros((len(CAMERAS), 4)),
+        video_to_calibration_scale=np.ones(len(CAMERAS)),
+        video_to_calibration_offset_px=np.zeros((len(CAMERAS), 2)),
+    )
+    torch.manual_seed(0)
+    torch.save(raft_small().state_dict(), folder / "raft.pth")
+
+
+def write_metro_and_dcpose(folder: Path, world: np.ndarray, pixels: np.ndarray) -> None:
+    """Write the same estimates as files of METRO and DCPose, for the frames that are used."""
+    joints = convert_joints(world, MEDIAPIPE_33, METRO_14)[FIRST::STEP]
+    pixels = convert_joints(pixels, MEDIAPIPE_33, METRO_14)[FIRST::STEP]
+    named = {joint: j for j, joint in enumerate(METRO_14.joints)}
+    people, entries = {}, []
+    for t in range(len(joints)):
+        # 100 px per metre, in a crop that is not scaled.
+        camera = np.float32([100 / 112, *(pixels[t, 2] - SIDE / 2) / 100 - joints[t, 2, :2]])
+        crop = {"scale": 1.0, "start_pt": np.array([SIDE // 2, SIDE // 2]), "img_size": 224}
+        record = {"pred_3d_joints_from_smpl": joints[t], "pred_camera": camera}
+        people[t] = {0: record | {"proc_param": crop}}
+        seen = [
+            pixels[t, named[joint]].tolist() + [0.9] if joint in named else [0, 0, 0]
+            for joint in DCPOSE_17.joints
+        ]
+        entries.append({"image_path": f"{t:08}.jpg", "keypoints": seen})
+    np.savez(folder / "metro.npz", results=np.array(people, object))
+    (folder / "dcpose.json").write_text(json.dumps({"Info": entries}))
+
+
+def write_video(path: Path, drift: np.ndarray, rng: np.random.Generator, side: int = SIDE) -> None:
+    """Write a lossless video of a smooth random texture that moves."""
+    texture = cv2.GaussianBlur(rng.uniform(0, 255, (2 * side, 2 * side, 3)), (0, 0), 3)
+    texture = cv2.normalize(texture, None, 0, 255, cv2.NORM_MINMAX).astype(np.uint8)
+    writer = cv2.VideoWriter(str(path), cv2.VideoWriter_fourcc(*"FFV1"), 50, (side, side))
+    for x, y in drift:
+        shift = np.float32([[1, 0, x - side / 2], [0, 1, y - side / 2]])
+        writer.write(cv2.warpAffine(texture, shift, (side, side), borderMode=cv2.BORDER_REFLECT))
+    writer.release()

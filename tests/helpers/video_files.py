@@ -1,0 +1,132 @@
+"""Functions that write and read videos for tests, with PyAV."""
+
+import struct
+from collections.abc import Sequence
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import numpy as np
+
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
+from flowpose.io.video.decoding import open_video
+from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
+
+# Some frames are predicted from later ones, and every twelfth is a key frame.
+B_FRAMES = {"bf": "3", "g": "12"}
+_ONE = 1 << 16
+
+
+def write_video(
+    path: Path,
+    pictures: np.ndarray,
+    codec: str,
+    *,
+    pixels: str = "yuv420p",
+    times_ms: Sequence[int] | None = None,
+    fps: int = 50,
+    options: dict[str, str] | None = None,
+    container: dict[str, str] | None = None,
+    aspect: Fraction | None = None,
+    tags: dict[str, str] | None = None,
+) -> Path:
+    """Write a video.
+
+    Args:
+        pictures: RGB pictures, (n, height, width, 3).
+        pixels: pixel format of the video.
+        times_ms: time of each picture, ms. None: the frame rate is constant.
+        options: options of the encoder.
+        container: options of the file format.
+        aspect: aspect ratio of a pixel that the file states.
+        tags: metadata of the file.
+    """
+    unit = Fraction(1, fps) if times_ms is None else Fraction(1, 1000)
+    times = range(len(pictures)) if times_ms is None else times_ms
+    with av.open(str(path), "w", options=container or {}) as file:
+        file.metadata.update(tags or {})
+        stream = file.add_stream(codec, rate=fps, options=options or {})
+        stream.height, stream.width = pictures.shape[1:3]
+        stream.pix_fmt = pixels
+        stream.codec_context.time_base = unit
+        if aspect is not None:
+            stream.codec_context.sample_aspect_ratio = aspect
+        for picture, time in zip(pictures, times, strict=True):
+            frame = av.VideoFrame.from_ndarray(picture, format="rgb24").reformat(format=pixels)
+            frame.pts, frame.time_base = time, unit
+            file.mux(stream.encode(frame))
+        file.mux(stream.encode())
+    return path
+
+
+def turn(path: Path, degrees: int, *, mirrored: bool = False) -> None:
+    """Write a clockwise rotation into the header of an MP4 file, like a phone.
+
+    Args:
+        mirrored: exchange left and right after it, like the camera of a selfie.
+    """
+    a, b = {0: (_ONE, 0), 90: (0, _ONE), 180: (-_ONE, 0), 270: (0, -_ONE)}[degrees]
+    side = -1 if mirrored else 1
+    content = path.read_bytes()
+    upright = struct.pack(">9i", _ONE, 0, 0, 0, _ONE, 0, 0, 0, 1 << 30)
+    start = content.index(upright, content.index(b"tkhd"))
+    turned = struct.pack(">9i", side * a, b, 0, -side * b, a, 0, 0, 0, 1 << 30)
+    path.write_bytes(content[:start] + turned + content[start + len(turned) :])
+
+
+def add_sound(source: Path, path: Path, seconds: float) -> Path:
+    """Copy a video and add sound, which may be longer than the video."""
+    rate = 8000
+    with av.open(str(source)) as old, av.open(str(path), "w") as new:
+        video = new.add_stream_from_template(old.streams.video[0])
+        sound = new.add_stream("aac", rate=rate, layout="mono")
+        for packet in old.demux(video=0):
+            if packet.dts is not None:
+                packet.stream = video
+                new.mux(packet)
+        wave = np.sin(np.arange(int(seconds * rate)) / 3).astype(np.float32)[None]
+        frame = av.AudioFrame.from_ndarray(wave, format="fltp", layout="mono")
+        frame.sample_rate = rate
+        new.mux(sound.encode(frame))
+        new.mux(sound.encode())
+    return path
+
+
+def copy_stream(source: Path, path: Path, *, later: Fraction = Fraction(0), **container) -> Path:
+    """Copy a video into another container, shifted by `later` s. Players hide frames before 0 s."""
+    with av.open(str(source)) as old, av.open(str(path), "w", options=container) as new:
+        stream = new.add_stream_from_template(old.streams.video[0])
+        shift = int(later / old.streams.video[0].time_base)
+        for packet in old.demux(video=0):
+            if packet.dts is not None:
+                packet.pts, packet.dts, packet.stream = (
+                    packet.pts + shift,
+                    packet.dts + shift,
+                    stream,
+                )
+                new.mux(packet)
+    return path
+
+
+def decode(path: Path, used: range) -> tuple[FramesHeader, np.ndarray]:
+    """Decode some frames of a video without cropping or scaling. Returns their header and them."""
+    with open_video(path) as source:
+        index, pictures = zip(*source.pictures(used), strict=True)
+        view = CropTransform.of(source.size, None, None)
+        times = source.times[list(index)]
+        return FramesHeader(np.array(index), times, source.info, view), np.stack(pictures)
+
+
+def all_frames(times, size, aspect=1.0, pictures=()) -> FramesHeader:
+    """The header of all frames of a video."""
+    return FramesHeader.of_all(
+        VideoInfo(size, frame_rate(times), len(times), aspect, pictures), times
+    )
+
+
+def extract_with(path, video, provenance, **settings) -> None:
+    """`extract_frames` with the settings of the frames among its other arguments."""
+    others = {
+        key: settings.pop(key) for key in ("crop", "fps", "jpeg", "images") if key in settings
+    }
+    extract_frames(path, video, provenance, FrameSettings(**settings), **others)

@@ -1,0 +1,337 @@
+import cv2
+import numpy as np
+import pytest
+import torch
+from torch._subclasses.fake_tensor import FakeTensorMode
+from torchvision.models.optical_flow import raft as torchvision_raft
+from torchvision.models.optical_flow import raft_large, raft_small
+
+from flowpose.errors import InputError
+from flowpose.flow.raft import inference, training
+from flowpose.flow.raft.estimation import estimate_flow
+from flowpose.flow.raft.inference import Encoded, apply_heads, run_updates
+from flowpose.flow.raft.padding import as_images
+from flowpose.flow.raft.training import predict_flow
+from flowpose.flow.raft.weights import load_raft, save_raft, torchvision_key
+from flowpose.paper.estimate_flow import estimate_flow as reference_flow
+
+BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
+
+# One entry of every kind in princeton-vl's raft-things.pth and raft-small.pth. tests/test_golden.py
+# loads a whole checkpoint with these names.
+KEYS = {
+    "module.fnet.conv1.weight": "feature_encoder.convnormrelu.0.weight",
+    "module.fnet.layer1.0.conv2.bias": "feature_encoder.layer1.0.convnormrelu2.0.bias",
+    "module.fnet.layer2.0.downsample.0.weight": "feature_encoder.layer2.0.downsample.0.weight",
+    "module.fnet.conv2.weight": "feature_encoder.conv.weight",
+    "module.cnet.norm1.running_mean": "context_encoder.convnormrelu.1.running_mean",
+    "module.cnet.layer3.1.norm2.weight": "context_encoder.layer3.1.convnormrelu2.1.weight",
+    "module.cnet.layer2.0.downsample.1.bias": "context_encoder.layer2.0.downsample.1.bias",
+    "module.cnet.layer2.0.norm3.bias": None,
+    "module.cnet.layer2.0.norm4.bias": None,
+    "fnet.layer3.0.conv3.weight": "feature_encoder.layer3.0.convnormrelu3.0.weight",
+    "update_block.encoder.convc2.bias": "update_block.motion_encoder.convcorr2.0.bias",
+    "update_block.encoder.convf1.weight": "update_block.motion_encoder.convflow1.0.weight",
+    "update_block.encoder.conv.weight": "update_block.motion_encoder.conv.0.weight",
+    "update_block.gru.convz1.weight": "update_block.recurrent_block.convgru1.convz.weight",
+    "update_block.gru.convq2.bias": "update_block.recurrent_block.convgru2.convq.bias",
+    "update_block.gru.convr.bias": "update_block.recurrent_block.convgru1.convr.bias",
+    "update_block.flow_head.conv2.weight": "update_block.flow_head.conv2.weight",
+    "update_block.mask.0.weight": "mask_predictor.convrelu.0.weight",
+    "update_block.mask.2.bias": "mask_predictor.conv.bias",
+}
+
+
+def random_model(size, device="cpu"):
+    torch.manual_seed(0)
+    return BUILDERS[size]().eval().to(device)
+
+
+def assert_same_state(model, other):
+    state, expected = model.state_dict(), other.state_dict()
+    assert state.keys() == expected.keys()
+    assert all(torch.equal(state[key], expected[key]) for key in expected)
+
+
+@pytest.fixture
+def saved(tmp_path):
+    """Saves something with torch and returns the path."""
+
+    def save(content):
+        torch.save(content, tmp_path / "raft.pth")
+        return tmp_path / "raft.pth"
+
+    return save
+
+
+def test_princeton_names_become_torchvision_names():
+    assert {key: torchvision_key(key) for key in KEYS} == KEYS
+
+
+def test_saved_checkpoints_load(tmp_path):
+    model = random_model("raft_small")
+    save_raft(model, tmp_path / "raft.pt")
+    loaded = load_raft(tmp_path / "raft.pt", "raft_small")
+    assert_same_state(loaded, model)
+    assert not loaded.training
+    assert [path.name for path in tmp_path.iterdir()] == ["raft.pt"]
+
+
+def test_a_missing_checkpoint_is_named(tmp_path):
+    with pytest.raises(InputError, match=r"none.pth: no such file .*flow.weights"):
+        load_raft(tmp_path / "none.pth", "raft_large")
+
+
+@pytest.mark.parametrize("content", [b"", b"no checkpoint", b"PK\x03\x04 no checkpoint"])
+def test_a_file_of_something_else_is_named(tmp_path, content):
+    (tmp_path / "raft.pth").write_bytes(content)
+    with pytest.raises(InputError, match=r"raft.pth: not a readable RAFT checkpoint"):
+        load_raft(tmp_path / "raft.pth", "raft_large")
+
+
+@pytest.mark.parametrize("content", [[1, 2], {"state": {"a": torch.zeros(1)}}])
+def test_a_checkpoint_of_no_tensors_is_named(saved, content):
+    with pytest.raises(InputError, match=r"raft.pth: not a RAFT checkpoint: not a dictionary of"):
+        load_raft(saved(content), "raft_large")
+
+
+class Malicious:
+    """Creates a file when it is unpickled."""
+
+    def __init__(self, path):
+        self.path = path
+
+    def __reduce__(self):
+        return open, (self.path, "w")
+
+
+def test_code_in_a_checkpoint_is_not_run(saved, tmp_path):
+    path = saved({"fnet.conv1.weight": Malicious(str(tmp_path / "run"))})
+    with pytest.raises(InputError, match=r"raft.pth: not a readable RAFT checkpoint"):
+        load_raft(path, "raft_large")
+    assert not (tmp_path / "run").exists()
+
+
+@pytest.mark.parametrize(("size", "other"), [tuple(BUILDERS), tuple(BUILDERS)[::-1]])
+def test_a_checkpoint_of_the_other_size_is_named(saved, size, other):
+    state = random_model(other).state_dict()
+    message = rf"raft.pth: expected weights of {size}, found those of {other} .*model to {other}"
+    with pytest.raises(InputError, match=message):
+        load_raft(saved(state), size)
+
+
+def test_a_checkpoint_of_another_network_is_named(saved):
+    with pytest.raises(InputError, match=r"raft.pth: not a RAFT checkpoint: 0 of the 106 tensors"):
+        load_raft(saved({"weight": torch.zeros(1)}), "raft_small")
+
+
+def test_a_checkpoint_with_a_tensor_of_another_shape_is_named(saved):
+    state = raft_small().state_dict()
+    state["feature_encoder.conv.bias"] = torch.zeros(3)
+    with pytest.raises(InputError, match=r"raft.pth: not a RAFT checkpoint: 105 of the 106"):
+        load_raft(saved(state), "raft_small")
+
+
+def test_weights_that_are_not_finite_are_named(saved):
+    state = raft_small().state_dict()
+    state["feature_encoder.conv.bias"][0] = torch.nan
+    with pytest.raises(InputError, match=r"raft.pth: weights that are not finite"):
+        load_raft(saved(state), "raft_small")
+
+
+def flow_of_pair(model, images, updates, precision="exact", start=None):
+    with torch.no_grad():
+        with inference._autocast(precision, images.device):
+            pair = [
+                Encoded(model.feature_encoder(of), model.context_encoder(of))
+                for of in images.split(1)
+            ]
+        state = run_updates(model, *pair, updates, precision, start)
+    return apply_heads(model, *state, precision)
+
+
+def checked_flows(model, frames, updates):
+    flows, misses = zip(*estimate_flow(model, frames, updates=updates), strict=True)
+    return list(flows), misses
+
+
+def estimate_flows(model, frames, updates):
+    return checked_flows(model, frames, updates)[0]
+
+
+def random_images(height, width, device, seed=0):
+    generator = torch.Generator().manual_seed(seed)
+    return torch.rand(2, 3, height, width, generator=generator).to(device) * 2 - 1
+
+
+@pytest.mark.parametrize("size", BUILDERS)
+def test_flow_is_that_of_torchvision(device, size):
+    model = random_model(size, device)
+    images = random_images(128, 136, device)
+    with torch.no_grad():
+        flow = flow_of_pair(model, images, updates=3)
+        expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
+    assert flow.shape == (1, 2, 128, 136)
+    assert expected.abs().max() > 0.1
+    torch.testing.assert_close(flow, expected, rtol=0, atol=1e-4)
+
+
+@pytest.fixture
+def in_float64(monkeypatch):
+    """Lets torchvision's RAFT run in float64; it makes its coordinates in float32."""
+    grid = torchvision_raft.make_coords_grid
+    for module in (torchvision_raft, training):
+        monkeypatch.setattr(module, "make_coords_grid", lambda *size: grid(*size).double())
+
+
+def gradients(flow, parameters):
+    return torch.autograd.grad(flow.square().mean(), parameters)
+
+
+def assert_same_gradients(flow, other, parameters):
+    ours, theirs = gradients(flow, parameters), gradients(other, parameters)
+    # Biases in front of a norm have no true gradient.
+    noise = 1e-14 * sum(gradient.norm() for gradient in theirs)
+    for gradient, wanted in zip(ours, theirs, strict=True):
+        assert (gradient - wanted).norm() <= 1e-10 * wanted.norm() + noise
+
+
+@pytest.mark.parametrize("size", BUILDERS)
+def test_gradient_is_that_of_torchvision(in_float64, device, size):
+    model = random_model(size, device).double()
+    images = random_images(128, 136, device).double()
+    flow = predict_flow(model, images, updates=3)
+    theirs = model(images[:1], images[1:], num_flow_updates=3)[-1]
+    assert_same_gradients(flow, theirs, list(model.parameters()))
+
+
+def test_fast_precision_is_near_exact(device):
+    model = random_model("raft_large", device)
+    images = random_images(128, 136, device)
+    parameters = list(model.update_block.flow_head.parameters())
+    flow, gradient = {}, {}
+    for precision in ("exact", "fast"):
+        flow[precision] = flow_of_pair(model, images, updates=2, precision=precision)
+        gradient[precision] = torch.cat(
+            [part.flatten() for part in gradients(flow[precision], parameters)]
+        )
+    assert flow["fast"].dtype == torch.float32
+    difference = (flow["fast"] - flow["exact"]).abs().mean()
+    assert 0 < difference < 0.02 * flow["exact"].abs().mean()
+    assert torch.cosine_similarity(gradient["fast"], gradient["exact"], dim=0) > 0.999
+
+
+@pytest.mark.parametrize(
+    ("height", "width", "pad"),
+    [(131, 138, (3, 3, 2, 3)), (40, 136, (0, 0, 44, 44))],
+)
+def test_frames_are_padded_on_both_sides_and_the_flow_is_cropped(rng, device, height, width, pad):
+    """To multiples of 8 and at least 128; the odd pixel goes right and below."""
+    model = random_model("raft_small", device)
+    frames = rng.integers(0, 255, (2, height, width, 3), np.uint8)
+    left, right, above, below = pad
+    padded = np.pad(frames, ((0, 0), (above, below), (left, right), (0, 0)), mode="edge")
+    assert not padded.shape[1] % 8
+    assert not padded.shape[2] % 8
+    (flow,) = estimate_flows(model, frames, updates=1)
+    (expected,) = estimate_flows(model, padded, updates=1)
+    inner = expected[above : above + height, left : left + width]
+    np.testing.assert_allclose(flow, inner, rtol=0, atol=1e-5)
+
+
+@pytest.fixture
+def frames(rng):
+    return rng.integers(0, 255, (3, 128, 128, 3), np.uint8)
+
+
+def test_flow_is_estimated_for_every_pair_in_order(frames, device):
+    model = random_model("raft_small", device)
+    flows = list(estimate_flows(model, frames, updates=2))
+    assert len(flows) == 2
+    images = as_images(torch.as_tensor(frames).permute(0, 3, 1, 2))[:, None].to(device)
+    for t, flow in enumerate(flows):
+        with torch.no_grad():
+            expected = model(images[t], images[t + 1], num_flow_updates=2)[-1][0].cpu()
+        assert flow.dtype == np.float32
+        np.testing.assert_allclose(flow, expected.permute(1, 2, 0), atol=1e-4)
+
+
+@pytest.mark.parametrize(("train_mode", "batches"), [(False, 0), (True, 2)])
+def test_the_reference_lets_batch_norm_learn_only_in_training(frames, device, train_mode, batches):
+    model = random_model("raft_large", device)
+    plain = list(estimate_flows(model, frames, updates=1))
+    flows = list(reference_flow(model.train(train_mode), frames, updates=1))
+    assert np.allclose(flows, plain, atol=1e-4) != train_mode
+    seen = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
+    assert seen == {batches}
+
+
+def test_frames_become_images_from_minus_one_to_one():
+    frame = np.zeros((2, 3, 3), np.uint8)
+    frame[0, 1] = 255, 0, 51
+    image = as_images(torch.as_tensor(frame).permute(2, 0, 1)[None])
+    assert image.shape == (1, 3, 2, 3)
+    torch.testing.assert_close(image[0, :, 0, 1], torch.tensor([1.0, -1.0, -0.6]))
+
+
+@pytest.mark.parametrize("precision", ["exact", "fast"])
+def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
+    """Fake tensors know their device, and refuse to be mixed: no GPU is needed to see that."""
+    # bfloat16 asks for a real GPU.
+    monkeypatch.setattr(torch.cuda.amp.common, "amp_definitely_not_available", lambda: False)
+    monkeypatch.setattr(torch.cuda, "is_bf16_supported", lambda: True)
+    # Nor has cuDNN's way to sample a grid a fake.
+    with FakeTensorMode(), torch.backends.cudnn.flags(enabled=False):
+        with torch.device("cuda"):
+            model, images = raft_large().eval(), torch.empty(2, 3, 128, 136)
+        flow = flow_of_pair(model, images, updates=2, precision=precision)
+    assert flow.device.type == "cuda"
+    assert flow.shape == (1, 2, 128, 136)
+
+
+def test_a_checked_flow_comes_with_the_miss_of_the_flow_back(frames, device):
+    """As NumPy and OpenCV have it, of a flow back that is estimated by itself."""
+    model = random_model("raft_small", device)
+    (flow, _), misses = checked_flows(model, frames, updates=2)
+    assert np.shape(misses) == (2, 16, 16)
+    images = as_images(torch.as_tensor(frames[[1, 0]]).permute(0, 3, 1, 2)).to(device)
+    start = torch.as_tensor(-flow).permute(2, 0, 1)[None].to(device)
+    back = (
+        flow_of_pair(model, images, updates=2, start=start)[0]
+        .detach()
+        .cpu()
+        .permute(1, 2, 0)
+        .numpy()
+    )
+    y, x = np.mgrid[:128, :128].astype(np.float32)
+    ends = x + flow[..., 0], y + flow[..., 1]
+    back = cv2.remap(back, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    expected = np.linalg.norm(flow + back, axis=-1).reshape(16, 8, 16, 8).mean((1, 3))
+    # OpenCV rounds the places between pixels to 1/32.
+    np.testing.assert_allclose(misses[0], expected, rtol=0.02, atol=0.02)
+
+
+@pytest.mark.usefixtures("two_threads")
+def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(frames, monkeypatch):
+    """Frames of more px in all threads than allowed are computed one after the other."""
+    model = random_model("raft_large", "cpu")
+    monkeypatch.setattr(inference, "_MOST_PX", 0)
+    expected = checked_flows(model, frames, updates=4)
+    monkeypatch.setattr(inference, "_MOST_PX", 2 * 128 * 128)
+    found = checked_flows(model, frames, updates=4)
+    for fields, others in zip(found, expected, strict=True):
+        for field, other in zip(fields, others, strict=True):
+            np.testing.assert_allclose(field, other, atol=1e-4)
+
+
+@pytest.mark.usefixtures("two_threads")
+@pytest.mark.parametrize(("side", "same_time"), [(128, True), (1000, False)])
+def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, same_time):
+    """Large ones would need too much memory. Afterwards, threads and model are as before."""
+    model = random_model("raft_small", "cpu")
+    before = [len(vars(module)) for module in model.modules()]
+    with inference.parallel_map(model, side**2, "exact") as mapped:
+        assert (mapped is not map) == same_time
+        assert torch.get_num_threads() == (1 if same_time else 2)
+    assert torch.get_num_threads() == 2
+    assert [len(vars(module)) for module in model.modules()] == before

@@ -1,0 +1,165 @@
+"""The perspective camera of a video, and how its focal length is known."""
+
+import h5py
+import numpy as np
+import pytest
+from PIL import ExifTags, Image
+from video_files import write_video
+from walker import JointFlow, walker
+
+from flowpose.datasets.h36m_intrinsics import INTRINSICS
+from flowpose.errors import InputError
+from flowpose.geometry.camera import (
+    PinholeCamera,
+    look_at_rotation,
+    set_intrinsics,
+    solve_translation,
+    video_focal,
+)
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
+from flowpose.geometry.vectors import root_relative
+from flowpose.io.frames_file import add_header, read_header
+from flowpose.io.video.decoding import open_video
+from flowpose.pose.refinement.refine import refine
+from flowpose.types.pose import Keypoints, Pose
+
+SIZE = (1920, 1080)
+
+
+def header(video, view, n=3):
+    return FramesHeader(np.arange(n), np.arange(n) / 30, video, view)
+
+
+@pytest.mark.parametrize("size", [SIZE, SIZE[::-1]])
+@pytest.mark.parametrize(
+    ("focal_length", "px"),
+    # Film is 36 mm wide, and 1920 / 36 is 53.333.
+    [
+        ("1500 px", 1500),
+        ("1234.5px", 1234.5),
+        ("27 mm", 1440),
+        ("50.00 mm", 2666.667),
+        (None, 1632),
+    ],
+)
+def test_focal_lengths_are_in_px_or_as_on_film_or_usual(size, focal_length, px):
+    video = VideoInfo(size, 30, 9, focal_length=focal_length)
+    np.testing.assert_allclose(video_focal(video), px, rtol=1e-6)
+
+
+@pytest.mark.parametrize(
+    "view",
+    [
+        CropTransform.of(SIZE, None, None),
+        CropTransform.of(SIZE, (400, 100, 800, 900), 200),
+        TrackingCrop(
+            np.array([[0, 0, 400, 400], [50, 9, 800, 800], [700, 80, 1e3, 1e3]], int), (200, 200)
+        ),
+    ],
+    ids=["whole", "cropped and scaled", "follows a person"],
+)
+def test_frames_show_what_the_video_shows(view, rng):
+    points = rng.uniform([-1, -1, 2], [1, 1, 9], (3, 14, 3))
+    in_video = 1500 * points[..., :2] / points[..., 2:] + [959.5, 539.5]
+    camera = PinholeCamera.of(header(VideoInfo(SIZE, 30, 9, focal_length="1500 px"), view))
+    for t in range(3):
+        x, y, width, _ = view.at(t).crop
+        expected = (in_video[t] - [x, y] + 0.5) * view.size[0] / width - 0.5
+        np.testing.assert_allclose(camera.project(points)[t], expected)
+        alone = camera.part(slice(t, t + 1)).project(points[t : t + 1])
+        np.testing.assert_allclose(alone[0], expected)
+
+
+@pytest.mark.parametrize(("aspect", "shown"), [(64 / 45, (1024, 576)), (0.5, (720, 1152))])
+def test_pixels_that_are_not_square_become_so_in_the_frames(aspect, shown):
+    """Of a video of 720 x 576 px. The longer side of the image as it is shown is 36 mm on film."""
+    video = VideoInfo((720, 576), 25, 9, aspect, focal_length="18 mm")
+    view = CropTransform.of(video.size, None, None, aspect=aspect)
+    assert view.size == shown
+    camera = PinholeCamera.of(header(video, view))
+    np.testing.assert_allclose(camera.focal, max(shown) / 2)
+    np.testing.assert_allclose(camera.centre, np.tile(np.array(shown) / 2 - 0.5, (3, 1)))
+
+
+def test_intrinsics_are_stored_and_take_the_place_of_the_focal_length(tmp_path):
+    video = set_intrinsics(VideoInfo(SIZE, 30, 9, focal_length="26 mm"), [1500, 1400, 900, 600])
+    with h5py.File(tmp_path / "header.h5", "w") as h5:
+        add_header(h5, header(video, CropTransform.of(SIZE, (400, 100, 800, 800), 200)))
+    camera = PinholeCamera.of(read_header(tmp_path / "header.h5"))
+    # The point is at (1200, 460) in the video. The frames are a quarter of the crop's size.
+    pixels = camera.project(np.tile([1.0, -0.5, 5.0], (3, 1, 1)))
+    np.testing.assert_allclose(pixels[:, 0], [[800.5 / 4 - 0.5, 360.5 / 4 - 0.5]] * 3)
+
+
+def test_intrinsics_for_a_larger_image_are_refused():
+    with pytest.raises(InputError, match=r"point \(960, 540\) is outside the video of 640 x 360"):
+        set_intrinsics(VideoInfo((640, 360), 30, 9), [1500, 1500, 960, 540])
+
+
+def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
+    """Keypoints, flow and estimate are exact, so all errors come from the camera."""
+    scene, (size, intrinsics) = walker(), INTRINSICS["60457274"]
+    n, video, view = len(scene.time), VideoInfo(size, 50, 999), CropTransform.of(size, None, 200)
+    relative = root_relative(scene.joints)
+    root, confidence = (scene.joints - relative)[:, 0], np.ones((n, 14))
+    in_video = intrinsics[:2] * scene.joints[..., :2] / scene.joints[..., 2:] + intrinsics[2:]
+    pixels, joints = view.to_frame(in_video), relative @ look_at_rotation(root).mT
+
+    def measure_errors_mm(video):
+        camera = PinholeCamera.of(header(video, view, n))
+        start = Pose(
+            joints,
+            solve_translation(joints, pixels, confidence, camera),
+            pixels,
+            in_crop_camera=True,
+        )
+        flow = JointFlow(pixels, view.size[::-1])
+        pose = refine(start, Keypoints(pixels, confidence), flow, camera, scene.time).pose
+        errors = root_relative(pose.joints_3d) - relative, pose.origin - root
+        return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
+
+    mpjpe, root_error = measure_errors_mm(set_intrinsics(video, intrinsics))
+    assert mpjpe < 1 and root_error < 20
+    mpjpe, root_error = measure_errors_mm(video)
+    assert mpjpe > 7 and root_error > 1000
+
+
+def test_rays_lead_back_to_the_points(rng):
+    camera = PinholeCamera(rng.uniform(300, 900, (3, 2)), rng.uniform(0, 900, (3, 2)))
+    points = rng.uniform([-3, -3, 0.3], [3, 3, 9], (3, 14, 3))
+    expected = points[..., :2] / points[..., 2:]
+    np.testing.assert_allclose(camera.rays(camera.project(points)), expected)
+
+
+def test_points_beside_and_behind_the_camera_stay_on_their_side():
+    camera = PinholeCamera(np.full((1, 2), 500.0), np.full((1, 2), 100.0))
+    points = np.array([[[0.1, -0.1, 0.2], [0.1, -0.1, 0], [0.1, -0.1, -3]]])
+    np.testing.assert_allclose(camera.project(points)[0], [[350, -150]] * 3)
+
+
+@pytest.mark.parametrize(
+    ("said", "focal_length"),
+    [("26", "26 mm"), ("50.00mm", "50.00 mm"), ("wide", None), (None, None)],
+)
+def test_phones_write_the_focal_length_into_videos(tmp_path, said, focal_length):
+    tag = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
+    path = write_video(
+        tmp_path / "phone.mp4",
+        np.zeros((3, 32, 64, 3), np.uint8),
+        "libx264",
+        container={"movflags": "use_metadata_tags"},
+        tags={tag: said} if said else {},
+    )
+    with open_video(path) as video:
+        assert video.focal_length == focal_length
+
+
+@pytest.mark.parametrize(("said", "focal_length"), [(28, "28 mm"), (0, None), (None, None)])
+def test_cameras_write_the_focal_length_into_images(tmp_path, said, focal_length):
+    """0 stands for an unknown one."""
+    exif = Image.Exif()
+    if said is not None:
+        exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.FocalLengthIn35mmFilm] = said
+    Image.new("RGB", (64, 32)).save(tmp_path / "1.jpg", exif=exif)
+    with open_video(tmp_path, fps=30) as images:
+        assert images.focal_length == focal_length

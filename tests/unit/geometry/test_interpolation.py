@@ -1,0 +1,122 @@
+"""Gaps in estimates are interpolated and marked."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.interpolation import fill_gaps
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.io import hdf5
+from flowpose.io.pose_file import read_pose, write_pose
+from flowpose.pose.assembly import assemble_estimates
+from flowpose.types.estimates import Detections, Joints
+from flowpose.types.pose import RefinedPose
+
+SIZE, FPS = (640, 480), 50
+# Where the person is in front of the camera, m; at this distance, a metre is 150 px.
+ORIGIN, FOCAL = np.array([0.1, 0, 4]), 600
+PX_PER_M, MIDDLE = 150, np.array([334.5, 239.5])
+N_VIDEO = 301
+
+
+def header(first=0, step=5, count=None):
+    index = np.arange(first, N_VIDEO, step)[:count]
+    info = VideoInfo(SIZE, FPS, N_VIDEO, focal_length=f"{FOCAL} px")
+    return FramesHeader(index, index / FPS, info, CropTransform.of(SIZE, None, None))
+
+
+def assembled(joints, detections, header):
+    return assemble_estimates(joints, detections, header, PinholeCamera.of(header))
+
+
+@pytest.fixture
+def world(body, rng):
+    """A man who sways, in all frames of the video, m."""
+    sway = 0.2 * np.sin(np.arange(N_VIDEO) / 20)[:, None, None] * rng.normal(size=3)
+    return body + sway
+
+
+@pytest.fixture
+def detections(world):
+    places = world + ORIGIN
+    return Detections(
+        source="d.json",
+        frames=np.arange(N_VIDEO),
+        points=FOCAL * places[..., :2] / places[..., 2:] + [319.5, 239.5],
+        confidence=np.ones((N_VIDEO, 14)),
+        skeleton=METRO_14,
+    )
+
+
+@pytest.fixture
+def estimates(world, detections):
+    """The pose and keypoints that lack frames: as MediaPipe gives them, or METRO and DCPose."""
+
+    def lacking(like, header, pose=(), keypoints=()):
+        """`pose`, `keypoints`: lacking places among the frames used."""
+        index = header.index
+        there = np.setdiff1d(np.arange(len(index)), pose)
+        joints = Joints(
+            source="p.npz",
+            frames=index[there],
+            points=world[index[there]],
+            skeleton=METRO_14,
+            n_frames=N_VIDEO,
+        )
+        if like == "metro":
+            n = len(there)
+            crop = Crop(np.full(n, 1.0), np.tile(MIDDLE, (n, 1)).astype(float))
+            camera = WeakCamera(np.tile([PX_PER_M / 112, 0, 0], (n, 1)), crop)
+            joints = replace(
+                joints, frames=there, numbering="used", n_frames=len(index), camera=camera
+            )
+        seen = np.setdiff1d(np.arange(N_VIDEO), index[list(keypoints)])
+        found = {"frames": seen, "points": detections.points[seen]}
+        return joints, replace(detections, **found, confidence=np.ones((len(seen), 14))), header
+
+    return lacking
+
+
+like_both = pytest.mark.parametrize("like", ["mediapipe", "metro"])
+
+
+def test_values_are_linear_in_time_and_held_at_the_ends():
+    times = np.array([0, 0.1, 0.11, 0.2, 0.3, 0.35])
+    points = np.full((6, 1, 2), np.nan)
+    points[[1, 3, 4], 0] = [[1, 0], [2, 10], [3, 0]]
+    values = fill_gaps(points, times)[:, 0]
+    expected = [[1, 0], [1, 0], [1.1, 1], [2, 10], [3, 0], [3, 0]]
+    np.testing.assert_allclose(values, expected, atol=1e-12)
+
+
+@like_both
+@pytest.mark.parametrize("lacking", [[0, 1], [*range(25, 45), 60]])
+def test_gaps_are_interpolated_and_said(estimates, like, lacking, caplog, tmp_path, provenance):
+    used = header()
+    pose, _ = assembled(*estimates(like, used, pose=lacking))
+    assert pose.missing == tuple(lacking)
+    message = (
+        f"p.npz: no estimate in {len(lacking)} of 61 frames, which are interpolated and not scored"
+    )
+    assert message in caplog.text
+    write_pose(tmp_path / "pose_0.h5", RefinedPose(pose), provenance)
+    assert read_pose(tmp_path / "pose_0.h5").missing == tuple(lacking)
+    with hdf5.open_file(tmp_path / "pose_0.h5") as h5:
+        assert np.flatnonzero(~h5["estimated"][:]).tolist() == lacking
+
+
+def test_keypoints_may_be_lacking_for_long_if_the_pose_has_a_camera(estimates):
+    gap = range(20, 40)
+    pose, keypoints = assembled(*estimates("metro", header(), keypoints=gap))
+    assert np.flatnonzero(~keypoints.confidence.any(1)).tolist() == list(gap)
+    assert pose.missing == ()
+
+
+def test_the_place_is_interpolated_where_keypoints_are_lacking(estimates):
+    """A person who stays where he is."""
+    pose, _ = assembled(*estimates("mediapipe", header(), keypoints=range(20, 40)))
+    np.testing.assert_allclose(pose.origin, np.tile(ORIGIN, (61, 1)), atol=1e-9)

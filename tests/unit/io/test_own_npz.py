@@ -1,0 +1,132 @@
+import numpy as np
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.geometry.skeletons import METRO_14, convert_joints
+from flowpose.io.readers.poses import read_npz_detections, read_npz_joints
+
+F = 5
+NAMES = [name for name in METRO_14.joints if name not in ("neck", "head")]
+
+
+@pytest.fixture
+def arrays(rng):
+    """METRO's joints with ears in the place of neck and head; nobody was found in frame 2."""
+    joints = [*NAMES, "nose", "l_ear", "r_ear"]
+    world = rng.normal(0, 0.4, (F, len(joints), 3))
+    world[2] = np.nan
+    return {
+        "joints": np.array(joints),
+        "joints_2d": 150 * world[..., :2] + 300,
+        "joints_3d": world,
+        "confidence": rng.uniform(0.1, 1, (F, len(joints))),
+    }
+
+
+@pytest.fixture
+def write(arrays, tmp_path):
+    """Writes the arrays, with some of them replaced, or left out where None."""
+
+    def run(**changes):
+        kept = {name: value for name, value in (arrays | changes).items() if value is not None}
+        np.savez(tmp_path / "own.npz", **kept)
+        return tmp_path / "own.npz"
+
+    return run
+
+
+def test_names_may_be_bytes(write, arrays):
+    file = write(joints=arrays["joints"].astype(bytes))
+    assert read_npz_detections(file).skeleton.joints == tuple(arrays["joints"])
+
+
+def test_estimates_are_the_arrays(write, arrays):
+    detections, joints = read_npz_detections(write()), read_npz_joints(write())
+    found = [0, 1, 3, 4]
+    assert joints.frames.tolist() == found and joints.camera is None
+    np.testing.assert_array_equal(joints.points, arrays["joints_3d"][found])
+    np.testing.assert_array_equal(joints.picture, arrays["joints_2d"][found])
+    np.testing.assert_array_equal(detections.confidence[found], arrays["confidence"][found])
+    assert not detections.found[2].any()
+    for read in (detections, joints):
+        assert (read.n_frames, read.numbering, read.image_size) == (F, "video", None)
+    metro = convert_joints(joints.points, joints.skeleton, METRO_14)
+    ears = arrays["joints_3d"][found][:, [-2, -1]]
+    np.testing.assert_allclose(metro[:, METRO_14.index["head"]], ears.mean(1))
+    assert np.isfinite(metro).all()
+
+
+def test_what_is_seen_is_sure_where_no_confidence_is_given(write, arrays):
+    pixels = arrays["joints_2d"].copy()
+    pixels[4, 3, 0] = np.nan
+    detections = read_npz_detections(write(confidence=None, joints_3d=None, joints_2d=pixels))
+    expected = np.ones((F, len(arrays["joints"])))
+    expected[2], expected[4, 3] = 0, 0
+    np.testing.assert_array_equal(detections.confidence, expected)
+
+
+@pytest.mark.parametrize("zero", [(0, 0), (-1, -1)])
+def test_joints_that_were_not_detected_may_be_zeros(write, arrays, zero):
+    """With any confidence, or none given."""
+    pixels, confidence = arrays["joints_2d"].copy(), arrays["confidence"].copy()
+    pixels[0, 3], pixels[1] = zero, zero
+    confidence[4, 5] = 0
+    found = np.ones((F, len(arrays["joints"])), bool)
+    found[0, 3], found[1:3] = False, False
+    given = write(joints_2d=pixels, confidence=None)
+    np.testing.assert_array_equal(read_npz_detections(given).found, found)
+    found[4, 5] = False
+    given = write(joints_2d=pixels, confidence=confidence)
+    np.testing.assert_array_equal(read_npz_detections(given).found, found)
+    joints = read_npz_joints(given)
+    assert joints.frames.tolist() == [0, 3, 4]
+    np.testing.assert_array_equal(np.isfinite(joints.picture).all(-1), found[[0, 3, 4]])
+
+
+def test_joints_in_space_that_were_not_estimated_may_be_zeros(write, arrays):
+    world = arrays["joints_3d"].copy()
+    world[0, 3], world[2:4] = 0, 0
+    joints = read_npz_joints(write(joints_3d=world))
+    assert joints.frames.tolist() == [0, 1, 4]
+    assert np.argwhere(np.isnan(joints.points).any(-1)).tolist() == [[0, 3]]
+
+
+def test_a_joint_may_be_the_origin_of_all_others(write, arrays):
+    world, n = arrays["joints_3d"], list(arrays["joints"]).index("nose")
+    joints = read_npz_joints(write(joints_3d=world - world[:, [n]]))
+    assert joints.frames.tolist() == [0, 1, 3, 4]
+    assert (joints.points[:, n] == 0).all()
+
+
+@pytest.mark.parametrize("origin", ["hips", "l_shoulder"])
+def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin):
+    """Zeros in every frame, as of a tool that has no such joint."""
+    world, names = arrays["joints_3d"].copy(), list(arrays["joints"])
+    ends = ["r_hip", "l_hip"] if origin == "hips" else [origin]
+    world -= world[:, [names.index(end) for end in ends]].mean(1, keepdims=True)
+    wrist = names.index("l_wrist")
+    world[:, wrist] = 0
+    joints = read_npz_joints(write(joints_3d=world))
+    assert joints.frames.tolist() == [0, 1, 3, 4] and np.isnan(joints.points[:, wrist]).all()
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        (
+            {"joints_2d": np.zeros((F, 3, 2))},
+            r"joints_2d: expected numbers of shape \(frames, 15, 2\)",
+        ),
+        (
+            {"joints_2d": np.zeros(())},
+            r"joints_2d: expected numbers of shape \(frames, 15, 2\), found",
+        ),
+        ({"joints_2d": np.full((F, 15, 2), "a")}, "joints_2d: expected numbers of shape .* <U1 of"),
+        ({"confidence": np.full((F, 15), 50)}, "confidence: numbers from 0 to 1 are needed"),
+        ({"joints": np.array(["nose"] * 15)}, "joints: a name exists twice: nose, nose"),
+        ({"joints": np.arange(15)}, "joints: none of r_ankle, .*, head is among 0, 1, 2"),
+    ],
+)
+def test_what_does_not_fit_is_named(write, changes, message):
+    with pytest.raises(InputError, match=f"own.npz: {message}"):
+        read_npz_joints(write(**changes))

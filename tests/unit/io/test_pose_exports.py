@@ -1,0 +1,125 @@
+"""Poses in the formats of other tools, read back by readers of these."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.exports.pose_formats import (
+    write_csv,
+    write_npz,
+)
+from flowpose.io.npz import read_npz
+from flowpose.io.pose_file import read_exported_pose, write_pose
+from flowpose.kinematics.joint_angles import joint_angles
+from flowpose.types.pose import Pose, RefinedPose
+
+PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
+INDEX = np.array([1, 6, 11, 16, 21, 26])
+# Half the size, in the part of the video from (40, 20) on.
+VIEW = CropTransform.of((640, 480), (40, 20, 400, 400), 200)
+VIDEO = VideoInfo((640, 480), 50.0, 30, focal_length="600 px")
+HEADER = FramesHeader(INDEX, INDEX / 50, VIDEO, VIEW)
+# Where the joints' origin is in front of the camera, m.
+ORIGIN = np.array([0.1, -0.2, 4])
+
+
+def projected(joints):
+    """Joints with their origin at ORIGIN, px of the video: its middle is (319.5, 239.5)."""
+    places = joints + ORIGIN
+    return 600 * places[..., :2] / places[..., 2:] + [319.5, 239.5]
+
+
+def files(folder, joints, provenance, missing=(2,)):
+    """pose_0.h5 and pose_2.h5 of joints, which were moved by 1 cm before."""
+    origin = np.tile(ORIGIN, (len(joints), 1))
+    before, after = (
+        Pose(of, origin, (projected(of) - [40, 20] + 0.5) / 2 - 0.5, lacking)
+        for of, lacking in ((joints + 0.01, missing), (joints, ()))
+    )
+    write_pose(folder / "pose_0.h5", RefinedPose(before), provenance, HEADER)
+    write_pose(folder / "pose_2.h5", RefinedPose(after), provenance)
+    return folder / "pose_0.h5", folder / "pose_2.h5"
+
+
+@pytest.fixture
+def exported(tmp_path, walk, provenance):
+    return read_exported_pose(*files(tmp_path, walk, provenance))
+
+
+def test_joints_are_in_front_of_the_camera_and_in_the_picture_of_the_video(exported, walk):
+    for placed, joints in ((exported.before, walk + 0.01), (exported.after, walk)):
+        np.testing.assert_array_equal(placed.joints_3d, joints + ORIGIN)
+        np.testing.assert_allclose(placed.joints_2d, projected(joints))
+    assert exported.estimated.tolist() == [True, True, False, True, True, True]
+    assert exported.header.index.tolist() == INDEX.tolist()
+
+
+def test_a_view_gives_back_the_video_px():
+    points = np.array([[0.0, 0.0], [639.0, 479.0], [123.4, 56.7]])
+    np.testing.assert_allclose(VIEW.to_video(VIEW.to_frame(points)), points)
+    # The middle of the first pixel of the view, of 2 x 2 of the video.
+    np.testing.assert_allclose(VIEW.to_video(np.zeros((1, 2))), [[40.5, 20.5]])
+
+
+def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
+    write_npz(tmp_path / "pose.npz", exported)
+    found = read_npz(tmp_path / "pose.npz")
+    assert tuple(found["joints"]) == METRO_14.joints and found["fps"] == pytest.approx(10)
+    np.testing.assert_array_equal(found["frame"], INDEX)
+    np.testing.assert_array_equal(found["time_s"], INDEX / 50)
+    np.testing.assert_array_equal(found["joints_3d_after"], walk + ORIGIN)
+    np.testing.assert_array_equal(found["joints_3d_before"], walk + 0.01 + ORIGIN)
+    for name, angles in joint_angles(walk).items():
+        # Nobody was seen in this frame.
+        angles[2] = np.nan
+        np.testing.assert_allclose(found[f"{name}_deg_after"], angles, atol=1e-9)
+        np.testing.assert_allclose(found[f"{name}_deg_before"], angles, atol=1e-9)
+    middle = found["principal_point_px"]
+    np.testing.assert_array_equal(middle, (found["video_size_px"] - 1) / 2)
+    for when in ("before", "after"):
+        joints = found[f"joints_3d_{when}"]
+        seen = found["focal_length_px"] * joints[..., :2] / joints[..., 2:] + middle
+        np.testing.assert_allclose(found[f"joints_2d_{when}"], seen)
+
+
+def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
+    joints = walk.copy()
+    for name, place in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
+        joints[:, METRO_14.index[f"l_{name}"]] = place
+    path = tmp_path / "results" / "video" / "my" / "pose.npz"
+    path.parent.mkdir(parents=True)
+    write_npz(path, read_exported_pose(*files(tmp_path, joints, provenance, missing=())))
+    (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    run = subprocess.run(
+        [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
+    )
+    assert run.stdout.splitlines() == [f"{time:.2f} s: 90 degrees" for time in INDEX / 50]
+
+
+def test_csv_has_a_row_a_frame_and_joint(tmp_path, exported, walk):
+    write_csv(tmp_path / "pose.csv", exported)
+    table = pd.read_csv(tmp_path / "pose.csv")
+    assert len(table) == 6 * 14
+    assert table["joint"].tolist() == [*METRO_14.joints] * 6
+    row = table[(table["frame"] == 11) & (table["joint"] == "l_wrist")].iloc[0]
+    wrist = METRO_14.index["l_wrist"]
+    assert row["time_s"] == 0.22 and row["estimated"] == 0
+    after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
+    np.testing.assert_allclose(after, walk[2, wrist] + ORIGIN, atol=1e-6)
+    table = table.set_index(["frame", "joint"])
+    flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
+    assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=1e-6)
+    assert np.isnan(table.loc[(16, "l_wrist"), "flexion_after_deg"])
+    assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
+    before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
+    np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ORIGIN, atol=1e-6)
+    for when, placed in (("before", exported.before), ("after", exported.after)):
+        seen = row[[f"x_{when}_px", f"y_{when}_px"]].to_numpy(float)
+        np.testing.assert_allclose(seen, placed.joints_2d[2, wrist], atol=1e-6)

@@ -1,0 +1,158 @@
+"""Steps, repetitions and ranges of motion of people whose motion is known."""
+
+from dataclasses import replace
+
+import numpy as np
+import pandas as pd
+import pytest
+from puppet import BONE_M, filmed, puppet, squats
+from walker import captured
+
+from flowpose.io.exports.motion_report import write_motion
+from flowpose.kinematics.gait import find_walks
+from flowpose.kinematics.measures import measure, sentences
+from flowpose.kinematics.repetitions import find_repetitions
+
+
+def walks(joints, time):
+    return find_walks(joints, time, np.ones(len(time), bool))
+
+
+def striding(fps=30, speed=1.2, stride=1.1, seconds=4.4):
+    """The right foot lands after 0.3 s, and then once a stride (s). It stays for 60 % of it."""
+    time = np.arange(round(seconds * fps)) / fps
+    phase = ((time[:, None] - 0.3) / stride + [0, 0.5]) % 1
+    reach = 0.3 * stride * speed
+    ahead = np.interp(phase, [0, 0.6, 1], [reach, -reach, reach])
+    below = 0.73 - 0.04 * np.sin(np.pi * np.maximum(phase - 0.6, 0) / 0.4)
+    half = np.degrees(np.arccos(np.hypot(ahead, below) / (2 * BONE_M)))
+    hip = np.degrees(np.arctan2(ahead, below)) + half
+    return puppet(hip, 2 * half, 2 * half - hip), time
+
+
+@pytest.mark.parametrize("fps", [25, 60])
+@pytest.mark.parametrize("treadmill", [False, True])
+def test_steps_have_their_times_and_lengths(fps, treadmill):
+    joints, time = striding(fps)
+    joints[..., 0] += 0 if treadmill else 1.2 * time[:, None]
+    (walk,) = walks(joints * [1, -1, -1], time)
+    assert (walk.running, walk.ground_moves) == (False, treadmill)
+    assert (walk.cadence, walk.speed) == pytest.approx((120 / 1.1, 1.2), rel=0.005)
+    steps = pd.DataFrame(walk.steps)
+    assert steps["side"].tolist() == ["right", "left"] * 4
+    np.testing.assert_allclose(steps["time"], 0.3 + 0.55 * np.arange(8), atol=0.015)
+    np.testing.assert_allclose(steps["contact"], [0.66] * 7 + [np.nan], atol=0.025)
+    np.testing.assert_allclose(steps["length"], [np.nan] + [0.66] * 7, atol=0.02)
+
+
+def test_a_path_that_is_too_long_for_the_steps_does_not_change_the_speed():
+    """This happens if the focal length is wrong."""
+    joints, time = striding()
+    joints[..., 0] += 1.1 * 1.2 * time[:, None]
+    (walk,) = walks(joints * [1, -1, -1], time)
+    assert walk.speed == pytest.approx(1.2, rel=0.005) and not walk.ground_moves
+
+
+@pytest.mark.parametrize("clip", ["07_01", "07_04", "08_06", "09_01", "09_06"])
+def test_real_walks_and_runs_have_the_speed_of_their_hips_on_a_treadmill_too(clip):
+    joints, time = captured(clip)
+    velocity = np.polyfit(time, joints[:, 2:4].mean(1), 1)[0] * [1, 0, 1]
+    (walk,), (mill,) = (walks(joints - n * time[:, None, None] * velocity, time) for n in (0, 1))
+    assert walk.running == clip.startswith("09")
+    assert walk.speed == pytest.approx(np.linalg.norm(velocity), rel=0.04)
+    # These clips have no toes, and a runner's ankle hardly rests.
+    assert mill.speed == pytest.approx(walk.speed, rel=0.1 if walk.running else 0.05)
+    # Only runners leave the ground.
+    assert (walk.steps[0].contact < 60 / walk.cadence) == walk.running
+
+
+def test_steps_are_no_repetitions_and_pedalling_is_no_walk():
+    joints, time = striding()
+    motion = measure(filmed(joints, time))
+    assert (len(motion.walks), motion.repetitions) == (1, [])
+    assert not measure(filmed(joints[::-1], time)).walks
+    crank = 2 * np.pi * time[:, None] / 1.1 + [0, np.pi]
+    motion = measure(filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time))
+    assert (motion.walks, len(motion.repetitions)) == ([], 4)
+
+
+def exercise(*postures):
+    """An angle that goes from posture to posture, one a second, with noise; and the times."""
+    time = np.arange(30 * len(postures) - 29) / 30
+    noise = np.random.default_rng(0).normal(0, 1.5, len(time))
+    return np.interp(time, range(len(postures)), postures) + noise, time
+
+
+@pytest.mark.parametrize(
+    ("postures", "turns"),
+    [
+        ([0, 90, 0, 90, 0, 90, 0], [1, 3, 5]),
+        ([90, 0, 90, 90, 90, 90, 0, 90], [1, 6]),
+        ([0, 100, 0, 90, 10, 75, 10, 68, 0], [1, 3, 5, 7]),
+        ([0, 90, 60, 80, 0, 30, 0, 90, 0, 90, 0], [1, 7, 9]),
+        ([90, 0, 90, 0, 90, 0, 0, 0], [1, 3, 5]),
+        ([0, 90, 0, 90, 0, 90], [1, 3]),
+        ([90, *[0, 0, 0, 90] * 3, 0], [4, 8, 12]),
+        ([0, 22] * 6 + [0], [1, 3, 5, 7, 9, 11]),
+        ([0, 90, 0], []),
+        ([0, 12, 0, 12, 0, 12, 0], []),
+    ],
+    ids=[
+        "squats",
+        "a pause",
+        "tiring",
+        "wobbling",
+        "ends standing",
+        "ends crouched",
+        "begins crouched",
+        "small",
+        "once",
+        "swaying",
+    ],
+)
+def test_repetitions_are_counted(postures, turns):
+    angle, time = exercise(*postures)
+    found = find_repetitions({"knee": angle, "elbow": np.full_like(angle, np.nan)}, time)
+    assert [round(time[of.turn]) for of in found.get("knee", [])] == turns
+
+
+def test_different_motions_are_no_repetitions():
+    (elbow, time), (shoulder, _) = exercise(0, 80, 0, 80, 0), exercise(80, 160, 80, 0, 80)
+    assert find_repetitions({"elbow": elbow, "shoulder": shoulder}, time) == {}
+
+
+def test_picking_up_a_weight_is_not_counted_and_does_not_hide_the_exercise():
+    knee, time = exercise(0, 60, *[0, 55] * 8, 0, 60, 0)
+    hip, _ = exercise(0, 130, *[0] * 17, 130, 0)
+    name, found = next(iter(find_repetitions({"hip": hip, "knee": knee}, time).items()))
+    assert (name, len(found)) == ("knee", 8)
+
+
+def test_sides_that_take_turns_are_counted_each():
+    (right, time), (left, _) = exercise(*[0, 80, 0, 0] * 3, 0), exercise(*[0, 0, 0, 80] * 3, 0)
+    motion = measure(filmed(puppet(0, np.column_stack([right, left])), time))
+    assert (len(motion.repetitions), motion.other_side) == (3, 3)
+    assert measure(filmed(*squats(3))).other_side == 0
+
+
+def test_the_tables_of_three_squats(tmp_path):
+    write_motion(tmp_path / "csv", tmp_path / "md", measure(filmed(*squats(3))), "squats")
+    table = pd.read_csv(tmp_path / "csv").set_index(["of", "quantity"])["value"]
+    assert [table["all", of] for of in ("repetitions", "steps", "period")] == [3, 0, 2]
+    assert [table["left hip flexion", of] for of in ("smallest", "largest", "range")] == [0, 65, 65]
+    assert table["left hip flexion", "largest at"] in (1, 3, 5)
+    assert (table["2", "turn"], table["2", "left knee flexion range"]) == (3, 90)
+    # The angle is above a tenth of its range from 0.205 s to 1.795 s.
+    assert (table["2", "start"], table["2", "duration"]) == pytest.approx((2.205, 1.59), abs=0.03)
+    assert "knee flexion: one every 2.00 s (30 per minute)." in (tmp_path / "md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("has_height", "keys"), [(False, "height and focal_length"), (True, "focal_length")]
+)
+def test_a_walk_asks_only_for_the_settings_that_are_missing(has_height, keys):
+    pose = filmed(*striding())
+    pose = replace(
+        pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
+    )
+    assert f"Set {keys}, or lengths" in " ".join(sentences(measure(pose, has_height)))

@@ -1,0 +1,71 @@
+import numpy as np
+import pandas as pd
+import pytest
+
+from flowpose.metrics.flow import FLOW_METRICS
+from flowpose.metrics.pose import POSE_METRICS
+from flowpose.metrics.sequence import METRICS, REPLACES
+from flowpose.metrics.summary_tables import collect_by_action, write_by_action
+
+# All are known here: what stands in for others has no row.
+SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]
+ACTIVITIES = {"walk": "Walking", "walk 1": "Walking", "sit": "Sitting", "fall": "Falling"}
+ORDER = ("Falling", "Sitting", "Standing", "Walking")
+
+
+@pytest.fixture
+def table(score_files):
+    """Of two sequences of one activity, 10 and 30 frames long, and one of two others each."""
+    scores = {
+        "walk": score_files("walk", poses=[4], flows=[4, 2]),
+        "walk 1": score_files("walk 1", poses=[8], flows=[8, 4], n_frames=30, n_scored=30),
+        "sit": score_files("sit", poses=[1], flows=[1, 0.5]),
+        "fall": score_files("fall", poses=[4], flows=[4, 2]),
+    }
+    return collect_by_action(scores, ACTIVITIES, ORDER)
+
+
+def test_means_are_over_frames_and_over_activities(table):
+    rows = table.set_index(["metric", "when"])
+    walking = (10 * 4 + 30 * 8) / 40
+    over_frames = (10 * 4 + 30 * 8 + 10 * 1 + 10 * 4) / 60
+    expected = np.array([4, 1, walking, over_frames, (4 + 1 + walking) / 3])
+    for metric in SHOWN:
+        np.testing.assert_allclose(rows.loc[(metric.name, "before")].iloc[:5], expected)
+    np.testing.assert_allclose(rows.loc[("epe_px", "after")].iloc[:5], expected / 2)
+    np.testing.assert_allclose(rows.loc[("mpjpe_mm", "after")].iloc[:5], expected)
+
+
+def test_an_activity_that_is_not_known_has_an_empty_cell(score_files, tmp_path):
+    files = {
+        "walk": score_files("walk", poses=[np.nan], flows=[4]),
+        "sit": score_files("sit", poses=[1], flows=[1]),
+    }
+    table = collect_by_action(files, ACTIVITIES, ORDER)
+    poses, flows = ({metric.name for metric in of} for of in (POSE_METRICS, FLOW_METRICS))
+    assert set(table["metric"]) == poses | flows - {"pose_flow_height_percent"}
+    assert set(table["metric"][table["Walking"].isna()]) == poses
+    paths = [tmp_path / f"by_action.{kind}" for kind in ("csv", "md", "tex")]
+    write_by_action(table, "h36m", paths)
+    assert not any("nan" in path.read_text().lower() for path in paths)
+
+
+def test_files_have_headings_and_digits_of_the_metrics(table, tmp_path):
+    csv, markdown, latex = (tmp_path / f"by_action.{kind}" for kind in ("csv", "md", "tex"))
+    write_by_action(table, "h36m", (csv, markdown, latex))
+    pd.testing.assert_frame_equal(pd.read_csv(csv), table, check_dtype=False)
+    lines = markdown.read_text().splitlines()
+    rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]
+    assert len(rows) == 2 + 2 * len(SHOWN)
+    of = table.set_index(["metric", "when"])
+    half = (of["high"] - of["low"]) / 2
+    before, after = half[("mpjpe_mm", "before")], half[("epe_px", "after")]
+    assert before > 0.1
+    # Both poses are alike: both are best.
+    names = ["**4.0**", "**1.0**", "**7.0**", "**5.5**", f"**4.0** ± {before:.1f}"]
+    assert ["MPJPE (mm)", "before", *names] in rows
+    names = ["**2.000**", "**0.500**", "**3.500**", "**2.750**", f"**2.000** ± {after:.3f}"]
+    assert ["EPE (px)", "after", *names] in rows
+    tex = latex.read_text()
+    assert r"EPE (px) & after & \textbf{2.000} & \textbf{0.500}" in tex
+    assert rf"\textbf{{2.000}} {{\scriptsize $\pm$ {after:.3f}}} \\" in tex

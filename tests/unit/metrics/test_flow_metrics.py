@@ -1,0 +1,283 @@
+import numpy as np
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.vectors import person_height
+from flowpose.io import hdf5
+from flowpose.io.flow_file import write_flows
+from flowpose.io.true_flow_file import write_true_flow
+from flowpose.metrics.flow import (
+    FLOW_METRICS,
+    end_point_errors,
+    joint_scores,
+    pixelwise_errors,
+    write_flow_scores,
+)
+from flowpose.metrics.metric import read_scores
+from flowpose.types.flow import FlowResult
+from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
+from flowpose.types.pose import Pose
+
+T, HEIGHT, WIDTH = 6, 30, 40
+FLOW = np.zeros((20, 30, 2), np.float32)
+
+
+@pytest.fixture
+def joints(rng):
+    """Joints that all move by (1, 0.5) px a frame, on the image."""
+    start = rng.uniform(5, 20, (14, 2))
+    return start + np.arange(T)[:, None, None] * np.array([1, 0.5])
+
+
+def constant_flow(x, y):
+    return np.tile(np.float32([x, y]), (T - 1, HEIGHT, WIDTH, 1))
+
+
+def test_end_point_error_of_a_constant_flow_is_a_known_distance(joints):
+    errors = end_point_errors(constant_flow(1 + 3, 0.5 - 4), joints)
+    assert errors.values.shape == (T - 1, 14)
+    np.testing.assert_allclose(errors.values, 5, rtol=1e-6)
+    assert errors.valid.all()
+
+
+def test_flow_is_read_between_pixels_at_the_joint_of_the_first_frame(joints):
+    """In a field of flow (x, 0) a joint at x that moves by (1, 0.5) is off by (x - 1, 0.5)."""
+    field = np.zeros((T - 1, HEIGHT, WIDTH, 2), np.float32)
+    field[..., 0] = np.arange(WIDTH)
+    expected = np.hypot(joints[:-1, :, 0] - 1, 0.5)
+    np.testing.assert_allclose(end_point_errors(field, joints).values, expected, rtol=1e-5)
+
+
+def test_joints_off_the_image_or_unknown_do_not_count(joints):
+    joints[1, 0] = np.nan
+    joints[2, 1] = -0.5, 5
+    joints[3, 2] = 5, HEIGHT - 0.5
+    expected = np.ones((T - 1, 14), bool)
+    expected[[0, 1], 0] = False
+    expected[2, 1] = expected[3, 2] = False
+    np.testing.assert_array_equal(end_point_errors(constant_flow(1, 0), joints).valid, expected)
+
+
+def per_height(flows, joints):
+    return joint_scores(flows, joints, np.zeros((T, 14, 2)), False)["epe_height_percent"]
+
+
+def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
+    """In frames of half the width, joints move and flows err by half the px."""
+    scores = per_height(constant_flow(4, -3.5), joints)
+    half = per_height(constant_flow(2, -1.75), joints / 2)
+    assert scores.mean() == pytest.approx(100 * 5 / person_height(joints), rel=1e-5)
+    assert half.mean() == pytest.approx(scores.mean(), rel=1e-5)
+
+
+def test_without_a_height_there_is_no_error_per_height(joints):
+    points = np.tile(joints[:, :1], (1, 3, 1))
+    errors = end_point_errors(constant_flow(4, -3.5), points)
+    assert errors.valid.all() and not per_height(constant_flow(4, -3.5), points).valid.any()
+
+
+def summed(points, motion, flow=FLOW):
+    """The sum of the errors of one field."""
+    return 32 * pixelwise_errors(flow[None], np.stack([points, points + motion])).values[0]
+
+
+def test_pixelwise_error_divides_by_32_joints(joints):
+    joints[:] = np.arange(14)[:, None] + np.arange(T)[:, None, None] * np.array([1, 0])
+    errors = pixelwise_errors(constant_flow(4, -4), joints)
+    np.testing.assert_allclose(errors.values, np.full(T - 1, 14 * 5 / 32))
+
+
+def test_pixelwise_error_is_not_a_number_where_no_joint_counts(joints):
+    joints[1] = np.nan
+    errors = pixelwise_errors(constant_flow(0, 0), joints)
+    np.testing.assert_array_equal(errors.valid, [False, False, True, True, True])
+    np.testing.assert_allclose(errors.mean(), np.hypot(1, 0.5) * 14 / 32)
+
+
+def test_pixelwise_error_sums_distances_at_the_nearest_pixels():
+    flow = FLOW.copy()
+    flow[7, 5] = 1, 1
+    points = np.array([[4.6, 7.4], [20, 10]])
+    error = summed(points, np.array([[4, 5], [4, 5]]), flow)
+    assert error == pytest.approx(5 + np.hypot(4, 5))
+
+
+def test_pixelwise_error_counts_only_the_last_joint_of_a_pixel():
+    points = np.array([[5.0, 7], [5.4, 7.4], [20, 10]])
+    motion = np.array([[30, 40], [3, 4], [6, 8]])
+    assert summed(points, motion) == pytest.approx(15)
+
+
+def test_pixelwise_error_rounds_half_to_even():
+    flow = FLOW.copy()
+    flow[10, 4] = 3, 4
+    assert summed(np.array([[4.5, 9.5]]), np.zeros((1, 2)), flow) == pytest.approx(5)
+
+
+@pytest.mark.parametrize("point", [(-1, 5), (5, 20)])
+def test_pixelwise_error_leaves_joints_off_the_image_out(point):
+    points = np.array([point, (5, 7)], float)
+    assert summed(points, np.array([[3, 4], [3, 4]])) == pytest.approx(5)
+
+
+@pytest.mark.parametrize("point", [(0, 0), (29, 19)])
+def test_pixelwise_error_counts_joints_on_the_border(point):
+    assert summed(np.array([point], float), np.array([[3, 4]])) == pytest.approx(5)
+
+
+def pose_at(pixels, missing=()):
+    """A pose whose joints are at these px."""
+    n = len(pixels)
+    return Pose(np.full((n, 14, 3), np.nan), np.full((n, 3), np.nan), pixels, missing)
+
+
+STILL = pose_at(np.zeros((T, 14, 2)))
+
+
+@pytest.fixture
+def truth(rng):
+    """Joints that all move by (1, 0.5) px a frame, on the image."""
+    start = rng.uniform(5, 20, (14, 2))
+    joints_2d = start + np.arange(T)[:, None, None] * np.array([1, 0.5])
+    return GroundTruth(np.full((T, 14, 3), np.nan), joints_2d, METRO_14.joints, np.arange(T) / 10)
+
+
+@pytest.fixture
+def written(tmp_path, provenance):
+    """Writes the scores of a flow that is off by (4, 0) px; these."""
+    flows = tmp_path / "flow_0.h5"
+    write_flows(
+        flows,
+        np.tile(np.float32([5, 0.5]), (T - 1, HEIGHT, WIDTH, 1)),
+        provenance,
+        lossless=False,
+        precision="exact",
+        device="cpu",
+    )
+
+    def run(truth, *, pose=STILL, true_flow=None, as_paper=False):
+        path = tmp_path / "flow_scores_0.h5"
+        frames = np.zeros((T, HEIGHT, WIDTH, 3), np.uint8)
+        images = {"frames": frames, "persons": np.zeros((T - 1, HEIGHT, WIDTH), bool)}
+        write_flow_scores(
+            path, flows, truth, pose, true_flow, provenance, **images, as_paper=as_paper
+        )
+        with hdf5.open_file(path) as h5:
+            return read_scores(h5, FLOW_METRICS)
+
+    return run
+
+
+def test_the_network_is_scored_apart_from_the_final_flow(tmp_path, provenance, truth):
+    """The images have a slope of 3 grey levels a px, and move by 1 px to the right."""
+    ramps = 3 * np.arange(WIDTH) - 3 * np.arange(T)[:, None] + 50
+    frames = np.broadcast_to(ramps[:, None, :, None], (T, HEIGHT, WIDTH, 3)).astype(np.uint8)
+    person = np.zeros((HEIGHT, WIDTH), bool)
+    person[5:15, 5:15] = True
+    true = np.full((HEIGHT, WIDTH, 2), np.float32([1, 0.5]))
+    # Off the person, both flows are very wrong.
+    final, network = (
+        np.where(person[..., None], true + [px, 0], 9).astype(np.float32) for px in (1, 2)
+    )
+    files = [tmp_path / name for name in ("scores.h5", "flow.h5", "true.h5")]
+    write_flows(files[1], [FlowResult(final, None, network)] * (T - 1), provenance)
+    write_true_flow(files[2], [GroundTruthFlow(true, person)] * (T - 1), provenance)
+    images = {"frames": frames, "persons": [person] * (T - 1)}
+    write_flow_scores(files[0], files[1], truth, STILL, files[2], provenance, **images)
+    with hdf5.open_file(files[0]) as h5:
+        scores = read_scores(h5, FLOW_METRICS)
+    names = ("epe_person_px", "photometric_error")
+    means = [scores[prefix + name].mean() for prefix in ("", "network_") for name in names]
+    np.testing.assert_allclose(means, [1, 3, 2, 6], rtol=1e-5)
+
+
+def test_the_file_has_all_scores(tmp_path, truth, written):
+    scores = written(truth)
+    assert list(scores) == [metric.name for metric in FLOW_METRICS]
+    assert scores["epe_px"].mean() == pytest.approx(4)
+    assert scores["epe_px"].values.shape == (T - 1, 14)
+    assert scores["epe_reference"].values.shape == (T - 1,)
+    assert scores["epe_height_percent"].values.shape == (T - 1, 14)
+    with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
+        assert hdf5.read_text_attribute(h5["epe_px"], "unit") == "px"
+        assert hdf5.joint_names(h5, "epe_px") == METRO_14.joints
+
+
+def test_the_reference_counts_joints_beyond_the_left_border(truth, written):
+    truth.joints_2d[0, 4, 0] = -3
+    per_pair = [
+        written(truth, as_paper=counting)["epe_reference"].values[0] for counting in (False, True)
+    ]
+    assert per_pair[1] > per_pair[0] + 0.1
+
+
+def test_a_mean_of_nothing_is_nan(truth, written):
+    truth.joints_2d[:] = np.nan
+    nowhere = pose_at(np.zeros((T, 14, 2)), missing=tuple(range(T)))
+    means = [scores.mean() for scores in written(truth, pose=nowhere).values()]
+    np.testing.assert_array_equal(means, [np.nan] * len(FLOW_METRICS))
+
+
+def test_pose_and_flow_agree_where_the_pose_moves_as_the_flow_says(tmp_path, truth, written):
+    """Whatever the truth; off by (3, 4) px where a joint moves otherwise, in that pair."""
+    pixels = np.tile(np.arange(T)[:, None, None] * np.array([5, 0.5]) + 8, (1, 14, 1))
+    agreeing = written(truth, pose=pose_at(pixels))["pose_flow_px"]
+    assert agreeing.valid.all() and agreeing.values.max() < 1e-4
+    pixels[3:, 2] += [3, 4]
+    scores = written(truth, pose=pose_at(pixels, missing=(0,)))
+    expected = np.zeros((T - 1, 14))
+    expected[2, 2] = 5
+    np.testing.assert_allclose(scores["pose_flow_px"].values[1:], expected[1:], atol=1e-4)
+    assert not scores["pose_flow_px"].valid[0].any() and scores["pose_flow_px"].valid[1:].all()
+    # All joints but one are one point: its box is 4 px high from then on.
+    of_height = scores["pose_flow_height_percent"].values[2, 2]
+    assert of_height == pytest.approx(100 * 5 / 4, rel=1e-4)
+    with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
+        assert hdf5.joint_names(h5, "pose_flow_px") == METRO_14.joints
+
+
+def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, written):
+    written(GroundTruth(truth.joints_3d, truth.joints_2d[:, :2], ("a", "b"), truth.time))
+    with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
+        assert hdf5.joint_names(h5, "epe_px") == ("a", "b")
+        assert hdf5.joint_names(h5, "pose_flow_px") == METRO_14.joints
+
+
+def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, written):
+    short = GroundTruth(truth.joints_3d[:4], truth.joints_2d[:4], truth.names_2d, truth.time[:4])
+    with pytest.raises(InputError, match=r"flow_0.h5: 5 flow fields, but .* has 4 frames"):
+        written(short)
+    with pytest.raises(InputError, match=r"the pose has 3 frames, but .* has 6"):
+        written(truth, pose=pose_at(np.zeros((3, 14, 2))))
+    assert not (tmp_path / "flow_scores_0.h5").exists()
+
+
+@pytest.fixture
+def true_flow(tmp_path, provenance):
+    """Writes a true flow that moves a person's left half of the image by (5, 3.5) px."""
+
+    def run(n):
+        person = np.arange(WIDTH) < WIDTH // 2
+        flow = np.where(person[:, None], np.float32([5, 3.5]), np.float32([5, 0.5]))
+        field = GroundTruthFlow(np.tile(flow, (HEIGHT, 1, 1)), np.tile(person, (HEIGHT, 1)))
+        path = tmp_path / "true_flow.h5"
+        write_true_flow(path, [field] * n, provenance)
+        return path
+
+    return run
+
+
+def test_where_the_true_flow_is_known_parts_of_the_picture_are_scored(truth, written, true_flow):
+    scores = written(truth, true_flow=true_flow(T - 1))
+    means = {name: of.mean() for name, of in scores.items()}
+    assert means["epe_person_px"] == pytest.approx(3)
+    assert means["epe_background_px"] == pytest.approx(0)
+    assert means["epe_border_px"] == means["epe_everywhere_px"] == pytest.approx(1.5)
+    assert means["epe_px"] == pytest.approx(4)
+    assert np.isnan(written(truth)["epe_person_px"].mean())
+
+
+def test_a_true_flow_of_another_length_is_refused(truth, written, true_flow):
+    with pytest.raises(InputError, match=r"true_flow.h5: 4 flow fields, but .* has 6 frames"):
+        written(truth, true_flow=true_flow(4))

@@ -1,0 +1,221 @@
+import re
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.metrics.flow import FLOW_METRICS
+from flowpose.metrics.sequence import METRICS, REPLACES, ScoreFiles, read_sequence_scores
+from flowpose.metrics.sequence_table import MEANINGS, collect, join, write
+
+COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
+# Of which there are columns where all is known: not those that stand in for others.
+SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]
+COLUMNS = [*COUNTED, *(metric.name for metric in SHOWN)]
+ROOT = Path(__file__).parents[3]
+
+
+def test_there_is_a_row_a_sequence_and_cycle_and_their_mean(score_files):
+    paths = {
+        "walk": score_files("walk", poses=[4], flows=[4, 2], n_frames=12, n_scored=10),
+        "sit": score_files("sit", poses=[8], flows=[8, 5], n_frames=30, n_scored=30),
+    }
+    table = collect("mine", paths)
+    assert list(table.columns) == COLUMNS
+    assert table["sequence"].tolist() == ["walk"] * 2 + ["sit"] * 2 + ["mean"] * 2
+    assert table["cycle"].tolist() == [0, 1] * 3
+    assert table["mpjpe_mm"].tolist() == [4, 4, 8, 8, 6, 6]
+    assert table["epe_px"].tolist() == [4, 2, 8, 5, 6, 3.5]
+    assert table["n_frames"].tolist() == [12, 12, 30, 30, 42, 42]
+    assert table["n_scored"].tolist() == [10, 10, 30, 30, 40, 40]
+    assert set(table["dataset"]) == {"mine"}
+
+
+def test_a_mean_leaves_out_sequences_without_a_metric(score_files):
+    paths = {
+        "walk": score_files("walk", poses=[4], flows=[4]),
+        "sit": score_files("sit", poses=[np.nan], flows=[6], n_scored=0, n_frames=3),
+    }
+    table = collect("mine", paths)
+    assert table["mpjpe_mm"].tolist()[::2] == [4, 4]
+    assert np.isnan(table["mpjpe_mm"][1])
+    assert table["n_frames"].tolist() == [10, 3, 13]
+    assert table["n_scored"].tolist() == [10, 0, 10]
+
+
+@pytest.mark.parametrize(
+    ("pose", "flow", "known"),
+    [(np.nan, 3, [m.name for m in FLOW_METRICS if m.name not in REPLACES]), (np.nan, np.nan, [])],
+)
+def test_a_metric_that_is_known_for_no_sequence_has_no_column(
+    score_files, tmp_path, pose, flow, known
+):
+    table = collect("mine", {"walk": score_files("walk", poses=[pose], flows=[flow])})
+    write(table, tmp_path / "table.csv", tmp_path / "table.md")
+    assert list(pd.read_csv(tmp_path / "table.csv").columns) == [*COUNTED, *known]
+    readable = (tmp_path / "table.md").read_text()
+    for metric in METRICS:
+        # In the table and in the notes; the EPE also among the main errors.
+        expected = (3 if metric.name == "epe_px" else 2) if metric.name in known else 0
+        assert readable.count(metric.heading) == expected
+    assert "nan" not in readable.lower()
+
+
+# What is known without a truth, with one in the image only, and with one in space.
+WITHOUT = {
+    "pose_detections_px": 1,
+    "bone_sd_mm": 2,
+    "pose_accel_m_s2": 3,
+    "pose_jerk_m_s3": 4,
+}
+WITHOUT_FLOW = {"pose_flow_px": 8, "pose_flow_height_percent": 9}
+
+
+def columns_of(table):
+    return [name for name in table.columns if name not in COUNTED]
+
+
+def test_metrics_without_ground_truth_are_shown_if_one_sequence_has_none(score_files):
+    files = {
+        "known": score_files("known", poses=[4], flows=[4]),
+        "not": score_files("not", poses=[WITHOUT], flows=[WITHOUT_FLOW]),
+    }
+    table = collect("mine", files)
+    assert columns_of(table) == [metric.name for metric in METRICS]
+    assert table["pose_jerk_m_s3"].tolist() == [4, 4, 4]
+    assert table["mpjpe_mm"].tolist()[::2] == [4, 4] and np.isnan(table["mpjpe_mm"][1])
+
+
+def test_tables_of_data_sets_with_and_without_truth_are_joined(score_files, tmp_path):
+    """Each keeps its rows and what it knows, and is told without what it does not."""
+    for name, pose, flow in (("known", 4, 4), ("unknown", WITHOUT, WITHOUT_FLOW)):
+        files = {"walk": score_files(name, poses=[pose], flows=[flow])}
+        table = collect(name, files)
+        write(table, tmp_path / f"{name}.csv", tmp_path / f"{name}.md")
+    paths = [tmp_path / "known.csv", tmp_path / "unknown.csv"]
+    joined = join(paths)
+    write(joined, tmp_path / "table.csv", tmp_path / "table.md")
+    alone = [pd.read_csv(path) for path in paths]
+    assert columns_of(joined) == [
+        metric.name for metric in METRICS if any(metric.name in table for table in alone)
+    ]
+    for table in alone:
+        rows = joined[joined["dataset"] == table["dataset"][0]]
+        rows = rows.dropna(axis="columns", how="all").reset_index(drop=True)
+        pd.testing.assert_frame_equal(rows, table, check_dtype=False)
+    readable = (tmp_path / "table.md").read_text()
+    assert "| known" in readable and "| unknown" not in readable
+    heads = [line for line in readable.splitlines() if line.startswith("| sequence")]
+    assert ["MPJPE (mm)" in head for head in heads] == [True, False]
+    assert ["Jerk (m/s³)" in head for head in heads] == [False, True]
+
+
+def test_repaired_and_masked_frames_are_counted(score_files, tmp_path):
+    paths = {
+        "walk": score_files("walk", poses=[4, 4], flows=[4, 2, 1], repaired=[0, 3]),
+        "sit": score_files("sit", poses=[8, 8], flows=[8, 5, 1], repaired=[0, 1]),
+    }
+    table = collect("mine", paths)
+    assert table["n_repaired"].tolist() == [0, 3, 3, 0, 1, 1, 0, 4, 4]
+    assert "n_masked" not in table
+    write(table, tmp_path / "table.csv", tmp_path / "table.md")
+    assert "- n_repaired: frames" in (tmp_path / "table.md").read_text()
+    assert "n_masked" not in (tmp_path / "table.md").read_text()
+
+
+def test_a_sequence_that_is_left_out_gets_a_row_that_says_why(score_files):
+    paths = {"walk": score_files("walk", poses=[4, 2], flows=[4, 2])}
+    table = collect("mine", paths, left_out={"sit": "no such video"})
+    row = table[table["sequence"] == "sit"].iloc[0]
+    assert row["missing"] == "no such video"
+    assert pd.isna(row["mpjpe_mm"])
+    assert pd.isna(row["cycle"])
+    mean = table[table["sequence"] == "mean"]
+    assert mean["mpjpe_mm"].tolist() == [4, 2]
+    assert mean["n_frames"].tolist() == [10, 10]
+
+
+def test_a_table_of_no_sequences_is_an_error():
+    with pytest.raises(InputError, match="mine: no sequences"):
+        collect("mine", {})
+
+
+def test_a_file_of_scores_that_is_not_there_is_named(tmp_path):
+    files = ScoreFiles(tmp_path / "none.h5", ())
+    with pytest.raises(InputError, match=r"none.h5: no such file"):
+        collect("mine", {"none": files})
+
+
+@pytest.fixture
+def written(score_files, tmp_path):
+    paths = {
+        "walk": score_files("walk", poses=[4.123456789], flows=[4.123456789], n_scored=8),
+    }
+    table = collect("mine", paths, left_out={"sit": "no such video"})
+    write(table, tmp_path / "table.csv", tmp_path / "table.md")
+    return tmp_path
+
+
+def test_csv_is_the_table(written):
+    table = pd.read_csv(written / "table.csv")
+    assert table["sequence"].tolist() == ["walk", "sit", "mean"]
+    assert table["mpjpe_mm"][0] == pytest.approx(4.12346)
+    assert table["missing"][1] == "no such video"
+    assert "0,10,8," in (written / "table.csv").read_text(), "cycles and frames are whole numbers"
+
+
+def parse_rows(markdown):
+    lines = markdown.splitlines()
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]
+
+
+def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(score_files, tmp_path):
+    tables = [
+        collect(name, {"walk": score_files(name, poses=[9, after], flows=[9, after])})
+        for name, after in (("paper", 5), ("ours", 4))
+    ]
+    write(pd.concat(tables, ignore_index=True), tmp_path / "table.csv", tmp_path / "table.md")
+    head, _, *rows = parse_rows((tmp_path / "table.md").read_text().partition("\n# paper\n")[0])
+    assert head[:3] == ["dataset", "cycle", "MPJPE (mm)"] and head[7:] == ["EPE (px)"]
+    assert [row[:3] for row in rows] == [
+        ["paper", "0", "9.0"],
+        ["paper", "1", "5.0"],
+        ["ours", "0", "9.0"],
+        ["ours", "1", "4.0"],
+    ]
+
+
+def test_markdown_has_titles_units_and_rounded_numbers(written):
+    rows = parse_rows((written / "table.md").read_text().partition("\n# mine\n")[2])
+    assert rows[0][:4] == ["sequence", "cycle", "n_frames", "n_scored"]
+    assert rows[0][4:-1] == [metric.heading for metric in SHOWN]
+    assert rows[2][:4] == ["walk", "0", "10", "8"]
+    cells = dict(zip(rows[0], rows[2], strict=True))
+    assert cells["MPJPE (mm)"] == cells["PCK at 150 mm (%)"] == "4.1"
+    assert cells["EPE (px)"] == cells["EPE, reference's count (px)"] == "4.123"
+    assert rows[3][:4] == ["sit", "", "", ""]
+    assert rows[3][-1] == "no such video"
+    assert rows[4][:2] == ["mean", "0"]
+
+
+def test_the_documents_explain_the_columns():
+    text = (ROOT / "docs" / "results.md").read_text()
+    section = text.partition("\n## Metrics\n")[2].partition("\n## ")[0]
+    first_cells = " ".join(re.findall(r"^\|(.*?)\|", section, re.MULTILINE))
+    assert sorted(re.findall(r"`(\w+)`", first_cells)) == sorted(MEANINGS)
+
+
+def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(score_files):
+    scores = read_sequence_scores(score_files("walk", poses=[4, 2], flows=[9, 8, 7]))
+    cycles = [{name: scores.mean() for name, scores in cycle.items()} for cycle in scores.cycles()]
+    assert [list(cycle) for cycle in cycles] == [[metric.name for metric in METRICS]] * 3
+    assert [cycle["mpjpe_mm"] for cycle in cycles] == [4, 2, 2]
+    assert [cycle["epe_px"] for cycle in cycles] == [9, 8, 7]
+
+
+def test_more_than_ten_poses_are_in_their_order(score_files):
+    means = list(range(12))
+    scores = read_sequence_scores(score_files("walk", poses=means, flows=means))
+    assert [cycle["mpjpe_mm"].mean() for cycle in scores.cycles()] == means

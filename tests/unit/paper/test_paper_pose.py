@@ -1,0 +1,242 @@
+"""The authors' energy of a pose, and its minimisation. tests/test_golden.py has their numbers."""
+
+import math
+from functools import partial
+
+import numpy as np
+import pytest
+import torch
+from far_poses import whole_image
+from golden_check import energy_terms
+from torch.nn.functional import smooth_l1_loss
+
+from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import LENGTH_BONES
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.paper.refine import AdamOptions, PaperEnergy, PoseWeights, minimise, refine
+from flowpose.types.pose import Keypoints, Pose
+
+T, HEIGHT, WIDTH = 5, 40, 60
+NOTHING = dict.fromkeys(vars(PoseWeights()), 0)
+# Where it places the refined pose in space is tested with `pose.camera`.
+CAMERA, TIME = PinholeCamera(np.full((T, 2), 50.0), np.full((T, 2), 25.0)), np.arange(T) / 10
+
+
+def h(a, b):
+    return smooth_l1_loss(a, b, reduction="sum")
+
+
+def bilinear(flow, x, y):
+    """Flow between the four pixels around a point."""
+    x0, y0 = math.floor(x), math.floor(y)
+    top = flow[y0, x0] * (x0 + 1 - x) + flow[y0, x0 + 1] * (x - x0)
+    bottom = flow[y0 + 1, x0] * (x0 + 1 - x) + flow[y0 + 1, x0 + 1] * (x - x0)
+    return top * (y0 + 1 - y) + bottom * (y - y0)
+
+
+class NaiveEnergy:
+    """docs/paper.md, 5 in float64: joint by joint and frame by frame."""
+
+    def __init__(self, joints, camera, keypoints, keypoint_weights, flow, weights):
+        self.prior = torch.tensor(joints, dtype=torch.float64)
+        self.crop, self.flow = camera.crop, torch.tensor(flow).double()
+        self.weights = weights
+        self.keypoints, self.keypoint_weights = keypoints, keypoint_weights
+
+    def project(self, joints, camera, t):
+        crop = (camera[0] * (joints[:, :2] + camera[1:]) + 1) * 0.5 * 224
+        start = torch.tensor(self.crop.start[t])
+        return (crop + start - self.crop.size // 2) / self.crop.scale[t]
+
+    def flow_term(self, points, next_points, t):
+        total = torch.zeros((), dtype=torch.float64)
+        for p, q in zip(points, next_points, strict=True):
+            x, y = p.tolist()
+            inside = 0 <= x < WIDTH - 1 and 0 <= y < HEIGHT - 1
+            flow = bilinear(self.flow[t], x, y) if inside else torch.zeros_like(p)
+            total = total + h(flow, q - p)
+        return total
+
+    def terms(self, joints, cameras):
+        """The unweighted terms of each frame; those between frames stand with the second."""
+        frames = []
+        pixels = [self.project(joints[t], cameras[t], t) for t in range(T)]
+        for t in range(T):
+            frame = {"prior": h(joints[t], self.prior[t])}
+            frame["keypoints"] = sum(
+                h(w * torch.tensor(k), w * p)
+                for w, k, p in zip(
+                    self.keypoint_weights[t], self.keypoints[t], pixels[t], strict=True
+                )
+                if w
+            )
+            if t > 0:
+                frame["temporal"] = h(joints[t], joints[t - 1])
+                frame["camera"] = h(cameras[t], cameras[t - 1])
+                frame["bones"] = sum(
+                    h(*((x[a] - x[b] + 1e-6).norm() for x in (joints[t], joints[t - 1])))
+                    for a, b in LENGTH_BONES
+                )
+                frame["flow"] = self.flow_term(pixels[t - 1], pixels[t], t - 1)
+            frames.append(frame)
+        return frames
+
+    def __call__(self, joints, cameras):
+        terms = self.terms(joints, cameras)
+        return sum(getattr(self.weights, n) * v for f in terms for n, v in f.items()) / T
+
+
+@pytest.fixture
+def problem(walk, rng):
+    """A pose partly off the image, its camera, detections with gaps, their weights, and flow."""
+    crop = Crop(rng.uniform(4.5, 5.5, T), rng.uniform(100, 140, (T, 2)), 224)
+    camera = rng.uniform([0.7, -0.2, -0.2], [0.9, 0.2, 0.2], (T, 3)).astype(np.float32)
+    joints, camera = walk[:T].astype(np.float32), WeakCamera(camera, crop)
+    keypoints = camera.project(joints).astype(np.float64) + rng.normal(0, 3, (T, 14, 2))
+    weights = (rng.uniform(size=(T, 14)) < 0.8).astype(float)
+    keypoints[weights == 0] = np.nan
+    flow = rng.normal(0, 3, (T - 1, HEIGHT, WIDTH, 2)).astype(np.float32)
+    return joints, camera, keypoints, weights, flow
+
+
+def energy_of(joints, camera, points, detected, flow, weights):
+    return PaperEnergy(joints, camera, Keypoints(points, detected), flow, weights)
+
+
+@pytest.fixture
+def moved(problem, rng):
+    """Variables a little off the pose, where every term of the energy is above 0."""
+    start = energy_of(*problem, PoseWeights()).start
+    return start + rng.normal(0, 0.03, start.shape).astype(np.float32)
+
+
+def tensors(variables):
+    joints, camera = torch.tensor(variables).double().split([42, 3], dim=1)
+    return joints.reshape(-1, 14, 3).requires_grad_(), camera.contiguous().requires_grad_()
+
+
+def test_energy_and_gradient_are_those_of_the_specification(problem, moved):
+    exact = tensors(moved)
+    naive = NaiveEnergy(*problem, PoseWeights())(*exact)
+    value, gradient = energy_of(*problem, PoseWeights())(moved)
+    assert value == pytest.approx(naive.item(), rel=1e-5)
+    expected = torch.cat([g.flatten(1) for g in torch.autograd.grad(naive, exact)], 1).numpy()
+    assert np.linalg.norm(gradient - expected) <= 1e-5 * np.linalg.norm(expected)
+
+
+def test_each_term_is_weighted_and_averaged_over_all_frames(problem, moved):
+    naive = NaiveEnergy(*problem, PoseWeights()).terms(*tensors(moved))
+    for name in NOTHING:
+        energy = energy_of(*problem, PoseWeights(**NOTHING | {name: 7}))
+        expected = [frame[name].item() for frame in naive if name in frame]
+        terms = energy_terms(energy, moved)
+        np.testing.assert_allclose(terms[name], expected, rtol=1e-4, err_msg=name)
+        assert energy(moved)[0] == pytest.approx(7 * sum(expected) / T, rel=1e-5)
+
+
+def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, moved):
+    energy = energy_of(*problem, PoseWeights())
+    terms = energy_terms(energy, moved)
+    assert {name for name, term in terms.items() if term.dtype == np.float64} == {"keypoints"}
+    assert energy(moved)[1].dtype == np.float32
+
+
+def standing_still(body, shift=(0, 0)):
+    """A pose that does not move, and is detected `shift` px from where it is."""
+    camera = WeakCamera(np.tile([0.5, 0.01, 0.0], (T, 1)), whole_image(T, WIDTH, HEIGHT))
+    joints = np.tile(body, (T, 1, 1))
+    pixels = camera.project(joints)
+    pose = Pose(joints, np.zeros((T, 3)), pixels, weak_camera=camera)
+    return pose, Keypoints(pixels + np.float32(shift), np.ones((T, 14)))
+
+
+def refined(pose, keypoints, motion=(0, 0), *, weights=NOTHING, **options):
+    flow = np.broadcast_to(np.float32(motion), (T - 1, HEIGHT, WIDTH, 2))
+    return refine(pose, keypoints, flow, CAMERA, TIME, weights=weights, **options)
+
+
+def test_a_pose_that_agrees_with_everything_does_not_change(body):
+    pose, keypoints = standing_still(body)
+    result = refined(pose, keypoints, weights={})
+    np.testing.assert_array_equal(result.loss, np.zeros(11))
+    np.testing.assert_array_equal(result.pose.joints_3d, np.float32(pose.joints_3d))
+    weak = result.pose.weak_camera
+    np.testing.assert_array_equal(weak.parameters, np.float32(pose.weak_camera.parameters))
+    assert weak.crop is pose.weak_camera.crop
+    np.testing.assert_array_equal(result.pose.joints_2d, pose.joints_2d)
+
+
+def test_estimates_without_such_a_camera_get_one_that_fits(body):
+    pose, keypoints = standing_still(body)
+    other = Pose(pose.joints_3d, pose.origin, pose.joints_2d)
+    result = refined(other, keypoints, weights={}, steps=1, learning_rate=1e-9)
+    assert result.loss[0] < 1e-6
+    np.testing.assert_allclose(result.pose.joints_2d, pose.joints_2d, atol=1e-3)
+
+
+def test_joints_move_as_the_flow_does(body):
+    pose = refined(
+        *standing_still(body), [1.5, -0.5], weights=NOTHING | {"flow": 1}, steps=400
+    ).pose
+    motion = np.diff(pose.joints_2d, axis=0)
+    np.testing.assert_allclose(motion, np.broadcast_to([1.5, -0.5], motion.shape), atol=0.05)
+
+
+def test_joints_go_to_where_they_were_detected(body):
+    """Confidences only tell whether there is a detection."""
+    pose, keypoints = standing_still(body, shift=(2, -1))
+    keypoints.confidence[1, 2:] = 0.1
+    keypoints.confidence[1, :2] = 0
+    keypoints.joints_2d[1, :2] = np.nan
+    result = refined(pose, keypoints, weights=NOTHING | {"keypoints": 1}, steps=400).pose
+    away = result.joints_2d - keypoints.joints_2d
+    assert np.isnan(away[1, :2]).all()
+    assert np.nanmax(np.abs(away)) < 0.05
+    np.testing.assert_allclose(result.joints_camera[..., 2].mean(1), 3.3, atol=0.1)
+
+
+def squared(start, variables):
+    """A sphere around `start` + 1, with the loss and the gradient that Adam needs."""
+    away = variables - start - 1
+    return float((away**2).sum()), 2 * away
+
+
+@pytest.mark.parametrize(("patience", "steps"), [(0, 20), (3, 4)])
+def test_minimisation_stops_after_equal_losses_or_all_steps(patience, steps):
+    options = AdamOptions(steps=20, stop_patience=patience)
+    _, losses = minimise(np.ones(3), lambda x: (5.0, 0 * x), options)
+    assert losses.tolist() == steps * [5]
+
+
+@pytest.mark.parametrize(("decimals", "patience"), [(0, 3), (1, 6)])
+def test_minimisation_stops_if_the_rounded_loss_does_not_change(decimals, patience):
+    start = np.zeros(3)
+    sphere = partial(squared, start)
+    losses = minimise(start, sphere, AdamOptions(200, 0.1, stop_patience=0))[1]
+    rounded = [f"{loss:.{decimals}f}" for loss in losses]
+    stop = next(n for n in range(patience, 200) if len(set(rounded[n - patience : n + 1])) == 1)
+    options = AdamOptions(200, 0.1, decimals, patience)
+    assert len(minimise(start, sphere, options)[1]) == stop + 1 < 200
+
+
+def test_steps_are_those_of_pytorchs_adam(rng):
+    start, scale = rng.normal(size=(2, 4, 3))
+    theirs = torch.tensor(start, requires_grad=True)
+    adam = torch.optim.Adam([theirs], lr=0.02)
+    for _ in range(30):
+        adam.zero_grad()
+        (torch.tensor(scale) * theirs**2).sum().backward()
+        adam.step()
+    options = AdamOptions(30, 0.02, stop_patience=0)
+    ours, _ = minimise(start, lambda x: (float((scale * x**2).sum()), 2 * scale * x), options)
+    np.testing.assert_allclose(ours, theirs.detach().numpy(), rtol=1e-9)
+
+
+def test_an_energy_that_grows_without_limit_is_an_error(body):
+    pose, keypoints = standing_still(body, shift=(5, 0))
+    with (
+        np.errstate(all="ignore"),
+        pytest.raises(InputError, match=r"not finite at step 2.*lower paper.learning_rate"),
+    ):
+        refined(pose, keypoints, weights={}, learning_rate=1e30)

@@ -1,0 +1,108 @@
+import os
+
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.io.atomic import sha256
+from flowpose.io.provenance import write_record
+from planning import given_files
+from planning.given_files import check_same_video, digest, nearby, was_read
+
+
+@pytest.fixture(autouse=True)
+def forgotten():
+    """A plan looks at a file once; each test is a plan of its own."""
+    yield
+    forget()
+
+
+def forget():
+    was_read.cache_clear()
+    given_files._content_digest.cache_clear()
+
+
+def new_digest(*paths):
+    forget()
+    return digest(map(str, paths))
+
+
+@pytest.mark.parametrize("size", [10, 1_000_000])
+def test_the_digest_is_of_the_content_whatever_the_date(tmp_path, size):
+    path = tmp_path / "video.mp4"
+    found = []
+    for content in (bytes(size), b"1" + bytes(size - 1), bytes(size - 1) + b"1", bytes(size + 1)):
+        path.write_bytes(content)
+        os.utime(path, (1e9, 1e9))
+        found.append(new_digest(path))
+    assert len(set(found)) == 4
+    path.write_bytes(bytes(size))
+    assert new_digest(path) == found[0]
+
+
+def test_a_correction_in_the_middle_of_an_estimate_changes_the_digest(tmp_path):
+    path, found = tmp_path / "pose.npz", []
+    for corrected in (b"0", b"1"):
+        path.write_bytes(bytes(500_000) + corrected + bytes(500_000))
+        os.utime(path, (1e9, 1e9))
+        found.append(new_digest(path))
+    assert found[0] != found[1]
+
+
+def test_the_digest_of_a_folder_is_of_all_files_in_it(tmp_path):
+    (tmp_path / "deep").mkdir()
+    (tmp_path / "deep" / "1.json").write_text("1")
+    found = [new_digest(tmp_path)]
+    (tmp_path / "2.json").write_text("2")
+    found.append(new_digest(tmp_path))
+    (tmp_path / "deep" / "1.json").write_text("3")
+    found.append(new_digest(tmp_path))
+    assert len(set(found)) == 3
+
+
+def test_a_path_that_does_not_exist_gets_a_similar_one(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "clips").mkdir()
+    (tmp_path / "clips" / "Walk.mp4").touch()
+    assert nearby("clips/wlak.mp4") == "did you mean clips/Walk.mp4?"
+    assert nearby("clip/walk.mov") == "did you mean clips?"
+    assert nearby("clips/Walk.mp4/frames") == f"not in {tmp_path}/clips/Walk.mp4"
+    assert nearby("raft.pth") == f"not in {tmp_path}"
+
+
+@pytest.fixture
+def results(tmp_path, provenance):
+    """Makes the record of frames that were decoded from a video."""
+
+    def made_from(video):
+        folder = tmp_path / "results" / "video" / "clip"
+        folder.mkdir(parents=True)
+        made = vars(provenance) | {
+            "parameters": {"video": str(video)},
+            "inputs": {str(video): sha256(video)},
+        }
+        write_record(folder / "logs" / "frames.json", type(provenance)(**made), [])
+        return str(folder)
+
+    return made_from
+
+
+def test_it_is_known_from_which_files_results_were_made(tmp_path, results):
+    video = tmp_path / "clips" / "clip.mp4"
+    video.parent.mkdir()
+    video.write_text("1")
+    folder = results(video)
+    assert was_read(str(video), folder) and was_read(str(video.parent), folder)
+    assert not was_read(str(tmp_path / "clpi.mp4"), folder)
+
+
+def test_a_video_does_not_replace_the_results_of_another_of_its_name(tmp_path, results):
+    first, second, moved = (tmp_path / name / "clip.mp4" for name in "abc")
+    for path, content in ((first, "1"), (second, "2"), (moved, "1")):
+        path.parent.mkdir()
+        path.write_text(content)
+    folder = results(first)
+    check_same_video(str(first), folder)
+    check_same_video(str(moved), folder)
+    with pytest.raises(InputError, match=rf"would replace those of {first} in {folder}"):
+        check_same_video(str(second), folder)
+    check_same_video(str(second), str(tmp_path / "results" / "video" / "other"))

@@ -1,0 +1,39 @@
+"""What flow jobs ask for. test_meta_device.py compares the estimates with counted tensors."""
+
+import pytest
+import torch
+
+from flowpose.flow.raft.training import should_recompute
+from planning.memory import flow_job_mb
+
+
+@pytest.fixture
+def frames(tmp_path):
+    """Makes a file of frames of a size, with nothing in them."""
+
+    def make(height, width):
+        (tmp_path / "frames.h5").touch()
+        (tmp_path / "logs").mkdir(exist_ok=True)
+        (tmp_path / "logs" / "frames.size").write_text(f"{width} {height}\n")
+        return str(tmp_path / "frames.h5")
+
+    return make
+
+
+@pytest.mark.parametrize(("shape", "recompute"), [((432, 432), False), ((1002, 1000), True)])
+def test_a_job_recomputes_only_if_its_frames_are_large(frames, shape, recompute):
+    """It decides by the memory that it has asked for."""
+    asked = flow_job_mb(frames(*shape), 20, gpu=False)
+    assert asked < 8000
+    assert should_recompute(torch.device("cpu"), shape, updates=20, memory_mb=asked) == recompute
+
+
+def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames(frames):
+    assert flow_job_mb(frames(1002, 1000), gpu=True) == 8000
+
+
+def test_frames_that_are_not_there_yet_are_named(tmp_path):
+    """By this Snakemake knows that it has to ask again later."""
+    with pytest.raises(FileNotFoundError) as error:
+        flow_job_mb(str(tmp_path / "missing.h5"), gpu=False)
+    assert error.value.filename == str(tmp_path / "missing.h5")

@@ -1,0 +1,443 @@
+"""From what readers return to the pose and the keypoints of the frames that are used."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.pose.assembly import assemble_estimates, detections_of_one_person
+from flowpose.types.estimates import Detections, Joints
+
+F, SIZE, FPS = 10, (640, 480), 30
+USED = np.array([1, 4, 7, 8])
+# Where the person is in front of the camera, m, and the camera's focal length, px.
+ORIGIN, FOCAL = np.array([-0.45, 0.01, 4]), 600
+# About the same for METRO, whose camera has no perspective: px per m, and the origin's place, px.
+PX_PER_M, MIDDLE = 150, np.array([252, 241])
+L_WRIST = METRO_14.index["l_wrist"]
+
+
+def header(index=USED, crop=(40, 60, 400, 400), width=200, aspect=1.0):
+    index = np.array(index)
+    video = VideoInfo(SIZE, FPS, F, aspect, focal_length=f"{FOCAL} px")
+    return FramesHeader(
+        index, index / FPS, video, CropTransform.of(SIZE, crop, width, aspect=aspect)
+    )
+
+
+def in_frames(pixels):
+    """Px of the video in the frames that are used: every other px from (40, 60) on."""
+    return (pixels[USED] - [40, 60] + 0.5) / 2 - 0.5
+
+
+def assembled(joints, detections, header):
+    return assemble_estimates(joints, detections, header, PinholeCamera.of(header))
+
+
+def seen_by_camera(world):
+    """Where the camera sees joints, px of the video."""
+    places = world + ORIGIN
+    return FOCAL * places[..., :2] / places[..., 2:] + [319.5, 239.5]
+
+
+def seen_by_metro(world):
+    """Where METRO says that joints are, px of the video."""
+    return PX_PER_M * world[..., :2] + MIDDLE
+
+
+@pytest.fixture
+def world(body, rng):
+    """A person in all frames of the video, m."""
+    return body + rng.normal(0, 0.05, (F, 14, 3))
+
+
+@pytest.fixture
+def joints(world):
+    """The person, without a camera."""
+    return Joints(source="p.npz", frames=np.arange(F), points=world, skeleton=METRO_14, n_frames=F)
+
+
+@pytest.fixture
+def seen(joints):
+    """The person as METRO sees it: in crops of 224 px, scaled by 2."""
+    camera = np.tile([2 * PX_PER_M / 112, 0, 0], (F, 1))
+    crop = Crop(np.full(F, 2.0), np.tile(2.0 * MIDDLE, (F, 1)))
+    return replace(joints, camera=WeakCamera(camera, crop))
+
+
+@pytest.fixture
+def detections(world):
+    """The person in the image, px of the video."""
+    return Detections(
+        source="d.json",
+        frames=np.arange(F),
+        points=seen_by_camera(world),
+        confidence=np.ones((F, 14)),
+        skeleton=METRO_14,
+    )
+
+
+def beside(detections, shift=300):
+    """Somebody else, in every frame, who is also detected; the rows of both are mixed."""
+    order = np.argsort(np.tile(np.arange(F), 2), kind="stable")[::-1]
+
+    def both(first, second):
+        return np.concatenate([first, second])[order]
+
+    return replace(
+        detections,
+        frames=both(detections.frames, detections.frames),
+        points=both(detections.points, detections.points + shift),
+        confidence=both(detections.confidence, detections.confidence),
+    )
+
+
+def test_both_are_in_the_frames_and_px_that_are_used(seen, detections):
+    pose, keypoints = assembled(seen, detections, header())
+    np.testing.assert_array_equal(pose.joints_3d, seen.points[USED])
+    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
+    expected = in_frames(seen_by_metro(seen.points))
+    np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
+    np.testing.assert_allclose(pose.weak_camera.project(pose.joints_3d), expected, atol=1e-3)
+    assert pose.missing == () and (keypoints.confidence == 1).all()
+
+
+def test_a_pose_is_placed_in_front_of_the_camera(joints, seen, detections):
+    """Exactly where it is; for METRO's, where its own projection is about the same."""
+    pose, keypoints = assembled(joints, detections, header())
+    np.testing.assert_allclose(pose.joints_camera, joints.points[USED] + ORIGIN, atol=1e-6)
+    np.testing.assert_allclose(pose.joints_2d, keypoints.joints_2d)
+    pose, _ = assembled(seen, detections, header())
+    np.testing.assert_allclose(pose.origin, np.tile(ORIGIN, (4, 1)), atol=0.2)
+
+
+def test_crops_follow_the_view_of_the_video(seen, detections):
+    view = (30, 50, 400, 400), 200
+    whole, _ = assembled(seen, detections, header(crop=None, width=None))
+    pose, _ = assembled(seen, detections, header(crop=view[0], width=view[1]))
+    expected = CropTransform.of(SIZE, *view).to_frame(whole.joints_2d.astype(np.float64))
+    np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
+
+
+def test_pixels_that_are_not_square_become_so(seen, detections):
+    """A px is as wide as 4/3 of its height. METRO's camera has the same scale in both axes."""
+    pose, keypoints = assembled(seen, detections, header(width=None, aspect=4 / 3))
+    for found, pixels in (
+        (keypoints.joints_2d, detections.points),
+        (pose.joints_2d, seen_by_metro(seen.points)),
+    ):
+        expected = (pixels[USED] - [40, 60] + 0.5) * [533 / 400, 1] - 0.5
+        np.testing.assert_allclose(found, expected, atol=1e-3)
+    assert pose.weak_camera is None
+
+
+def test_skeletons_are_converted(rng, detections):
+    world = rng.normal(0, 0.2, (F, 33, 3))
+    both = {"frames": np.arange(F), "skeleton": MEDIAPIPE_33}
+    visibility = rng.uniform(0.1, 1, (F, 33))
+    pixels = PX_PER_M * world[..., :2] + MIDDLE
+    pose, keypoints = assembled(
+        Joints(source="m", points=world, **both),
+        Detections(source="m", points=pixels, confidence=visibility, **both),
+        header(crop=None, width=None),
+    )
+    np.testing.assert_array_equal(
+        pose.joints_3d, convert_joints(world[USED], MEDIAPIPE_33, METRO_14)
+    )
+    np.testing.assert_allclose(keypoints.joints_2d[:, 0], pixels[USED, 28])
+    np.testing.assert_array_equal(keypoints.confidence[:, 0], visibility[USED, 28])
+    np.testing.assert_array_equal(keypoints.confidence[:, 12], visibility[USED, 11:13].min(1))
+
+
+def rows(estimates, kept, **changes):
+    """Some rows of estimates."""
+    arrays = {
+        name: getattr(estimates, name)[kept]
+        for name in ("frames", "points", "confidence")
+        if hasattr(estimates, name)
+    }
+    return replace(estimates, **arrays | changes)
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_detections_may_be_numbered_among_those_used_from_zero_or_one(seen, detections, first):
+    numbered = {"numbering": "used", "frames": np.arange(len(USED)) + first}
+    short = rows(detections, USED, **numbered)
+    _, keypoints = assembled(seen, short, header())
+    np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_the_pose_shows_whether_frames_count_from_0_or_1(seen, detections, first, caplog):
+    """Numbers 1 to 3 of four frames are of the last three, counted from 0, or of the first."""
+    caplog.set_level("INFO")
+    there = np.arange(1, 4) - first
+    numbered = rows(detections, USED[there], numbering="used", frames=np.arange(1, 4))
+    _, keypoints = assembled(seen, numbered, header())
+    np.testing.assert_allclose(keypoints.joints_2d[there], in_frames(detections.points)[there])
+    assert "d.json: median distance from the pose" in caplog.text
+
+
+def test_a_pose_without_the_first_frame_is_not_shifted(joints):
+    """As METRO's may be, where decoders differ in the last frame."""
+    detections = Detections(
+        source="d.json",
+        frames=USED,
+        points=seen_by_camera(joints.points[USED]),
+        confidence=np.ones((4, 14)),
+        skeleton=METRO_14,
+    )
+    later = rows(joints, [4, 7, 8, 9], numbering="used", frames=np.arange(1, 5), n_frames=5)
+    pose, _ = assembled(later, detections, header())
+    assert pose.missing == (0,)
+    np.testing.assert_array_equal(pose.joints_3d[1:], joints.points[[4, 7, 8]])
+
+
+def test_half_of_the_frames_will_do(seen, detections):
+    _, keypoints = assembled(seen, rows(detections, USED[:2]), header())
+    assert keypoints.confidence.any(1).tolist() == [True, True, False, False]
+
+
+def test_joints_out_of_order_are_refused(seen, detections):
+    frames = np.array([0, 1, 2, 3, 4, 5, 6, 7, 8, 8])
+    with pytest.raises(InputError, match=r"p.npz: the numbers of the frames do not increase"):
+        assembled(replace(seen, frames=frames), detections, header())
+
+
+def without(joint):
+    """METRO_14 with another joint in the place of this one."""
+    return Skeleton(tuple("other" if name == joint else name for name in METRO_14.joints))
+
+
+def test_joints_missing_in_the_pose_are_named(seen, detections):
+    with pytest.raises(
+        InputError, match=r"p.npz: all 14 joints are needed, but \['l_knee'\] are not known"
+    ):
+        assembled(replace(seen, skeleton=without("l_knee")), detections, header())
+
+
+def test_a_head_that_the_estimator_does_not_know_is_above_the_neck(joints, detections, caplog):
+    """By 40 % of the distance between the hips and the neck."""
+    pose, _ = assembled(replace(joints, skeleton=without("head")), detections, header())
+    hips, neck = joints.points[USED][:, HIPS].mean(1), joints.points[USED, 12]
+    np.testing.assert_allclose(pose.joints_3d[:, 13], neck + 0.4 * (neck - hips))
+    assert "p.npz: no head" in caplog.text
+
+
+@pytest.mark.parametrize("n_found", [1, 6])
+def test_a_frame_with_few_joints_has_an_interpolated_place_if_none_fits(
+    joints, detections, n_found
+):
+    """The few are mirrored, as if the person were behind the camera."""
+    detections.confidence[4, n_found:] = 0
+    detections.points[4] = 2 * MIDDLE - detections.points[4]
+    pose, keypoints = assembled(joints, detections, header())
+    np.testing.assert_allclose(pose.origin[1], (pose.origin[0] + pose.origin[2]) / 2)
+    assert (keypoints.confidence[1] > 0).sum() == n_found
+
+
+def test_a_fragment_does_not_take_the_place_of_the_person(seen, detections):
+    """One joint, at the very place; the whole person is detected 4 px off."""
+    fragment = np.full((1, 14, 2), np.nan)
+    fragment[0, L_WRIST] = detections.points[4, L_WRIST]
+    more = replace(
+        detections,
+        frames=np.append(detections.frames, 4),
+        points=np.concatenate([detections.points + 4, fragment]),
+        confidence=np.concatenate([detections.confidence, np.eye(14)[[L_WRIST]] * 0.1]),
+    )
+    _, keypoints = assembled(seen, more, header())
+    assert (keypoints.confidence == 1).all()
+
+
+def test_a_frame_without_a_pose_is_interpolated_and_marked(seen, detections):
+    """The second of those used; the frames after it keep their places."""
+    known = np.flatnonzero(np.arange(F) != 4)
+    camera = WeakCamera(
+        np.arange(F)[known, None] * [0.001, 0, 0] + [2.0, 0, 0],
+        Crop(seen.camera.crop.scale[known], seen.camera.crop.start[known]),
+    )
+    pose, _ = assembled(rows(seen, known, camera=camera), detections, header())
+    assert pose.missing == (1,)
+    np.testing.assert_allclose(pose.joints_3d[1], (seen.points[1] + seen.points[7]) / 2)
+    scale = pose.weak_camera.parameters[:, 0]
+    np.testing.assert_allclose(scale, 2 + 0.001 * np.array([1, 4, 7, 8]))
+    np.testing.assert_array_equal(pose.joints_3d[2], seen.points[7])
+
+
+def test_only_the_missing_joint_of_a_frame_is_interpolated(seen, detections):
+    seen.points[4, L_WRIST] = np.nan
+    pose, _ = assembled(seen, detections, header())
+    expected = seen.points[USED]
+    expected[1, L_WRIST] = (seen.points[1, L_WRIST] + seen.points[7, L_WRIST]) / 2
+    np.testing.assert_allclose(pose.joints_3d, expected)
+    assert pose.missing == (1,)
+
+
+def test_a_frame_without_detections_has_an_interpolated_place(joints, detections, caplog):
+    fewer = rows(detections, np.flatnonzero(np.arange(F) != 4))
+    pose, keypoints = assembled(joints, fewer, header())
+    assert keypoints.confidence.any(1).tolist() == [True, False, True, True]
+    assert np.isnan(keypoints.joints_2d[1]).all()
+    np.testing.assert_allclose(pose.origin[1], (pose.origin[0] + pose.origin[2]) / 2)
+    assert "too few joints, place interpolated: [4]" in caplog.text
+
+
+def test_the_person_nearest_to_the_pose_is_used(seen, detections):
+    _, alone = assembled(seen, detections, header())
+    _, chosen = assembled(seen, beside(detections), header())
+    np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
+
+
+def test_several_people_are_refused_without_a_camera(joints, detections):
+    message = r"d.json: several people in frames \[1, 4, 7\], and the pose does not show whose"
+    with pytest.raises(InputError, match=message):
+        assembled(joints, beside(detections), header())
+
+
+@pytest.fixture
+def pictured(joints, detections):
+    """The joints, of an estimator that also says where they are in the image."""
+    return replace(joints, picture=detections.points + 1)
+
+
+def test_the_person_nearest_to_the_2d_joints_of_the_pose_is_used(pictured, detections):
+    _, alone = assembled(pictured, detections, header())
+    _, chosen = assembled(pictured, beside(detections), header())
+    np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
+
+
+def test_detections_of_somebody_else_are_noticed_though_the_pose_fits_them(pictured, detections):
+    elsewhere = replace(detections, points=0.7 * detections.points)
+    with pytest.raises(
+        InputError, match=r"d.json: the distance between detections and pose is 0\.\d times"
+    ):
+        assembled(pictured, elsewhere, header())
+
+
+def test_joints_that_were_not_detected_have_weight_0(seen, detections):
+    detections.confidence[USED[2], L_WRIST] = 0
+    _, keypoints = assembled(seen, replace(detections, skeleton=without("head")), header())
+    weights = keypoints.weights()
+    assert (weights[:, 13] == 0).all() and weights[2, L_WRIST] == 0
+    assert weights.sum() == len(USED) * 13 - 1
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (
+            {"image_size": (480, 640)},
+            "a video of 480 x 640 px, but this one has 640 x 480 px .*another vid",
+        ),
+        ({"n_frames": 7}, "7 rows, but the video has 10 frames .*a row for every frame"),
+        ({"n_frames": 20}, "20 rows, but the video has 10 frames .*or frame rate"),
+        (
+            {"files": tuple("01234"), "frames": np.arange(F) // 2},
+            "of frames 0 to 4, but the video has 10 frames .*a part of the video",
+        ),
+        ({"numbering": "used", "n_frames": 7}, "of 7 frames, but 4 are used .*frames.step differ"),
+    ],
+)
+def test_estimates_of_another_video_are_refused(joints, detections, change, message):
+    for found in (
+        (replace(joints, **change), detections),
+        (joints, replace(detections, **change)),
+    ):
+        with pytest.raises(InputError, match=message):
+            assembled(*found, header())
+
+
+def test_fractions_of_the_picture_are_refused(joints, detections):
+    fractions = replace(detections, points=detections.points / SIZE)
+    message = r"p.npz: the person is 0.\d px large in frames of 200 x 200 px, .*fractions"
+    with pytest.raises(InputError, match=message):
+        assembled(joints, fractions, header())
+
+
+def test_a_crop_that_misses_the_person_is_refused(seen, detections):
+    message = r"p.npz: \d+% of the joints lie in the frames of 200 x 200 px, .*crop miss"
+    with pytest.raises(InputError, match=message):
+        assembled(seen, detections, header(crop=(400, 60, 200, 200)))
+
+
+def test_detections_of_somebody_elsewhere_are_refused(seen, detections):
+    away = replace(detections, points=detections.points + 150)
+    with pytest.raises(
+        InputError, match=r"d.json: the distance between detections and pose is 0.\d times"
+    ):
+        assembled(seen, away, header())
+
+
+@pytest.mark.parametrize("which", ["joints", "seen", "pictured"])
+def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, request):
+    found = request.getfixturevalue(which)
+    with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm where m are needed"):
+        assembled(replace(found, points=1000 * found.points), detections, header())
+
+
+@pytest.mark.parametrize("which", ["joints", "pictured"])
+@pytest.mark.parametrize(
+    ("axes", "degrees"),
+    [
+        # With z up, with y up, and those of a room that is seen from a corner.
+        (lambda x, y, z: (x, z, -y), 90),
+        (lambda x, y, z: (x, -y, -z), 180),
+        (lambda x, y, z: (0.6 * x + 0.8 * z, 0.6 * z - 0.8 * x, -y), 102),
+    ],
+)
+def test_a_pose_in_other_axes_is_turned_to_those_of_the_camera(
+    which, axes, degrees, detections, request, caplog
+):
+    found = request.getfixturevalue(which)
+    turned = np.stack(axes(*np.moveaxis(found.points, -1, 0)), -1)
+    pose, _ = assembled(replace(found, points=turned), detections, header())
+    np.testing.assert_allclose(pose.joints_camera, found.points[USED] + ORIGIN, atol=0.01)
+    assert f"p.npz: other axes than the camera's, turned by {degrees} degrees" in caplog.text
+
+
+@pytest.mark.parametrize("source", ["p.npz", "d.json"])
+def test_estimates_that_change_to_another_person_are_refused(seen, detections, source):
+    """From the seventh of ten frames at 10 Hz on."""
+    used = replace(header(range(F), None, None), time=np.arange(F) / 10)
+    # To the right, m and px.
+    away = 2.0 * (np.arange(F) > 5)
+    if source == "p.npz":
+        camera = seen.camera.parameters + away[:, None] * [0, 1, 0]
+        seen = replace(seen, camera=replace(seen.camera, parameters=camera))
+    else:
+        points = detections.points + away[:, None, None] * [PX_PER_M, 0]
+        detections = replace(detections, points=points)
+    with pytest.raises(InputError, match=rf"{source}: the person jumps .* between frames 5 and 6"):
+        assembled(seen, detections, used)
+
+
+def test_a_pose_that_is_not_that_of_the_picture_is_refused(joints, detections):
+    points = detections.points.copy()
+    points[4] = 2 * MIDDLE - points[4]
+    message = "p.npz and d.json: no place in front of the camera shows the pose .* in frame 4 "
+    with pytest.raises(InputError, match=message):
+        assembled(joints, replace(detections, points=points), header())
+
+
+@given(st.permutations(range(F)), st.integers(2, 5))
+def test_the_order_of_detections_does_not_matter(order, step):
+    rng = np.random.default_rng(0)
+    points = rng.uniform(0, 400, (F, 14, 2))
+    found = Detections(
+        source="d",
+        frames=np.array(order),
+        points=points[order],
+        confidence=np.ones((F, 14)),
+        skeleton=METRO_14,
+    )
+    used = header(range(0, F, step), None, None)
+    joints_2d, _ = detections_of_one_person(found, used, None, METRO_14)
+    np.testing.assert_allclose(joints_2d, points[::step])

@@ -1,0 +1,145 @@
+"""The network finds the poses of a person from whom it did not learn."""
+
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+import torch
+
+ROOT = Path(__file__).parents[3]
+sys.path.insert(0, str(ROOT / "training"))
+
+from train_lifter import HELD_BACK, Network, cmu_clips, examples  # noqa: E402
+
+from flowpose.pose import lifting  # noqa: E402
+from flowpose.pose.lifting import (  # noqa: E402
+    AVERAGE_SIZE_M,
+    MIRROR,
+    body_size,
+    in_pointing_camera,
+    lift,
+)
+
+MOCAP = ROOT / "resources" / "mocap" / "cmu.npz"
+RATE = 30
+L_WRIST = 11
+
+
+def distance(joints, others):
+    """mm."""
+    return 1000 * np.linalg.norm(joints - others, axis=-1)
+
+
+@pytest.fixture(scope="module")
+def walk():
+    """A person who walks past a camera and toward it: rays, time, and the pose of average size."""
+    with np.load(MOCAP) as file:
+        joints = file[f"{HELD_BACK}_01"] / 1000
+    joints = joints - joints[len(joints) // 2].mean(0)
+    way = joints[-1].mean(0) - joints[0].mean(0)
+    angle = np.arctan2(way[2], way[0]) - np.radians(50)
+    right = np.array([np.cos(angle), 0, np.sin(angle)])
+    down = np.array([0, -1, 0])
+    rays = joints @ np.array([right, down, np.cross(right, down)]).T + [0, 0, 4]
+    _, turn = in_pointing_camera(rays, np.ones(rays.shape[:2]))
+    pose = rays @ np.swapaxes(turn, -1, -2)
+    pose = pose - pose.mean(1, keepdims=True)
+    pose = pose * AVERAGE_SIZE_M / np.median(body_size(pose))
+    return rays / rays[..., 2:], np.arange(len(rays)) / RATE, pose
+
+
+@pytest.fixture
+def seen(walk):
+    return np.ones(walk[0].shape[:2])
+
+
+def test_finds_the_pose_of_a_walking_person(walk, seen):
+    rays, time, pose = walk
+    joints, error = lift(rays, seen, time)
+    assert distance(joints, pose).mean() < 42
+    assert 0.04 < error.mean() < 0.08
+
+
+def test_combines_what_it_knows_with_another_estimate(walk, seen, rng):
+    """The other estimate has the wrong depths, and another size."""
+    rays, time, pose = walk
+    wrongs = pose + [0, 0, 0.08] * rng.normal(size=(10, 1, 12, 1))
+    alone, _ = lift(rays, seen, time)
+    joints = np.array([lift(rays, seen, time, 0.9 * wrong)[0] for wrong in wrongs])
+    both = distance(joints / 0.9, pose).mean()
+    assert both < 0.96 * distance(alone, pose).mean() < 0.6 * distance(wrongs, pose).mean()
+
+
+def test_knows_how_wrong_it_may_be():
+    clips = cmu_clips(held_back=True)
+    x, pose = examples(np.random.default_rng(0), clips, 1000)
+    joints, error = lifting._network(x.numpy())
+    true = distance(joints, pose.numpy())
+    assert true.mean() < 65
+    assert 1000 * error.mean() == pytest.approx(true.mean(), rel=0.1)
+    assert np.corrcoef(true.ravel(), error.ravel())[0, 1] > 0.5
+
+
+def test_is_the_network_that_was_trained(rng):
+    network = Network()
+    with np.load(lifting.WEIGHTS) as file:
+        network.load_state_dict({name: torch.tensor(file[name]) for name in file.files})
+    x = rng.normal(size=(20, network.layers[0].in_features)).astype(np.float32)
+    with torch.no_grad():
+        joints, log_error = network(torch.from_numpy(x))
+    for ours, theirs in zip(lifting._network(x), (joints, log_error.exp()), strict=True):
+        np.testing.assert_allclose(ours, theirs, atol=1e-4)
+
+
+def test_mirrored_person_has_the_mirrored_pose(walk, seen):
+    rays, time, pose = walk
+    joints, error = lift(rays, seen, time, pose)
+    flip = np.array([-1, 1, 1])
+    mirrored, error_2 = lift(rays[:, MIRROR] * flip, seen, time, pose[:, MIRROR] * flip)
+    np.testing.assert_allclose(mirrored[:, MIRROR] * flip, joints, atol=1e-5)
+    np.testing.assert_allclose(error_2[:, MIRROR], error, atol=1e-5)
+
+
+@pytest.mark.parametrize("rate", [10, 25, 60])
+def test_frame_rate_does_not_matter(walk, seen, rate):
+    rays, time, pose = walk
+    joints, _ = lift(rays, seen, time, pose)
+    other = np.arange(0, time[-1], 1 / rate)
+
+    def resampled(values):
+        columns = values.reshape(len(time), -1).T
+        return np.stack([np.interp(other, time, column) for column in columns], -1)
+
+    rays, pose, joints = (resampled(x).reshape(-1, 12, 3) for x in (rays, pose, joints))
+    again, _ = lift(rays, np.ones(rays.shape[:2]), other, pose)
+    assert distance(again, joints).mean() < 1
+    assert distance(again, joints).max() < 10
+
+
+def test_hidden_wrist_is_doubted_and_spoils_nothing_else(walk, seen):
+    rays, time, _ = walk
+    joints, error = lift(rays, seen, time)
+    rays = rays.copy()
+    rays[:, L_WRIST] = np.nan
+    hidden, doubt = lift(rays, seen, time)
+    rest = np.arange(12) != L_WRIST
+    assert distance(hidden, joints)[:, rest].mean() < 20
+    more = doubt.mean(0) / error.mean(0)
+    assert more[L_WRIST] > 1.7
+    assert more[rest].max() < 1.25
+
+
+def test_one_frame_is_enough(walk):
+    rays, _, pose = walk
+    found = [lift(rays[[i]], np.ones((1, 12)), np.zeros(1))[0][0] for i in range(len(rays))]
+    assert distance(np.array(found), pose).mean() < 70
+
+
+def test_frames_without_a_person_are_filled_from_their_neighbours(walk, seen):
+    rays, time, pose = walk
+    whole, _ = lift(rays, seen, time, pose)
+    rays, estimate = rays.copy(), pose.copy()
+    rays[10:14], estimate[10:14] = np.nan, np.nan
+    joints, _ = lift(rays, seen, time, estimate)
+    assert distance(joints, whole)[10:14].mean() < 15

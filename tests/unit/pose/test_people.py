@@ -1,0 +1,140 @@
+"""The people whom the workflow finds itself: their file, its readers and the table."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
+from flowpose.io.people_file import read_people, write_people
+from flowpose.io.readers.people import person_of, read_detections, read_joints
+from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.pose.estimation.people import write_people_table
+from flowpose.types.estimates import Detections, joints_of
+from flowpose.types.people import People
+from planning.configuration import complete
+
+F, SIZE = 6, (640, 480)
+
+
+@pytest.fixture
+def landmarks(rng):
+    """Nobody was found in frames 0 and 3."""
+    world = rng.normal(0, 0.4, (F, 33, 3)).astype(np.float32)
+    pixels = 150 * world[..., :2] + np.float32([250, 240])
+    confidence = rng.uniform(0.1, 1, (F, 33)).astype(np.float32)
+    world[[0, 3]], pixels[[0, 3]], confidence[[0, 3]] = np.nan, np.nan, 0
+    return Detections("2D", np.arange(F), MEDIAPIPE_33, pixels, confidence), world
+
+
+def test_frames_count_in_which_joints_that_are_used_are_known(landmarks):
+    detections, world = landmarks
+    world[:, MEDIAPIPE_33.index["nose"]] = np.nan
+    detections.points[:, MEDIAPIPE_33.index["nose"]] = np.nan
+    world[1, MEDIAPIPE_33.index["l_ear"]] = 0
+    detections.points[2] = np.nan
+    detections.points[2, MEDIAPIPE_33.index["nose"]] = 7
+    joints = joints_of(detections, world, "3D")
+    assert joints.frames.tolist() == [1, 4, 5]
+    unknown = [
+        MEDIAPIPE_33.joints[joint] for joint in np.flatnonzero(np.isnan(joints.points[0, :, 0]))
+    ]
+    assert unknown == ["nose", "l_ear"]
+
+
+@pytest.fixture
+def people(rng):
+    """Person 1 is in frames 1 to 4 but for 2, person 2 in frames 2 and 3."""
+    frames, numbers = np.array([[1, 1], [2, 2], [3, 1], [3, 2], [4, 1]]).T
+    world = rng.normal(0, 0.4, (5, 33, 3)).astype(np.float32)
+    pixels = 150 * world[..., :2] + np.float32([250, 240]) + 100 * numbers[:, None, None]
+    confidence = rng.uniform(0.1, 1, (5, 33)).astype(np.float32)
+    skeleton = Skeleton.with_middles(MEDIAPIPE_33.joints)
+    times = np.arange(F) / 3
+    return People(frames, numbers, pixels, world, confidence, skeleton, times, SIZE, "Estimator 1")
+
+
+@pytest.fixture
+def file(people, tmp_path, provenance):
+    write_people(tmp_path / "people.h5", people, provenance)
+    return tmp_path / "people.h5"
+
+
+def test_people_come_back_as_they_were(people, file):
+    again = read_people(file)
+    for name in ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "times"):
+        np.testing.assert_array_equal(getattr(again, name), getattr(people, name))
+    assert (again.image_size, again.estimator, again.skeleton) == (
+        SIZE,
+        "Estimator 1",
+        people.skeleton,
+    )
+
+
+@pytest.mark.parametrize(
+    ("person", "rows", "part"),
+    [("largest", [0, 2, 4], range(1, 5)), (2, [1, 3], range(2, 4))],
+)
+def test_a_reader_gives_one_person(people, file, person, rows, part):
+    detections, joints = read_detections(file, person), read_joints(file, person)
+    assert joints.frames.tolist() == people.frames[rows].tolist()
+    np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
+    np.testing.assert_array_equal(joints.picture, people.joints_2d[rows])
+    assert detections.part == part
+    assert detections.frames[detections.found.any(1)].tolist() == people.frames[rows].tolist()
+    for read in (detections, joints):
+        assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
+
+
+def test_a_number_that_nobody_has_is_refused(file):
+    with pytest.raises(InputError, match=r"person: 3: .*people.h5 has 2 .*people.png shows"):
+        read_joints(file, 3)
+
+
+def test_keypoints_of_another_tool_tell_the_person(people, file):
+    """They are a little off, and the other person is nearer in one frame."""
+    second = replace(read_detections(file, 2), source="k.json")
+    points = second.points + 10
+    assert person_of(file, replace(second, points=points)) == 2
+    # Trackers of several animals have rows for each of them in every frame.
+    rows = {"frames": second.frames.repeat(2), "confidence": second.confidence.repeat(2, 0)}
+    empty = np.stack([points, np.full_like(points, np.nan)], 1).reshape(-1, *points.shape[1:])
+    assert person_of(file, replace(second, points=empty, **rows)) == 2
+    # Of several people, it is the largest, even if another one is detected more often.
+    rows = {"frames": people.frames[1:4], "confidence": people.confidence[1:4]}
+    assert person_of(file, replace(second, points=people.joints_2d[1:4], **rows)) == 1
+    with pytest.raises(InputError, match=r"k.json: .*people.h5 has nobody in these frames"):
+        person_of(file, replace(second, frames=second.frames + 100))
+
+
+def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
+    table = tmp_path / "my" / "people.tsv"
+    named = {"video": "my.mp4", "crop": (1, 2, 30, 40), "fps": None}
+    write_people_table(table, people, "results/video/my/people.h5", **named)
+    config = {"dataset": "video", "flow": {"weights": "raft.pth"}, "sequences": str(table)}
+    sequences = complete(config)["sequences"]
+    assert list(sequences) == ["my 1", "my 2"]
+    second = sequences["my 2"]
+    part = {"format": "people", "file": "results/video/my/people.h5", "person": 2}
+    assert second["estimates"] == {"pose": part, "keypoints": part}
+    assert (second["video"], second["crop"]) == ("my.mp4", [1, 2, 30, 40])
+    assert "fps" not in second
+    part = {key: second["frames"][key] for key in ("first", "start", "end")}
+    assert FrameSettings(**part).used(people.times) == range(2, 4)
+
+
+@pytest.mark.parametrize(
+    ("joints", "neck", "head"),
+    [
+        ("l_shoulder r_shoulder l_ear r_ear", 0.5, 2.5),
+        ("l_shoulder r_shoulder neck head l_ear r_ear", 2, 3),
+        ("l_shoulder nose r_ear", None, None),
+    ],
+)
+def test_neck_and_head_are_between_shoulders_and_ears_where_not_named(joints, neck, head):
+    skeleton = Skeleton.with_middles(tuple(joints.split()))
+    points = convert_joints(np.arange(len(skeleton))[:, None] * np.ones(2), skeleton, METRO_14)
+    for name, expected in (("neck", neck), ("head", head)):
+        wanted = np.nan if expected is None else expected
+        np.testing.assert_array_equal(points[METRO_14.index[name]], wanted)

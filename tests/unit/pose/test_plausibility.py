@@ -1,0 +1,222 @@
+"""Poses in other units or axes, and estimates that go on with somebody else, are refused."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import METRO_14, MIRRORED
+from flowpose.io.readers.poses import read_mediapipe_detections, read_mediapipe_joints
+from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.pose.assembly import assemble_estimates
+from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.types.estimates import Joints
+
+DEMO = Path(__file__).parents[3] / "resources" / "demo" / "mediapipe.npz"
+SIZE, PX_PER_M = (640, 480), 150
+HEIGHT_PX = 1.59 * PX_PER_M
+
+
+def header(n, fps=10.0, size=SIZE, width=None):
+    index = np.arange(n)
+    return FramesHeader(
+        index, index / fps, VideoInfo(size, fps, n), CropTransform.of(size, None, width)
+    )
+
+
+@pytest.fixture
+def moving(body, rng):
+    """A person who turns a little and moves his arms, in 30 frames, m."""
+    angle = np.linspace(-0.6, 0.6, 30)
+    sin, cos, zero, one = np.sin(angle), np.cos(angle), 0 * angle, 0 * angle + 1
+    turn = np.stack([cos, zero, sin, zero, one, zero, -sin, zero, cos], -1).reshape(-1, 3, 3)
+    return body @ turn + rng.normal(0, 0.02, (30, 14, 3))
+
+
+@pytest.fixture
+def picture(moving, rng):
+    """Where he is seen, px."""
+    return PX_PER_M * moving[..., :2] + [300, 250] + rng.normal(0, 2, (30, 14, 2))
+
+
+# Of 0.5 m a newborn, of 2.5 m the tallest; this one has 1.75 m.
+@pytest.mark.parametrize("height", [0.5, 2.5])
+def test_people_of_any_height_and_posture_are_accepted(moving, height):
+    check_size(moving * height / 1.75, "p.npz")
+    moving[:, [0, 5]] = moving[:, [2, 3]] + [0, 0.1, 0.1]
+    check_size(moving * height / 1.75, "p.npz")
+
+
+@pytest.mark.parametrize(
+    ("factor", "found", "question"),
+    [
+        (1000, r"3\d\d m", "in mm where m are needed?"),
+        (0.001, r"0\.0003\d+ m", "in m where mm are needed?"),
+        (3.28, r"1\.\d+ m", "in m?"),
+    ],
+)
+def test_joints_in_other_units_are_refused(moving, factor, found, question):
+    message = rf"p.npz: joints_3d: .* limbs are {found} long, an adult's 0.35 m \(are the joints "
+    with pytest.raises(InputError, match=message + re.escape(question)):
+        check_size(moving * factor, "p.npz: joints_3d")
+
+
+def test_joints_that_are_parts_of_the_persons_height_are_refused(moving):
+    """As a whole, or frame by frame."""
+    heights = np.ptp(moving[..., 1], axis=1)
+    for height in (heights.max(), heights[:, None, None]):
+        with pytest.raises(InputError, match=r"in units of the height.*by 1\.07"):
+            check_size(moving / height, "p.npz")
+        check_size(1.07 * moving / height, "p.npz")
+
+
+def test_limbs_that_are_not_known_do_not_count(moving):
+    moving[:, 6:] = np.nan
+    check_size(moving, "t.npz")
+    with pytest.raises(InputError, match="in mm where m are needed"):
+        check_size(1000 * moving, "t.npz")
+    check_size(np.full((3, 14, 3), np.nan), "t.npz")
+
+
+@pytest.fixture
+def bent(moving):
+    """The person with knees that are 10 cm in front of the line between hip and ankle."""
+    ahead = np.cross([0, 1, 0], moving[:, 3] - moving[:, 2])
+    ahead /= np.linalg.norm(ahead, axis=-1, keepdims=True)
+    moving[:, [1, 4]] = (moving[:, [0, 5]] + moving[:, [2, 3]]) / 2 + 0.1 * ahead[:, None]
+    return moving
+
+
+@pytest.mark.parametrize("mirrored", [[-1, 1, 1], [1, -1, 1], [1, 1, -1], [-1, -1, -1]])
+def test_mirrored_poses_are_refused(bent, picture, mirrored):
+    check_shape(bent, picture, header(30), "p.npz")
+    with pytest.raises(InputError, match=r"p.npz: the knees bend backward: the pose is mirrored"):
+        check_shape(bent * mirrored, picture, header(30), "p.npz")
+
+
+def test_left_and_right_exchanged_in_some_frames_are_not_reported_as_mirrored(bent, picture):
+    bent[::3] = bent[::3, MIRRORED]
+    check_shape(bent, picture, header(30), "p.npz")
+
+
+@pytest.mark.parametrize(
+    ("px_per_part", "parts", "width"), [(240, "-1 to 1", None), (640, "0 to 1", 320)]
+)
+def test_joints_that_are_parts_of_the_picture_are_refused(
+    moving, picture, px_per_part, parts, width
+):
+    used = header(30, width=width)
+    check_shape(moving, used.view.to_frame(picture), used, "p.npz")
+    message = f"p.npz: the joints seem to be fractions of the image, from {parts} .scale them to m"
+    with pytest.raises(InputError, match=message):
+        check_shape(moving * PX_PER_M / px_per_part, used.view.to_frame(picture), used, "p.npz")
+
+
+def test_a_child_in_metres_is_not_refused(moving, picture):
+    check_shape(0.55 * moving, picture, header(30), "p.npz")
+
+
+@pytest.mark.parametrize(
+    ("camera", "step"), [("cam01", 1), ("cam02", 6), ("cam02", 20), ("cam03", 6), ("cam04", 20)]
+)
+def test_real_estimates_are_accepted(camera, step, caplog):
+    """In cam02, left and right are exchanged in a third of the frames."""
+    joints = read_mediapipe_joints(DEMO, camera)
+    index = np.arange(0, 100, step)
+    info = VideoInfo(joints.image_size, 60.0, 100)
+    used = FramesHeader(index, index / 60, info, CropTransform.of(joints.image_size, None, 432))
+    detections = read_mediapipe_detections(DEMO, camera)
+    pose, _ = assemble_estimates(joints, detections, used, PinholeCamera.of(used))
+    assert pose.missing == () and "other axes" not in caplog.text
+
+
+ESTIMATES = Joints(
+    source="p.npz", frames=np.arange(0), points=np.zeros((0, 14, 3)), skeleton=METRO_14
+)
+
+
+def at(body, heights):
+    """A person whose hips are so many of his heights to the right, px."""
+    picture = PX_PER_M * body[:, :2] + np.array([100, 250])
+    return picture + np.multiply.outer(np.asarray(heights), [[HEIGHT_PX, 0]])
+
+
+@pytest.mark.parametrize(("fps", "away"), [(5, 1.9), (10, -3.2), (60, 1.9)])
+def test_somebody_else_is_noticed_and_the_parts_named_have_one_person(body, fps, away):
+    """From 1.4 to 3.2 s and after it, others are followed."""
+    used = header(5 * fps, fps)
+    first, second = np.searchsorted(used.time, [1.4 - 1e-6, 3.2 - 1e-6])
+    picture = at(body, away * (used.index >= first) + away * (used.index >= second))
+    with pytest.raises(InputError) as error:
+        check_one_person(picture, used, ESTIMATES)
+    text = str(error.value)
+    assert f"between frames {first - 1} and {first} ({used.time[first - 1]:.2f} and 1.40 s)" in text
+    assert f"; {second - 1} and {second} (" in text
+    parts = []
+    for part in text.partition("longest parts: ")[2].split("; or "):
+        keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", part)}
+        parts.append(FrameSettings(**keys).used(used.time))
+    n = len(picture)
+    assert sorted(parts, key=min) == [range(first), range(first, second), range(second, n)]
+    assert len(parts[0]) == max(map(len, parts))
+
+
+def test_another_shot_of_the_same_place_is_noticed_by_its_scale(body):
+    """Not by the person's size in the image, which changes when he crouches."""
+    scale = np.where(np.arange(18) < 9, 1, 0.5)
+    picture = at(body, [0] * 18) * scale[:, None, None]
+    picture += (250 - picture[:, [2, 3]].mean(1))[:, None]
+    check_one_person(picture, header(18), ESTIMATES, np.ones(18))
+    with pytest.raises(InputError, match=r"changes size .* between frames 8 and 9 .*another shot"):
+        check_one_person(picture, header(18), ESTIMATES, scale)
+    # He comes nearer, from 6 to 2 m in 1.7 s; in one frame the estimate fails.
+    near = 1 / np.linspace(6, 2, 18)
+    near[5] *= 3
+    check_one_person(picture, header(18), ESTIMATES, near)
+
+
+def test_estimates_of_the_frames_used_are_to_be_made_again(body):
+    with pytest.raises(InputError, match="with one person, and only its estimates"):
+        check_one_person(
+            at(body, [0] * 9 + [2] * 9), header(18), replace(ESTIMATES, numbering="used")
+        )
+
+
+def test_frames_without_anybody_do_not_hide_a_change(body):
+    picture = at(body, [0] * 9 + [2] * 9)
+    picture[8:10] = np.nan
+    with pytest.raises(InputError, match=r"between frames 7 and 10 \(0.70 and 1.00 s\)"):
+        check_one_person(picture, header(18), ESTIMATES)
+
+
+@pytest.mark.parametrize("faults", [[0], [4, 6, 8], [16, 17]])
+def test_faults_of_single_frames_are_nobody_else(body, faults):
+    picture = at(body, 3 * np.isin(np.arange(18), faults))
+    check_one_person(picture, header(18), ESTIMATES)
+
+
+@pytest.mark.parametrize("fps", [5, 10, 30, 60])
+def test_cyclists_are_accepted(body, fps):
+    """Of 60 km/h, ten heights a second. They cross the picture and stop in a second."""
+    time = np.arange(3 * fps) / fps
+    way = 10 * np.where(time < 2, time, 2 + (time - 2) - (time - 2) ** 2 / 2)
+    check_one_person(at(body, way), header(len(time), fps), ESTIMATES)
+
+
+@pytest.mark.parametrize("fps", [5, 10, 30, 60])
+def test_a_somersault_is_accepted(body, fps):
+    """Tucked to half of his size, he leaps 2.5 m far and 1 m high in 0.9 s, and stands still."""
+    time = np.arange(2 * fps) / fps
+    air = ((time - 0.5) / 0.9).clip(0, 1)
+    turn = 2 * np.pi * air
+    sin, cos = np.sin(turn), np.cos(turn)
+    turned = body[:, :2] @ np.stack([cos, sin, -sin, cos], -1).reshape(-1, 2, 2)
+    tucked = turned * np.where((air > 0) & (air < 1), 0.5, 1)[:, None, None]
+    place = np.stack([2.5 * air, -4 * air * (1 - air)], -1)
+    picture = PX_PER_M * (tucked + place[:, None]) + 250
+    check_one_person(picture, header(len(time), fps), ESTIMATES)

@@ -1,0 +1,483 @@
+"""The refinement of a pose in space, on people whose true pose is known."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, Rates, noisy_sequence
+from scipy.spatial.transform import Rotation
+from walker import SIZE, AffineFlow, JointFlow, Scene, captured, seen, walker
+
+from flowpose.errors import InputError
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
+from flowpose.kinematics.joint_angles import joint_angles
+from flowpose.pose.joint_regressor import regress_joint_centres
+from flowpose.pose.refinement import energy, solver
+from flowpose.pose.refinement.refine import refine, scale_to_height, with_constant_lengths
+from flowpose.types.pose import Keypoints
+
+T = 20
+WRIST, HEAD = METRO_14.index["r_wrist"], METRO_14.index["head"]
+FEET, KNEES = ([METRO_14.index[f"{side}_{joint}"] for side in "rl"] for joint in ("ankle", "knee"))
+
+
+@pytest.fixture(scope="module")
+def walk() -> Scene:
+    return walker()
+
+
+@pytest.fixture(scope="module")
+def noise():
+    """Errors as estimates have them, m: some are constant and some are not."""
+    rng = np.random.default_rng(0)
+    return rng.normal(0, 0.04, (1, 14, 3)) + rng.normal(0, 0.02, (T, 14, 3))
+
+
+def turned(degrees, axis):
+    matrix = Rotation.from_rotvec(np.radians(degrees) * np.eye(3)[axis]).as_matrix()
+    return lambda joints: joints @ matrix.T
+
+
+def distance(one, other):
+    """The mean distance between the joints of two poses in space, m."""
+    return np.linalg.norm(one.joints_camera - other.joints_camera, axis=-1).mean()
+
+
+def test_a_pose_that_fits_everything_stays(body):
+    """A statue that is carried past at a constant speed."""
+    time = np.arange(8) / 10
+    scene = seen(body + [-0.3, 0, 4] + time[:, None, None] * [0.8, 0.1, -0.5], time)
+    refined = scene.refined(scene.estimate())
+    np.testing.assert_allclose(refined.pose.joints_camera, scene.joints, atol=1e-5)
+    assert refined.repairs.summary() == []
+    assert refined.loss.max() < 1e-3
+
+
+def test_the_origin_and_the_place_of_the_estimate_do_not_matter(walk, noise, rng):
+    estimate = walk.estimate(lambda joints: joints + noise)
+    away = rng.normal(0, 0.2, (T, 3))
+    other = replace(estimate, joints_3d=estimate.joints_3d + away[:, None], origin=away + [0, 1, 9])
+    one, other = (walk.refined(of).pose for of in (estimate, other))
+    np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
+
+
+@pytest.mark.parametrize("axis", [0, 1, 2])
+def test_an_estimate_that_is_only_turned_is_turned_back(walk, axis):
+    estimate = walk.estimate(turned(8, axis))
+    assert walk.errors(estimate)[0] > 0.025
+    joints, hips = walk.errors(walk.refined(estimate).pose)
+    assert joints < 0.003
+    assert hips < 0.01
+
+
+def test_noise_in_depth_is_halved(walk, rng):
+    """Only there, detections do not correct it."""
+    estimate = walk.estimate(lambda joints: joints + rng.normal(0, [0, 0, 0.05], joints.shape))
+    joints, hips = walk.errors(walk.refined(estimate).pose)
+    assert joints < 0.6 * walk.errors(estimate)[0]
+    assert hips < 0.03
+
+
+@pytest.mark.parametrize("size", [0.9, 1.1])
+def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
+    """Without a height, the person stays too small, and is seen nearer to the camera."""
+    estimate = walk.estimate(lambda joints: size * joints)
+    height = 1 / scale_to_height(walk.joints, 1.0)
+    joints, hips = walk.errors(walk.refined(estimate, height=height).pose)
+    assert joints < 0.003
+    assert hips < 0.01
+    small = walk.refined(estimate).pose.origin[:, 2].mean()
+    assert small == pytest.approx(size * walk.joints[:, HIPS, 2].mean(), rel=0.005)
+
+
+def test_the_height_scales_thighs_shins_and_trunk(body):
+    """Together 1.3 m in most frames: 0.4, 0.35 and 0.55."""
+    joints = np.tile(body, (5, 1, 1))
+    for name, y in (("hip", 0), ("knee", 0.4), ("ankle", 0.75), ("shoulder", -0.55)):
+        for side, x in (("r", -0.1), ("l", 0.1)):
+            joints[:, METRO_14.index[f"{side}_{name}"]] = x, y, 0
+    joints[:2] *= 0.5
+    assert scale_to_height(joints, 1.8) == pytest.approx(0.768 * 1.8 / 1.3)
+
+
+def test_limbs_that_shrink_for_a_while_get_their_length_back(body):
+    body[:, 2] = 0
+    body[[5, 4, 3, 9, 10, 11]] = body[[0, 1, 2, 8, 7, 6]] * [-1, 1, 1]
+    joints = np.tile(body, (5, 1, 1))
+    joints[:2, :6] *= 0.8
+    np.testing.assert_allclose(with_constant_lengths(joints), np.tile(body, (5, 1, 1)), atol=1e-12)
+
+
+def scaled(walk, factor, shift, size):
+    """The same scene in other frames: px are multiplied, then moved."""
+    camera = PinholeCamera(factor * walk.camera.focal, factor * walk.camera.centre + shift)
+    return replace(walk, camera=camera, size=size)
+
+
+@pytest.mark.parametrize(
+    ("factor", "shift", "size"),
+    [(2, 0.5, (320, 240)), (1, [-30, -20], (100, 90))],
+    ids=["larger", "cropped"],
+)
+def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
+    one, other = (
+        scene.refined(
+            scene.estimate(lambda joints: joints + noise),
+            flow=AffineFlow(scene.pixels, scene.size),
+        ).pose
+        for scene in (walk, scaled(walk, factor, shift, size))
+    )
+    np.testing.assert_allclose(other.joints_camera, one.joints_camera, atol=1e-5)
+
+
+@pytest.mark.parametrize("grows", [False, True])
+def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, monkeypatch, grows):
+    """It differs only because the flow's error grows with the motion in the frames."""
+    if not grows:
+        monkeypatch.setattr(energy, "FLOW_PART", 0)
+    one, other = (
+        scene.refined(
+            scene.estimate(lambda joints: joints + noise),
+            flow=AffineFlow(scene.pixels, scene.size),
+        ).pose
+        for scene in (walk, scaled(walk, 1, rng.uniform(-15, 15, (T, 2)), (200, 160)))
+    )
+    assert distance(one, other) < (0.01 if grows else 1e-6)
+
+
+def drifting(scene, noise):
+    """The errors in the frames of a scene of 2 s, with those of `noise` at 10 Hz."""
+    every = noise.reshape(T, -1).T
+    return np.stack([np.interp(scene.time, np.arange(T) / 10, row) for row in every], -1).reshape(
+        -1, 14, 3
+    )
+
+
+@pytest.mark.parametrize(
+    ("frames", "apart"),
+    [(range(96), 0.006), ([*range(0, 30, 3), *range(30, 60, 10), *range(60, 96, 5)], 0.015)],
+    ids=["50 Hz", "uneven"],
+)
+def test_other_frame_rates_give_nearly_the_same_pose(walk, noise, frames, apart):
+    """Compared in the frames that both have. At 50 Hz, faster motion is kept than at 10 Hz."""
+    scene = walker(frames)
+    found = scene.refined(scene.estimate(lambda joints: joints + drifting(scene, noise))).pose
+    expected = walk.refined(walk.estimate(lambda joints: joints + noise)).pose
+    _, ours, theirs = np.intersect1d(np.array(frames), np.arange(0, 100, 5), return_indices=True)
+    assert len(ours) > 8
+    away = np.linalg.norm(found.joints_camera[ours] - expected.joints_camera[theirs], axis=-1)
+    assert away.mean() < apart
+
+
+def test_the_flow_makes_joints_move_as_it_does(walk, rng):
+    """Detections tremble by 1 px, and are not sure."""
+    keypoints = Keypoints(walk.pixels + rng.normal(0, 1, (T, 14, 2)), np.full((T, 14), 0.3))
+    estimate = walk.estimate(lambda joints: joints + rng.normal(0, 0.03, (T, 14, 3)))
+
+    def error(**options):
+        motion = np.diff(walk.refined(estimate, keypoints, **options).pose.joints_2d, axis=0)
+        return np.abs(motion - np.diff(walk.pixels, axis=0)).mean()
+
+    assert error() < 0.6 * error(follow_flow=False)
+    assert error(flow=JointFlow(walk.pixels, error=1.5)) > 1.5 * error()
+
+
+def test_flow_that_does_not_lead_back_says_nothing(walk, noise):
+    """Of a joint in one pair of frames, or of all."""
+    estimate = walk.estimate(lambda joints: joints + noise)
+    right, wrong = np.zeros((T - 1, 14, 2)), np.zeros((T - 1, 14, 2))
+    wrong[7, WRIST] = 5, 2
+    misses = np.zeros((T - 1, *SIZE[::-1]), np.float32)
+    x, y = walk.pixels[7, WRIST].round().astype(int)
+    misses[7, y - 3 : y + 4, x - 3 : x + 4] = 1e6
+    for error, missed in ((wrong, misses), (np.array([5.0, 2.0]), np.full_like(misses, 1e6))):
+        one, other = (
+            walk.refined(estimate, flow=JointFlow(walk.pixels, error=of), misses=missed).pose
+            for of in (right, error)
+        )
+        np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
+        trusted = walk.refined(estimate, flow=JointFlow(walk.pixels, error=error)).pose
+        assert np.abs(trusted.joints_camera - one.joints_camera).max() > 1e-4
+
+
+def test_flow_says_nothing_of_joints_that_were_not_detected(walk, noise):
+    """Something may be in front of them, in the first or in the second frame of a pair."""
+    estimate, keypoints = walk.estimate(lambda joints: joints + noise), walk.keypoints
+    keypoints.joints_2d[8:10, HEAD], keypoints.confidence[8:10, HEAD] = np.nan, 0
+    error = np.zeros((T - 1, 14, 2))
+    error[7:10, HEAD] = 4
+    one, other = (
+        walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=of)).pose
+        for of in (0.0, error)
+    )
+    np.testing.assert_array_equal(one.joints_camera, other.joints_camera)
+    error[10, HEAD] = 4
+    other = walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=error)).pose
+    assert np.abs(one.joints_camera - other.joints_camera).max() > 1e-4
+
+
+def test_flow_outside_the_image_is_not_known(walk):
+    """The man's legs are below the frames. If they stood still there, he would, too."""
+    scene = replace(walk, size=(160, 70))
+    joints, hips = scene.errors(scene.refined(scene.estimate()).pose)
+    assert joints < 0.003
+    assert hips < 0.01
+
+
+def test_feet_rest_that_do_not_move_in_the_image(walk, rng):
+    """Also after a frame in which one of them was detected elsewhere."""
+    joints = walker(speed=0).joints
+    joints[:, :6] = joints[0, :6]
+    scene = replace(walk, joints=joints)
+    estimate = scene.estimate(lambda joints: joints + rng.normal(0, [0, 0, 0.03], joints.shape))
+    keypoints = replace(scene.keypoints, joints_2d=scene.pixels + rng.normal(0, 0.5, (T, 14, 2)))
+    keypoints.joints_2d[9, FEET[0]] += 30
+
+    def steps(pose, joints):
+        return np.linalg.norm(np.diff(pose.joints_camera[:, joints], axis=0), axis=-1)
+
+    refined = scene.refined(estimate, keypoints).pose
+    assert steps(estimate, FEET).mean() > 0.03
+    assert steps(refined, FEET).mean() < 0.005
+    assert steps(refined, FEET).mean() < 0.5 * steps(refined, KNEES).mean()
+    assert steps(refined, FEET)[9].max() < 0.01
+
+
+def test_a_fast_limb_keeps_its_range_of_motion(body):
+    """A fist goes 0.55 m forth and back within 0.4 s. A Gaussian filter keeps 0.6 of it."""
+    joints = np.tile(body, (9, 1, 1))
+    for t, angle in ((3, -40), (4, -80), (5, -30)):
+        arm = joints[t, 6:8] - body[8]
+        joints[t, 6:8] = body[8] + turned(angle, 1)(arm)
+    scene = seen(joints + [0, 0, 4], np.arange(9) / 10)
+    way = joints[4, WRIST] - joints[0, WRIST]
+
+    def kept(**options):
+        refined = scene.refined(scene.estimate(), **options).pose.joints_3d[:, WRIST]
+        return (refined[4] - refined[0]) @ way / (way @ way)
+
+    assert kept() > 0.9
+    assert kept(smooth="gaussian") == pytest.approx(0.61, abs=0.02)
+
+
+def test_windows_of_a_long_sequence_fit_together(monkeypatch, rng):
+    """If the errors change over time, each window finds another turn of the whole estimate."""
+    scene = walker(range(0, 6500, 5), speed=0)
+    always = rng.normal(0, 0.04, (14, 3))
+    estimate, flow = scene.estimate(lambda joints: joints + always), AffineFlow(scene.pixels)
+    windows = []
+
+    def progress(parts):
+        windows.append(len(parts))
+        return parts
+
+    def run():
+        return scene.refined(estimate, flow=flow, repair=False, progress=progress).pose
+
+    some = run()
+    monkeypatch.setattr(solver, "WINDOW", 5000)
+    one = run()
+    assert windows == [3, 1]
+    assert np.linalg.norm(some.joints_camera - one.joints_camera, axis=-1).max() < 0.001
+
+
+EVERYTHING, LEGS, SHINS, ARMS = (1, 1, 1), (1, 1, 0), (0, 1, 0), (0, 0, 1)
+
+
+def exchange(parts):
+    """The order of joints that exchanges sides in frames 5, 6 and 15."""
+    exchanged = np.zeros((T, 3), bool)
+    exchanged[[5, 6, 15]] = parts
+    return swap_permutations(exchanged)
+
+
+@pytest.fixture
+def unsure(walk, rng):
+    """Detections with noise, of which each has another confidence."""
+    return Keypoints(walk.pixels + rng.normal(0, 0.5, (T, 14, 2)), rng.uniform(0.3, 1, (T, 14)))
+
+
+@pytest.mark.parametrize("parts", [EVERYTHING, LEGS, SHINS, ARMS])
+def test_exchanged_detections_are_exchanged_back(walk, noise, unsure, parts):
+    """With their confidences."""
+    order = exchange(parts)
+    wrong = Keypoints(
+        np.take_along_axis(unsure.joints_2d, order[..., None], axis=1),
+        np.take_along_axis(unsure.confidence, order, axis=1),
+    )
+    estimate = walk.estimate(lambda joints: joints + noise)
+    expected, found = (walk.refined(estimate, keypoints) for keypoints in (unsure, wrong))
+    assert found.repairs.repaired.sum() == 3
+    np.testing.assert_array_equal(found.pose.joints_camera, expected.pose.joints_camera)
+    np.testing.assert_array_equal(found.pose.fused_2d, expected.pose.fused_2d)
+    without = walk.refined(estimate, wrong, repair=False)
+    assert without.repairs is None
+    assert distance(without.pose, expected.pose) > 0.003
+
+
+@pytest.mark.parametrize("parts", [EVERYTHING, LEGS, SHINS, ARMS])
+def test_exchanged_poses_are_exchanged_back_and_trusted_less(walk, noise, unsure, parts):
+    """As little as the pose in frames without an estimate, which is interpolated."""
+    estimate = walk.estimate(lambda joints: joints + noise)
+    wrong = np.take_along_axis(estimate.joints_3d, exchange(parts)[..., None], axis=1)
+    found = walk.refined(replace(estimate, joints_3d=wrong), unsure).pose
+    missing = replace(estimate, missing=(5, 6, 15))
+    expected = walk.refined(missing, unsure).pose
+    np.testing.assert_allclose(found.joints_camera, expected.joints_camera, atol=1e-9)
+    assert distance(walk.refined(estimate, unsure).pose, expected) > 1e-4
+
+
+def test_errors_of_doubtful_frames_are_reduced_more(walk):
+    def error(missing=(), jump=0.0, confidence=1.0):
+        """Of the depth of the wrist in a frame in which the estimate is wrong by 10 cm, m."""
+        estimate = walk.estimate(missing=missing)
+        estimate.joints_3d[9, WRIST, 2] += 0.1
+        keypoints = walk.keypoints
+        keypoints.joints_2d[9, WRIST] += jump
+        keypoints.confidence[9, WRIST] = confidence
+        refined = walk.refined(estimate, keypoints)
+        assert refined.repairs.masked[9, WRIST] == (jump > 0)
+        return refined.pose.joints_camera[9, WRIST, 2] - walk.joints[9, WRIST, 2]
+
+    assert error(missing=(9,)) < 0.6 * error()
+    assert error(jump=30.0) < 0.6 * error(confidence=0.0)
+
+
+def test_detections_that_jump_are_ignored(walk, noise):
+    """They move nothing, and are not in the result."""
+    estimate, keypoints = walk.estimate(lambda joints: joints + noise), walk.keypoints
+    keypoints.joints_2d[9, WRIST] += [20, -20]
+    one = walk.refined(estimate, keypoints)
+    keypoints.joints_2d[9, WRIST] += [10, 0]
+    other = walk.refined(estimate, keypoints)
+    assert np.argwhere(one.repairs.masked).tolist() == [[9, WRIST]]
+    np.testing.assert_array_equal(one.pose.joints_camera, other.pose.joints_camera)
+    np.testing.assert_array_equal(one.pose.fused_2d[9, WRIST], one.pose.joints_2d[9, WRIST])
+    np.testing.assert_array_equal(one.pose.fused_2d[8], walk.pixels[8])
+    assert np.linalg.norm(one.pose.joints_2d[9, WRIST] - walk.pixels[9, WRIST]) < 1
+
+
+def test_confidence_is_from_a_twentieth_to_1(walk, noise):
+    """A detection of which the detector is not sure at all still tells more than none."""
+    estimate = walk.estimate(lambda joints: joints + noise)
+    poses = []
+    for low, high in ((0.001, 3), (0.05, 1), (0, 1)):
+        keypoints = walk.keypoints
+        keypoints.confidence[:, ::2], keypoints.confidence[:, 1::2] = low, high
+        poses.append(walk.refined(estimate, keypoints).pose)
+    np.testing.assert_array_equal(poses[0].joints_camera, poses[1].joints_camera)
+    assert distance(poses[1], poses[2]) > 0.001
+
+
+def test_poses_of_crops_are_turned(walk):
+    """The man walks from the left border to the right one, where crops are seen from aside."""
+    scene = seen(walk.joints + np.linspace(-1, 1.3, T)[:, None, None] * [1, 0, 0], walk.time)
+    x, y, z = scene.joints[:, HIPS].mean(1).T
+    assert (x / z).min() < -0.3 and (x / z).max() > 0.3
+    angle = np.arctan2(np.hypot(x, y), z) / np.hypot(x, y)
+    from_person = Rotation.from_rotvec(np.column_stack([y, -x, 0 * x]) * angle[:, None])
+
+    def as_in_crops(joints):
+        return np.einsum("tij,tkj->tki", from_person.as_matrix(), joints)
+
+    errors = [
+        scene.errors(
+            scene.refined(scene.estimate(as_in_crops, in_crop_camera=in_crop_camera)).pose
+        )[0]
+        for in_crop_camera in (True, False)
+    ]
+    assert errors[0] < 0.005
+    assert errors[1] > 0.02
+    assert not scene.refined(scene.estimate(as_in_crops, in_crop_camera=True)).pose.in_crop_camera
+
+
+def test_joints_that_were_never_detected_follow_the_others(walk, noise):
+    keypoints = walk.keypoints
+    keypoints.joints_2d[:, [0, 8, 12]], keypoints.confidence[:, [0, 8, 12]] = np.nan, 0
+    estimate = walk.estimate(lambda joints: joints + noise)
+    refined = walk.refined(estimate, keypoints).pose
+    assert walk.errors(refined)[0] < 0.8 * walk.errors(estimate)[0]
+    np.testing.assert_array_equal(refined.fused_2d[:, 8], refined.joints_2d[:, 8])
+
+
+def test_a_person_who_is_not_detected_for_a_while_moves_on(walk, noise):
+    keypoints = walk.keypoints
+    keypoints.joints_2d[8:12], keypoints.confidence[8:12] = np.nan, 0
+    estimate = walk.estimate(lambda joints: joints + noise, missing=(8, 9, 10, 11))
+    # Nobody knows where the person was.
+    estimate.origin[8:12] += 1
+    refined = walk.refined(estimate, keypoints).pose
+    assert np.linalg.norm((refined.joints_camera - walk.joints)[8:12], axis=-1).mean() < 0.08
+    assert refined.missing == (8, 9, 10, 11)
+
+
+@pytest.mark.parametrize(("noise", "least"), [(MEDIAPIPE_LIKE, 0.08), (METRO_LIKE, 0.2)])
+def test_estimates_with_faults_become_as_good_as_those_without(noise, least):
+    """Means over people who move in various ways, see tests/helpers/estimate_noise.py."""
+
+    def errors(rates):
+        """Of the estimate, and of the refined pose, m."""
+        found = []
+        for seed in range(12):
+            one = noisy_sequence(seed, noise, rates)
+            time = np.arange(len(one.truth)) / 10
+            scene = Scene(one.truth, time, one.camera)
+            refined = refine(one.pose, one.keypoints, one.flow, one.camera, time).pose
+            found.append([scene.errors(pose)[0] for pose in (one.pose, refined)])
+        return np.mean(found, axis=0)
+
+    before, after = errors(Rates())
+    worse, repaired = errors(Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, jump=0.02))
+    assert after < (1 - least) * before
+    assert worse > before + 0.02
+    assert repaired < after + 0.004
+
+
+@pytest.mark.parametrize("n", [2, 3, 4])
+def test_few_frames_are_enough(noise, n):
+    scene = walker(range(0, 5 * n, 5))
+    estimate = scene.estimate(lambda joints: joints + noise[:n])
+    refined = scene.refined(estimate)
+    assert scene.errors(refined.pose)[0] < 0.9 * scene.errors(estimate)[0]
+    assert (np.diff(refined.loss) < 0).all()
+
+
+@pytest.mark.parametrize("smooth", [None, "gaussian"])
+def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
+    unknown = replace(walk, time=np.zeros(T))
+    with pytest.raises(InputError, match="times are not known"):
+        unknown.refined(walk.estimate(), smooth=smooth)
+
+
+@pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 11)], ids=["walk", "run"])
+def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
+    """With a cutoff of 4 Hz, the runner would lose 17 degrees: the knee straightens briefly."""
+    joints, time = captured(clip)
+    # Toward the camera, where only the estimate shows how the knees bend.
+    scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
+    refined = scene.refined(scene.estimate(), follow_flow=False).pose.joints_camera
+    found, true = (joint_angles(of)["flexion"][:, KNEES] for of in (refined, scene.joints))
+    np.testing.assert_allclose(found.max(0), true.max(0), rtol=0.04)
+    np.testing.assert_allclose(np.ptp(found, 0), np.ptp(true, 0), atol=lost)
+
+
+def test_jumps_toward_the_camera_are_not_smoothed_away():
+    """If the distance were always smoothed alike, the hips would be more than 80 mm off."""
+    joints, time = (of[:200] for of in captured("01_01"))
+    scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
+    refined = scene.refined(scene.estimate(), follow_flow=False, repair=False).pose
+    assert scene.errors(refined)[1] < 0.055
+
+
+def test_the_network_and_the_map_can_be_left_out_or_stay_near_a_right_pose(walk):
+    """Also upside down, which the map has never seen."""
+    for degrees in (0, 180):
+        joints = turned(degrees, 2)(walk.estimate().joints_3d)
+        assert 0.01 < np.linalg.norm(regress_joint_centres(joints) - joints, axis=-1).mean() < 0.05
+    rough = walk.estimate(needs_lifting=True)
+    mapped = walk.refined(
+        walk.estimate(lambda of: with_constant_lengths(regress_joint_centres(of)))
+    ).pose
+    assert distance(walk.refined(rough, network=False).pose, mapped) < 0.002
+    assert distance(walk.refined(rough).pose, mapped) > 0.01

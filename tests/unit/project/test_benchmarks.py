@@ -1,0 +1,56 @@
+"""The baseline of the benchmarks computes what the reference does, or its ratios mean nothing."""
+
+import copy
+import sys
+from pathlib import Path
+
+import golden_check
+import numpy as np
+import torch
+from torchvision.models.optical_flow import raft_small
+
+ROOT = Path(__file__).parents[3]
+sys.path.insert(0, str(ROOT / "benchmarks"))
+
+import gpu_check  # noqa: E402
+import reference_flow  # noqa: E402
+from bench_flow import moving_frames  # noqa: E402
+from reference_pose import refine_frame_by_frame  # noqa: E402
+
+from flowpose.flow.raft.finetuning import FinetuneConfig  # noqa: E402
+from flowpose.paper.adapt import finetune_toward  # noqa: E402
+
+
+def test_baseline_gives_the_golden_losses():
+    case = golden_check.Case(ROOT / "tests" / "golden" / "pose_s0_60.npz")
+    losses = refine_frame_by_frame(case.pose, case.keypoints, case["flow"], steps=10)
+    np.testing.assert_allclose(losses, case["loss"][:10], rtol=1e-6)
+
+
+def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
+    monkeypatch.setattr(reference_flow, "UPDATES", 3)
+    torch.manual_seed(0)
+    model = raft_small().eval()
+    frames, targets = moving_frames((128, 128), 3), np.zeros((2, 128, 128, 2), np.float32)
+    target = targets.__getitem__
+    ours = finetune_toward(copy.deepcopy(model), frames, target, FinetuneConfig(1), updates=3)
+    theirs = reference_flow.finetune_step_by_step(model, frames, targets)
+    np.testing.assert_allclose(ours[0], theirs, rtol=1e-3)
+
+
+def test_a_gpu_check_goes_on_after_an_error_and_fails(tmp_path, monkeypatch):
+    parts = {"one": lambda _: 1 / 0, "two": lambda _: [gpu_check.at_most("px", 1, 2)]}
+    monkeypatch.setattr(gpu_check, "PARTS", parts)
+    monkeypatch.setattr(gpu_check, "REPORT", tmp_path / "report.md")
+    monkeypatch.setattr(sys, "argv", ["gpu_check.py", "--device", "cpu"])
+    assert gpu_check.main() == 1
+    *_, one, two = gpu_check.REPORT.read_text().splitlines()
+    assert "ZeroDivisionError" in one and "not ok" in one
+    assert two == "| two | px: 1 (at most 2) | ok |"
+
+
+def test_a_gpu_check_needs_a_gpu(monkeypatch, capsys):
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    monkeypatch.setattr(sys, "argv", ["gpu_check.py"])
+    assert gpu_check.main() == 1
+    assert capsys.readouterr().out.startswith("gpu-check needs a GPU")

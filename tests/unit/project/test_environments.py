@@ -1,0 +1,51 @@
+"""The ways to install what flowpose runs on agree with each other."""
+
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+from packaging.requirements import Requirement
+
+ENVS = Path(__file__).parents[3] / "envs"
+CONTAINER = (ENVS / "Containerfile").read_text()
+# Snakemake makes the environment for the scripts of rules: itself it runs outside of it.
+SNAKEMAKE = {"snakemake", "snakemake-executor-plugin-slurm", "pygments", "jsonschema", "pyyaml"}
+
+
+def requirements(path: Path) -> dict[str, Requirement]:
+    lines = (line.partition("#")[0].strip() for line in path.read_text().splitlines())
+    found = (Requirement(line) for line in lines if line and not line.startswith("-"))
+    return {requirement.name: requirement for requirement in found}
+
+
+def locked(file: str) -> set[tuple[str, str]]:
+    """Packages and their versions in a file; there may be several versions for several Pythons."""
+    text = (ENVS / file).read_text()
+    return set(re.findall(r"^([\w.-]+)==([^\s;]+)", text, re.MULTILINE))
+
+
+ALL = locked("requirements.txt")
+REQUIRED = requirements(ENVS / "requirements-pose.in") | requirements(ENVS / "requirements.in")
+
+
+@pytest.mark.parametrize(
+    ("file", "without"), [("raft.yaml", set()), ("base.yaml", {"torch", "torchvision"})]
+)
+def test_conda_environments_have_what_scripts_need(file, without):
+    *_, pip = yaml.safe_load((ENVS / file).read_text())["dependencies"]
+    pins = {tuple(line.split("==")) for line in pip["pip"]}
+    assert {name for name, _ in pins} == set(REQUIRED) - SNAKEMAKE - without
+    assert pins <= ALL
+
+
+def test_the_small_installation_has_the_same_versions_without_pytorch():
+    small = locked("requirements-pose.txt")
+    assert small < ALL and small < locked("requirements-dev.txt")
+    assert {"torch", "torchvision"} <= {name for name, _ in ALL - small}
+
+
+def test_container_copies_what_is_there():
+    copied = [line.split()[1:-1] for line in CONTAINER.splitlines() if line.startswith("COPY ")]
+    paths = [ENVS / path for paths in copied for path in paths]
+    assert paths and all(path.exists() for path in paths)

@@ -1,0 +1,49 @@
+"""Which modules scripts import."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
+
+
+def test_no_job_imports_what_plans():
+    """So that an edit of it re-runs no results."""
+    for script in SCRIPTS.glob("*.py"):
+        assert "planning" not in script.read_text(), script.name
+
+
+def test_planning_needs_only_what_comes_with_snakemake():
+    """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
+    modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
+    # An import of a module that is None fails.
+    blocked = ["numpy", "pandas", "h5py", "PIL", "cv2", "torch", "jaxtyping", "tqdm", "filelock"]
+    code = f"import sys; sys.modules |= dict.fromkeys({blocked}); import {modules}"
+    subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)
+
+
+def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
+    """PyTorch takes seconds, parts of SciPy one, several times what the others take together."""
+    modules = [
+        *(
+            "jobs",
+            "flowpose.io.frames_file",
+            "flowpose.pose.assembly",
+            "flowpose.io.truth_file",
+        ),
+        *(f"flowpose.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
+        *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),
+        *("flowpose.pose.refinement.refine", "flowpose.paper.refine"),
+        # Who needs only poses can do without PyTorch: `make pose`.
+        *("flowpose.pose.estimation.people", "flowpose.flow.dis"),
+        *("flowpose.adaptation.composing", "flowpose.viz.comparison_video"),
+        *("flowpose.metrics.pose", "flowpose.metrics.flow"),
+        *("flowpose.metrics.sequence_table", "flowpose.metrics.summary_tables"),
+        *("flowpose.viz.previews", "flowpose.viz.comparison_page"),
+    ]
+    slow = {"torch", "scipy.signal", "scipy.stats"}
+    code = f"import sys, {', '.join(modules)}; print({slow} & set(sys.modules))"
+    done = subprocess.run(
+        [sys.executable, "-c", code], cwd=SCRIPTS, capture_output=True, text=True, check=True
+    )
+    assert done.stdout == "set()\n"

@@ -1,0 +1,38 @@
+"""The introduction of the report, as docutils reads it."""
+
+from pathlib import Path
+from types import SimpleNamespace
+
+from docutils.core import publish_parts
+from jinja2 import Template
+
+TEXT = Path(__file__).parents[3] / "workflow" / "report" / "workflow.rst"
+CONFIG = {
+    "dataset": "mine",
+    "mode": "default",
+    "cycles": 2,
+    "human36m": None,
+    "ablation": None,
+    "sequences": {"walk": {}, "run": {}},
+    "flow": {
+        "adaptation": "finetune",
+        "model": "raft_large",
+        "weights": "raft.pth",
+        "passes": 3,
+        "updates": 8,
+    },
+    "pose": {},
+}
+
+
+def introduction(**changes):
+    """The text without its tags; what is wrong in it raises."""
+    text = Template(TEXT.read_text()).render(snakemake=SimpleNamespace(config=CONFIG | changes))
+    settings = {"halt_level": 2, "report_level": 2}
+    return publish_parts(text, writer="pseudoxml", settings_overrides=settings)["whole"]
+
+
+def test_names_that_end_in_an_underscore_are_not_links():
+    # What a folder's name cannot have becomes one.
+    text = introduction(dataset="my_", sequences={"clip _1_": {}, "läufer_": {}})
+    assert "flowpose on my_" in text and "2 sequences: clip _1_, läufer_." in text

@@ -1,0 +1,127 @@
+import multiprocessing
+import os
+import time
+from types import SimpleNamespace
+
+import pytest
+import torch
+
+from flowpose._utils.devices import (
+    choose_device,
+    compute_device,
+    precision_on,
+    prepare,
+)
+from flowpose.errors import FlowposeError
+
+
+@pytest.fixture
+def two_gpus(monkeypatch):
+    """Two GPUs, as far as PyTorch is asked."""
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
+    monkeypatch.setattr(torch.cuda, "set_device", lambda index: None)
+    monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_100", "compute_120"])
+    gpus = [
+        SimpleNamespace(uuid=f"{os.getpid()}-{index}", name="Tesla T4", major=7, minor=5)
+        for index in range(2)
+    ]
+    monkeypatch.setattr(torch.cuda, "get_device_properties", gpus.__getitem__)
+    return gpus
+
+
+def test_every_job_gets_a_gpu_of_its_own(two_gpus):
+    with compute_device("auto") as first, compute_device("cuda") as second:
+        assert {first, second} == {torch.device("cuda", 0), torch.device("cuda", 1)}
+    with compute_device("auto") as again:
+        assert again == torch.device("cuda", 0)
+
+
+def test_the_cpu_is_used_if_the_config_says_so(two_gpus):
+    with compute_device("cpu") as device:
+        assert device == torch.device("cpu")
+
+
+def test_the_cpu_is_used_without_a_gpu(monkeypatch):
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    with compute_device("auto") as device:
+        assert device == torch.device("cpu")
+
+
+@pytest.mark.parametrize(("configured", "reserved"), [("cuda", 0), ("auto", 1)])
+@pytest.mark.parametrize(
+    ("cuda", "message"),
+    [
+        ("13.0", r"too old for CUDA 13.0 .*update the driver or install .* CUDA 12.6.*to cpu"),
+        (None, r"built without CUDA \(install a build with CUDA; or set device to cpu"),
+    ],
+)
+def test_a_gpu_that_is_asked_for_or_reserved_must_work(
+    monkeypatch, configured, reserved, cuda, message
+):
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    monkeypatch.setattr(torch.version, "cuda", cuda)
+    device = choose_device(configured, reserved)
+    with pytest.raises(FlowposeError, match=message), compute_device(device):
+        pass
+
+
+def test_the_config_can_choose_the_cpu_although_a_gpu_is_reserved():
+    assert [choose_device("cpu", 1), choose_device("auto", 0)] == ["cpu", "auto"]
+
+
+@pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
+def test_a_gpu_without_kernels_is_an_error(two_gpus, name, major):
+    vars(two_gpus[0]).update(name=name, major=major, minor=0)
+    message = rf"{name} has the compute capability {major}.0, .* at least 7.5 .* CUDA 12.6"
+    with pytest.raises(FlowposeError, match=message), compute_device("auto"):
+        pass
+
+
+def hold_both(held):
+    with compute_device("cuda"), compute_device("cuda"):
+        held.set()
+        time.sleep(600)
+
+
+def test_a_job_waits_until_a_killed_job_gives_its_gpu_back(two_gpus, monkeypatch):
+    context = multiprocessing.get_context("fork")
+    held = context.Event()
+    job = context.Process(target=hold_both, args=(held,), daemon=True)
+    job.start()
+    assert held.wait(30)
+    monkeypatch.setattr(time, "sleep", lambda _: job.kill() or job.join())
+    with compute_device("cuda") as device:
+        assert device == torch.device("cuda", 0) and not job.is_alive()
+
+
+def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
+    message = r"memory is too small: Tried to allocate 9 GiB \(lower frames.width"
+    with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
+        raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
+
+
+def test_rounding_is_allowed_only_where_it_may_be_fast():
+    for fast in (True, False):
+        prepare(torch.get_num_threads(), fast=fast)
+        assert torch.backends.cuda.matmul.allow_tf32 == fast
+        assert torch.backends.cudnn.allow_tf32 == fast
+
+
+@pytest.mark.parametrize(
+    ("device", "capability", "expected"),
+    [
+        ("cpu", {"avx512_bf16": True, "amx_bf16": False}, "fast"),
+        ("cpu", {"avx512_bf16": False, "amx_bf16": False}, "exact"),
+        # What PyTorch says of other makes of CPU.
+        ("cpu", {"architecture": "aarch64"}, "exact"),
+        ("cuda", (7, 5), "exact"),
+        ("cuda", (8, 0), "fast"),
+    ],
+)
+def test_a_device_that_can_be_fast_is(monkeypatch, device, capability, expected):
+    monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
+    monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: capability)
+    assert precision_on(torch.device(device), "auto") == expected
+    for wanted in ("exact", "fast"):
+        assert precision_on(torch.device(device), wanted) == wanted

@@ -1,1 +1,0 @@
-"""The pose estimators that the workflow runs."""

@@ -1,1 +1,0 @@
-"""Metrics of poses and flows, and the tables that show them."""

@@ -1,1 +1,0 @@
-"""Writing poses and flows for other tools, with a module for each format."""

@@ -1,0 +1,26 @@
+"""The forward-backward check of a flow."""
+
+import cv2
+
+from flowpose.arrays import Flow
+from flowpose.geometry.warping import forward_backward_error
+from flowpose.types.flow import CheckedFlow
+
+# Forward-backward errors are means over cells of this size, px, like those of RAFT.
+_CELL = 8
+
+
+def check_flow(forward: Flow, backward: Flow) -> CheckedFlow:
+    """Add the forward-backward error to a flow, in the form in which it is stored.
+
+    Args:
+        forward: From a frame to the next, px.
+        backward: From that frame back, px.
+
+    Returns:
+        The forward flow, and its mean error in cells of 8 x 8 px.
+    """
+    height, width = forward.shape[:2]
+    size = max(width // _CELL, 1), max(height // _CELL, 1)
+    error = forward_backward_error(forward, backward)
+    return forward, cv2.resize(error, size, interpolation=cv2.INTER_AREA)

@@ -1,0 +1,105 @@
+"""Zoomed crops that follow the person, and the conversion of flows between crops and frames."""
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+from scipy.ndimage import median_filter
+
+from flowpose.arrays import Flow
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
+from flowpose.geometry.interpolation import fill_gaps
+from flowpose.geometry.warping import pixel_grid
+from flowpose.types.pose import Pose
+
+# Around the joints. Hands, feet and hair reach beyond them, and the estimator needs context.
+_MARGIN_M = 0.3
+# The crop contains the joints with this margin in this fraction of the frames.
+_COVERED_FRACTION = 0.95
+# The person's scale is the median over this time, so that the zoom does not flicker.
+_SCALE_WINDOW_S = 1.0
+# A crop has about as many px as a frame, so that its flow takes about as long. These are limits.
+_MAX_AREA_PX = 200_000
+_MAX_ZOOM = 3.0
+# The sides of a crop are multiples of this, so that RAFT needs no padding.
+_SIDE_STEP_PX = 8
+
+ViewPair = tuple[CropTransform, CropTransform]
+
+
+def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
+    """Place a crop around the person in each frame, and choose the size to which it is scaled.
+
+    Args:
+        pose: The pose in px of the frames.
+        header: Of these frames.
+
+    Returns:
+        The crops in px of the video. They show the person at least as large as the frames do.
+    """
+    if not pose.estimated.any():
+        # Nothing will be taken from these crops.
+        return TrackingCrop(np.tile([0, 0, 16, 16], (len(header.index), 1)), (16, 16))
+    video_size = np.array(header.video.size)
+    joints = np.clip(header.view.to_video(pose.joints_2d), 0, video_size)
+    low, high = np.nanmin(joints, axis=1), np.nanmax(joints, axis=1)
+    frame_scale = np.broadcast_to(header.view.scale, low.shape)  # frame px per video px
+    px_per_m = fill_gaps((pose.px_per_m[:, None] / frame_scale)[:, None], header.time)[:, 0]
+    window = round(_SCALE_WINDOW_S * header.fps) | 1
+    px_per_m = median_filter(px_per_m, (window, 1), mode="mirror")
+
+    sides_m = np.quantile((high - low) / px_per_m, _COVERED_FRACTION, axis=0) + 2 * _MARGIN_M
+    sides = np.clip(np.rint(sides_m * px_per_m), 1, video_size)
+    corners = np.clip(np.rint((low + high - sides) / 2), 0, video_size - sides)
+
+    size = np.median(sides * frame_scale, axis=0)
+    area = min(np.prod(header.view.size), _MAX_AREA_PX)
+    zoom = np.clip(np.sqrt(area / size.prod()), 1, _MAX_ZOOM)
+    width, height = (_SIDE_STEP_PX * np.ceil(zoom * size / _SIDE_STEP_PX)).astype(int).tolist()
+    return TrackingCrop(np.hstack([corners, sides]).astype(int), (width, height))
+
+
+def convert_image(
+    image: Float[np.ndarray, "h w *c"],
+    source: CropTransform,
+    target: CropTransform,
+    *,
+    repeat_border: bool = True,
+) -> Float[np.ndarray, "H W *c"]:
+    """Resample an image from one view of a video to another one.
+
+    Args:
+        image: In the source view.
+        source: The view that the image is in.
+        target: The view to convert to.
+        repeat_border: Whether the border is repeated outside the source view. If not, 0 is used.
+
+    Returns:
+        The bilinearly interpolated image in the target view.
+    """
+    to_source = _affine_map(target, source)
+    flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    border = cv2.BORDER_REPLICATE if repeat_border else cv2.BORDER_CONSTANT
+    return cv2.warpAffine(image, to_source, target.size, flags=flags, borderMode=border)
+
+
+def convert_flow(flow: Float[np.ndarray, "h w 2"], source: ViewPair, target: ViewPair) -> Flow:
+    """Express a flow in other views of the same two frames of a video.
+
+    Args:
+        flow: From the first frame to the second, in px of the source views.
+        source: The views of both frames that the flow is in.
+        target: The views to convert to.
+
+    Returns:
+        The same motion in px of the target views.
+    """
+    starts = pixel_grid(target[0].size[::-1])
+    ends = cv2.transform(starts, _affine_map(target[0], source[0]))
+    ends += convert_image(flow, source[0], target[0])
+    return cv2.transform(ends, _affine_map(source[1], target[1])) - starts
+
+
+def _affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:
+    """The matrix that takes px of one view to px of another one."""
+    origin, unit = target.to_frame(source.to_video(np.array([[0.0, 0.0], [1.0, 1.0]])))
+    return np.column_stack([np.diag(unit - origin), origin])

@@ -1,0 +1,45 @@
+"""Estimating the optical flow of a video without a network.
+
+The method is dense inverse search (Kroeger et al., ECCV 2016), in OpenCV's implementation.
+"""
+
+from collections.abc import Iterator
+from itertools import pairwise
+
+import cv2
+import numpy as np
+
+from flowpose._utils.streams import prefetch_map
+from flowpose.arrays import Flow, Frame, Frames
+from flowpose.flow.consistency import check_flow
+from flowpose.types.flow import CheckedFlow
+
+
+def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[CheckedFlow]:
+    """Estimate the flow from each frame to the next, px, and its forward-backward error."""
+
+    def estimate(pair: tuple[Frame, Frame]) -> CheckedFlow:
+        no_motion = np.zeros((*pair[0].shape[:2], 2), np.float32)
+        return check_flow(search_flow(*pair, no_motion), search_flow(*pair[::-1], no_motion))
+
+    return prefetch_map(estimate, pairwise(frames[t] for t in range(len(frames))), threads)
+
+
+def search_flow(image: Frame, next_image: Frame, initial_flow: Flow) -> Flow:
+    """Estimate the flow between two images by dense inverse search.
+
+    Args:
+        image: The first image, RGB.
+        next_image: The second one.
+        initial_flow: Where the search starts, px.
+
+    Returns:
+        The flow from the first image to the second, px.
+    """
+    search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+    # This halves the time, and the pose is as good.
+    search.setPatchStride(4)
+    search.setGradientDescentIterations(12)
+    search.setVariationalRefinementIterations(2)
+    first, second = (cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY) for rgb in (image, next_image))
+    return search.calc(first, second, initial_flow.copy())

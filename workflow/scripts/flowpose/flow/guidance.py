@@ -1,0 +1,303 @@
+"""The pose proposes a flow, and the images decide (docs/method.md, "Adapting the flow")."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import cached_property
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose._utils.streams import LazyStream, Stream, slice_stream
+from flowpose.arrays import FbErrorMap, File, Flow, Frame, Frames, Mask
+from flowpose.flow.crops import ViewPair, convert_flow, convert_image
+from flowpose.flow.limbs import Body, RenderedLimbs
+from flowpose.geometry.frames import CropTransform, TrackingCrop
+from flowpose.geometry.warping import ErrorMap, forward_backward_error, photometric_error
+from flowpose.io.flow_file import open_flows, window_pairs
+from flowpose.io.frames_file import open_frames, read_header
+from flowpose.io.pose_file import read_pose
+from flowpose.types.flow import CheckedFlow, FlowResult
+from flowpose.types.pose import Pose
+
+# Lengths are in m at the person, so that they do not depend on the size of the images.
+# The real body, with hair and clothes, reaches at most this far beyond the drawn limbs.
+_BODY_REACH_M = 0.15
+# The new flow replaces the old one up to this distance from the limbs, and then fades out.
+_REPLACED_M = 0.18
+_FADE_M = 0.05
+# A flow with a larger forward-backward error is wrong, or its pixel becomes occluded.
+_MAX_FB_ERROR_M = 0.015
+# Photometric errors are compared in windows of this standard deviation: about the radius of a limb.
+# Smaller windows match by chance.
+_WINDOW_SIGMA_M = 0.045
+# The pose's motion wins if its photometric error is below this fraction of the estimator's.
+_MAX_ERROR_RATIO = 2 / 3
+
+Weights = Float[np.ndarray, "H W"]  # 0 to 1
+FrameFlow = Float[np.ndarray, "h w 2"]  # between frames; H and W are the size of the crops
+
+
+class FusedFlow(NamedTuple):
+    """The best flow between two crops."""
+
+    flow: Flow  # px of the crops
+    fb_error: ErrorMap  # of the estimator's flow, px of the crops
+    confidence: Weights  # in the fused flow
+    visible: Weights  # 1 on the limbs that the next frame shows, too; 0 elsewhere
+
+
+class PoseGuide:
+    """Guides a flow estimator on the zoomed crops of a person. `guide[t]` is a `GuidedPair`.
+
+    Args:
+        flows: The T-1 flows to improve, with their forward-backward errors, in px of the frames.
+        pose: The pose in px of the frames.
+        view: Where the frames are in the video.
+        crops: The T zoomed crops.
+        crop_view: Where the crops are in the video.
+        pairs: The pairs of frames to use. None is all of them.
+
+    Attributes:
+        frame_numbers: The frames of these pairs.
+        crops: The crops of these frames.
+    """
+
+    def __init__(
+        self,
+        flows: Stream[CheckedFlow],
+        pose: Pose,
+        view: CropTransform | TrackingCrop,
+        crops: Frames,
+        crop_view: TrackingCrop,
+        pairs: range | None = None,
+    ) -> None:
+        self._pairs = pairs or range(len(flows))
+        self.frame_numbers = range(self._pairs.start, self._pairs.stop + 1)
+        self.crops = slice_stream(crops, self.frame_numbers)
+        self._flows, self._view, self._crop_view = flows, view, crop_view
+        keypoints = pose.joints_2d if pose.fused_2d is None else pose.fused_2d
+        pose = replace(
+            pose,
+            joints_2d=crop_view.to_frame(view.to_video(pose.joints_2d)),
+            fused_2d=crop_view.to_frame(view.to_video(keypoints)),
+        )
+        self._body = Body(pose)
+
+    def __len__(self) -> int:
+        return len(self._pairs)
+
+    def __getitem__(self, n: int) -> "GuidedPair":
+        t, images = self._pairs[n], (self.crops[n], self.crops[n + 1])
+        return GuidedPair(
+            images,
+            self._body.render(t, images[0].shape[:2]),
+            self._flows[t],
+            views=(self._view.at(t), self._view.at(t + 1)),
+            crop_views=(self._crop_view.at(t), self._crop_view.at(t + 1)),
+        )
+
+
+@contextmanager
+def open_guide(
+    flows: File, pose: File, frames: File, crops: File, window: str | None = None
+) -> Iterator[PoseGuide]:
+    """Open the files of a sequence as a guide.
+
+    Args:
+        flows: The flow_k.h5 to improve.
+        pose: A pose_k.h5.
+        frames: frames.h5.
+        crops: crops.h5.
+        window: A part of a long video, such as `.2_of_9`. None is all of it.
+
+    Yields:
+        The guide, which reads one pair of frames at a time.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
+    view, crop_view = read_header(frames).view, read_header(crops).view
+    assert isinstance(crop_view, TrackingCrop)
+    with open_flows(flows) as reader, open_frames(crops) as images:
+        checked = LazyStream(lambda t: (reader[t], reader.misses[t]), range(len(reader)))
+        pairs = window_pairs(window, len(reader))
+        yield PoseGuide(checked, read_pose(pose), view, images, crop_view, pairs)
+
+
+class GuidedPair:
+    """What the pose says about one pair of crops.
+
+    An estimator starts from `propose`, its result goes through `fuse`, and `paste_result` puts that
+    into the flow of the frames. Flows are in px of the crops, unless a method says otherwise.
+
+    Args:
+        images: The two crops.
+        limbs: The limbs of the pose in these crops.
+        old_flow: The flow to improve, and its forward-backward error, in px of the frames.
+        views: Where the two frames are in the video.
+        crop_views: Where the two crops are in the video.
+    """
+
+    def __init__(
+        self,
+        images: tuple[Frame, Frame],
+        limbs: RenderedLimbs,
+        old_flow: tuple[FrameFlow, FbErrorMap],
+        *,
+        views: ViewPair,
+        crop_views: ViewPair,
+    ) -> None:
+        self.images, self._limbs, self._px_per_m = images, limbs, limbs.px_per_m
+        self._old_flow, self._old_fb_error = old_flow
+        self._views, self._crop_views = views, crop_views
+        distance, self._nearest_limb = _find_nearest(limbs.mask)
+        self._distance_m = distance / self._px_per_m
+
+    def propose(self) -> Flow:
+        """Draw the motion of the pose over the old flow, as the start for an estimator.
+
+        Limbs are drawn narrower than real ones. A pixel beside them also gets their motion if its
+        old flow is more like that of the nearest limb than like that of the nearest background.
+
+        Returns:
+            The initial flow, px.
+        """
+        flow = convert_flow(self._old_flow, self._views, self._crop_views)
+        is_body, is_background = self._limbs.mask.copy(), self._distance_m > _BODY_REACH_M
+        if is_body.any() and is_background.any():
+            beside = ~is_body & ~is_background
+            _, nearest_background = _find_nearest(is_background)
+            to_limb, to_background = (
+                np.linalg.norm(flow[beside] - flow.reshape(-1, 2)[nearest[beside]], axis=-1)
+                for nearest in (self._nearest_limb, nearest_background)
+            )
+            is_body[beside] = to_limb < to_background
+        flow[is_body] = self._limbs.flow.reshape(-1, 2)[self._nearest_limb[is_body]]
+        return flow
+
+    def invert(self, flow: Flow) -> Flow:
+        """Approximate the backward flow, as the start for an estimator.
+
+        Args:
+            flow: The forward flow, px.
+
+        Returns:
+            Its negative, with the pixels of the person moved to where they arrive, px.
+        """
+        backward = -flow
+        # Limbs are written last, because they cover what is beside them.
+        for mask in (self._distance_m <= _BODY_REACH_M, self._limbs.mask):
+            ends = np.rint(np.argwhere(mask) + flow[mask][:, ::-1]).astype(int)
+            rows, columns = np.clip(ends, 0, np.array(mask.shape) - 1).T
+            backward[rows, columns] = -flow[mask]
+        # The median closes the gaps between the moved pixels.
+        return cv2.merge([cv2.medianBlur(channel, 5) for channel in cv2.split(backward)])
+
+    def fuse(self, forward: Flow, backward: Flow) -> FusedFlow:
+        """Refine an estimator's flow, and replace it by the pose's motion where it has failed.
+
+        A pixel of a limb gets the pose's motion only if three things hold. The estimator's flow
+        does not lead back. No other limb covers the pixel in the next frame, which would explain
+        that. And the pose's motion matches the images much better.
+
+        Args:
+            forward: The estimator's flow, px.
+            backward: Its flow from the second crop to the first, px.
+
+        Returns:
+            The fused flow, and the confidence in it.
+        """
+        limbs = self._limbs
+        fb_error = forward_backward_error(forward, backward)
+        fb_error_m = fb_error / self._px_per_m
+        consistent = fb_error_m < _MAX_FB_ERROR_M
+        # Background that becomes occluded has no match, and would be pulled to a wrong one.
+        has_match = consistent | limbs.mask
+        flow = np.where(has_match[..., None], _refine_variationally(self.images, forward), forward)
+
+        pose_flow = np.where(limbs.mask[..., None], limbs.flow, flow)
+        error, pose_error = self._local_error(flow), self._local_error(pose_flow)
+        visible = limbs.mask & ~limbs.occluded
+        replaced = visible & ~consistent & (pose_error < _MAX_ERROR_RATIO * error)
+        flow[replaced] = limbs.flow[replaced]
+        # Geman and McClure's weight, as in the refinement of the pose.
+        confidence = np.where(replaced, 1, 1 / (1 + (fb_error_m / _MAX_FB_ERROR_M) ** 2))
+        return FusedFlow(flow, fb_error, confidence, visible.astype(np.float32))
+
+    def paste_result(self, fused: FusedFlow) -> FlowResult:
+        """Put a fused flow into the old one, near the person.
+
+        Args:
+            fused: The result of `fuse`.
+
+        Returns:
+            The flow between the two frames and its forward-backward error, in their px.
+        """
+        zoom = self._crop_views[0].scale[0] / self._views[0].scale[0]
+        return FlowResult(
+            self.paste(fused.flow), self.paste_map(fused.fb_error / zoom, self._old_fb_error)
+        )
+
+    def paste(self, flow: Flow) -> FrameFlow:
+        """Put a flow of the crops into the old flow, near the person.
+
+        Args:
+            flow: Between the two crops, px.
+
+        Returns:
+            The flow between the two frames, in their px. Far from the person, it is unchanged.
+        """
+        new_flow = convert_flow(flow, self._crop_views, self._views)
+        return self._old_flow + self._paste_weight[..., None] * (new_flow - self._old_flow)
+
+    def paste_map(
+        self, values: Float[np.ndarray, "H W"], old_values: Float[np.ndarray, "h w"]
+    ) -> Float[np.ndarray, "h w"]:
+        """Put values at the pixels of the first crop into those of the frame, near the person.
+
+        Args:
+            values: A number for each pixel of the crop.
+            old_values: A map of the whole frame, at any resolution.
+
+        Returns:
+            The map with the new values.
+        """
+        values = convert_image(values, self._crop_views[0], self._views[0])
+        weight, values = (
+            cv2.resize(image, old_values.shape[::-1], interpolation=cv2.INTER_AREA)
+            for image in (self._paste_weight, values)
+        )
+        return old_values + weight * (values - old_values)
+
+    @cached_property
+    def _paste_weight(self) -> Float[np.ndarray, "h w"]:
+        """For each pixel of the frame: 1 near the limbs, 0 far from them and outside the crop."""
+        weight = np.clip(1 - (self._distance_m - _REPLACED_M) / _FADE_M, 0, 1)
+        return convert_image(weight, self._crop_views[0], self._views[0], repeat_border=False)
+
+    def _local_error(self, flow: Flow) -> ErrorMap:
+        """The mean photometric error in a window around each pixel."""
+        # Two box filters of this width have the standard deviation, and are faster than a Gaussian.
+        width = round(6**0.5 * _WINDOW_SIGMA_M * self._px_per_m) | 1
+        error = photometric_error(*self.images, flow)
+        return cv2.blur(cv2.blur(error, (width, width)), (width, width))
+
+
+def _refine_variationally(images: tuple[Frame, Frame], flow: Flow) -> Flow:
+    """Fit a flow to the images within a pixel or so (Brox et al., ECCV 2004)."""
+    image, next_image = (cv2.cvtColor(image, cv2.COLOR_RGB2GRAY) for image in images)
+    return cv2.VariationalRefinement.create().calc(image, next_image, flow.copy())
+
+
+def _find_nearest(mask: Mask) -> tuple[Float[np.ndarray, "H W"], np.ndarray]:
+    """For every pixel, the distance to a mask, px, and the flat index of its nearest pixel."""
+    if not mask.any():
+        return np.full(mask.shape, np.inf, np.float32), np.zeros(mask.shape, np.intp)
+    distance, labels = cv2.distanceTransformWithLabels(
+        (~mask).astype(np.uint8), cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL
+    )
+    # OpenCV numbers the pixels of the mask from 1, row by row.
+    return distance, np.flatnonzero(mask)[np.asarray(labels) - 1]

@@ -1,0 +1,1 @@
+"""RAFT: its weights, its inference and its finetuning. These modules need PyTorch."""

@@ -1,0 +1,1 @@
+"""Cameras, skeletons, crops, vectors and warping. This package knows no files."""

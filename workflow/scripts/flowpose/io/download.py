@@ -1,0 +1,120 @@
+"""Downloading a file, a Python package or a folder of Google Drive."""
+
+import logging
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+import gdown
+import pooch
+
+from flowpose.errors import FlowposeError
+from flowpose.io import atomic
+from flowpose.io.manifest import unzip
+
+_TIMEOUT_S = 60
+_REMEDY = (
+    "check the network and the config's downloads; or download it in another way, save it as {}, "
+    "and run the same command again"
+)
+# Packages are downloaded for their data. All machines get the same file, which has a known SHA-256.
+_SAME_WHEEL = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
+
+
+def fetch(
+    folder: Path,
+    *,
+    url: str | None = None,
+    requirement: str | None = None,
+    gdrive: str | None = None,
+    sha256: str | None = None,
+    file: str | None = None,
+) -> list[Path]:
+    """Download files to a folder, unless they exist. Without `file`, one source is given.
+
+    Args:
+        url: address of a file, http or https.
+        requirement: a Python package, `name==version`, without its dependencies. If there are
+            several wheels, this is the one for Python 3.12 and Linux on x86-64.
+        gdrive: id of a public folder of Google Drive.
+        sha256: SHA-256 of the file or package. Other files with its name are replaced.
+        file: keep only the file with this name and `sha256`. It is taken from the zip archive at
+            `url`, or from the package if that fails.
+
+    Raises a FlowposeError if the download failed, or has another SHA-256.
+    """
+    if file:
+        return [_from_archives(folder / file, sha256, [{"url": url}, {"requirement": requirement}])]
+    if gdrive:
+        return _from_drive(folder, gdrive)
+    if requirement:
+        return [_retrieve(folder / f"{requirement}.whl", requirement, sha256, _download_package)]
+    assert url is not None
+    name = Path(unquote(urlsplit(url).path)).name
+    download = pooch.HTTPDownloader(progressbar=sys.stderr.isatty(), timeout=_TIMEOUT_S)
+    return [_retrieve(folder / name, url, sha256, download)]
+
+
+def _from_archives(path: Path, sha256: str | None, sources: list[dict[str, str | None]]) -> Path:
+    """Take a file from the first source whose archive has it, unless it exists."""
+    if path.is_file() and atomic.sha256(path) == sha256:
+        return path
+    path.parent.mkdir(parents=True, exist_ok=True)
+    failures = []
+    for source in (source for source in sources if all(source.values())):
+        try:
+            with TemporaryDirectory(dir=path.parent) as folder:
+                (archive,) = fetch(Path(folder), **source)
+                for found in unzip(archive, Path(folder), lambda of: of.name == path.name):
+                    if atomic.sha256(found) == sha256:
+                        return found.replace(path)
+            failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
+        except FlowposeError as error:
+            failures.append(f"{source}: {error.__cause__ or error}")
+        logging.getLogger(__name__).warning(failures[-1])
+    raise FlowposeError(f"{'; '.join(failures)} ({_REMEDY.format(path)})")
+
+
+def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
+    """Download a file to a path, unless it exists and has the right SHA-256."""
+    try:
+        pooch.retrieve(address, sha256, path.name, path.parent, downloader=download)
+    except (FlowposeError, gdown.exceptions.DownloadError, ValueError, OSError) as error:
+        raise FlowposeError(f"{address}: {error} ({_REMEDY.format(path)})") from error
+    return path
+
+
+def _download_package(requirement: str, path: str, _: object) -> None:
+    """Download a package to a path, with pip's own settings."""
+    with TemporaryDirectory(dir=Path(path).parent) as folder:
+        options = ["--no-deps", "--only-binary=:all:", *_SAME_WHEEL, "--dest", folder]
+        command = [sys.executable, "-m", "pip", "download", *options, requirement]
+        done = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
+        if done.returncode:
+            raise FlowposeError(f"{' '.join(command)} failed:\n{done.stderr.strip()}")
+        (wheel,) = Path(folder).iterdir()
+        wheel.replace(path)
+
+
+def _download_drive(url: str, path: str, _: object) -> None:
+    quiet = not sys.stderr.isatty()
+    gdown.download(url, path, quiet=quiet, use_cookies=False, timeout=_TIMEOUT_S)
+
+
+def _from_drive(folder: Path, folder_id: str) -> list[Path]:
+    """Download the files in a folder of Google Drive and its subfolders."""
+    try:
+        files: list[Any] = gdown.download_folder(
+            id=folder_id, skip_download=True, quiet=True, use_cookies=False, timeout=_TIMEOUT_S
+        )
+    except (gdown.exceptions.DownloadError, OSError) as error:
+        url = f"https://drive.google.com/drive/folders/{folder_id}"
+        raise FlowposeError(
+            f"{url}: {error} (check the network, and whether a browser shows the folder)"
+        ) from error
+    address = "https://drive.google.com/uc?id="
+    return [_retrieve(folder / of.path, address + of.id, None, _download_drive) for of in files]

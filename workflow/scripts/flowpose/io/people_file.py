@@ -1,0 +1,33 @@
+"""Everybody in a video, and people.h5."""
+
+from typing import Any
+
+from flowpose.arrays import File
+from flowpose.geometry.skeletons import Skeleton
+from flowpose.io import hdf5
+from flowpose.io.hdf5 import read, read_fields, read_text_attribute
+from flowpose.io.provenance import Provenance
+from flowpose.types.people import People
+
+
+def write_people(path: File, people: People, provenance: Provenance) -> None:
+    """Write people.h5."""
+    with hdf5.create(path, provenance) as h5:
+        hdf5.add(h5, "frame", people.frames, axes="row")
+        hdf5.add(h5, "person", people.numbers, axes="row")
+        for name in ("joints_2d", "joints_3d", "confidence"):
+            hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
+        hdf5.add(h5, "time", people.times, axes="frame", unit="s")
+        hdf5.write_text_attribute(h5, "estimator", people.estimator)
+        h5.attrs["video_size_px"] = people.image_size
+
+
+def read_people(path: File) -> People:
+    """Read people.h5; raises an InputError if it is missing, damaged, or has another format."""
+    with hdf5.open_file(path) as h5:
+        rest: dict[str, Any] = {"frames": read(h5, "frame"), "numbers": read(h5, "person")}
+        rest |= {"times": read(h5, "time"), "image_size": tuple(h5.attrs["video_size_px"].tolist())}
+        skeleton = Skeleton.with_middles(hdf5.joint_names(h5, "joints_2d"))
+        return read_fields(
+            h5, People, **rest, skeleton=skeleton, estimator=read_text_attribute(h5, "estimator")
+        )

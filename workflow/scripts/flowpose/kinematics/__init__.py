@@ -1,0 +1,1 @@
+"""Joint angles, the ground, steps and repetitions."""

@@ -1,1 +1,0 @@
-"""What a person does: ranges of motion, repetitions and steps."""

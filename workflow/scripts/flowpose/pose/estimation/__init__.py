@@ -1,0 +1,1 @@
+"""Detecting and tracking people, and the first estimate of their pose."""

@@ -1,0 +1,50 @@
+"""The ground truth of a sequence, from the labels of a data set."""
+
+import logging
+from functools import partial
+
+import numpy as np
+
+from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import METRO_14, convert_joints
+from flowpose.geometry.vectors import mask_points
+from flowpose.pose.plausibility import check_size
+from flowpose.types.estimates import check_rows, is_found
+from flowpose.types.ground_truth import GroundTruth, Labels
+
+_log = logging.getLogger(__name__)
+
+
+def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
+    """The labels of the frames that are used; NaN in frames before the first and after the last.
+
+    Raises an InputError if the labels are of another video, or the person has an impossible size.
+    """
+    if labels.time is None:
+        n, n_frames = len(labels.joints_3d), header.video.n_frames
+        check_rows(labels.source, n, n_frames, may_end_early=labels.may_end_early)
+        if 0 < n <= header.index[-1]:
+            problem = f"labels of {n} frames, but the video has {n_frames}"
+            _log.warning("%s: %s: only frames with labels are scored", labels.source, problem)
+        known, wanted = np.arange(n, dtype=float), header.index.astype(float)
+    else:
+        first, last = labels.time[[0, -1]]
+        check(
+            ((first <= header.time) & (header.time <= last)).any(),
+            labels.source,
+            f"labels from {first:.2f} to {last:.2f} s after the first frame of the video, but "
+            f"frames are used from {header.time[0]:.2f} to {header.time[-1]:.2f} s",
+            "is it of another video, or does the video start at another time?",
+        )
+        known, wanted = labels.time, header.time
+    used = partial(resample_linear, known=known, wanted=wanted, beyond=np.nan)
+    problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
+    remedy = "use the data set's own video, and frames.width to make its frames smaller"
+    check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
+    known_2d = mask_points(labels.joints_2d, is_found(labels.joints_2d))
+    joints_3d = convert_joints(used(labels.joints_3d), labels.skeleton_3d, METRO_14)
+    check_size(joints_3d, labels.source)
+    joints_2d = header.view.to_frame(used(known_2d))
+    return GroundTruth(joints_3d, joints_2d, labels.skeleton_2d.joints, header.time)

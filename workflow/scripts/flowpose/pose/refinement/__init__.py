@@ -1,0 +1,1 @@
+"""Repairing a pose, and refining it by nonlinear least squares."""

@@ -1,1 +1,0 @@
-"""RAFT: its weights, its networks and its flow."""

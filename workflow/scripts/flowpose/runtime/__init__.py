@@ -1,1 +1,0 @@
-"""Devices, package versions, and reading and writing in the background."""

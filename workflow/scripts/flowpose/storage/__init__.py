@@ -1,1 +1,0 @@
-"""Files that pass between stages: written whole, checked when read."""

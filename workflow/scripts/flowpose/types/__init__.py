@@ -1,0 +1,1 @@
+"""The data that pass between the steps. This package knows no files."""

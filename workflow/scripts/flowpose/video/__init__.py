@@ -1,1 +1,0 @@
-"""Videos, and the frames of them that are used."""
