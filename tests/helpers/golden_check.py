@@ -52,7 +52,7 @@ from flowpose.io.readers.paper import DCPOSE_17
 from flowpose.paper.adapt import finetune_toward, skeleton_points
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.paper.refine import (
-    FlowPatches,
+    FlowSampler,
     PaperEnergy,
     PoseWeights,
     bone_vectors,
@@ -103,7 +103,7 @@ def check_unit(case: Case) -> Iterator[Row]:
     lengths = rounded_lengths(bone_vectors(pose.joints_3d))
     yield absolute("bone_length", lengths, case["bone_length"], BONE_M)
     points = pixels[:-1].astype(np.float64)
-    sampled = FlowPatches(flow, 14)(points)
+    sampled = FlowSampler(flow, 14)(points)
     yield absolute("flow_lookup", sampled, case["flow_lookup"], EXACT)
     keypoints = case.keypoints
     yield absolute("x_det", np.nan_to_num(keypoints.joints_2d), case["x_det"][:, 0], EXACT)

@@ -7,21 +7,21 @@ from dataclasses import asdict
 from jobs import progress, warn
 from flowpose._utils.devices import choose_device
 from flowpose.flow.raft.finetuning import CheckpointFile, FinetuneConfig
-from flowpose.flow.raft.weights import RunningRaft, running_raft
+from flowpose.flow.raft.weights import LoadedRaft, open_raft
 from flowpose.io.provenance import Provenance
 
 
-def start_raft(snakemake) -> AbstractContextManager[RunningRaft]:
+def start_raft(snakemake) -> AbstractContextManager[LoadedRaft]:
     """Load the job's weights onto its device, which is reserved within a `with`."""
     flow = snakemake.params.flow
     device = choose_device(snakemake.config["device"], snakemake.resources.gpu)
     weights, threads = snakemake.input.weights, snakemake.threads
-    return running_raft(weights, flow["model"], device, flow["precision"], threads)
+    return open_raft(weights, flow["model"], device, flow["precision"], threads)
 
 
 @contextmanager
 def resumable_finetuning(
-    snakemake, provenance: Provenance, raft: RunningRaft
+    snakemake, provenance: Provenance, raft: LoadedRaft
 ) -> Iterator[FinetuneConfig]:
     """Continue the job's finetuning if it was interrupted. Its checkpoint is deleted at the end."""
     output, epochs = snakemake.output.flow, snakemake.params.flow["passes"]

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from flowpose.errors import InputError
 from flowpose.geometry.sampling import sample_flow, sample_flow_at_joints
-from flowpose.paper.refine import FlowPatches
+from flowpose.paper.refine import FlowSampler
 
 WIDTH, HEIGHT = 7, 5
 NAN = float("nan")
@@ -31,7 +31,7 @@ def points(*xy):
 
 
 def sampled_as_paper(points, fields=FIELD):
-    return FlowPatches(fields, points.shape[1])(points)
+    return FlowSampler(fields, points.shape[1])(points)
 
 
 @given(st.floats(0, WIDTH - 1), st.floats(0, HEIGHT - 1))
@@ -109,7 +109,7 @@ class CountingFlows:
 
 def test_fields_are_read_once_while_points_stay_near():
     flows, points = CountingFlows(), np.full((N, 2, 2), 15.0)
-    patches = FlowPatches(flows, 2, margin=4)
+    patches = FlowSampler(flows, 2, margin=4)
     patches(points)
     for shift in (0, 3.9, -3.9):
         patches(points + shift)
@@ -118,7 +118,7 @@ def test_fields_are_read_once_while_points_stay_near():
 
 def test_only_the_field_that_a_point_leaves_is_read_again():
     flows, points = CountingFlows(), np.full((N, 2, 2), 15.0)
-    patches = FlowPatches(flows, 2, margin=4)
+    patches = FlowSampler(flows, 2, margin=4)
     patches(points)
     points[1, 0, 0] += 12
     value = patches(points)
@@ -130,13 +130,13 @@ def test_only_the_field_that_a_point_leaves_is_read_again():
 
 def test_fields_and_points_must_be_as_many():
     with pytest.raises(InputError, match="flow: 3 fields for 2 pairs of frames"):
-        FlowPatches(FLOWS, 14)(np.zeros((2, 14, 2)))
+        FlowSampler(FLOWS, 14)(np.zeros((2, 14, 2)))
 
 
 @given(st.integers(0, 10**6), st.integers(0, 20), st.sampled_from([5, 100]))
 def test_patches_of_any_size_give_what_the_whole_fields_do(seed, margin, spread):
     rng = np.random.default_rng(seed)
     before, after = rng.normal([N_COLUMNS / 2, N_ROWS / 2], spread, (2, N, 4, 2))
-    patches, whole = (FlowPatches(FLOWS, 4, m) for m in (margin, 2 * N_COLUMNS))
+    patches, whole = (FlowSampler(FLOWS, 4, m) for m in (margin, 2 * N_COLUMNS))
     for points in (before, after, np.abs(after).round() % (30, 20)):
         np.testing.assert_array_equal(patches(points), whole(points))

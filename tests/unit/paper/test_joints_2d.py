@@ -13,7 +13,7 @@ from flowpose.io.pose_file import read_pose, write_pose
 from flowpose.io.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.paper import refine as reference
 from flowpose.paper.adapt import joints_target
-from flowpose.paper.refine import FlowPatches, PoseWeights, joints_energy
+from flowpose.paper.refine import FlowSampler, PoseWeights, joints_energy
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.refinement import refine as method
 from flowpose.pose.refinement.smoothing import FILTERS
@@ -35,7 +35,7 @@ def moving():
 
 
 def energy_of(joints, start, flow, *, seen=True):
-    return joints_energy(joints, start, np.array([seen]), FlowPatches(flow, joints.shape[1]), PAPER)
+    return joints_energy(joints, start, np.array([seen]), FlowSampler(flow, joints.shape[1]), PAPER)
 
 
 @pytest.mark.parametrize(

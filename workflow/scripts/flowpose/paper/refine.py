@@ -150,7 +150,7 @@ class PaperEnergy:
         self._crop = camera.crop
         self._factors = seen.weights()[..., None]
         self._keypoints = self._factors * np.nan_to_num(seen.joints_2d.astype(np.float64))
-        self._flow = FlowPatches(flow, len(METRO_14))
+        self._flow = FlowSampler(flow, len(METRO_14))
 
     def residuals(self, variables: Variables) -> dict[str, np.ndarray]:
         """The argument of h in each term."""
@@ -193,7 +193,7 @@ class PaperEnergy:
         return sum(terms) / len(variables), gradient / len(variables)
 
 
-class FlowPatches:
+class FlowSampler:
     """The authors' lookup of the flow, in a square of each field around each point.
 
     For 1,000 fields of 1000 x 1000 px and 14 joints, this takes 300 MB instead of 8 GB. If a point
@@ -282,7 +282,7 @@ def _refine_joints_2d(
     assert initial.keypoints_with_confidence is not None
     start, scores = np.split(initial.keypoints_with_confidence.astype(np.float64), [2], axis=-1)
     seen = np.any(scores > 0, axis=(1, 2))
-    both_seen, patches = seen[:-1] & seen[1:], FlowPatches(flow, start.shape[1])
+    both_seen, patches = seen[:-1] & seen[1:], FlowSampler(flow, start.shape[1])
     energy = partial(joints_energy, start=start, both_seen=both_seen, flow=patches, weights=weights)
     joints, loss = minimise(start, energy, options, progress)
     moved = initial.joints_2d + np.where(scores > 0, joints - start, 0)[:, : len(METRO_14)]
@@ -296,7 +296,7 @@ def joints_energy(
     joints: Points2D,
     start: Points2D,
     both_seen: Bool[np.ndarray, "T-1"],
-    flow: FlowPatches,
+    flow: FlowSampler,
     weights: PoseWeights,
 ) -> tuple[float, Points2D]:
     """The energy of 2D joints, px, and its gradient, which treats the flow as constant.

@@ -125,7 +125,7 @@ def save_raft(model: RAFT, path: File, *, only_heads: bool = False) -> None:
         torch.save(state, temporary)
 
 
-class RunningRaft(NamedTuple):
+class LoadedRaft(NamedTuple):
     """RAFT, with the precision in which it computes and the name of its device."""
 
     model: RAFT
@@ -134,13 +134,13 @@ class RunningRaft(NamedTuple):
 
 
 @contextmanager
-def running_raft(
+def open_raft(
     weights: File, size: Model, device: Device, precision: Precision | Literal["auto"], threads: int
-) -> Iterator[RunningRaft]:
+) -> Iterator[LoadedRaft]:
     """Load RAFT, and reserve a device for it. See `load_raft` and `compute_device` for errors."""
     with compute_device(device) as used:
         found = precision_on(used, precision)
         prepare(threads, fast=found == "fast")
         model = place_raft(load_raft(weights, size), used, precision=found)
         name = torch.cuda.get_device_name(used) if used.type == "cuda" else used.type
-        yield RunningRaft(model, found, name)
+        yield LoadedRaft(model, found, name)
