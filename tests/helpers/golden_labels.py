@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 from golden_compare import LABEL_M, LABEL_PX, Row, absolute
 
-from flowpose.datasets.h36m_cameras import Camera
+from flowpose.datasets.h36m_cameras import H36mCamera
 from flowpose.datasets.h36m_labels import H36M_17, H36M_32
 from flowpose.datasets.h36m_names import CAMERAS
 
@@ -19,7 +19,7 @@ def check_labels(path: Path) -> Iterator[Row]:
         yield from _compare_camera(case, subject, int(index))
     for key in (key for key in case if key.startswith(("cam3d_32/", "pos2d_32/", "pos2d/"))):
         kind, subject, action, index = key.split("/")
-        camera = Camera(subject, CAMERAS[int(index)])
+        camera = H36mCamera(subject, CAMERAS[int(index)])
         skeleton = H36M_32 if kind.endswith("_32") else H36M_17
         kept = [H36M_32.index[joint] for joint in skeleton.joints]
         seen = camera.from_world(case[f"pos3d/{subject}/{action}"][:, kept])
@@ -31,8 +31,8 @@ def check_labels(path: Path) -> Iterator[Row]:
 
 def _compare_camera(case, subject: str, index: int) -> Iterator[Row]:
     name = f"cam/{subject}/{index}/"
-    camera = Camera(subject, CAMERAS[index])
-    intrinsic = np.concatenate([camera.focal, camera.centre, camera.radial, camera.tangential])
+    camera = H36mCamera(subject, CAMERAS[index])
+    intrinsic = np.concatenate([camera.focal_length, camera.principal_point, camera.radial, camera.tangential])
     yield absolute(f"{name}res", camera.size, case[f"{name}res"], 0)
     yield absolute(f"{name}orientation", camera.orientation, case[f"{name}orientation"], 0)
     yield absolute(f"{name}translation", camera.position, case[f"{name}translation"], 0)

@@ -18,7 +18,7 @@ def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeade
     detections = read_part(keypoint_reader)
     if pose_reader.get("person") == "largest" and "person" not in keypoint_reader:
         in_video = detections_in_video(detections, header)
-        person = import_module(pose_reader["module"]).person_of(pose_reader["file"], in_video)
+        person = import_module(pose_reader["module"]).match_person(pose_reader["file"], in_video)
         pose_reader = pose_reader | {"person": person}
     return assemble_estimates(read_part(pose_reader), detections, header, PinholeCamera.of(header))
 

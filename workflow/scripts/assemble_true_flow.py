@@ -17,7 +17,7 @@ with job(snakemake) as provenance:
         snakemake.output[0],
         (
             GroundTruthFlow(flow, drawn[t] if person is None else person, occluded)
-            for t, (flow, person, occluded) in enumerate(files.of_pairs(header))
+            for t, (flow, person, occluded) in enumerate(files.iter_pairs(header))
         ),
         provenance,
     )

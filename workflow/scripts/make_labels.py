@@ -5,7 +5,7 @@ import sys
 
 from jobs import job
 from flowpose.datasets.h36m_labels import SKELETONS
-from flowpose.datasets.h36m_raw import ACTIONS_OF_A_SUBJECT, read_raw, write_labels
+from flowpose.datasets.h36m_raw import ACTIONS_PER_SUBJECT, read_raw, write_labels
 from flowpose.errors import InputError
 
 
@@ -23,7 +23,7 @@ with job(snakemake):
     for subject, actions in raw.items():
         logging.info(
             "%s: %d of %d actions: %s",
-            *(subject, len(actions), ACTIONS_OF_A_SUBJECT, ", ".join(sorted(actions))),
+            *(subject, len(actions), ACTIONS_PER_SUBJECT, ", ".join(sorted(actions))),
         )
     skeleton = SKELETONS[snakemake.params.joints_2d]
     write_labels(snakemake.output.labels_3d, snakemake.output.labels_2d, raw, skeleton)

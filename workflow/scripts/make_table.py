@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.datasets.h36m_names import ACTIVITIES, activity_of
+from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.metrics.sequence import files_by_name
 from flowpose.metrics.sequence_table import collect, write
 from flowpose.metrics.summary_tables import collect_by_action, write_by_action
@@ -17,6 +17,6 @@ with job(snakemake):
     for partial in Path(output.csv).parent.glob("partial_table.*"):
         partial.unlink()
     if output.by_action:
-        activities = {name: activity_of(action) for name, (_, action) in params.recordings.items()}
+        activities = {name: get_activity(action) for name, (_, action) in params.recordings.items()}
         by_action = collect_by_action(scores, activities, ACTIVITIES)
         write_by_action(by_action, params.dataset, output.by_action)

@@ -52,7 +52,7 @@ def flows(rng):
 @pytest.mark.parametrize("suffix", WRITERS)
 def test_flow_is_what_was_written(folder, flows, suffix):
     found = read_true_flow(folder(flows, suffix) / "flow")
-    pairs = list(found.of_pairs(header([1, 3, 5, 7])))
+    pairs = list(found.iter_pairs(header([1, 3, 5, 7])))
     np.testing.assert_array_equal([flow for flow, *_ in pairs], flows)
     assert all(masks == [None, None] for _, *masks in pairs)
 
@@ -71,7 +71,7 @@ def test_what_is_not_known_is_nan(tmp_path):
         found = read_true_flow(place)
         for path in [*found.flows, found.flows[0]]:
             path.with_name(path.name.replace("0.", "1.")).write_bytes(path.read_bytes())
-        ((flow, *_), _) = read_true_flow(place).of_pairs(header([0, 1, 2]))
+        ((flow, *_), _) = read_true_flow(place).iter_pairs(header([0, 1, 2]))
         unknown = np.isnan(flow).any(-1)
         assert unknown.sum() == 1 and unknown[3, 4]
         assert (flow[~unknown] == 0).all()
@@ -86,7 +86,7 @@ def test_crop_and_scale_apply_to_pixels_and_to_motion(folder):
     mask[10, 40] = True
     place = folder([flow] * 2, masks=[mask] * 3)
     found = read_true_flow(place / "flow", place / "person")
-    (large, person, _), _ = found.of_pairs(header([0, 1, 2], crop=(30, 0, 30, 40), width=60))
+    (large, person, _), _ = found.iter_pairs(header([0, 1, 2], crop=(30, 0, 30, 40), width=60))
     assert large.shape == (80, 60, 2) and person.shape == (80, 60)
     expected = np.full((80, 60, 2), np.float32([6, -4]))
     expected[20:22, 20:22] = 18, 18
@@ -100,7 +100,7 @@ def test_a_smaller_frame_mixes_no_motions(folder):
     flow[:, :31] = 6, 3
     place = folder([flow] * 2)
     crop = (0, 0, 60, 39)
-    (small, *_), _ = read_true_flow(place / "flow").of_pairs(header([0, 1, 2], crop, width=20))
+    (small, *_), _ = read_true_flow(place / "flow").iter_pairs(header([0, 1, 2], crop, width=20))
     expected = np.zeros((13, 20, 2))
     expected[:, :10] = 2, 1
     np.testing.assert_allclose(small, expected, rtol=1e-6)
@@ -111,7 +111,7 @@ def test_a_point_goes_where_the_flow_of_the_frames_takes_it(folder, rng):
     flow = np.tile(np.float32([4.5, -2.25]), (HEIGHT, WIDTH, 1))
     found = read_true_flow(folder([flow] * 2) / "flow")
     used = header([0, 1, 2], crop=(5, 3, 44, 33), width=31)
-    (scaled, *_), _ = found.of_pairs(used)
+    (scaled, *_), _ = found.iter_pairs(used)
     start = rng.uniform(10, 30, (14, 2))
     moved = used.view.to_frame(start + flow[0, 0]) - used.view.to_frame(start)
     np.testing.assert_allclose(moved, np.tile(scaled[0, 0], (14, 1)), rtol=1e-6)
@@ -129,7 +129,7 @@ def test_files_are_of_all_frames_where_every_one_is_used(folder, n_flows):
     flows, masks = numbered(n_flows, float), [np.full((HEIGHT, WIDTH), t % 2) for t in range(9)]
     place = folder(flows, masks=masks, occluded=masks[1:])
     found = read_true_flow(place / "flow", place / "person", place / "occluded")
-    pairs = list(found.of_pairs(header([2, 3, 4, 5])))
+    pairs = list(found.iter_pairs(header([2, 3, 4, 5])))
     assert [flow[0, 0, 0] for flow, *_ in pairs] == [2, 3, 4]
     assert [bool(mask[0, 0]) for _, mask, _ in pairs] == [False, True, False]
     assert [bool(mask[0, 0]) for *_, mask in pairs] == [True, False, True]
@@ -144,7 +144,7 @@ def test_files_count_in_the_order_of_the_numbers_in_their_names(tmp_path):
     for t in range(n + 1):
         files.write_mask(tmp_path / "person" / f"{t}.png", np.full((HEIGHT, WIDTH), t > 9))
     found = read_true_flow(tmp_path, tmp_path / "person")
-    pairs = list(found.of_pairs(header(range(n + 1))))
+    pairs = list(found.iter_pairs(header(range(n + 1))))
     assert [flow[0, 0, 0] for flow, *_ in pairs] == list(range(n))
     assert [bool(mask[0, 0]) for _, mask, _ in pairs] == [False] * 10 + [True] * 2
 
@@ -152,20 +152,20 @@ def test_files_count_in_the_order_of_the_numbers_in_their_names(tmp_path):
 def test_flow_of_all_frames_is_none_of_every_other_frame(folder):
     found = read_true_flow(folder(numbered(N_VIDEO - 1, float)) / "flow")
     with pytest.raises(InputError, match=r"flow: 8 files for 3 pairs .*frames.step: 1"):
-        next(found.of_pairs(header([0, 2, 4, 6])))
+        next(found.iter_pairs(header([0, 2, 4, 6])))
 
 
 def test_masks_of_other_frames_are_refused(folder):
     place = folder(numbered(3, float), masks=[np.ones((HEIGHT, WIDTH), bool)] * 3)
     found = read_true_flow(place / "flow", place / "person")
     with pytest.raises(InputError, match=r"person: 3 masks for 4 frames that are used"):
-        next(found.of_pairs(header([0, 2, 4, 6])))
+        next(found.iter_pairs(header([0, 2, 4, 6])))
 
 
 def test_files_of_another_size_than_the_video_are_refused(folder):
     place = folder([np.zeros((HEIGHT, WIDTH // 2, 2))] * 3)
     with pytest.raises(InputError, match=r"frame_0000.flo: 30 x 40 px, the video has 60 x 40"):
-        next(read_true_flow(place / "flow").of_pairs(header([0, 1, 2, 3])))
+        next(read_true_flow(place / "flow").iter_pairs(header([0, 1, 2, 3])))
 
 
 @pytest.mark.parametrize(
@@ -180,7 +180,7 @@ def test_a_damaged_file_is_named(tmp_path, name, message, content):
     for n in range(2):
         (tmp_path / name.replace("0", str(n))).write_bytes(content)
     with pytest.raises(InputError, match=message):
-        next(read_true_flow(tmp_path).of_pairs(header([0, 1, 2])))
+        next(read_true_flow(tmp_path).iter_pairs(header([0, 1, 2])))
 
 
 def test_a_file_that_ends_early_is_named(folder):
@@ -188,14 +188,14 @@ def test_a_file_that_ends_early_is_named(folder):
     content = (place / "frame_0001.flo").read_bytes()
     (place / "frame_0001.flo").write_bytes(content[:-8])
     with pytest.raises(InputError, match=r"frame_0001.flo: .*, or truncated"):
-        list(read_true_flow(place).of_pairs(header([0, 1, 2])))
+        list(read_true_flow(place).iter_pairs(header([0, 1, 2])))
 
 
 def test_an_image_without_flow_is_refused(tmp_path):
     for n in range(2):
         files.write_mask(tmp_path / f"{n}.png", np.ones((HEIGHT, WIDTH), bool))
     with pytest.raises(InputError, match=r"0.png: not a flow file in KITTI's format"):
-        next(read_true_flow(tmp_path).of_pairs(header([0, 1, 2])))
+        next(read_true_flow(tmp_path).iter_pairs(header([0, 1, 2])))
 
 
 def test_folders_without_files_or_with_two_formats_are_refused(tmp_path, folder, flows):

@@ -3,8 +3,8 @@ from human36m_files import GOLDEN
 
 from flowpose.datasets.h36m_names import (
     ACTIVITIES,
-    activity_of,
     canonical_action,
+    get_activity,
     split_video_name,
 )
 from flowpose.errors import InputError
@@ -23,13 +23,13 @@ def test_an_action_gets_the_name_of_the_labels(name, expected):
 
 
 def test_the_data_set_has_two_actions_of_each_activity():
-    activities = [activity_of(str(action)) for action in GOLDEN["actions"]]
+    activities = [get_activity(str(action)) for action in GOLDEN["actions"]]
     assert sorted(activities) == sorted(ACTIVITIES * 2)
 
 
 def test_an_unknown_activity_is_named():
     with pytest.raises(InputError, match=r"action Dancing 1: expected one of Directions"):
-        activity_of("Dancing 1")
+        get_activity("Dancing 1")
 
 
 def test_the_name_of_a_video_has_action_and_camera():

@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.datasets.h36m_cameras import SUBJECTS, Camera
+from flowpose.datasets.h36m_cameras import SUBJECTS, H36mCamera
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import InputError
 
@@ -16,7 +16,7 @@ coordinates = st.floats(-1.5, 1.5, width=32)
 def test_cameras_do_not_scale_and_see_a_man_in_the_middle_of_the_room():
     assert len(ALL) == 28
     for which in ALL:
-        seen = Camera(*which)
+        seen = H36mCamera(*which)
         axes = seen.from_world(np.eye(3)) - seen.from_world(np.zeros(3))
         np.testing.assert_allclose(axes @ axes.T, np.eye(3), atol=1e-5, err_msg=which)
         assert np.linalg.det(axes) == pytest.approx(1, abs=1e-5), which
@@ -29,7 +29,7 @@ def test_cameras_do_not_scale_and_see_a_man_in_the_middle_of_the_room():
 
 @given(st.tuples(coordinates, coordinates, coordinates), st.sampled_from(ALL))
 def test_the_way_into_a_camera_and_back_leads_to_the_same_point(point, which):
-    camera = Camera(*which)
+    camera = H36mCamera(*which)
     seen = camera.from_world(np.array(point))
     np.testing.assert_allclose(camera.to_world(seen), point, atol=5e-6)
 
@@ -37,7 +37,7 @@ def test_the_way_into_a_camera_and_back_leads_to_the_same_point(point, which):
 @given(st.tuples(coordinates, coordinates, st.floats(2, 8, width=32)), st.sampled_from(CAMERAS))
 def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, name):
     """docs/paper.md, 11, with the calibration as published instead of in half widths."""
-    camera = Camera("S9", name)
+    camera = H36mCamera("S9", name)
     half = camera.size[0] / 2
     x = np.clip(np.array(point[:2]) / point[2], -1, 1)
     r2 = x @ x
@@ -51,6 +51,6 @@ def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, na
 
 def test_an_unknown_camera_or_subject_is_named():
     with pytest.raises(InputError, match=r"camera 7: expected one of .*60457274"):
-        Camera("S9", "7")
+        H36mCamera("S9", "7")
     with pytest.raises(InputError, match=r"subject S2: expected one of S1, S5"):
-        Camera("S2", "60457274")
+        H36mCamera("S2", "60457274")

@@ -8,7 +8,7 @@ from human36m_files import GOLDEN, POSITIONS, save
 from hypothesis import given
 from hypothesis import strategies as st
 
-from flowpose.datasets.h36m_cameras import Camera
+from flowpose.datasets.h36m_cameras import H36mCamera
 from flowpose.datasets.h36m_labels import H36M_17, H36M_32, read_labels
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.datasets.h36m_raw import write_labels
@@ -52,7 +52,7 @@ def test_world_labels_come_into_the_cameras_frame(files, camera):
     np.testing.assert_allclose(labels.joints_3d, golden, atol=3e-6)
     golden = GOLDEN[f"pos2d/S9/Walking/{index}"]
     np.testing.assert_allclose(labels.joints_2d, golden, atol=1e-3)
-    assert labels.skeleton_2d == H36M_17 and labels.video_size == Camera("S9", camera).size
+    assert labels.skeleton_2d == H36M_17 and labels.video_size == H36mCamera("S9", camera).size
     assert labels.remarks == ("the 3D labels are in world coordinates",)
 
 

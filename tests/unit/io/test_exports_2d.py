@@ -148,7 +148,7 @@ def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, writer):
     assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == names
     for name, field in zip(names, fields, strict=True):
         np.testing.assert_array_equal(READERS[writer](folder / name), field)
-    back = [flow for flow, *_ in read_true_flow(folder).of_pairs(HEADER)]
+    back = [flow for flow, *_ in read_true_flow(folder).iter_pairs(HEADER)]
     np.testing.assert_array_equal(back, fields)
 
 

@@ -8,7 +8,7 @@ import pytest
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.io.people_file import read_people, write_people
-from flowpose.io.readers.people import person_of, read_detections, read_joints
+from flowpose.io.readers.people import match_person, read_detections, read_joints
 from flowpose.io.video.frame_extraction import FrameSettings
 from flowpose.pose.estimation.people import write_people_table
 from flowpose.types.estimates import Detections, joints_of
@@ -96,16 +96,16 @@ def test_keypoints_of_another_tool_tell_the_person(people, file):
     """They are a little off, and the other person is nearer in one frame."""
     second = replace(read_detections(file, 2), source="k.json")
     points = second.points + 10
-    assert person_of(file, replace(second, points=points)) == 2
+    assert match_person(file, replace(second, points=points)) == 2
     # Trackers of several animals have rows for each of them in every frame.
     rows = {"frames": second.frames.repeat(2), "confidence": second.confidence.repeat(2, 0)}
     empty = np.stack([points, np.full_like(points, np.nan)], 1).reshape(-1, *points.shape[1:])
-    assert person_of(file, replace(second, points=empty, **rows)) == 2
+    assert match_person(file, replace(second, points=empty, **rows)) == 2
     # Of several people, it is the largest, even if another one is detected more often.
     rows = {"frames": people.frames[1:4], "confidence": people.confidence[1:4]}
-    assert person_of(file, replace(second, points=people.joints_2d[1:4], **rows)) == 1
+    assert match_person(file, replace(second, points=people.joints_2d[1:4], **rows)) == 1
     with pytest.raises(InputError, match=r"k.json: .*people.h5 has nobody in these frames"):
-        person_of(file, replace(second, frames=second.frames + 100))
+        match_person(file, replace(second, frames=second.frames + 100))
 
 
 def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):

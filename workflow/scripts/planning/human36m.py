@@ -8,9 +8,9 @@ from typing import Any
 from flowpose.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.datasets.h36m_names import (
     RAW_FOLDERS,
-    RAW_KINDS,
-    SHIFTED,
-    UNLABELLED,
+    RAW_SUFFIXES,
+    SHIFTED_RECORDINGS,
+    UNLABELLED_RECORDINGS,
     split_video_name,
 )
 from planning.configuration import DOWNLOADS
@@ -39,9 +39,9 @@ def human36m_sequences(
                 continue
             several = len(human36m["cameras"]) > 1
             name = f"{subject} {action}" + (f" {camera}" if several else "")
-            reason = UNLABELLED.get((subject, action))
+            reason = UNLABELLED_RECORDINGS.get((subject, action))
             if human36m["without_shifted"]:
-                reason = reason or SHIFTED.get((subject, action))
+                reason = reason or SHIFTED_RECORDINGS.get((subject, action))
             if reason:
                 left_out[name] = reason
                 continue
@@ -100,7 +100,7 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
 
 def raw_files(raw: Mapping[str, str]) -> list[str]:
     """The files that labels are made from: for each subject an archive, or files in a folder."""
-    kinds = [f"{folder}/*{kind}" for folder in RAW_FOLDERS for kind in RAW_KINDS]
+    kinds = [f"{folder}/*{kind}" for folder in RAW_FOLDERS for kind in RAW_SUFFIXES]
     return [
         str(file)
         for path in raw.values()

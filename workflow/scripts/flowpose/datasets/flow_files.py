@@ -27,7 +27,7 @@ class FlowFiles:
     persons: Sequence[Path] | None
     occlusions: Sequence[Path] | None
 
-    def of_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
+    def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
         """The flow, the person and the occluded pixels of each pair of frames that are used.
 
         The flow of a pair without a file is NaN.

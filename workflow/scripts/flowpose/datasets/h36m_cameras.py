@@ -72,7 +72,7 @@ _EXTRINSICS = {
 SUBJECTS = tuple(_EXTRINSICS)
 
 
-class Camera:
+class H36mCamera:
     """A camera during the recordings of a subject; or an InputError if it has no calibration."""
 
     def __init__(self, subject: str, name: str) -> None:
@@ -87,8 +87,8 @@ class Camera:
         self.radial, self.tangential = map(_single, _DISTORTIONS[CAMERAS.index(name)])
         # These are in units of half the video's width.
         self._middle = np.array([1, height / width])
-        self.focal = _single(focal) / width * 2
-        self.centre = _single(_single(centre) / width * 2 - self._middle)
+        self.focal_length = _single(focal) / width * 2
+        self.principal_point = _single(_single(centre) / width * 2 - self._middle)
 
     def from_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
         """World points in camera coordinates, m."""
@@ -110,7 +110,7 @@ class Camera:
         radial = 1 + (self.radial * np.concatenate([r2, r2**2, r2**3], -1)).sum(-1, keepdims=True)
         tangential = (self.tangential * x).sum(-1, keepdims=True)
         distorted = x * (radial + tangential) + self.tangential * r2
-        pixels = (self.focal * distorted + self.centre + self._middle) * self.size[0] / 2
+        pixels = (self.focal_length * distorted + self.principal_point + self._middle) * self.size[0] / 2
         return pixels.astype(np.float32)
 
 

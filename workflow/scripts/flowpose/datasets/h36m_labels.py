@@ -12,8 +12,13 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File, Points2D
-from flowpose.datasets.h36m_cameras import Camera
-from flowpose.datasets.h36m_names import CAMERAS, SHIFTED, UNLABELLED, canonical_action
+from flowpose.datasets.h36m_cameras import H36mCamera
+from flowpose.datasets.h36m_names import (
+    CAMERAS,
+    SHIFTED_RECORDINGS,
+    UNLABELLED_RECORDINGS,
+    canonical_action,
+)
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
@@ -53,7 +58,7 @@ CoordinateFrame = Literal["world", "camera"]
 
 def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera: str) -> Labels:
     """The labels of a recording in the coordinates of a camera, from both label files."""
-    calibrated = Camera(subject, camera)
+    calibrated = H36mCamera(subject, camera)
     joints_3d, frame = read_labels_3d(file, subject, action, camera)
     views = read_labels_2d(file_2d, subject, action)
     source = f"{file} and {file_2d}: {subject} {action}"
@@ -72,8 +77,8 @@ def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera:
         remedy = "are they of another subject, or in px of a video of another size?"
         check(frame == "camera", where, problem, remedy)
         remarks.append("no camera of Human3.6M projects the 3D labels to the 2D labels")
-    if (subject, action) in SHIFTED:
-        remarks.append(SHIFTED[subject, action])
+    if (subject, action) in SHIFTED_RECORDINGS:
+        remarks.append(SHIFTED_RECORDINGS[subject, action])
     joints_3d = joints_3d if frame == "camera" else calibrated.from_world(joints_3d)
     size = fitting.size if fitting else None
     labels = source, joints_3d, H36M_32, views[camera], SKELETONS[views[camera].shape[1]]
@@ -146,12 +151,12 @@ def coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
 
 def _fitting_camera(
     world: Positions, pixels: Points2D, subject: str, expected: str
-) -> Camera | None:
+) -> H36mCamera | None:
     """The camera that projects world joints to these px. The expected one is tried first."""
     some = slice(None, None, max(1, len(world) // _FRAMES_COMPARED))
     joints = convert_joints(world[some], H36M_32, SKELETONS[pixels.shape[1]])
     for name in sorted(CAMERAS, key=lambda name: name != expected):
-        camera = Camera(subject, name)
+        camera = H36mCamera(subject, name)
         projected = camera.project(camera.from_world(joints))
         distances = norm(projected - pixels[some])
         if np.median(distances[np.isfinite(distances)]) < _SAME_CAMERA_PX:
@@ -170,7 +175,7 @@ def _of_subject(path: File, name: str, subject: str) -> dict[str, object]:
 
 
 def _of_action(actions: dict[str, object], key: str, path: File, subject: str) -> Any:
-    reason = UNLABELLED.get((subject, key.partition(".")[0]))
+    reason = UNLABELLED_RECORDINGS.get((subject, key.partition(".")[0]))
     why = f": {reason} (leave the sequence out)" if reason else ""
     found = ", ".join(sorted(actions))
     check(key in actions, path, f"no labels of {subject} {key}{why}; found those of {found}")

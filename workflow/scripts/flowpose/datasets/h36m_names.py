@@ -21,13 +21,13 @@ _SHIFTED = (
     "the labels are known to be some 200 mm off along the world's x axis: errors relative to the "
     "hips do not notice, but in the image the joints are elsewhere"
 )
-UNLABELLED = {("S11", "Directions"): "its labels are left out, as one of its videos is damaged"}
-SHIFTED = {("S9", action): _SHIFTED for action in ("Greeting", "SittingDown 1", "Waiting 1")}
+UNLABELLED_RECORDINGS = {("S11", "Directions"): "its labels are left out, as one of its videos is damaged"}
+SHIFTED_RECORDINGS = {("S9", action): _SHIFTED for action in ("Greeting", "SittingDown 1", "Waiting 1")}
 
 # Folders with a subject's 3D positions, in the original data set and in the archive of Martinez et
 # al., and the types of these files.
 RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
-RAW_KINDS = (".cdf", ".cdf.mat", ".h5")
+RAW_SUFFIXES = (".cdf", ".cdf.mat", ".h5")
 
 
 def canonical_action(name: str) -> str:
@@ -37,7 +37,7 @@ def canonical_action(name: str) -> str:
     return name
 
 
-def activity_of(action: str) -> str:
+def get_activity(action: str) -> str:
     """The activity of an action: `"Photo"` for `"TakingPhoto 1"`. InputError if there is none."""
     activity = canonical_action(action).split(" ", 1)[0]
     problem = f"expected one of {', '.join(ACTIVITIES)}, with or without a number"

@@ -18,16 +18,21 @@ from scipy.io import loadmat
 
 from flowpose.arrays import File
 from flowpose.datasets import h36m_names
-from flowpose.datasets.h36m_cameras import Camera
+from flowpose.datasets.h36m_cameras import H36mCamera
 from flowpose.datasets.h36m_labels import H36M_32, Positions, coordinate_frame
-from flowpose.datasets.h36m_names import RAW_FOLDERS, RAW_KINDS, UNLABELLED, canonical_action
+from flowpose.datasets.h36m_names import (
+    RAW_FOLDERS,
+    RAW_SUFFIXES,
+    UNLABELLED_RECORDINGS,
+    canonical_action,
+)
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.io.atomic import atomic_write
 from flowpose.io.hdf5 import read_hdf5
 
 # VideoPose3D requires exactly this number of actions of a subject. Here, fewer are allowed.
-ACTIONS_OF_A_SUBJECT = 30
+ACTIONS_PER_SUBJECT = 30
 
 _COLUMNS = 3 * len(H36M_32)
 # Other pose data of Human3.6M, by the number of columns.
@@ -69,8 +74,8 @@ def write_labels(
     kept = [H36M_32.index[joint] for joint in skeleton.joints]
     world, projected = {}, {}
     for subject, actions in subjects.items():
-        cameras = [Camera(subject, name) for name in h36m_names.CAMERAS]
-        world[subject] = {of: actions[of] for of in actions if (subject, of) not in UNLABELLED}
+        cameras = [H36mCamera(subject, name) for name in h36m_names.CAMERAS]
+        world[subject] = {of: actions[of] for of in actions if (subject, of) not in UNLABELLED_RECORDINGS}
         projected[subject] = {
             action: [camera.project(camera.from_world(joints[:, kept])) for camera in cameras]
             for action, joints in world[subject].items()
@@ -87,14 +92,14 @@ def write_labels(
 def _from_folder(folder: Path, subject: str) -> Iterator[tuple[str, Path, str]]:
     """For each file in a folder, the name of its action, its path, and its name in messages."""
     _check_subject(folder.resolve().name, subject, folder)
-    for kind in RAW_KINDS:
+    for kind in RAW_SUFFIXES:
         for part in RAW_FOLDERS:
             files = sorted((folder / part).glob(f"*{kind}"))
             for file in files:
                 yield file.name.removesuffix(kind), file, str(file)
             if files:
                 return
-    kinds, places = ", ".join(f"*{kind}" for kind in RAW_KINDS), " or in ".join(RAW_FOLDERS[:2])
+    kinds, places = ", ".join(f"*{kind}" for kind in RAW_SUFFIXES), " or in ".join(RAW_FOLDERS[:2])
     raise InputError(f"{folder}: no 3D positions: expected {kinds} in it, in {places}")
 
 

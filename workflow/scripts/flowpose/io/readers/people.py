@@ -31,7 +31,7 @@ def read_joints(file: File, person: int | str = "largest") -> Joints:
     return replace(joints, is_foreign=False)
 
 
-def person_of(file: File, detections: Detections) -> int:
+def match_person(file: File, detections: Detections) -> int:
     """Who is in another tool's detections, in px and frames of the video; if several, person 1."""
     if len(detections.crowded):
         return 1
