@@ -31,7 +31,7 @@ from flowpose.pose.lifting import (  # noqa: E402
     AVERAGE_SIZE_M,
     MIRROR,
     MOMENTS_S,
-    WEIGHTS,
+    WEIGHTS_FILE,
     body_size,
     features,
     in_pointing_camera,
@@ -453,10 +453,10 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, default=50_000)
     parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument("--output", type=Path, default=WEIGHTS)
+    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
     parser.add_argument("--human36m", type=Path, help="learn from this data_3d_h36m.npz instead")
     options = parser.parse_args()
-    if options.human36m and options.output == WEIGHTS:
+    if options.human36m and options.output == WEIGHTS_FILE:
         parser.error("Human3.6M is for research only: name another file with --output")
     read = partial(human36m_clips, options.human36m) if options.human36m else cmu_clips
     save(

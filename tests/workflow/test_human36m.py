@@ -20,7 +20,7 @@ from flowpose.datasets.h36m_names import canonical_action
 from flowpose.io.frames_file import read_header
 from flowpose.io.npz import read_pickled
 from flowpose.io.pose_file import read_pose
-from flowpose.pose.lifting import WEIGHTS
+from flowpose.pose.lifting import WEIGHTS_FILE
 
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
@@ -175,7 +175,7 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     run = project.snakemake(target=target)
     assert run.ok, run.text
     trained = read_pose(project.folder / target).joints_3d
-    shutil.copy(WEIGHTS, weights)
+    shutil.copy(WEIGHTS_FILE, weights)
     assert project.snakemake(target=target).jobs() == {"pose_refined": 1}
     apart = np.linalg.norm(read_pose(project.folder / target).joints_3d - trained, axis=-1)
     assert 0.005 < apart.mean() < 0.2

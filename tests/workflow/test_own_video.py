@@ -12,7 +12,7 @@ from video_files import all_frames
 
 from flowpose.io.readers.poses import read_mediapipe_detections
 from flowpose.io.video.decoding import open_video
-from flowpose.pose.person_crop import person_crop
+from flowpose.pose.person_crop import find_person_box
 
 VIDEO = 'inputs/it\'s [a] "clip" #1 é.avi'
 NAME = "it_s _a_ _clip_ _1 é"
@@ -51,7 +51,7 @@ def test_frames_are_those_of_the_table_and_the_crop_is_found(project):
     inputs = project.folder / "inputs"
     found = read_mediapipe_detections(inputs / "estimates.npz", "right")
     used, times = range(0, N_FRAMES, 2), np.arange(N_FRAMES) / 50
-    x, y, width, height = crop = person_crop(found, used, all_frames(times, (SIDE, SIDE)))
+    x, y, width, height = crop = find_person_box(found, used, all_frames(times, (SIDE, SIDE)))
     assert min(x, y) > 0 and max(width, height) < SIDE
     whole, cut = (h5py.File(project.folder / path) for path in FRAMES)
     with open_video(inputs / "right.avi") as video, whole, cut:

@@ -9,7 +9,11 @@ from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import write_keypoints, write_pose
-from flowpose.pose.assembly import assemble_estimates, detections_in_video, make_empty_estimates
+from flowpose.pose.assembly import (
+    assemble_estimates,
+    convert_detections_to_video,
+    make_empty_estimates,
+)
 from flowpose.types.pose import RefinedPose
 
 
@@ -17,7 +21,7 @@ def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeade
     """Read the pose and the keypoints. Another tool's keypoints select the person."""
     detections = read_part(keypoint_reader)
     if pose_reader.get("person") == "largest" and "person" not in keypoint_reader:
-        in_video = detections_in_video(detections, header)
+        in_video = convert_detections_to_video(detections, header)
         person = import_module(pose_reader["module"]).match_person(pose_reader["file"], in_video)
         pose_reader = pose_reader | {"person": person}
     return assemble_estimates(read_part(pose_reader), detections, header, PinholeCamera.of(header))

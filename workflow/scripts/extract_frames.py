@@ -24,7 +24,7 @@ with job(snakemake) as provenance:
             # By name, so that frames with a given crop do not depend on this code.
             finder = import_module("flowpose.pose.person_crop")
             crop = partial(
-                finder.person_view,
+                finder.choose_person_crop,
                 detections,
                 max_side=params.frames["max_side"] if params.follow else None,
             )

@@ -18,7 +18,7 @@ with job(snakemake) as provenance:
             crop=params.crop,
             frames=FrameSettings(**params.frames),
             fps=params.fps,
-            stronger=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
+            joint_network=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
             images=ImageWriter(h5),
             allow_nobody=params.allow_nobody,
             progress=progress(snakemake, "frame"),

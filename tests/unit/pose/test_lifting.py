@@ -83,7 +83,7 @@ def test_knows_how_wrong_it_may_be():
 
 def test_is_the_network_that_was_trained(rng):
     network = Network()
-    with np.load(lifting.WEIGHTS) as file:
+    with np.load(lifting.WEIGHTS_FILE) as file:
         network.load_state_dict({name: torch.tensor(file[name]) for name in file.files})
     x = rng.normal(size=(20, network.layers[0].in_features)).astype(np.float32)
     with torch.no_grad():

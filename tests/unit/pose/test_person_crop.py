@@ -8,7 +8,7 @@ from video_files import all_frames
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import Skeleton
-from flowpose.pose.person_crop import person_crop
+from flowpose.pose.person_crop import find_person_box
 from flowpose.types.estimates import Detections
 
 SIZE = (1000, 800)
@@ -30,20 +30,20 @@ def detections(*shifts, **changes):
 def test_the_crop_contains_all_joints_with_a_margin():
     found = detections((300, 200), (900, 20), (340.5, 199), (320, 210))
     # In frames 0 and 2, joints from (300, 199) to (390.5, 400), and 40 px around them.
-    crop = person_crop(found, range(0, 4, 2), all_frames(TIMES, SIZE))
+    crop = find_person_box(found, range(0, 4, 2), all_frames(TIMES, SIZE))
     assert crop == (260, 159, 172, 282)
     assert all(type(side) is int for side in crop)
-    assert person_crop(found, range(4), all_frames(TIMES, SIZE)) == (260, 0, 731, 451)
+    assert find_person_box(found, range(4), all_frames(TIMES, SIZE)) == (260, 0, 731, 451)
 
 
 def test_it_ends_where_the_picture_does():
-    assert person_crop(detections((-20, 780)), range(1), all_frames(TIMES, SIZE)) == (
+    assert find_person_box(detections((-20, 780)), range(1), all_frames(TIMES, SIZE)) == (
         0,
         740,
         71,
         60,
     )
-    whole = person_crop(detections((10, 10)), range(1), all_frames(TIMES, (60, 100)))
+    whole = find_person_box(detections((10, 10)), range(1), all_frames(TIMES, (60, 100)))
     assert whole == (0, 0, 60, 100)
 
 
@@ -51,7 +51,7 @@ def test_the_margin_is_as_wide_as_high_in_the_picture_that_players_show():
     """Here px are shown 4/3 as wide as high: of 40 px around the person, 30 are stored across."""
     found = detections((300, 200))
     found.points[..., 0] = 300 + (found.points[..., 0] - 300) * 3 / 4
-    crop = person_crop(found, range(1), all_frames(TIMES, SIZE, 4 / 3))
+    crop = find_person_box(found, range(1), all_frames(TIMES, SIZE, 4 / 3))
     np.testing.assert_allclose(crop, (270, 160, 98.5, 281), atol=1)
 
 
@@ -60,18 +60,18 @@ def test_joints_and_frames_that_were_not_found_do_not_count():
     found.points[2, 1], found.confidence[2, 1] = (990, 790), 0
     found.points[0, 2] = np.nan
     # Sizes of 200 and 100 px.
-    assert person_crop(found, range(3), all_frames(TIMES, SIZE)) == (270, 170, 111, 261)
+    assert find_person_box(found, range(3), all_frames(TIMES, SIZE)) == (270, 170, 111, 261)
 
 
 def test_detections_that_count_the_frames_used_are_all_of_these():
     found = detections((300, 200), (340, 200), (320, 200), numbering="used")
-    assert person_crop(found, range(100, 400, 100), all_frames(TIMES, SIZE)) == (260, 160, 171, 281)
+    assert find_person_box(found, range(100, 400, 100), all_frames(TIMES, SIZE)) == (260, 160, 171, 281)
 
 
 def test_files_are_of_the_pictures_whose_names_they_have():
     found = detections((300, 200), (900, 20), files=("0007", "0002"))
     pictures = ("0002", "0007", "0009")
-    assert person_crop(found, range(1, 3), all_frames(TIMES[:3], SIZE, pictures=pictures)) == (
+    assert find_person_box(found, range(1, 3), all_frames(TIMES[:3], SIZE, pictures=pictures)) == (
         260,
         160,
         131,
@@ -82,7 +82,7 @@ def test_files_are_of_the_pictures_whose_names_they_have():
 def test_joints_at_the_corner_were_not_found():
     found = detections((300, 200), (300, 200))
     found.points[1, 2] = 0
-    assert person_crop(found, range(2), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
+    assert find_person_box(found, range(2), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_joints_at_the_corner_were_not_found():
 )
 def test_errors_if_there_is_no_clear_person_to_crop_to(found, message):
     with pytest.raises(InputError, match=message):
-        person_crop(found, range(2), all_frames(TIMES, SIZE))
+        find_person_box(found, range(2), all_frames(TIMES, SIZE))
 
 
 def stands(n, **changes):
@@ -115,42 +115,42 @@ def stands(n, **changes):
 def test_single_detections_far_off_do_not_count():
     """As those of an estimator that has only begun to find the person, or of other joints."""
     found = stands(20)
-    around = person_crop(found, range(20), all_frames(TIMES, SIZE))
+    around = find_person_box(found, range(20), all_frames(TIMES, SIZE))
     assert around == (260, 160, 131, 281)
     found.points[0, 1] += (30, 150)
     found.points[1] += (-90, 60)
     found.points[8:11, 2] += 400
     found.points[19, 0] -= 100
-    assert person_crop(found, range(20), all_frames(TIMES, SIZE)) == around
-    assert person_crop(found, range(0, 20, 2), all_frames(TIMES, SIZE)) == around
+    assert find_person_box(found, range(20), all_frames(TIMES, SIZE)) == around
+    assert find_person_box(found, range(0, 20, 2), all_frames(TIMES, SIZE)) == around
 
 
 def test_what_lasts_counts():
     found = stands(18)
     found.points[8:] += (400, 0)
-    assert person_crop(found, range(18), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
-    assert person_crop(found, range(0, 18, 6), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
+    assert find_person_box(found, range(18), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
+    assert find_person_box(found, range(0, 18, 6), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
 
 
 def test_all_detections_count_if_there_are_few():
     found = stands(4)
     found.points[0] += (400, 0)
-    assert person_crop(found, range(4), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
+    assert find_person_box(found, range(4), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
 
 
 def test_where_ten_frames_a_second_are_detected_all_of_them_count():
     found = stands(20, numbering="used")
     found.points[0] += (200, 0)
     used = range(0, 60, 3)
-    assert person_crop(found, used, all_frames(TIMES, SIZE)) == (260, 160, 331, 281)
+    assert find_person_box(found, used, all_frames(TIMES, SIZE)) == (260, 160, 331, 281)
     # The same at 30 a second: then the others tell.
-    assert person_crop(found, range(20), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
+    assert find_person_box(found, range(20), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
 
 
 def test_where_nothing_agrees_all_counts():
     x = np.random.default_rng(0).integers(1000, 90_000, 20)
     found = detections(*np.stack([x, 0 * x + 300], -1))
-    crop = person_crop(found, range(20), all_frames(TIMES, WIDE))
+    crop = find_person_box(found, range(20), all_frames(TIMES, WIDE))
     assert crop == (x.min() - 40, 260, np.ptp(x) + 131, 281)
 
 
@@ -158,7 +158,7 @@ def test_others_in_the_picture_of_frames_that_are_not_used_bear_nothing_out():
     found = stands(29, frames=np.concatenate([np.arange(20), np.repeat([1, 2, 3], 3)]))
     found.points[20:] += (400, 0)
     found.points[0] += (400, 0)
-    assert person_crop(found, range(0, 20, 4), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
+    assert find_person_box(found, range(0, 20, 4), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
 
 
 @settings(max_examples=15)
@@ -174,7 +174,7 @@ def test_a_person_who_runs_across_the_picture_stays_inside(fps, speed, turn, noi
     path = 50_000 + 200 * speed * np.abs(time - turn)
     found = detections(*np.stack([path, 0 * path + 300], -1))
     found.points[:] += np.random.default_rng(noise).uniform(-8, 8, found.points.shape)
-    x, y, width, height = person_crop(found, range(fps), all_frames(time, WIDE))
+    x, y, width, height = find_person_box(found, range(fps), all_frames(time, WIDE))
     inside = (found.points >= (x, y)) & (found.points <= (x + width - 1, y + height - 1))
     assert inside.all()
 
@@ -186,7 +186,7 @@ def test_a_hand_that_goes_out_and_comes_back_stays_inside(fps, out, seconds):
     found = stands(2 * fps)
     phase = 2 * np.pi * np.clip((time - 0.9) / seconds, 0, 1)
     found.points[:, 2, 0] += 200 * out * (1 - np.cos(phase)) / 2
-    x, _, width, _ = person_crop(found, range(2 * fps), all_frames(time, SIZE))
+    x, _, width, _ = find_person_box(found, range(2 * fps), all_frames(time, SIZE))
     assert found.points[..., 0].max() <= x + width - 1
 
 
@@ -206,6 +206,6 @@ def test_up_to_three_frames_far_off_change_nothing(fps, speed, at, several, far,
     times = np.arange(30) / fps
     # Where the person really was in these frames cannot be known.
     others = found.rows(np.r_[:at, at + several : 30])
-    right = person_crop(others, range(30), all_frames(times, WIDE))
+    right = find_person_box(others, range(30), all_frames(times, WIDE))
     found.points[at : at + several] += 200 * far * np.array([np.cos(way), np.sin(way)])
-    assert person_crop(found, range(30), all_frames(times, WIDE)) == right
+    assert find_person_box(found, range(30), all_frames(times, WIDE)) == right

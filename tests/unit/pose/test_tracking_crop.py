@@ -7,7 +7,7 @@ from video_files import all_frames
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import Skeleton
-from flowpose.pose.person_crop import person_crop, person_view
+from flowpose.pose.person_crop import choose_person_crop, find_person_box
 from flowpose.types.estimates import Detections
 
 FPS = 30
@@ -34,7 +34,7 @@ def walk(x, y=300.0, size=1.0, missing=slice(0)):
 
 
 def view_of(found, used=range(300), max_side=320):
-    return person_view(found, used, all_frames(TIMES, SIZE), max_side=max_side)
+    return choose_person_crop(found, used, all_frames(TIMES, SIZE), max_side=max_side)
 
 
 def check_inside(view, found, used):
@@ -73,7 +73,7 @@ def test_somebody_who_comes_nearer_is_zoomed_out_slowly():
 @pytest.mark.parametrize("max_side", [320, None])
 def test_the_crop_is_fixed_where_following_gains_little(max_side):
     found = walk(300 + 100 * np.sin(TIMES) if max_side else 100 + 170 * TIMES)
-    assert view_of(found, max_side=max_side) == person_crop(
+    assert view_of(found, max_side=max_side) == find_person_box(
         found, range(300), all_frames(TIMES, SIZE)
     )
 

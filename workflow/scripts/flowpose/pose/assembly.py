@@ -267,7 +267,7 @@ def _check_length(estimates: Estimates, header: FramesHeader) -> None:
         check(n + FRAMES_OFF > last, where, problem, remedy)
 
 
-def detections_in_video(detections: Detections, header: FramesHeader) -> Detections:
+def convert_detections_to_video(detections: Detections, header: FramesHeader) -> Detections:
     """Detections in px of the video, with its frame numbers, however the file numbers them."""
     detections = in_video(detections, header.video)
     if detections.numbering == "video":

@@ -38,7 +38,7 @@ _DEPTH_UNIT_M = 0.25
 # The network gets this many frames at a time, which limits the memory.
 _BATCH = 2000
 AtMoments = Float[np.ndarray, "frames moments 12"]
-WEIGHTS = Path(__file__).with_suffix(".npz")
+WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
 # The network does not know neck and head, the last two joints.
 _N = 12
 # If the network expects this error, m, MediaPipe's joint counts as much as its own. This is more
@@ -51,7 +51,7 @@ def lift(
     confidence: Float[np.ndarray, "T 12"],
     time: Times,
     estimate: Points3D | None = None,
-    network: File = WEIGHTS,
+    network: File = WEIGHTS_FILE,
 ) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
     """The joints around their middle, and the errors that the network expects, m.
 
@@ -136,7 +136,7 @@ def _layers(file: File) -> list[Callable[..., np.ndarray]]:
 
 
 def _network(
-    x: Float[np.ndarray, "n features"], file: File = WEIGHTS
+    x: Float[np.ndarray, "n features"], file: File = WEIGHTS_FILE
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
     """Joints and their expected errors, m. `Network` in training/train_lifter.py is the same."""
     first, *inner, last = _layers(file)
@@ -162,7 +162,7 @@ def lift_pose(
     camera: PinholeCamera,
     time: Times,
     estimate: Joints3D | None = None,
-    network: File = WEIGHTS,
+    network: File = WEIGHTS_FILE,
 ) -> Joints3D:
     """A person's pose relative to the hips, in the axes of a camera that points at the person.
 

@@ -29,7 +29,7 @@ _STEADY_SPANS = 4
 _WORTH = 1.25
 
 
-def person_crop(detections: Detections, used: range, whole: FramesHeader) -> Box:
+def find_person_box(detections: Detections, used: range, whole: FramesHeader) -> Box:
     """The box around all joints in the frames that are `used`, without outliers, with a margin.
 
     Raises an InputError if the detections are of nobody, of several people, or of another video.
@@ -100,11 +100,11 @@ def _at_zero(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarra
     return np.asarray(np.median(points - slope * times[:, None], axis=0))
 
 
-def person_view(
+def choose_person_crop(
     detections: Detections, used: range, whole: FramesHeader, *, max_side: int | None
 ) -> Box | TrackingCrop:
-    """The `person_crop`; or one that follows a person who walks far, for frames of `max_side`."""
-    fixed, video = person_crop(detections, used, whole), whole.video
+    """The `find_person_box`; or one that follows a person who walks far, for frames of `max_side`."""
+    fixed, video = find_person_box(detections, used, whole), whole.video
     if max_side is None or max(fixed[2:]) <= max_side or detections.numbering == "used":
         return fixed
     detections = replace(in_video(detections, video), n_frames=video.n_frames)
@@ -116,7 +116,7 @@ def person_view(
         near = detections.rows(np.abs(shown - centre) <= 2 * _SPAN_S)
         # Where nobody was found, the crop is interpolated.
         with suppress(InputError):
-            x, y, width, height = person_crop(near, used[first : stop + 1], whole)
+            x, y, width, height = find_person_box(near, used[first : stop + 1], whole)
             boxes[centre] = x, y, x + width, y + height
     corners = resample_linear(np.array(list(boxes.values()), float), np.array(list(boxes)), centres)
     # Between two times, both boxes contain the joints, and so does every mean of them.

@@ -25,7 +25,7 @@ from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.people import find_people
-from flowpose.pose.person_crop import person_view
+from flowpose.pose.person_crop import choose_person_crop
 from flowpose.types.pose import Keypoints, Pose
 
 # The networks and the size of the frames (px) are those that the workflow uses for own videos.
@@ -73,7 +73,7 @@ def estimate_pose(
         write_people(found, people, provenance)
         detections = replace(read_detections(found, person), source=str(video))
         joints = replace(read_joints(found, person), source=str(video))
-        crop = partial(person_view, detections, max_side=_MAX_SIDE)
+        crop = partial(choose_person_crop, detections, max_side=_MAX_SIDE)
         used = replace(used, part=detections.part)
         extract_frames(file, video, provenance, used, crop=crop, images=images)
         with open_frames(file) as stored:

@@ -50,7 +50,7 @@ def find_people(
     crop: Box | None = None,
     frames: FrameSettings,
     fps: float | None = None,
-    stronger: InstantHMR | None = None,
+    joint_network: InstantHMR | None = None,
     images: ImageWriter | None = None,
     allow_nobody: bool = False,
     progress: Progress = iter,
@@ -61,7 +61,7 @@ def find_people(
 
     Args:
         fps: see `open_video`.
-        stronger: finds the joints of the people whom MediaPipe follows.
+        joint_network: finds the joints of the people whom MediaPipe follows.
         images: gets the frames that are used.
         allow_nobody: return no rows instead of raising an error.
     """
@@ -71,7 +71,7 @@ def find_people(
     searched = _searched(used, times)
     rate, scale = frame_rate(times[searched]), 0.5
     followers, latest = Followers(networks, rate), dict[int, Body]()
-    skeleton = stronger.skeleton if stronger else MEDIAPIPE_33
+    skeleton = joint_network.skeleton if joint_network else MEDIAPIPE_33
     # A row for each body. As bytes, those of an hour take 100 MB.
     row, rows = np.dtype([*_ROW, ("joints", "f4", (len(skeleton), 6))]), bytearray()
     _log.info(networks.name)
@@ -83,7 +83,7 @@ def find_people(
             # In a frame that is skipped, everybody stays as before.
             nonlocal latest
             if frame[0] in used or not followers.skip_if_slow():
-                latest = _bodies(followers, stronger, view.cut(frame[1]))
+                latest = _bodies(followers, joint_network, view.cut(frame[1]))
             return *frame, latest
 
         # The last frame may be damaged, and the decoder checks the video only at its end.
@@ -103,22 +103,22 @@ def find_people(
     problem = f"MediaPipe finds nobody in {len(used)} frames, or only for a moment"
     remedy = "is a person visible from head to hips, and large enough?"
     check(len(found) or allow_nobody, video, problem, f"{remedy} If so, see docs/own-estimates.md")
-    joints, name = found["joints"], (stronger or networks).name
+    joints, name = found["joints"], (joint_network or networks).name
     parts = found["frame"], found["number"], joints[..., :2], joints[..., 2:5], joints[..., 5]
     return People(*parts, skeleton, source.times, source.size, name)
 
 
 def _bodies(
-    followers: Followers, stronger: InstantHMR | None, picture: RgbImage
+    followers: Followers, joint_network: InstantHMR | None, picture: RgbImage
 ) -> dict[int, Body]:
     """The people in the next frame, with the joints of the stronger network if there is one."""
     bodies = dict(followers(picture))
-    if stronger:
+    if joint_network:
         for number, body in bodies.items():
             low, high = body.joints_2d.min(0), body.joints_2d.max(0)
-            points, joints = stronger(picture, (low + high) / 2, _WHOLE * float((high - low).max()))
+            points, joints = joint_network(picture, (low + high) / 2, _WHOLE * float((high - low).max()))
             # Only MediaPipe says which joints are hidden.
-            sure = convert_confidence(body.confidence, MEDIAPIPE_33, stronger.skeleton)
+            sure = convert_confidence(body.confidence, MEDIAPIPE_33, joint_network.skeleton)
             bodies[number] = replace(body, joints_2d=points, joints_3d=joints, confidence=sure)
     return bodies
 

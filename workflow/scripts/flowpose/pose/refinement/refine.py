@@ -25,7 +25,7 @@ from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, swap_p
 from flowpose.geometry.vectors import is_finite, norm, root_relative
 from flowpose.pose.feet import add_feet
 from flowpose.pose.joint_regressor import regress_joint_centres
-from flowpose.pose.lifting import WEIGHTS, lift_pose
+from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
 from flowpose.pose.refinement.energy import Evidence
 from flowpose.pose.refinement.flow_weights import resting, trust_in_flow
 from flowpose.pose.refinement.repair import find_errors
@@ -134,7 +134,7 @@ def start_of(
 
     # With 2D joints alone, there is no pose without the network.
     if estimate.needs_lifting and (network or only_2d):
-        file = WEIGHTS if isinstance(network, bool) else network
+        file = WEIGHTS_FILE if isinstance(network, bool) else network
         joints = lift_pose(detections, weights, camera, time, None if only_2d else joints, file)
     if estimate.in_crop_camera:
         origin = placed()
