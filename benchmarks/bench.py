@@ -30,7 +30,7 @@ from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.geometry.camera import PinholeCamera  # noqa: E402
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
-from flowpose.paper.refine import refine  # noqa: E402
+from flowpose.paper.refine import refine_pose  # noqa: E402
 from flowpose.types.pose import (  # noqa: E402
     Keypoints,
     Pose,
@@ -75,7 +75,7 @@ def pose_step(n_frames: int) -> dict[str, object]:
     square = np.full((n_frames, 2), SIDE)
     options = {"weights": {}, "steps": OUR_STEPS, "stop_patience": 0}
     ours, theirs = in_turns(
-        lambda: refine(
+        lambda: refine_pose(
             *inputs, PinholeCamera(square, square / 2), np.arange(n_frames) / 10, **options
         ),
         lambda: refine_frame_by_frame(*inputs, THEIR_STEPS),

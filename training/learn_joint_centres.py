@@ -37,7 +37,7 @@ from flowpose.pose.joint_regressor import (
     regress_joint_centres,
     trunk,
 )
-from flowpose.pose.refinement.refine import refine, scale_to_height
+from flowpose.pose.refinement.refine import compute_height_scale, refine_pose
 
 # The strength of the ridge regression, and what is added to the spread of each feature.
 RIDGE, LEAST_SPREAD = 3.0, 0.05
@@ -55,7 +55,7 @@ def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]
         patch("flowpose.pose.refinement.refine.joint_centres", side_effect=correct) as used,
     ):
         given = estimate, keypoints, flow, PinholeCamera.of(header), header.time
-        pose = refine(*given, misses=flow.misses, network=network).pose
+        pose = refine_pose(*given, fb_errors=flow.fb_errors, network=network).pose
     known = np.isfinite(truth[:, :N]).all((1, 2)) & estimate.estimated
     return (used.call_args.args[0][known], truth[known]), (pose.joints_camera[known], truth[known])
 
@@ -79,7 +79,7 @@ def learn(people: list[list[Pair]]) -> JointRegressor:
             fitted[:, :N] = [*map(similar, true[:, :N], found[:, :N])]
             # A similarity shrinks what does not fit, but the map must not change a person's size.
             middle = fitted[:, :N].mean(1, keepdims=True)
-            larger = scale_to_height(fitted, 1.0) / scale_to_height(found, 1.0)
+            larger = compute_height_scale(fitted, 1.0) / compute_height_scale(found, 1.0)
             away = (middle + larger * (fitted - middle) - found)[:, :N]
             x.append(features(found))
             y.append((away @ axes.swapaxes(1, 2)).reshape(len(found), -1) / length)

@@ -12,7 +12,7 @@ from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.metrics.flow import PAPER_JOINTS, pixelwise_errors
 from flowpose.metrics.pose import joint_errors
 from flowpose.paper.adapt import skeleton_target
-from flowpose.paper.refine import refine
+from flowpose.paper.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # Tolerances. tests/golden/README.md gives the reasons.
@@ -80,7 +80,7 @@ def refined_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: 
     """The pose as `mode: paper` refines it."""
     n = len(pose.joints_3d)
     camera = PinholeCamera(np.full((n, 2), 1000.0), np.full((n, 2), 500.0))
-    return refine(pose, keypoints, flow, camera, np.arange(n) / 10, weights={}, steps=steps)
+    return refine_pose(pose, keypoints, flow, camera, np.arange(n) / 10, weights={}, steps=steps)
 
 
 def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator[Row]:

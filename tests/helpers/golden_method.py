@@ -34,7 +34,7 @@ CONFUSED = {5: (1, 1, 1), 6: (1, 1, 1), 10: (0, 1, 0), 13: (0, 0, 1)}
 # The frame and the joint of a detection that jumps.
 JUMP = 8, METRO_14.index["l_wrist"]
 # Forward-backward error of the flow where pixels are covered in the next frame, px.
-_MISS_PX = 20.0
+_FB_ERROR_PX = 20.0
 
 
 class _Camera(body.Camera):
@@ -53,8 +53,8 @@ def rendered() -> tuple[Scene, list[Float[np.ndarray, "H W 2"]], Float[np.ndarra
     joints = walking(_FRAMES)
     doll = Doll(_Camera((1, 0, 0, 0), (0, 0, 0)), np.random.default_rng(0))
     motions = [doll.motion(*joints[t : t + 2]) for t in range(T - 1)]
-    misses = _MISS_PX * np.stack([motion.occluded for motion in motions]).astype(np.float32)
-    return walker(_FRAMES), [motion.flow for motion in motions], misses
+    fb_errors = _FB_ERROR_PX * np.stack([motion.occluded for motion in motions]).astype(np.float32)
+    return walker(_FRAMES), [motion.flow for motion in motions], fb_errors
 
 
 @cache
@@ -85,11 +85,11 @@ def run(needs_lifting: bool) -> tuple[RefinedPose, Float[np.ndarray, "T-1 H W 2"
     Args:
         needs_lifting: treat the estimate like MediaPipe's.
     """
-    scene, flow, misses = rendered()
+    scene, flow, fb_errors = rendered()
     estimate, keypoints = estimated()
     mediapipe = {"in_crop_camera": needs_lifting, "needs_lifting": needs_lifting}
     given = Pose(**vars(estimate) | mediapipe)
-    refined = scene.refined(given, keypoints, flow, misses=misses, height=HEIGHT)
+    refined = scene.refined(given, keypoints, flow, fb_errors=fb_errors, height=HEIGHT)
     limbs = [Body(refined.pose).render(t, SIZE[::-1]) for t in range(T - 1)]
     return refined, np.stack([rendered.flow for rendered in limbs])
 

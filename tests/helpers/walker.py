@@ -10,7 +10,7 @@ from jaxtyping import Float
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS
-from flowpose.pose.refinement.refine import refine
+from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # Width and height of the frames, px. A person of 1.7 m is about 60 px tall in them.
@@ -92,7 +92,7 @@ class Scene:
         """The refined estimate, by default with exact detections and flow."""
         keypoints = keypoints or self.keypoints
         flow = flow or JointFlow(self.pixels, self.size)
-        return refine(estimate, keypoints, flow, self.camera, self.time, **options)
+        return refine_pose(estimate, keypoints, flow, self.camera, self.time, **options)
 
     def errors(self, pose: Pose) -> tuple[float, float]:
         """Mean error of the joints relative to the hips, and of the place of the hips, m."""

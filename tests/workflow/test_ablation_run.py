@@ -8,7 +8,7 @@ from flowpose.io.flow_file import open_flows
 from flowpose.io.pose_file import read_pose
 from flowpose.metrics.flow import DENSE_METRICS
 from flowpose.metrics.summary_tables import MAIN_METRICS, WITHOUT_TRUTH
-from flowpose.pose.refinement.smoothing import gaussian
+from flowpose.pose.refinement.smoothing import filter_gaussian
 
 ABLATION = {
     "fused": {"flow": {"adaptation": "fuse"}},
@@ -57,7 +57,7 @@ def test_variants_are_compared(project):
     assert not (fused / "flow_0.h5").exists() and not (fused / "crops.h5").exists()
     estimate = read_pose(folder / "right" / "pose_0.h5")
     np.testing.assert_allclose(
-        read_pose(smoothed / "pose_1.h5").joints_3d, gaussian(estimate.joints_3d, FPS)
+        read_pose(smoothed / "pose_1.h5").joints_3d, filter_gaussian(estimate.joints_3d, FPS)
     )
     with (
         open_flows(folder / "right" / "flow_0.h5") as first,

@@ -11,7 +11,7 @@ from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.io.flow_file import open_flows
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_keypoints, read_pose
-from flowpose.pose.refinement.refine import refine
+from flowpose.pose.refinement.refine import refine_pose
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]
 
@@ -26,7 +26,7 @@ def distances_from_flow(folder):
     keypoints, header = read_keypoints(folder / "keypoints.h5"), read_header(folder / "pose_0.h5")
     with open_flows(folder / "flow_0.h5") as flows:
         given = (estimate, keypoints, flows, PinholeCamera.of(header), header.time)
-        without = refine(*given, misses=flows.misses, follow_flow=False).pose
+        without = refine_pose(*given, fb_errors=flows.fb_errors, follow_flow=False).pose
         return [
             np.nanmedian(np.abs(np.diff(joints, axis=0) - sample_flow_at_joints(joints, flows)))
             for joints in (refined.joints_2d, without.joints_2d)

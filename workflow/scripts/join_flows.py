@@ -13,7 +13,7 @@ with job(snakemake) as provenance, ExitStack() as files:
     n_pairs = len(read_header(snakemake.input.frames).index) - 1
     pairs = [window_pairs(window, n_pairs) for window in snakemake.params.windows]
     first = windows[0]
-    streams = [windows, [window.misses for window in windows]]
+    streams = [windows, [window.fb_errors for window in windows]]
     if first.network_flows is not None:
         streams.append([window.network_flows for window in windows])
     flows = zip(*(blend_windows(stream, pairs) for stream in streams), strict=True)

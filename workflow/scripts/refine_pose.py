@@ -15,13 +15,13 @@ with job(snakemake) as provenance:
     inputs, params = snakemake.input, snakemake.params
     header = read_header(inputs.pose)
     with open_flows(inputs.flow) as flows:
-        refined = method.refine(
+        refined = method.refine_pose(
             read_pose(inputs.pose),
             read_keypoints(inputs.keypoints),
             flows,
             PinholeCamera.of(header),
             header.time,
-            misses=flows.misses,
+            fb_errors=flows.fb_errors,
             progress=progress(snakemake, "step"),
             **params.settings,
         )

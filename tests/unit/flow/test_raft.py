@@ -151,8 +151,8 @@ def flow_of_pair(model, images, updates, precision="exact", start=None):
 
 
 def checked_flows(model, frames, updates):
-    flows, misses = zip(*estimate_flow(model, frames, updates=updates), strict=True)
-    return list(flows), misses
+    flows, fb_errors = zip(*estimate_flow(model, frames, updates=updates), strict=True)
+    return list(flows), fb_errors
 
 
 def estimate_flows(model, frames, updates):
@@ -292,8 +292,8 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
 def test_a_checked_flow_comes_with_the_miss_of_the_flow_back(frames, device):
     """As NumPy and OpenCV have it, of a flow back that is estimated by itself."""
     model = random_model("raft_small", device)
-    (flow, _), misses = checked_flows(model, frames, updates=2)
-    assert np.shape(misses) == (2, 16, 16)
+    (flow, _), fb_errors = checked_flows(model, frames, updates=2)
+    assert np.shape(fb_errors) == (2, 16, 16)
     images = as_images(torch.as_tensor(frames[[1, 0]]).permute(0, 3, 1, 2)).to(device)
     start = torch.as_tensor(-flow).permute(2, 0, 1)[None].to(device)
     back = (
@@ -308,7 +308,7 @@ def test_a_checked_flow_comes_with_the_miss_of_the_flow_back(frames, device):
     back = cv2.remap(back, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
     expected = np.linalg.norm(flow + back, axis=-1).reshape(16, 8, 16, 8).mean((1, 3))
     # OpenCV rounds the places between pixels to 1/32.
-    np.testing.assert_allclose(misses[0], expected, rtol=0.02, atol=0.02)
+    np.testing.assert_allclose(fb_errors[0], expected, rtol=0.02, atol=0.02)
 
 
 @pytest.mark.usefixtures("two_threads")

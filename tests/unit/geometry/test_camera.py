@@ -20,7 +20,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, 
 from flowpose.geometry.vectors import root_relative
 from flowpose.io.frames_file import add_header, read_header
 from flowpose.io.video.decoding import open_video
-from flowpose.pose.refinement.refine import refine
+from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE = (1920, 1080)
@@ -114,7 +114,7 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
             in_crop_camera=True,
         )
         flow = JointFlow(pixels, view.size[::-1])
-        pose = refine(start, Keypoints(pixels, confidence), flow, camera, scene.time).pose
+        pose = refine_pose(start, Keypoints(pixels, confidence), flow, camera, scene.time).pose
         errors = root_relative(pose.joints_3d) - relative, pose.origin - root
         return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
 

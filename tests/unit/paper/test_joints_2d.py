@@ -86,7 +86,7 @@ def test_flow_and_detections_are_balanced_by_their_weights(moving):
     pose, keypoints = unplaced(scored)
     camera = PinholeCamera(np.full((2, 2), 100.0), np.full((2, 2), 50.0))
     weights = {"flow": 300, "prior": 400}
-    refined = reference.refine(
+    refined = reference.refine_pose(
         pose, keypoints, flow, camera, np.arange(2) / 10, weights=weights, learning_rate=0.1
     )
     expected = np.zeros((2, 15, 3))
@@ -180,7 +180,7 @@ def test_2d_joints_alone_become_a_pose_in_space(estimates, tmp_path, rng):
     estimates[..., :2] += np.where(estimates[..., 2:] > 0, noise, 0)
     pose, keypoints, camera, time = assembled(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
-    refined = method.refine(pose, keypoints, flow, camera, time).pose
+    refined = method.refine_pose(pose, keypoints, flow, camera, time).pose
     before, after = pose.joints_2d, refined.joints_2d
     np.testing.assert_array_equal(np.isnan(after), np.isnan(before))
     np.testing.assert_array_equal(np.isnan(refined.joints_3d[..., 0]), np.isnan(before[..., 0]))
@@ -195,9 +195,9 @@ def test_joints_that_were_never_detected_change_no_others(estimates, tmp_path):
     """They have no place in the image, so the flow in its corner does not count."""
     inputs = assembled(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
-    expected = method.refine(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
+    expected = method.refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
     flow[:, :9, :9] = 4
-    found = method.refine(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
+    found = method.refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
     np.testing.assert_array_equal(found, expected)
 
 
@@ -205,5 +205,5 @@ def test_joints_that_were_never_detected_change_no_others(estimates, tmp_path):
 def test_joints_that_were_never_detected_are_not_smoothed(estimates, tmp_path, name):
     pose, keypoints, camera, time = assembled(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
-    smoothed = method.refine(pose, keypoints, flow, camera, time, smooth=name).pose
+    smoothed = method.refine_pose(pose, keypoints, flow, camera, time, smooth=name).pose
     np.testing.assert_array_equal(np.isnan(smoothed.joints_3d), np.isnan(pose.joints_3d))

@@ -14,7 +14,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import LENGTH_BONES
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.paper.refine import AdamOptions, PaperEnergy, PoseWeights, minimise, refine
+from flowpose.paper.refine import AdamOptions, PaperEnergy, PoseWeights, minimise, refine_pose
 from flowpose.types.pose import Keypoints, Pose
 
 T, HEIGHT, WIDTH = 5, 40, 60
@@ -153,7 +153,7 @@ def standing_still(body, shift=(0, 0)):
 
 def refined(pose, keypoints, motion=(0, 0), *, weights=NOTHING, **options):
     flow = np.broadcast_to(np.float32(motion), (T - 1, HEIGHT, WIDTH, 2))
-    return refine(pose, keypoints, flow, CAMERA, TIME, weights=weights, **options)
+    return refine_pose(pose, keypoints, flow, CAMERA, TIME, weights=weights, **options)
 
 
 def test_a_pose_that_agrees_with_everything_does_not_change(body):

@@ -17,7 +17,7 @@ from flowpose.io.exports.pose_formats import (
 )
 from flowpose.io.video.encoding import Recording
 from flowpose.kinematics.measures import measure
-from flowpose.pose.refinement.refine import refine
+from flowpose.pose.refinement.refine import refine_pose
 from flowpose.viz.overlay import write_overlay
 
 AT = WITH_FEET.index
@@ -46,7 +46,7 @@ def test_feet_and_confidences_are_exchanged_back_with_their_legs():
     for values in (keypoints.joints_2d, keypoints.confidence):
         values[5:8] = values[5:8, MIRRORED]
     keypoints.feet[5:8] = keypoints.feet[5:8, [2, 3, 0, 1]]
-    pose = refine(estimate, keypoints, flow, PinholeCamera.of(header), time).pose
+    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.of(header), time).pose
     np.testing.assert_allclose(pose.feet[6], pose.feet[0], atol=1e-3)
     np.testing.assert_allclose(pose.confidence[6], confidence)
 

@@ -22,9 +22,9 @@ def joints():
 
 def test_trust_falls_with_the_miss_in_metres(joints):
     """It is one half at 3 cm."""
-    misses = np.zeros((2, 50, 50), np.float32)
-    misses[:, 42:45, 11:14] = 6
-    trust = trust_in_flow(joints, misses, (400, 400), np.array([200.0, 100, 50]))
+    fb_errors = np.zeros((2, 50, 50), np.float32)
+    fb_errors[:, 42:45, 11:14] = 6
+    trust = trust_in_flow(joints, fb_errors, (400, 400), np.array([200.0, 100, 50]))
     expected = np.ones((2, 14))
     expected[:, R_ANKLE] = 0.5, 0.2
     np.testing.assert_allclose(trust, expected, rtol=1e-6)
@@ -32,10 +32,10 @@ def test_trust_falls_with_the_miss_in_metres(joints):
 
 def test_misses_are_interpolated_between_cells_that_need_not_be_square(joints):
     """The cell of row 1 and column 2 has its middle at x = 24.5 and y = 29.5."""
-    misses = np.zeros((2, 5, 10), np.float32)
-    misses[:, 1, 2] = 4
+    fb_errors = np.zeros((2, 5, 10), np.float32)
+    fb_errors[:, 1, 2] = 4
     joints[:, 0], joints[:, 1], joints[:, 2] = (24.5, 29.5), (29.5, 29.5), (24.5, 39.5)
-    trust = trust_in_flow(joints, misses, (100, 100), np.full(T, 100.0))
+    trust = trust_in_flow(joints, fb_errors, (100, 100), np.full(T, 100.0))
     found = 100 * 0.03 * np.sqrt(1 / trust[:, :4] - 1)
     np.testing.assert_allclose(found, [[4, 2, 2, 0]] * 2, atol=1e-5)
 

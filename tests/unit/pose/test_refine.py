@@ -14,7 +14,7 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import energy, solver
-from flowpose.pose.refinement.refine import refine, scale_to_height, with_constant_lengths
+from flowpose.pose.refinement.refine import compute_height_scale, refine_pose, with_constant_lengths
 from flowpose.types.pose import Keypoints
 
 T = 20
@@ -83,7 +83,7 @@ def test_noise_in_depth_is_halved(walk, rng):
 def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
     """Without a height, the person stays too small, and is seen nearer to the camera."""
     estimate = walk.estimate(lambda joints: size * joints)
-    height = 1 / scale_to_height(walk.joints, 1.0)
+    height = 1 / compute_height_scale(walk.joints, 1.0)
     joints, hips = walk.errors(walk.refined(estimate, height=height).pose)
     assert joints < 0.003
     assert hips < 0.01
@@ -98,7 +98,7 @@ def test_the_height_scales_thighs_shins_and_trunk(body):
         for side, x in (("r", -0.1), ("l", 0.1)):
             joints[:, METRO_14.index[f"{side}_{name}"]] = x, y, 0
     joints[:2] *= 0.5
-    assert scale_to_height(joints, 1.8) == pytest.approx(0.768 * 1.8 / 1.3)
+    assert compute_height_scale(joints, 1.8) == pytest.approx(0.768 * 1.8 / 1.3)
 
 
 def test_limbs_that_shrink_for_a_while_get_their_length_back(body):
@@ -188,12 +188,12 @@ def test_flow_that_does_not_lead_back_says_nothing(walk, noise):
     estimate = walk.estimate(lambda joints: joints + noise)
     right, wrong = np.zeros((T - 1, 14, 2)), np.zeros((T - 1, 14, 2))
     wrong[7, WRIST] = 5, 2
-    misses = np.zeros((T - 1, *SIZE[::-1]), np.float32)
+    fb_errors = np.zeros((T - 1, *SIZE[::-1]), np.float32)
     x, y = walk.pixels[7, WRIST].round().astype(int)
-    misses[7, y - 3 : y + 4, x - 3 : x + 4] = 1e6
-    for error, missed in ((wrong, misses), (np.array([5.0, 2.0]), np.full_like(misses, 1e6))):
+    fb_errors[7, y - 3 : y + 4, x - 3 : x + 4] = 1e6
+    for error, missed in ((wrong, fb_errors), (np.array([5.0, 2.0]), np.full_like(fb_errors, 1e6))):
         one, other = (
-            walk.refined(estimate, flow=JointFlow(walk.pixels, error=of), misses=missed).pose
+            walk.refined(estimate, flow=JointFlow(walk.pixels, error=of), fb_errors=missed).pose
             for of in (right, error)
         )
         np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
@@ -423,7 +423,7 @@ def test_estimates_with_faults_become_as_good_as_those_without(noise, least):
             one = noisy_sequence(seed, noise, rates)
             time = np.arange(len(one.truth)) / 10
             scene = Scene(one.truth, time, one.camera)
-            refined = refine(one.pose, one.keypoints, one.flow, one.camera, time).pose
+            refined = refine_pose(one.pose, one.keypoints, one.flow, one.camera, time).pose
             found.append([scene.errors(pose)[0] for pose in (one.pose, refined)])
         return np.mean(found, axis=0)
 

@@ -2,7 +2,12 @@ import numpy as np
 import pytest
 
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.pose.refinement.smoothing import FILTERS, gaussian, savitzky_golay, smoothed
+from flowpose.pose.refinement.smoothing import (
+    FILTERS,
+    filter_gaussian,
+    filter_savitzky_golay,
+    smoothed,
+)
 from flowpose.types.pose import Pose
 
 T = 60
@@ -22,7 +27,7 @@ def test_constant_velocity_stays_but_at_the_ends(smooth):
 
 def test_constant_acceleration_stays_under_a_parabola():
     path = 0.02 * np.arange(T) ** 2.0
-    np.testing.assert_allclose(savitzky_golay(path, 10.0), path, atol=1e-9)
+    np.testing.assert_allclose(filter_savitzky_golay(path, 10.0), path, atol=1e-9)
 
 
 @pytest.mark.parametrize(
@@ -30,8 +35,8 @@ def test_constant_acceleration_stays_under_a_parabola():
     [
         # Sum of squares of the weights: of a Gaussian of one frame 1 / (2 sqrt(pi)) or nearly, of
         # (-3, 12, 17, 12, -3) / 35 17 / 35.
-        (gaussian, 1 / (2 * np.sqrt(np.pi))),
-        (savitzky_golay, 17 / 35),
+        (filter_gaussian, 1 / (2 * np.sqrt(np.pi))),
+        (filter_savitzky_golay, 17 / 35),
     ],
 )
 def test_noise_is_reduced_as_known(rng, smooth, factor):
@@ -46,12 +51,12 @@ def test_the_frame_rate_does_not_change_how_much_a_swing_is_reduced(fps):
     swing = np.sin(2 * np.pi * time)
     inner = (time > 2) & (time < 18)
     expected = np.exp(-((2 * np.pi * 0.1) ** 2) / 2) * swing[inner]
-    np.testing.assert_allclose(gaussian(swing, fps)[inner], expected, atol=2e-3)
+    np.testing.assert_allclose(filter_gaussian(swing, fps)[inner], expected, atol=2e-3)
 
 
 @pytest.mark.parametrize(("fps", "reach"), [(5.0, 2), (30.0, 7)])
 def test_the_parabola_is_of_half_a_second_and_of_five_frames_at_least(fps, reach):
-    changed = np.flatnonzero(np.abs(savitzky_golay(np.eye(T)[30], fps)) > 1e-9)
+    changed = np.flatnonzero(np.abs(filter_savitzky_golay(np.eye(T)[30], fps)) > 1e-9)
     assert (changed.min(), changed.max()) == (30 - reach, 30 + reach)
 
 

@@ -122,7 +122,7 @@ def open_guide(
     view, crop_view = read_header(frames).view, read_header(crops).view
     assert isinstance(crop_view, TrackingCrop)
     with open_flows(flows) as reader, open_frames(crops) as images:
-        checked = LazyStream(lambda t: (reader[t], reader.misses[t]), range(len(reader)))
+        checked = LazyStream(lambda t: (reader[t], reader.fb_errors[t]), range(len(reader)))
         pairs = window_pairs(window, len(reader))
         yield PoseGuide(checked, read_pose(pose), view, images, crop_view, pairs)
 

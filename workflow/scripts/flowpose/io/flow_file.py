@@ -31,8 +31,8 @@ class FlowReader:
         self._flows = hdf5.read_stream(h5, "flow")
         self._unit = hdf5.read(h5, "flow_unit")
         self.loss = hdf5.read(h5, "loss") if "loss" in h5 else None
-        halves = hdf5.read_stream(h5, "miss") if "miss" in h5 else None
-        self.misses = halves and LazyStream(
+        halves = hdf5.read_stream(h5, "fb_error") if "fb_error" in h5 else None
+        self.fb_errors = halves and LazyStream(
             lambda t: halves[t].astype(np.float32), range(len(self))
         )
         self.network_flows: Flows | None = None
@@ -90,7 +90,7 @@ def write_flows(
                 stored = field.astype("f4") if lossless else np.rint(field / units[t]).astype("i2")
                 hdf5.append(h5, name, stored, "pair row column xy", "flow_unit px")
             if result.fb_error is not None:
-                hdf5.append(h5, "miss", result.fb_error.astype("f2"), "pair row column", "px")
+                hdf5.append(h5, "fb_error", result.fb_error.astype("f2"), "pair row column", "px")
         hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
         hdf5.write_text_attribute(h5, "precision", precision)
         hdf5.write_text_attribute(h5, "device", device)

@@ -57,7 +57,7 @@ class AdamOptions:
     stop_patience: int = 10
 
 
-def refine(
+def refine_pose(
     estimate: Pose,
     keypoints: Keypoints,
     flow: Flows,
@@ -65,14 +65,14 @@ def refine(
     time: Times,
     *,
     weights: Mapping[str, float],
-    misses: Stream[FbErrorMap] | None = None,
+    fb_errors: Stream[FbErrorMap] | None = None,
     progress: Progress = iter,
     **options: Any,
 ) -> RefinedPose:
     """Refine a pose with its weak-perspective camera, or 2D joints if there is no pose.
 
     The arguments are those of `flowpose.pose.refinement.refine`, with `PoseWeights` and `AdamOptions`.
-    `time` and `misses` are not used, and the camera only places the refined pose in space.
+    `time` and `fb_errors` are not used, and the camera only places the refined pose in space.
 
     Raises an InputError if the energy is not finite, or a joint is where the lookup of the flow
     fails.

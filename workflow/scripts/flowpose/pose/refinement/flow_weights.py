@@ -24,14 +24,14 @@ Carried = Float[np.ndarray, "steps T 14 2"]
 
 
 def trust_in_flow(
-    joints: Joints2D, misses: Stream[FbErrorMap] | None, size: tuple[int, int], px_per_m: Values
+    joints: Joints2D, fb_errors: Stream[FbErrorMap] | None, size: tuple[int, int], px_per_m: Values
 ) -> FlowTrust:
     """Trust in the flow of a `size` (height, width) at each joint: Geman and McClure's weight."""
-    if misses is None:
+    if fb_errors is None:
         return is_finite(joints[:-1]).astype(float)
-    cells = np.array(misses[0].shape[::-1]) / size[::-1]
+    cells = np.array(fb_errors[0].shape[::-1]) / size[::-1]
     points = ((np.nan_to_num(joints[:-1]) + 0.5) * cells - 0.5).astype(np.float32)
-    found = [_linear(misses[t], at.T[::-1]) for t, at in enumerate(points)]
+    found = [_linear(fb_errors[t], at.T[::-1]) for t, at in enumerate(points)]
     miss_m = np.array(found) / px_per_m[:-1, None]
     return np.where(is_finite(joints[:-1]), 1 / (1 + (miss_m / _HALF_M) ** 2), 0)
 

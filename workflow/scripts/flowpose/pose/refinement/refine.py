@@ -45,14 +45,14 @@ _log = logging.getLogger(__name__)
 _PART_OF_HEIGHT = 0.768
 
 
-def refine(
+def refine_pose(
     estimate: Pose,
     keypoints: Keypoints,
     flow: Flows,
     camera: PinholeCamera,
     time: Times,
     *,
-    misses: Stream[FbErrorMap] | None = None,
+    fb_errors: Stream[FbErrorMap] | None = None,
     height: float | None = None,
     network: bool | File = True,
     repair: bool = True,
@@ -63,7 +63,7 @@ def refine(
     """Repair an estimated pose, and refine it against the detections and the flow.
 
     Args:
-        misses: None: the flow is trusted everywhere.
+        fb_errors: None: the flow is trusted everywhere.
         height: of the person, m; None: the estimate has the right size.
         network: whether our network corrects the depth of MediaPipe's poses; or a file with other
             weights for it (docs/lifter.md).
@@ -79,7 +79,7 @@ def refine(
     if smooth is not None:
         return RefinedPose(smoothed(estimate, time, camera, smooth))
     size, px_per_m = flow[0].shape[:2], estimate.px_per_m
-    trust = partial(trust_in_flow, misses=misses, size=size, px_per_m=px_per_m)
+    trust = partial(trust_in_flow, fb_errors=fb_errors, size=size, px_per_m=px_per_m)
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
     joints, repairs = estimate.joints_3d - hips[:, None], None
     sure = np.tile(np.where(estimate.estimated, 1, _DOUBTFUL)[:, None], len(METRO_14))
@@ -144,7 +144,7 @@ def start_of(
     if estimate.needs_lifting:
         joints = with_constant_lengths(joints)
     if height is not None:
-        joints = joints * scale_to_height(joints, height)
+        joints = joints * compute_height_scale(joints, height)
     return joints, placed()
 
 
@@ -165,7 +165,7 @@ def with_constant_lengths(joints: Joints3D) -> Joints3D:
     return rigid
 
 
-def scale_to_height(joints: Joints3D, height: float) -> float:
+def compute_height_scale(joints: Joints3D, height: float) -> float:
     """The factor that gives a pose the size of a person of this height, m."""
     legs = norm(np.diff(joints[:, LIMBS[0]], axis=1)).sum(1).mean(1)
     length = legs + norm(root_relative(joints)[:, SHOULDERS].mean(1))

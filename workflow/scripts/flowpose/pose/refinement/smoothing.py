@@ -15,12 +15,12 @@ _SIGMA_S = 0.1
 _WINDOW_S, _ORDER, _LEAST_WINDOW = 0.5, 2, 5
 
 
-def gaussian(values: Series, fps: float) -> Series:
+def filter_gaussian(values: Series, fps: float) -> Series:
     """Filter over time by a Gaussian of 0.1 s; the first and last value are repeated."""
     return gaussian_filter1d(values, _SIGMA_S * fps, axis=0, mode="nearest")
 
 
-def savitzky_golay(values: Series, fps: float) -> Series:
+def filter_savitzky_golay(values: Series, fps: float) -> Series:
     """Smooth by the Savitzky-Golay filter (1964): parabolas fitted to 0.5 s."""
     # Not at the top: this import takes a second.
     from scipy.signal import savgol_filter
@@ -32,7 +32,7 @@ def savitzky_golay(values: Series, fps: float) -> Series:
 
 
 # By `pose.smooth`.
-FILTERS = {"gaussian": gaussian, "savitzky_golay": savitzky_golay}
+FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
 
 
 def smoothed(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:
