@@ -9,8 +9,8 @@ import torch
 from flowpose.datasets.h36m_labels import H36M_32
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, convert_joints
-from flowpose.metrics.flow import PAPER_JOINTS, pixelwise_errors
-from flowpose.metrics.pose import joint_errors
+from flowpose.metrics.flow import PAPER_N_JOINTS, paper_end_point_errors
+from flowpose.metrics.pose import mpjpe
 from flowpose.paper.adapt import skeleton_target
 from flowpose.paper.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
@@ -119,7 +119,7 @@ def subsampled(labels: np.ndarray, n: int) -> np.ndarray:
 
 
 def epe_sums(flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
-    return PAPER_JOINTS * pixelwise_errors(flow, labels, as_paper=True).values
+    return PAPER_N_JOINTS * paper_end_point_errors(flow, labels, as_paper=True).values
 
 
 def mpjpe(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:
@@ -129,4 +129,4 @@ def mpjpe(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:
     labels = convert_joints(truth, H36M_32, METRO_14)[FIRST::STEP][: len(joints)]
     joints = joints[: len(labels)]
     present = labels.any((1, 2)) & joints.any((1, 2))
-    return joint_errors(joints, labels)[present].mean(1)
+    return mpjpe(joints, labels)[present].mean(1)

@@ -12,9 +12,9 @@ from flowpose.io.images_file import Images, ImageWriter
 from flowpose.io.pose_file import write_pose
 from flowpose.io.truth_file import write_truth
 from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.metric import Scores
-from flowpose.metrics.pose import write_pose_scores
-from flowpose.metrics.sequence import ScoreFiles, read_sequence_scores
+from flowpose.metrics.metric import MetricValues
+from flowpose.metrics.pose import write_pose_metrics
+from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import RefinedPose, Repairs
 from flowpose.viz.scene import read_scene
@@ -39,7 +39,7 @@ def flow_scores(epe):
     scores = {}
     for metric in FLOW_METRICS:
         values = known.get(metric.name, unknown)
-        scores[metric.name] = Scores(values)
+        scores[metric.name] = MetricValues(values)
     return scores
 
 
@@ -59,12 +59,12 @@ def content_of(folder, joints, true, provenance, *, missing=(), refined=True, tr
     truth = GroundTruth(true if true_3d is None else true_3d, true_2d, METRO_14.joints, TIME)
     marks = [{"repaired": np.arange(N) == k, "masked": np.zeros(N, bool)} for k in (1, 3)]
     path = folder / "pose_scores.h5"
-    write_pose_scores(path, poses, marks, truth, poses[-1].joints_2d, provenance)
-    scores = read_sequence_scores(ScoreFiles(path, []))
+    write_pose_metrics(path, poses, marks, truth, poses[-1].joints_2d, provenance)
+    scores = read_sequence_metrics(MetricFiles(path, []))
     epe = np.where(np.isfinite(np.diff(true_2d, axis=0)).all(-1), EPE, np.nan)
     flows = [flow_scores(epe), flow_scores(epe / 2)]
     for of in flows if np.isnan(epe).all() else ():
-        of["pose_flow_px"] = Scores(EPE)
+        of["pose_flow_px"] = MetricValues(EPE)
     video = VideoInfo((WIDTH, HEIGHT), 50.0, 5 * N)
     header = FramesHeader(np.arange(N) * 5, TIME, video, CropTransform((0, 0, WIDTH, HEIGHT)))
     with hdf5.create(folder / "small.h5", provenance) as h5:

@@ -16,9 +16,9 @@ from flowpose._utils.devices import prepare
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io import hdf5
 from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.metric import Scores, add_scores
-from flowpose.metrics.pose import MARKS, POSE_METRICS
-from flowpose.metrics.sequence import ScoreFiles
+from flowpose.metrics.metric import MetricValues, add_metric
+from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
+from flowpose.metrics.sequence import MetricFiles
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 
@@ -115,10 +115,10 @@ def score_files(tmp_path, provenance):
                 of_metric = mean.get(metric.name, np.nan) if isinstance(mean, dict) else mean
                 # A single value, or one for each frame.
                 values = np.where(valid, np.reshape(of_metric, (-1, 1)), np.nan)
-                scores = Scores(values)
-                add_scores(group, metric, scores, METRO_14.joints, axes=("frame", "joint"))
+                scores = MetricValues(values)
+                add_metric(group, metric, scores, METRO_14.joints, axes=("frame", "joint"))
 
-        files = ScoreFiles(
+        files = MetricFiles(
             tmp_path / name / "pose_scores.h5",
             [tmp_path / name / f"flow_scores_{k}.h5" for k in range(len(flows))],
         )
@@ -128,7 +128,7 @@ def score_files(tmp_path, provenance):
             for k, mean in enumerate(poses):
                 group = h5.create_group(f"pose_{k}")
                 add(group, POSE_METRICS, mean)
-                for mark in MARKS:
+                for mark in REPAIR_FLAGS:
                     n = repaired[k] if repaired and mark == "repaired" else 0
                     hdf5.add(group, mark, np.arange(n_frames) < n, axes="frame")
         for path, mean in zip(files.flows, flows, strict=True):

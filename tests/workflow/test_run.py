@@ -16,7 +16,7 @@ from flowpose import __version__
 from flowpose.io.flow_file import open_flows
 from flowpose.io.hdf5 import read_text_attribute, write_text_attribute
 from flowpose.metrics.flow import DENSE_METRICS
-from flowpose.metrics.sequence import METRICS, REPLACES
+from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
 
 STAGES = [
     "frames",
@@ -33,7 +33,7 @@ STAGES = [
     "flow_scores_2",
 ]
 # All sequences of the project have 3D ground truth, and none has a true flow.
-LEFT_OUT = {*(metric.name for metric in DENSE_METRICS), "network_epe_person_px", *REPLACES}
+LEFT_OUT = {*(metric.name for metric in DENSE_METRICS), "network_epe_person_px", *SUBSTITUTE_FOR}
 NAMES = [metric.name for metric in METRICS if metric.name not in LEFT_OUT]
 
 

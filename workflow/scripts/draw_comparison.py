@@ -2,12 +2,12 @@
 
 from jobs import job, progress
 from flowpose.io.video.encoding import Recording
-from flowpose.viz.comparison_video import write_comparison
+from flowpose.viz.comparison_video import write_comparison_video
 from flowpose.viz.scene import read_scene
 
 with job(snakemake) as provenance:
     inputs, params = snakemake.input, snakemake.params
-    write_comparison(
+    write_comparison_video(
         snakemake.output[0],
         Recording(params.video, provenance.threads, params.fps, progress(snakemake, "frame")),
         read_scene(inputs.poses, inputs.truth),

@@ -2,7 +2,7 @@
 
 from jobs import job
 from flowpose.io.images_file import Images
-from flowpose.metrics.sequence import ScoreFiles, read_sequence_scores
+from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.viz.comparison_page import write_comparison_page
 from flowpose.viz.scene import read_scene
 
@@ -11,7 +11,7 @@ with job(snakemake):
     write_comparison_page(
         snakemake.output[0],
         read_scene(inputs.poses, inputs.truth),
-        read_sequence_scores(ScoreFiles(inputs.pose_scores, inputs.flow_scores)),
+        read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores)),
         Images(inputs.frames),
         snakemake.wildcards.sequence,
         snakemake.params.cycles,

@@ -4,19 +4,19 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.io.pose_file import read_exported_pose
-from flowpose.metrics.sequence import ScoreFiles, read_sequence_scores
+from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.viz.figures import draw_angle_curves, draw_figure
-from flowpose.viz.previews import read_moment
+from flowpose.viz.previews import read_preview
 from flowpose.viz.scene import read_scene
 
 with job(snakemake):
     title, output = snakemake.wildcards.sequence, snakemake.output
     # Each picture is a PNG and a PDF.
     files = {Path(path).stem: (png, path) for png, path in zip(output, output.pdf, strict=False)}
-    scores = read_sequence_scores(
-        ScoreFiles(snakemake.input.pose_scores, snakemake.input.flow_scores)
+    scores = read_sequence_metrics(
+        MetricFiles(snakemake.input.pose_scores, snakemake.input.flow_scores)
     )
-    moment = read_moment(snakemake.input.moment)
+    moment = read_preview(snakemake.input.moment)
     pose = read_exported_pose(snakemake.input.poses[0], snakemake.input.poses[-1])
     scene = read_scene(snakemake.input.poses, snakemake.input.truth)
     truth = scene.truth.joints_3d

@@ -1,18 +1,18 @@
 """Rule summary: mean scores of a data set in every cycle, with intervals, for papers."""
 
 from jobs import job
-from flowpose.metrics.sequence import ScoreFiles, files_by_name
-from flowpose.metrics.summary_tables import VariantScores, collect_ablation, write_ablation
+from flowpose.metrics.sequence import MetricFiles, group_metric_files
+from flowpose.metrics.summary_tables import Variant, collect_ablation, write_ablation
 
 with job(snakemake):
     params, inputs, output = snakemake.params, snakemake.input, snakemake.output
-    scores = files_by_name(params.sequences, inputs.poses, inputs.flows)
+    scores = group_metric_files(params.sequences, inputs.poses, inputs.flows)
     cycles = [
-        VariantScores(
+        Variant(
             name=f"cycle {k}",
             compared_with="cycle 0" if k else None,
             cycle=k,
-            files={name: ScoreFiles(of.poses, [of.flows[k]]) for name, of in scores.items()},
+            files={name: MetricFiles(of.poses, [of.flows[k]]) for name, of in scores.items()},
         )
         for k in range(len(next(iter(scores.values())).flows))
     ]

@@ -4,13 +4,13 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
-from flowpose.metrics.sequence import files_by_name
+from flowpose.metrics.sequence import group_metric_files
 from flowpose.metrics.sequence_table import collect, write
 from flowpose.metrics.summary_tables import collect_by_action, write_by_action
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    scores = files_by_name(params.sequences, snakemake.input.poses, snakemake.input.flows)
+    scores = group_metric_files(params.sequences, snakemake.input.poses, snakemake.input.flows)
     table = collect(params.dataset, scores, left_out=params.left_out, recordings=params.recordings)
     write(table, output.csv, output.md)
     # An earlier run that failed may have left partial tables.

@@ -1,11 +1,11 @@
 """Rule moment: a pair of frames with its flows."""
 
 from jobs import job
-from flowpose.viz.previews import pair_to_show, take_moment, write_moment
+from flowpose.viz.previews import choose_preview_pair, extract_preview, write_preview
 
 with job(snakemake) as provenance:
     inputs = snakemake.input
     true_flow = next(iter(inputs.true_flow), None)
-    pair = pair_to_show(*inputs.flow_scores, true_flow)
-    moment = take_moment(pair, inputs.frames, inputs.flows, true_flow)
-    write_moment(snakemake.output[0], moment, provenance)
+    pair = choose_preview_pair(*inputs.flow_scores, true_flow)
+    moment = extract_preview(pair, inputs.frames, inputs.flows, true_flow)
+    write_preview(snakemake.output[0], moment, provenance)

@@ -9,7 +9,7 @@ from flowpose.errors import InputError
 from flowpose.metrics.summary_tables import (
     MAIN_METRICS,
     WITHOUT_TRUTH,
-    VariantScores,
+    Variant,
     collect_ablation,
     latex_table,
     write_ablation,
@@ -51,7 +51,7 @@ def variants(score_files, rng):
         }
         cycle = min(k, 1)
         files = {sequence: of_cycle(of, cycle) for sequence, of in files.items()}
-        found.append(VariantScores(name, None if k == 0 else names[k - 1], cycle, files))
+        found.append(Variant(name, None if k == 0 else names[k - 1], cycle, files))
     means = [np.mean([(of + by).mean() for of, by in zip(drift, c, strict=True)]) for c in changes]
     return found, means
 
@@ -85,7 +85,7 @@ def difference(score_files, changes):
         for name, of in (("before", [0] * len(changes)), ("after", changes))
     )
     table = collect_ablation(
-        [VariantScores("a", None, 0, before), VariantScores("b", "a", 0, after)]
+        [Variant("a", None, 0, before), Variant("b", "a", 0, after)]
     )
     return table.loc[1, [f"mpjpe_mm_difference{end}" for end in ("", "_low", "_high")]].tolist()
 
@@ -115,8 +115,8 @@ def test_without_any_truth_the_table_has_what_takes_none(score_files, tmp_path, 
         return {"walk": score_files(name, poses=[means], flows=[means], n_frames=12, n_scored=12)}
 
     found = [
-        VariantScores("a", None, 0, files("a", 0)),
-        VariantScores("b", "a", 0, files("b", -2)),
+        Variant("a", None, 0, files("a", 0)),
+        Variant("b", "a", 0, files("b", -2)),
     ]
     table = collect_ablation(found)
     assert {"pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_flow_px"} == {
@@ -140,7 +140,7 @@ def test_without_any_truth_the_table_has_what_takes_none(score_files, tmp_path, 
 def test_variants_of_which_nothing_is_known_are_refused(score_files):
     files = {"walk": score_files("walk", poses=[np.nan], flows=[np.nan])}
     with pytest.raises(InputError, match="no metric has a value for any variant of walk"):
-        collect_ablation([VariantScores("a", None, 0, files)])
+        collect_ablation([Variant("a", None, 0, files)])
 
 
 @pytest.fixture

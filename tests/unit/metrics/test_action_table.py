@@ -4,11 +4,11 @@ import pytest
 
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.pose import POSE_METRICS
-from flowpose.metrics.sequence import METRICS, REPLACES
+from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
 from flowpose.metrics.summary_tables import collect_by_action, write_by_action
 
 # All are known here: what stands in for others has no row.
-SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]
+SHOWN = [metric for metric in METRICS if metric.name not in SUBSTITUTE_FOR]
 ACTIVITIES = {"walk": "Walking", "walk 1": "Walking", "sit": "Sitting", "fall": "Falling"}
 ORDER = ("Falling", "Sitting", "Standing", "Walking")
 

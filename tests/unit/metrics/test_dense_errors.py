@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from flowpose.metrics.flow import dense_scores, regions
+from flowpose.metrics.flow import _region_masks, compute_dense_metrics
 from flowpose.types.ground_truth import GroundTruthFlow
 
 HEIGHT, WIDTH = 120, 90
@@ -21,11 +21,11 @@ def still(person, occluded=None):
 
 def errors_of(flows, fields):
     """The errors that are known, by name."""
-    return {name: s.mean() for name, s in dense_scores(flows, fields).items() if s.valid.all()}
+    return {name: s.mean() for name, s in compute_dense_metrics(flows, fields).items() if s.valid.all()}
 
 
 def test_the_border_is_two_percent_of_the_height_on_both_sides(person):
-    found = regions(still(person, occluded=person))
+    found = _region_masks(still(person, occluded=person))
     assert list(found) == ["everywhere", "person", "background", "border", "matched", "unmatched"]
     border = found["border"]
     # Along a row and a column through the middle of the box.
@@ -39,12 +39,12 @@ def test_the_border_is_two_percent_of_the_height_on_both_sides(person):
 def test_a_small_person_has_a_border_of_a_pixel():
     person = np.zeros((HEIGHT, WIDTH), bool)
     person[50:60, 50:54] = True
-    assert np.flatnonzero(regions(still(person))["border"][55]).tolist() == [49, 50, 53, 54]
+    assert np.flatnonzero(_region_masks(still(person))["border"][55]).tolist() == [49, 50, 53, 54]
 
 
 def test_the_border_of_the_picture_is_none_of_the_person(person):
     person[:, 30:] = True
-    assert not regions(still(person))["border"][:, 40:].any()
+    assert not _region_masks(still(person))["border"][:, 40:].any()
 
 
 def test_each_region_has_the_mean_of_its_pixels(person):

@@ -9,12 +9,12 @@ from flowpose.io.flow_file import write_flows
 from flowpose.io.true_flow_file import write_true_flow
 from flowpose.metrics.flow import (
     FLOW_METRICS,
+    compute_joint_metrics,
     end_point_errors,
-    joint_scores,
-    pixelwise_errors,
-    write_flow_scores,
+    paper_end_point_errors,
+    write_flow_metrics,
 )
-from flowpose.metrics.metric import read_scores
+from flowpose.metrics.metric import read_metrics
 from flowpose.types.flow import FlowResult
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
@@ -60,7 +60,7 @@ def test_joints_off_the_image_or_unknown_do_not_count(joints):
 
 
 def per_height(flows, joints):
-    return joint_scores(flows, joints, np.zeros((T, 14, 2)), False)["epe_height_percent"]
+    return compute_joint_metrics(flows, joints, np.zeros((T, 14, 2)), False)["epe_height_percent"]
 
 
 def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
@@ -79,18 +79,18 @@ def test_without_a_height_there_is_no_error_per_height(joints):
 
 def summed(points, motion, flow=FLOW):
     """The sum of the errors of one field."""
-    return 32 * pixelwise_errors(flow[None], np.stack([points, points + motion])).values[0]
+    return 32 * paper_end_point_errors(flow[None], np.stack([points, points + motion])).values[0]
 
 
 def test_pixelwise_error_divides_by_32_joints(joints):
     joints[:] = np.arange(14)[:, None] + np.arange(T)[:, None, None] * np.array([1, 0])
-    errors = pixelwise_errors(constant_flow(4, -4), joints)
+    errors = paper_end_point_errors(constant_flow(4, -4), joints)
     np.testing.assert_allclose(errors.values, np.full(T - 1, 14 * 5 / 32))
 
 
 def test_pixelwise_error_is_not_a_number_where_no_joint_counts(joints):
     joints[1] = np.nan
-    errors = pixelwise_errors(constant_flow(0, 0), joints)
+    errors = paper_end_point_errors(constant_flow(0, 0), joints)
     np.testing.assert_array_equal(errors.valid, [False, False, True, True, True])
     np.testing.assert_allclose(errors.mean(), np.hypot(1, 0.5) * 14 / 32)
 
@@ -160,11 +160,11 @@ def written(tmp_path, provenance):
         path = tmp_path / "flow_scores_0.h5"
         frames = np.zeros((T, HEIGHT, WIDTH, 3), np.uint8)
         images = {"frames": frames, "persons": np.zeros((T - 1, HEIGHT, WIDTH), bool)}
-        write_flow_scores(
+        write_flow_metrics(
             path, flows, truth, pose, true_flow, provenance, **images, as_paper=as_paper
         )
         with hdf5.open_file(path) as h5:
-            return read_scores(h5, FLOW_METRICS)
+            return read_metrics(h5, FLOW_METRICS)
 
     return run
 
@@ -184,9 +184,9 @@ def test_the_network_is_scored_apart_from_the_final_flow(tmp_path, provenance, t
     write_flows(files[1], [FlowResult(final, None, network)] * (T - 1), provenance)
     write_true_flow(files[2], [GroundTruthFlow(true, person)] * (T - 1), provenance)
     images = {"frames": frames, "persons": [person] * (T - 1)}
-    write_flow_scores(files[0], files[1], truth, STILL, files[2], provenance, **images)
+    write_flow_metrics(files[0], files[1], truth, STILL, files[2], provenance, **images)
     with hdf5.open_file(files[0]) as h5:
-        scores = read_scores(h5, FLOW_METRICS)
+        scores = read_metrics(h5, FLOW_METRICS)
     names = ("epe_person_px", "photometric_error")
     means = [scores[prefix + name].mean() for prefix in ("", "network_") for name in names]
     np.testing.assert_allclose(means, [1, 3, 2, 6], rtol=1e-5)

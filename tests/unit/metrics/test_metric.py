@@ -5,9 +5,14 @@ import pytest
 
 from flowpose.geometry.vectors import mask_points
 from flowpose.io import hdf5
-from flowpose.metrics.flow import FLOW_METRICS, dense_scores, joint_scores
-from flowpose.metrics.metric import Scores, read_scores
-from flowpose.metrics.pose import POSE_METRICS, plausibility_scores, scores_2d, scores_3d
+from flowpose.metrics.flow import FLOW_METRICS, compute_dense_metrics, compute_joint_metrics
+from flowpose.metrics.metric import MetricValues, read_metrics
+from flowpose.metrics.pose import (
+    POSE_METRICS,
+    compute_2d_metrics,
+    compute_3d_metrics,
+    compute_plausibility_metrics,
+)
 from flowpose.metrics.sequence import METRICS
 from flowpose.types.ground_truth import GroundTruthFlow
 
@@ -34,12 +39,12 @@ def glide(body):
 
 def pose_scores(metric, pose, pose_2d, true, true_2d, known):
     time = np.arange(T) / FPS
-    scores = scores_3d(mask_points(pose, known), true, time) | scores_2d(pose_2d, true_2d, true_2d)
-    return (scores | plausibility_scores(mask_points(pose, known), time))[metric.name]
+    scores = compute_3d_metrics(mask_points(pose, known), true, time) | compute_2d_metrics(pose_2d, true_2d, true_2d)
+    return (scores | compute_plausibility_metrics(mask_points(pose, known), time))[metric.name]
 
 
 def flow_scores(metric, flows, joints, fields):
-    return (joint_scores(flows, joints, joints, False) | dense_scores(flows, fields))[metric.name]
+    return (compute_joint_metrics(flows, joints, joints, False) | compute_dense_metrics(flows, fields))[metric.name]
 
 
 def true_field(known, height, width):
@@ -53,7 +58,7 @@ def true_field(known, height, width):
 def scored(glide, joints_2d):
     """Scores a perfect estimate by a metric where some of it and of the truth (T, 14) is known."""
 
-    def run(metric, known) -> Scores:
+    def run(metric, known) -> MetricValues:
         true, true_2d = (np.where(known[..., None], x, np.nan) for x in (glide, joints_2d))
         if metric in POSE_METRICS:
             return pose_scores(metric, glide, joints_2d, true, true_2d, known)
@@ -117,10 +122,10 @@ def test_names_and_headings_are_unique():
 
 def test_means_leave_out_what_is_not_valid():
     values = np.array([[1.0, 3], [np.nan, 8], [np.nan, np.nan]])
-    scores = Scores(values)
+    scores = MetricValues(values)
     assert scores.mean() == 4
     np.testing.assert_array_equal(scores.frame_means(), [2, 8, np.nan])
-    of_frames = Scores(values[:, 0])
+    of_frames = MetricValues(values[:, 0])
     np.testing.assert_array_equal(of_frames.frame_means(), [1, np.nan, np.nan])
 
 
@@ -128,4 +133,4 @@ def test_numbers_that_a_file_marks_as_not_valid_are_ignored(tmp_path, provenance
     with hdf5.create(tmp_path / "scores.h5", provenance) as h5:
         hdf5.add(h5, "mpjpe_mm", [30.0, 0.0], "frame")
         hdf5.add(h5, "valid_mpjpe_mm", [True, False], "frame")
-        assert read_scores(h5, POSE_METRICS[:1])["mpjpe_mm"].mean() == 30
+        assert read_metrics(h5, POSE_METRICS[:1])["mpjpe_mm"].mean() == 30

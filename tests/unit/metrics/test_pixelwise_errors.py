@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.metrics.flow import pixelwise_errors
+from flowpose.metrics.flow import paper_end_point_errors
 
 HEIGHT, WIDTH = 20, 30
 FLOW = np.zeros((HEIGHT, WIDTH, 2), np.float32)
@@ -10,7 +10,7 @@ FLOW = np.zeros((HEIGHT, WIDTH, 2), np.float32)
 
 def summed(points, next_points, flow=FLOW):
     """The sum of the errors of one field."""
-    return 32 * pixelwise_errors(flow[None], np.stack([points, next_points]), True).values[0]
+    return 32 * paper_end_point_errors(flow[None], np.stack([points, next_points]), True).values[0]
 
 
 def test_joints_on_the_image_count_at_the_nearest_pixels():

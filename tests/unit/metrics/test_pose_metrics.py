@@ -10,12 +10,12 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points, root_relative
 from flowpose.metrics.pose import (
     POSE_METRICS,
-    aligned_joint_errors,
-    joint_errors,
-    plausibility_scores,
-    scaled_joint_errors,
-    scores_2d,
-    scores_3d,
+    compute_2d_metrics,
+    compute_3d_metrics,
+    compute_plausibility_metrics,
+    mpjpe,
+    n_mpjpe,
+    pa_mpjpe,
 )
 
 seeds = st.integers(0, 10**6)
@@ -39,33 +39,33 @@ def test_joint_error_is_the_distance_in_millimetres(walk):
     predicted[:, 13] += [0.03, 0.04, 0]
     expected = np.zeros((6, 14))
     expected[:, 13] = 50
-    np.testing.assert_allclose(joint_errors(predicted, walk), expected, atol=1e-9)
+    np.testing.assert_allclose(mpjpe(predicted, walk), expected, atol=1e-9)
 
 
 def test_an_error_of_one_hip_moves_the_root_by_half(body):
     predicted = body.copy()
     predicted[2] += [0, 0, 0.06]
-    errors = joint_errors(predicted[None], body[None])[0]
+    errors = mpjpe(predicted[None], body[None])[0]
     np.testing.assert_allclose(errors, 30, rtol=1e-9)
 
 
 @given(seeds)
 def test_joint_error_ignores_where_the_person_is(seed):
     pose, rng = poses(seed)
-    assert joint_errors(pose + rng.normal(size=3), pose).max() < 1e-9
+    assert mpjpe(pose + rng.normal(size=3), pose).max() < 1e-9
 
 
 @given(seeds)
 def test_aligned_error_of_a_turned_scaled_and_shifted_pose_is_zero(seed):
     pose, rng = poses(seed)
-    assert aligned_joint_errors(similar(pose, rng), pose).max() < 1e-9
+    assert pa_mpjpe(similar(pose, rng), pose).max() < 1e-9
 
 
 @given(seeds)
 def test_aligned_error_of_a_reflected_pose_is_not_zero(seed):
     pose, rng = poses(seed)
     mirrored = similar(pose * [-1, 1, 1], rng)
-    assert aligned_joint_errors(mirrored, pose).mean() > 10
+    assert pa_mpjpe(mirrored, pose).mean() > 10
 
 
 @given(seeds, st.booleans())
@@ -77,15 +77,15 @@ def test_aligned_error_is_that_after_the_best_rotation_and_scale(seed, mirrored)
     turned = Rotation.align_vectors(y, x)[0].apply(x)
     scale = (turned * y).sum() / (x**2).sum()
     expected = 1000 * np.linalg.norm(scale * turned - y, axis=1)
-    np.testing.assert_allclose(aligned_joint_errors(pose, true)[0], expected, rtol=1e-5)
+    np.testing.assert_allclose(pa_mpjpe(pose, true)[0], expected, rtol=1e-5)
 
 
 @given(seeds)
 def test_aligned_error_does_not_depend_on_how_the_prediction_lies(seed):
     pose, rng = poses(seed)
     true = pose + rng.normal(0, 0.1, pose.shape)
-    errors = aligned_joint_errors(pose, true)
-    np.testing.assert_allclose(aligned_joint_errors(similar(pose, rng), true), errors)
+    errors = pa_mpjpe(pose, true)
+    np.testing.assert_allclose(pa_mpjpe(similar(pose, rng), true), errors)
 
 
 DEGENERATE = {
@@ -95,7 +95,7 @@ DEGENERATE = {
 }
 
 
-@pytest.mark.parametrize("metric", [aligned_joint_errors, scaled_joint_errors])
+@pytest.mark.parametrize("metric", [pa_mpjpe, n_mpjpe])
 def test_degenerate_poses_have_finite_errors(metric):
     for predicted, true in product(DEGENERATE, repeat=2):
         errors = metric(DEGENERATE[predicted][None], DEGENERATE[true][None])
@@ -105,7 +105,7 @@ def test_degenerate_poses_have_finite_errors(metric):
 
 
 def test_aligned_error_of_a_point_is_the_distance_from_the_middle(body):
-    errors = aligned_joint_errors(np.ones((1, 14, 3)), body[None])[0]
+    errors = pa_mpjpe(np.ones((1, 14, 3)), body[None])[0]
     np.testing.assert_allclose(errors, 1000 * np.linalg.norm(body - body.mean(0), axis=1))
 
 
@@ -113,12 +113,12 @@ def test_aligned_error_of_a_point_is_the_distance_from_the_middle(body):
 def test_scaled_error_of_a_scaled_and_shifted_pose_is_zero(seed):
     pose, rng = poses(seed)
     scaled = pose * np.exp(rng.uniform(-6, 2)) + rng.normal(size=3)
-    assert scaled_joint_errors(scaled, pose).max() < 1e-9
+    assert n_mpjpe(scaled, pose).max() < 1e-9
 
 
 def test_scaled_error_takes_the_least_squares_scale(body):
     true = body + np.random.default_rng(0).normal(0, 0.1, (14, 3))
-    errors = (scaled_joint_errors(body[None], true[None]) ** 2).sum()
+    errors = (n_mpjpe(body[None], true[None]) ** 2).sum()
     x, y = root_relative(body), root_relative(true)
     scales = np.linspace(0.5, 1.5, 1001)
     best = min(((s * x - y) ** 2).sum() for s in scales) * 1e6
@@ -126,7 +126,7 @@ def test_scaled_error_takes_the_least_squares_scale(body):
     assert errors <= best
 
 
-@pytest.mark.parametrize("metric", [aligned_joint_errors, scaled_joint_errors])
+@pytest.mark.parametrize("metric", [pa_mpjpe, n_mpjpe])
 @pytest.mark.parametrize("unknown", [1e6, np.nan])
 def test_joints_that_are_not_valid_do_not_turn_or_scale_the_others(metric, unknown, walk, rng):
     predicted, valid = walk + rng.normal(0, 0.02, walk.shape), np.ones((6, 14), bool)
@@ -140,7 +140,7 @@ def test_joints_that_are_not_valid_do_not_turn_or_scale_the_others(metric, unkno
     assert clean[valid].mean() > 1
 
 
-@pytest.mark.parametrize("metric", [aligned_joint_errors, scaled_joint_errors])
+@pytest.mark.parametrize("metric", [pa_mpjpe, n_mpjpe])
 def test_joints_that_are_not_valid_are_as_good_as_absent(metric, walk, rng):
     predicted, valid = walk + rng.normal(0, 0.02, walk.shape), np.ones((6, 14), bool)
     valid[:, 12:] = False
@@ -189,7 +189,7 @@ def test_a_joint_is_correct_at_so_many_of_31_thresholds(distance, share):
 
 def test_auc_is_the_mean_of_pck_over_thresholds(walk, rng):
     predicted = walk + rng.normal(0, 0.05, walk.shape)
-    errors = joint_errors(predicted, walk)
+    errors = mpjpe(predicted, walk)
     pck = [100 * (errors <= threshold).mean() for threshold in range(0, 151, 5)]
     assert scored(predicted, walk)["auc_150_percent"].values.mean() == pytest.approx(np.mean(pck))
     assert 20 < np.mean(pck) < 80
@@ -198,12 +198,12 @@ def test_auc_is_the_mean_of_pck_over_thresholds(walk, rng):
 def test_the_motion_error_ignores_constant_offsets(rng):
     true = rng.uniform(0, 200, (6, 14, 2))
     predicted = true + rng.normal(0, 20, (14, 2))
-    assert scores_2d(predicted, true, true)["motion_px"].values.max() < 1e-9
+    assert compute_2d_metrics(predicted, true, true)["motion_px"].values.max() < 1e-9
     predicted[3:, 5] += [3, -4]
     expected = np.zeros((5, 14))
     expected[2, 5] = 5
     np.testing.assert_allclose(
-        scores_2d(predicted, true, true)["motion_px"].values, expected, atol=1e-9
+        compute_2d_metrics(predicted, true, true)["motion_px"].values, expected, atol=1e-9
     )
 
 
@@ -216,9 +216,9 @@ def scored(predicted, true, estimated=True, fps=10.0, time=None):
     if time is None:
         time = np.arange(n) / fps
     estimated = np.full((n, 14), True) & estimated
-    scores = scores_3d(mask_points(predicted, estimated), true, time)
-    scores |= scores_2d(predicted[..., :2], true[..., :2], true[..., :2])
-    return scores | plausibility_scores(mask_points(predicted, estimated), time)
+    scores = compute_3d_metrics(mask_points(predicted, estimated), true, time)
+    scores |= compute_2d_metrics(predicted[..., :2], true[..., :2], true[..., :2])
+    return scores | compute_plausibility_metrics(mask_points(predicted, estimated), time)
 
 
 def test_the_path_error_ignores_a_constant_offset(walk):

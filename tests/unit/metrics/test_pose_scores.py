@@ -5,8 +5,8 @@ from far_poses import far_pose
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.io import hdf5
-from flowpose.metrics.metric import read_scores
-from flowpose.metrics.pose import MARKS, POSE_METRICS, read_marks, write_pose_scores
+from flowpose.metrics.metric import read_metrics
+from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, read_repair_flags, write_pose_metrics
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Repairs
 
@@ -28,10 +28,10 @@ def written(tmp_path, truth, provenance):
         t = np.arange(T)
         marks = [{"repaired": t < k, "masked": t > k} for k in range(len(poses))]
         seen = np.full((T, 14, 2), np.nan) if detections is None else detections
-        write_pose_scores(path, poses, marks, truth, seen, provenance)
+        write_pose_metrics(path, poses, marks, truth, seen, provenance)
         with hdf5.open_file(path) as h5:
             groups = [h5[f"pose_{k}"] for k in range(len(poses))]
-            return hdf5.read(h5, "scored"), [read_scores(g, POSE_METRICS) for g in groups]
+            return hdf5.read(h5, "scored"), [read_metrics(g, POSE_METRICS) for g in groups]
 
     return run
 
@@ -161,7 +161,7 @@ def test_marks_are_those_of_the_file_and_of_frames(tmp_path, provenance):
         hdf5.add(h5, "masked", joints, axes="frame joint")
         for name in ("keypoints_swapped", "pose_swapped"):
             hdf5.add(h5, name, np.zeros((5, 3), bool), axes="frame part")
-    marks = read_marks(tmp_path / "pose_1.h5", 5)
-    assert list(marks) == list(MARKS)
+    marks = read_repair_flags(tmp_path / "pose_1.h5", 5)
+    assert list(marks) == list(REPAIR_FLAGS)
     assert marks["masked"].tolist() == [False, True, False, True, False]
     assert not marks["repaired"].any() and marks["repaired"].shape == (5,)

@@ -7,12 +7,12 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.sequence import METRICS, REPLACES, ScoreFiles, read_sequence_scores
+from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR, MetricFiles, read_sequence_metrics
 from flowpose.metrics.sequence_table import MEANINGS, collect, join, write
 
 COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
 # Of which there are columns where all is known: not those that stand in for others.
-SHOWN = [metric for metric in METRICS if metric.name not in REPLACES]
+SHOWN = [metric for metric in METRICS if metric.name not in SUBSTITUTE_FOR]
 COLUMNS = [*COUNTED, *(metric.name for metric in SHOWN)]
 ROOT = Path(__file__).parents[3]
 
@@ -47,7 +47,7 @@ def test_a_mean_leaves_out_sequences_without_a_metric(score_files):
 
 @pytest.mark.parametrize(
     ("pose", "flow", "known"),
-    [(np.nan, 3, [m.name for m in FLOW_METRICS if m.name not in REPLACES]), (np.nan, np.nan, [])],
+    [(np.nan, 3, [m.name for m in FLOW_METRICS if m.name not in SUBSTITUTE_FOR]), (np.nan, np.nan, [])],
 )
 def test_a_metric_that_is_known_for_no_sequence_has_no_column(
     score_files, tmp_path, pose, flow, known
@@ -143,7 +143,7 @@ def test_a_table_of_no_sequences_is_an_error():
 
 
 def test_a_file_of_scores_that_is_not_there_is_named(tmp_path):
-    files = ScoreFiles(tmp_path / "none.h5", ())
+    files = MetricFiles(tmp_path / "none.h5", ())
     with pytest.raises(InputError, match=r"none.h5: no such file"):
         collect("mine", {"none": files})
 
@@ -208,7 +208,7 @@ def test_the_documents_explain_the_columns():
 
 
 def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(score_files):
-    scores = read_sequence_scores(score_files("walk", poses=[4, 2], flows=[9, 8, 7]))
+    scores = read_sequence_metrics(score_files("walk", poses=[4, 2], flows=[9, 8, 7]))
     cycles = [{name: scores.mean() for name, scores in cycle.items()} for cycle in scores.cycles()]
     assert [list(cycle) for cycle in cycles] == [[metric.name for metric in METRICS]] * 3
     assert [cycle["mpjpe_mm"] for cycle in cycles] == [4, 2, 2]
@@ -217,5 +217,5 @@ def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(score_files):
 
 def test_more_than_ten_poses_are_in_their_order(score_files):
     means = list(range(12))
-    scores = read_sequence_scores(score_files("walk", poses=means, flows=means))
+    scores = read_sequence_metrics(score_files("walk", poses=means, flows=means))
     assert [cycle["mpjpe_mm"].mean() for cycle in scores.cycles()] == means

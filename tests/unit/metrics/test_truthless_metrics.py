@@ -6,7 +6,11 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import mask_points
-from flowpose.metrics.pose import plausibility_scores, scores_2d, speeds_of_change
+from flowpose.metrics.pose import (
+    compute_2d_metrics,
+    compute_plausibility_metrics,
+    derivative_magnitude,
+)
 
 WRIST = METRO_14.index["l_wrist"]
 ALL = np.ones((50, 14), bool)
@@ -25,7 +29,7 @@ def swinging(body, time, frequency, amplitude=0.1):
 def test_of_a_sine_the_derivatives_are_those_of_calculus(body, order):
     """Its amplitude times (2 pi f)^order: 3.95 m/s² and 24.8 m/s³ at 1 Hz and 0.1 m."""
     time = np.arange(400) / 200
-    speeds = speeds_of_change(swinging(body, time, 1.0), time, order)
+    speeds = derivative_magnitude(swinging(body, time, 1.0), time, order)
     assert speeds.shape == (400 - order, 14)
     # The middle of the frames that a value needs.
     middle = time[: len(speeds)] + order / 2 / 200
@@ -40,12 +44,12 @@ def test_uneven_frames_have_no_part_in_a_motion_that_is_a_polynomial(body, order
     """Of t^order times c the derivative is order! c, whenever the frames are."""
     joints = np.tile(body, (50, 1, 1))
     joints[:, WRIST, 0] += 0.3 * UNEVEN**order - 0.2 * UNEVEN
-    speeds = speeds_of_change(joints, UNEVEN, order)
+    speeds = derivative_magnitude(joints, UNEVEN, order)
     np.testing.assert_allclose(speeds[:, WRIST], 0.3 * [2, 6][order - 2], rtol=1e-5)
 
 
 def bone_deviations(joints, estimated):
-    return plausibility_scores(mask_points(joints, estimated), UNEVEN)["bone_sd_mm"]
+    return compute_plausibility_metrics(mask_points(joints, estimated), UNEVEN)["bone_sd_mm"]
 
 
 def test_a_stiff_body_that_glides_or_turns_has_no_variation_of_bones(body, rng):
@@ -53,7 +57,7 @@ def test_a_stiff_body_that_glides_or_turns_has_no_variation_of_bones(body, rng):
     moved = turned + rng.normal(size=(50, 1, 3))
     assert bone_deviations(moved, ALL).values.max() < 1e-9
     glide = body + UNEVEN[:, None, None] * rng.normal(size=3)
-    assert speeds_of_change(glide, UNEVEN, 2).max() < 1e-8
+    assert derivative_magnitude(glide, UNEVEN, 2).max() < 1e-8
 
 
 def test_the_variation_of_a_bone_is_its_standard_deviation(body):
@@ -88,8 +92,8 @@ def scored(joints, *, estimated=None, detections=None, time=None):
     estimated = ALL[:n] if estimated is None else estimated
     unknown = np.full((n, 14, 2), np.nan)
     projected = np.where(estimated[..., None], joints[..., :2], np.nan)
-    scores = scores_2d(projected, unknown, unknown if detections is None else detections)
-    return scores | plausibility_scores(
+    scores = compute_2d_metrics(projected, unknown, unknown if detections is None else detections)
+    return scores | compute_plausibility_metrics(
         mask_points(joints, estimated), np.arange(n) / 10 if time is None else time
     )
 

@@ -92,7 +92,7 @@ def draw(files, path, video=None):
         "title": "walk",
         "cycles": 1,
     }
-    comparison_video.write_comparison(path, **arguments)
+    comparison_video.write_comparison_video(path, **arguments)
 
 
 @pytest.fixture(scope="module")

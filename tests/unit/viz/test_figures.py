@@ -11,15 +11,15 @@ from flowpose.io import hdf5
 from flowpose.io.frames_file import add_header
 from flowpose.io.images_file import Images
 from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.metric import Scores, add_scores
-from flowpose.metrics.sequence import PICTURED, read_sequence_scores
+from flowpose.metrics.metric import MetricValues, add_metric
+from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
 from flowpose.viz.figures import draw_angle, draw_change, draw_scores, group_means, save
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.previews import (
-    Moment,
-    pair_to_show,
-    read_moment,
-    write_moment,
+    PreviewPair,
+    choose_preview_pair,
+    read_preview,
+    write_preview,
     write_small_frames,
 )
 
@@ -29,11 +29,11 @@ def drawn(score_files):
     """Draws the curves of poses and flows of these means; the panels."""
 
     def run(poses, flows):
-        axes = Figure().subplots(1, len(PICTURED))
-        scores = read_sequence_scores(score_files("walk", poses=poses, flows=flows, n_frames=12))
-        for panel, metrics in zip(axes, PICTURED, strict=True):
+        axes = Figure().subplots(1, len(PANEL_METRICS))
+        scores = read_sequence_metrics(score_files("walk", poses=poses, flows=flows, n_frames=12))
+        for panel, metrics in zip(axes, PANEL_METRICS, strict=True):
             draw_scores(panel, metrics, scores, np.arange(14) / 10, mark=3)
-        return {metrics[0].name: panel for metrics, panel in zip(PICTURED, axes, strict=True)}
+        return {metrics[0].name: panel for metrics, panel in zip(PANEL_METRICS, axes, strict=True)}
 
     return run
 
@@ -89,25 +89,25 @@ def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
     def scored(*values, names=("epe_px", "pose_flow_px")):
         path = tmp_path / f"{values}.h5"
         values = np.array(values, float)[:, None]
-        known = Scores(values)
-        unknown = Scores(np.full_like(values, np.nan))
+        known = MetricValues(values)
+        unknown = MetricValues(np.full_like(values, np.nan))
         with hdf5.create(path, provenance) as h5:
             for metric in FLOW_METRICS:
                 scores = known if metric.name in names else unknown
-                add_scores(h5, metric, scores, ["Head"], axes=("pair", "joint"))
+                add_metric(h5, metric, scores, ["Head"], axes=("pair", "joint"))
         return path
 
-    assert pair_to_show(scored(1, 5, np.nan, 3), scored(2, 1, np.nan, 2)) == 1
-    assert pair_to_show(scored(np.nan, np.nan), scored(np.nan, np.nan)) == 0
+    assert choose_preview_pair(scored(1, 5, np.nan, 3), scored(2, 1, np.nan, 2)) == 1
+    assert choose_preview_pair(scored(np.nan, np.nan), scored(np.nan, np.nan)) == 0
     # Without a truth, the one in which pose and flow came nearer to each other, or went apart.
     agreement = [scored(*of, names=("pose_flow_px",)) for of in ((1, 2, 5), (1, 3, 3))]
-    assert pair_to_show(*agreement) == 2
+    assert choose_preview_pair(*agreement) == 2
 
 
 def test_a_moment_is_read_as_it_was_written(tmp_path, provenance, rng):
-    moment = Moment(7, rng.integers(0, 255, (6, 8, 3), np.uint8), *rng.normal(size=(3, 6, 8, 2)))
-    write_moment(tmp_path / "moment.h5", moment, provenance)
-    np.testing.assert_equal(vars(read_moment(tmp_path / "moment.h5")), vars(moment))
+    moment = PreviewPair(7, rng.integers(0, 255, (6, 8, 3), np.uint8), *rng.normal(size=(3, 6, 8, 2)))
+    write_preview(tmp_path / "moment.h5", moment, provenance)
+    np.testing.assert_equal(vars(read_preview(tmp_path / "moment.h5")), vars(moment))
 
 
 def test_an_angle_has_its_curves_and_mean_errors():
@@ -142,7 +142,7 @@ def test_error_maps_are_of_the_true_flow_or_else_of_the_change():
     for flow, expected in ((true, [np.nan] + [1] * 19), (None, [5] * 20)):
         axes = Figure().subplots()
         draw_change(
-            axes, Moment(0, np.zeros((4, 5, 3), np.uint8), before, after, flow), np.s_[:, :]
+            axes, PreviewPair(0, np.zeros((4, 5, 3), np.uint8), before, after, flow), np.s_[:, :]
         )
         np.testing.assert_array_equal(axes.images[0].get_array().filled(np.nan).ravel(), expected)
 

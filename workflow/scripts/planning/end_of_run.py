@@ -53,11 +53,11 @@ def _write_partial_table(
 ) -> str | None:
     """Write a table of the complete sequences if others are not complete, and return its path."""
     # These take half a second to load, and every job reads the Snakefile.
-    from flowpose.metrics.sequence import files_by_name
+    from flowpose.metrics.sequence import group_metric_files
     from flowpose.metrics.sequence_table import collect, write
 
     folder, title = dataset.folder, dataset.config["dataset"]
-    scores = files_by_name(list(dataset.sequences), table_input.poses, table_input.flows)
+    scores = group_metric_files(list(dataset.sequences), table_input.poses, table_input.flows)
     complete, missing = {}, {}
     for name, files in scores.items():
         if outdated.isdisjoint([files.poses, *files.flows]):

@@ -16,12 +16,12 @@ from flowpose.io import hdf5
 from flowpose.io.flow_file import open_flows
 from flowpose.io.provenance import Provenance
 from flowpose.io.true_flow_file import open_true_flow
-from flowpose.metrics.metric import Metric, Scores, add_scores
+from flowpose.metrics.metric import Metric, MetricValues, add_metric
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
 
 # The authors' code divides the sum of the errors by this number, however many joints there are.
-PAPER_JOINTS = 32
+PAPER_N_JOINTS = 32
 # The border reaches this far from the person's outline, as a fraction of the person's height.
 _BORDER = 0.02
 # KITTI 2015 counts a pixel as an outlier if its error is above 3 px and above 5 % of its motion.
@@ -55,7 +55,7 @@ FLOW_METRICS = (
 )
 
 
-def write_flow_scores(
+def write_flow_metrics(
     path: File,
     flows: File,
     truth: GroundTruth,
@@ -78,7 +78,7 @@ def write_flow_scores(
         provenance: Of the new file.
         frames: The frames of the flows.
         persons: Where the photometric error is measured in each pair. The same for all cycles.
-        as_paper: See `pixelwise_errors`.
+        as_paper: See `paper_end_point_errors`.
 
     Raises:
         InputError: The numbers of frames differ.
@@ -97,35 +97,35 @@ def write_flow_scores(
             if of is not None:
                 check(len(of) == len(joints) - 1, name, f"{len(of)} flow fields, {but} frames")
         check(len(projected) == len(joints), path, f"the pose has {len(projected)} frames, {but}")
-        scores = joint_scores(fields, joints, projected, as_paper)
-        scores |= dense_scores(fields, true_fields)
+        scores = compute_joint_metrics(fields, joints, projected, as_paper)
+        scores |= compute_dense_metrics(fields, true_fields)
         scores["photometric_error"] = photometric_errors(fields, frames, persons)
         scores |= _score_network(fields.network_flows, joints, true_fields, frames, persons)
         for metric in FLOW_METRICS:
             names = truth.names_2d if metric.at_truth else METRO_14.joints
             axes = "pair" if metric.span else "sequence", "joint"
-            add_scores(h5, metric, scores[metric.name], names, axes)
+            add_metric(h5, metric, scores[metric.name], names, axes)
 
 
-def joint_scores(flows: Flows, true: Points2D, pose: Joints2D, as_paper: bool) -> dict[str, Scores]:
+def compute_joint_metrics(flows: Flows, true: Points2D, pose: Joints2D, as_paper: bool) -> dict[str, MetricValues]:
     """The metrics at the true joints, and at those of a projected pose."""
     # Joints of both in one call, so that each flow field is read only once.
     at_pose, at_truth = np.hsplit(end_point_errors(flows, np.hstack([pose, true])).values, [14])
     return {
-        "epe_px": Scores(at_truth),
-        "epe_height_percent": Scores(100 * at_truth / person_height(true)),
-        "epe_reference": pixelwise_errors(flows, true, as_paper),
-        "pose_flow_px": Scores(at_pose),
-        "pose_flow_height_percent": Scores(100 * at_pose / person_height(pose)),
+        "epe_px": MetricValues(at_truth),
+        "epe_height_percent": MetricValues(100 * at_truth / person_height(true)),
+        "epe_reference": paper_end_point_errors(flows, true, as_paper),
+        "pose_flow_px": MetricValues(at_pose),
+        "pose_flow_height_percent": MetricValues(100 * at_pose / person_height(pose)),
     }
 
 
-def end_point_errors(flows: Flows, joints: Points2D) -> Scores:
+def end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
     """The distance between the flow at each joint and the joint's motion, px. The mean is EPE."""
-    return Scores(norm(sample_flow_at_joints(joints, flows) - np.diff(joints, axis=0)))
+    return MetricValues(norm(sample_flow_at_joints(joints, flows) - np.diff(joints, axis=0)))
 
 
-def photometric_errors(flows: Flows, frames: Frames, persons: Stream[Mask]) -> Scores:
+def photometric_errors(flows: Flows, frames: Frames, persons: Stream[Mask]) -> MetricValues:
     """Compute how badly the flows explain the images on the person.
 
     Args:
@@ -140,7 +140,7 @@ def photometric_errors(flows: Flows, frames: Frames, persons: Stream[Mask]) -> S
     for t in range(len(flows)):
         if (person := persons[t]).any():
             values[t] = photometric_error(frames[t], frames[t + 1], flows[t])[person].mean()
-    return Scores(values)
+    return MetricValues(values)
 
 
 def _score_network(
@@ -149,25 +149,25 @@ def _score_network(
     true_flows: Stream[GroundTruthFlow] | None,
     frames: Frames,
     persons: Stream[Mask],
-) -> dict[str, Scores]:
+) -> dict[str, MetricValues]:
     """The metrics of a finetuned network's own flows; NaN if there are none."""
     if flows is None:
         return {
-            "network_epe_px": Scores(np.full(joints[1:].shape[:2], np.nan)),
-            "network_epe_person_px": Scores(np.full(1, np.nan)),
-            "network_photometric_error": Scores(np.full(len(persons), np.nan)),
+            "network_epe_px": MetricValues(np.full(joints[1:].shape[:2], np.nan)),
+            "network_epe_person_px": MetricValues(np.full(1, np.nan)),
+            "network_photometric_error": MetricValues(np.full(len(persons), np.nan)),
         }
     return {
         "network_epe_px": end_point_errors(flows, joints),
-        "network_epe_person_px": dense_scores(flows, true_flows)["epe_person_px"],
+        "network_epe_person_px": compute_dense_metrics(flows, true_flows)["epe_person_px"],
         "network_photometric_error": photometric_errors(flows, frames, persons),
     }
 
 
-def pixelwise_errors(flows: Flows, joints: Points2D, as_paper: bool = False) -> Scores:
+def paper_end_point_errors(flows: Flows, joints: Points2D, as_paper: bool = False) -> MetricValues:
     """The end-point error of each pair, px, as the authors count it (docs/paper.md, 9).
 
-    The sum over the joints is divided by `PAPER_JOINTS`, however many of them count.
+    The sum over the joints is divided by `PAPER_N_JOINTS`, however many of them count.
     Of several joints at one pixel, only the last counts. Joints outside the image are ignored;
     `as_paper`, they count from the opposite border if they can, or raise an InputError.
     """
@@ -185,23 +185,23 @@ def pixelwise_errors(flows: Flows, joints: Points2D, as_paper: bool = False) -> 
         if moved:
             flow = flows[t]
             values[t] = sum(np.hypot(*(by - flow[at])) for at, by in moved.items())
-    return Scores(values / PAPER_JOINTS)
+    return MetricValues(values / PAPER_N_JOINTS)
 
 
-def dense_scores(flows: Flows, truth: Stream[GroundTruthFlow] | None) -> dict[str, Scores]:
+def compute_dense_metrics(flows: Flows, truth: Stream[GroundTruthFlow] | None) -> dict[str, MetricValues]:
     """DENSE_METRICS. As in the benchmarks, each is one mean over the pixels of all pairs."""
     totals = {metric.name: np.zeros(2) for metric in DENSE_METRICS}  # sum and count
     for t, field in enumerate(iter(truth or ())):
         errors, known = norm(flows[t] - field.flow), is_finite(field.flow)
-        values = {f"epe_{of}_px": errors[mask & known] for of, mask in regions(field).items()}
+        values = {f"epe_{of}_px": errors[mask & known] for of, mask in _region_masks(field).items()}
         values |= {f"epe_below_{px}_percent": 100 * (errors[known] < px) for px in (1, 3, 5)}
         outliers = (errors > _OUTLIER_PX) & (errors > _OUTLIER_SHARE * norm(field.flow))
         for name, of in (values | {"fl_percent": 100 * outliers[known]}).items():
             totals[name] += of.sum(dtype=float), of.size
-    return {name: Scores(np.array([total / (n or np.nan)])) for name, (total, n) in totals.items()}
+    return {name: MetricValues(np.array([total / (n or np.nan)])) for name, (total, n) in totals.items()}
 
 
-def regions(field: GroundTruthFlow) -> dict[str, Mask]:
+def _region_masks(field: GroundTruthFlow) -> dict[str, Mask]:
     """Masks of the parts of the image. Those that need an unknown mask are left out."""
     found = {"everywhere": np.ones(field.flow.shape[:2], bool)}
     if (person := field.person) is not None:

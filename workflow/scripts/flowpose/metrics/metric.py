@@ -34,7 +34,7 @@ class Metric:
 
 
 @dataclass(frozen=True)
-class Scores:
+class MetricValues:
     """The values of a metric; those that do not count are NaN.
 
     Row t is computed from frame t, and maybe later ones. A metric of all frames has one row.
@@ -53,11 +53,11 @@ class Scores:
 
     def frame_means(self) -> Values:
         """The same for each row."""
-        return np.array([Scores(np.ravel(row)).mean() for row in self.values])
+        return np.array([MetricValues(np.ravel(row)).mean() for row in self.values])
 
 
-def add_scores(
-    group: h5py.Group, metric: Metric, scores: Scores, joints: Sequence[str], axes: tuple[str, str]
+def add_metric(
+    group: h5py.Group, metric: Metric, scores: MetricValues, joints: Sequence[str], axes: tuple[str, str]
 ) -> None:
     """Write the values of a metric for some joints or bones, and `valid_<name>`."""
     n = scores.values.ndim
@@ -66,8 +66,8 @@ def add_scores(
     hdf5.add(group, f"valid_{metric.name}", scores.valid, axes=named, joints=joints)
 
 
-def read_scores(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, Scores]:
+def read_metrics(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, MetricValues]:
     """Read the values of metrics, by their names."""
     # The files of earlier versions have numbers where a score does not count.
     read, names = partial(hdf5.read, group), [metric.name for metric in metrics]
-    return {name: Scores(np.where(read(f"valid_{name}"), read(name), np.nan)) for name in names}
+    return {name: MetricValues(np.where(read(f"valid_{name}"), read(name), np.nan)) for name in names}

@@ -22,7 +22,7 @@ from flowpose.io import hdf5
 from flowpose.io.pose_file import read_repairs
 from flowpose.io.provenance import Provenance
 from flowpose.kinematics.joint_angles import angle_differences, joint_angles
-from flowpose.metrics.metric import Metric, Scores, add_scores
+from flowpose.metrics.metric import Metric, MetricValues, add_metric
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Pose
 
@@ -46,7 +46,7 @@ POSE_METRICS = (
     Metric("pose_jerk_m_s3", "Jerk", "m/s³", span=4),
 )
 # Datasets of pose_k.h5 that mark where the refinement has changed its input, and what they mean.
-MARKS = {
+REPAIR_FLAGS = {
     "repaired": "frames in which left and right were corrected",
     "masked": "frames in which a 2D keypoint was ignored",
 }
@@ -66,59 +66,59 @@ _OTHER_SIZE = 1.33
 _BONES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
 
 
-def scores_3d(predicted: Points3D, true: Points3D, time: Times) -> dict[str, Scores]:
+def compute_3d_metrics(predicted: Points3D, true: Points3D, time: Times) -> dict[str, MetricValues]:
     """The metrics that need 3D ground truth."""
-    off, errors = predicted.astype(float) - true, joint_errors(predicted, true)
+    off, errors = predicted.astype(float) - true, mpjpe(predicted, true)
     # Both paths get the same mean: the distance is not known exactly without the person's size.
     path = subtract_mean(off[:, HIPS].mean(1, keepdims=True), 0)
     flexions = (joint_angles(joints)["flexion"] for joints in (predicted, true))
     return {
-        "mpjpe_mm": Scores(errors),
-        "pa_mpjpe_mm": Scores(aligned_joint_errors(predicted, true)),
-        "n_mpjpe_mm": Scores(scaled_joint_errors(predicted, true)),
-        "accel_mm": Scores(_MM_PER_M * speeds_of_change(off, time * frame_rate(time), 2)),
-        "accel_m_s2": Scores(speeds_of_change(off, time, 2)),
-        "path_mm": Scores(np.where(np.isnan(errors), np.nan, _MM_PER_M * norm(path))),
+        "mpjpe_mm": MetricValues(errors),
+        "pa_mpjpe_mm": MetricValues(pa_mpjpe(predicted, true)),
+        "n_mpjpe_mm": MetricValues(n_mpjpe(predicted, true)),
+        "accel_mm": MetricValues(_MM_PER_M * derivative_magnitude(off, time * frame_rate(time), 2)),
+        "accel_m_s2": MetricValues(derivative_magnitude(off, time, 2)),
+        "path_mm": MetricValues(np.where(np.isnan(errors), np.nan, _MM_PER_M * norm(path))),
         "pck_150_percent": _percent_within(errors, _PCK_MM),
         "auc_150_percent": _percent_within(errors, *range(0, _PCK_MM + 1, 5)),
-        "flexion_deg": Scores(angle_differences(*flexions)),
+        "flexion_deg": MetricValues(angle_differences(*flexions)),
     }
 
 
-def scores_2d(predicted: Points2D, true: Points2D, detections: Points2D) -> dict[str, Scores]:
+def compute_2d_metrics(predicted: Points2D, true: Points2D, detections: Points2D) -> dict[str, MetricValues]:
     """The metrics that compare the projected pose with the ground truth and the 2D keypoints."""
     off = predicted.astype(float) - true
     return {
-        "motion_px": Scores(norm(np.diff(off, axis=0))),
-        "error_2d_px": Scores(norm(off)),
+        "motion_px": MetricValues(norm(np.diff(off, axis=0))),
+        "error_2d_px": MetricValues(norm(off)),
         "pck_2d_percent": _percent_within(norm(off), _PCK_2D * person_height(true)),
-        "pose_detections_px": Scores(norm(predicted.astype(float) - detections)),
+        "pose_detections_px": MetricValues(norm(predicted.astype(float) - detections)),
     }
 
 
-def plausibility_scores(joints: Points3D, time: Times) -> dict[str, Scores]:
+def compute_plausibility_metrics(joints: Points3D, time: Times) -> dict[str, MetricValues]:
     """The metrics of a 3D pose alone."""
     lengths = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(joints.astype(float)))
     return {
-        "bone_sd_mm": Scores(np.where(lengths.count(0) > 1, lengths.std(0), np.nan)[None]),
-        "pose_accel_m_s2": Scores(speeds_of_change(joints, time, 2)),
-        "pose_jerk_m_s3": Scores(speeds_of_change(joints, time, 3)),
+        "bone_sd_mm": MetricValues(np.where(lengths.count(0) > 1, lengths.std(0), np.nan)[None]),
+        "pose_accel_m_s2": MetricValues(derivative_magnitude(joints, time, 2)),
+        "pose_jerk_m_s3": MetricValues(derivative_magnitude(joints, time, 3)),
     }
 
 
-def joint_errors(predicted: Points3D, true: Points3D) -> Errors:
+def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
     """Distance of each joint from the ground truth, relative to the hips. The mean is MPJPE."""
     return _MM_PER_M * norm(root_relative(predicted).astype(float) - root_relative(true))
 
 
-def scaled_joint_errors(predicted: Points3D, true: Points3D) -> Errors:
+def n_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
     """The same after the least-squares scale of each frame: N-MPJPE (Rhodin et al., CVPR 2018)."""
     x, y = mask_points(root_relative(predicted), is_finite(true)), root_relative(true)
     squares, dot = (np.nansum(x * of, (1, 2), keepdims=True) for of in (x, y))
-    return joint_errors(x * dot / np.where(squares > 0, squares, 1), true)
+    return mpjpe(x * dot / np.where(squares > 0, squares, 1), true)
 
 
-def aligned_joint_errors(predicted: Points3D, true: Points3D) -> Errors:
+def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
     """The same after the best rotation, scale and shift of each frame: PA-MPJPE (Umeyama 1991)."""
     valid = is_finite(predicted) & is_finite(true)
     valid &= valid.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS
@@ -136,7 +136,7 @@ def aligned_joint_errors(predicted: Points3D, true: Points3D) -> Errors:
     )
 
 
-def speeds_of_change(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
+def derivative_magnitude(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
     """Magnitude of a derivative by time of the joints relative to the hips, m/s^order.
 
     Row t is from the divided difference of frames t to t + order, whose times may be uneven.
@@ -147,19 +147,19 @@ def speeds_of_change(joints: Points3D, time: Times, order: int) -> Float[np.ndar
     return norm(change)
 
 
-def _percent_within(errors: Errors, *limits: float) -> Scores:
+def _percent_within(errors: Errors, *limits: float) -> MetricValues:
     """100 for errors up to a limit, else 0, as the mean over the limits."""
-    return Scores(100 * np.heaviside(np.array(limits) - errors[..., None], 1).mean(-1))
+    return MetricValues(100 * np.heaviside(np.array(limits) - errors[..., None], 1).mean(-1))
 
 
-def read_marks(path: File, n_frames: int) -> dict[str, FrameMask]:
+def read_repair_flags(path: File, n_frames: int) -> dict[str, FrameMask]:
     """Which frames of pose_k.h5 have each of MARKS, for any of their joints."""
     if repairs := read_repairs(path):
         return {"repaired": repairs.repaired, "masked": np.any(repairs.masked, axis=1)}
-    return dict.fromkeys(MARKS, np.zeros(n_frames, bool))
+    return dict.fromkeys(REPAIR_FLAGS, np.zeros(n_frames, bool))
 
 
-def write_pose_scores(
+def write_pose_metrics(
     path: File,
     poses: Sequence[Pose],
     marks: Sequence[Mapping[str, FrameMask]],
@@ -167,7 +167,7 @@ def write_pose_scores(
     detections: Points2D,
     provenance: Provenance,
 ) -> None:
-    """Write pose_scores.h5, with the metrics and `read_marks` of the pose of each cycle.
+    """Write pose_scores.h5, with the metrics and `read_repair_flags` of the pose of each cycle.
 
     The joints of the first estimate count. Raises an InputError if a later pose lacks them, or if
     the ground truth has another number of frames, or is for images of another size.
@@ -194,13 +194,13 @@ def write_pose_scores(
             for mark, frames in marks[k].items():
                 hdf5.add(group, mark, frames, axes="frame")
             joints = mask_points(pose.joints_camera, estimated)
-            scores = scores_3d(joints, truth.joints_3d, truth.time)
-            scores |= scores_2d(mask_points(pose.joints_2d, estimated_2d), true_2d, detections)
-            scores |= plausibility_scores(joints, truth.time)
+            scores = compute_3d_metrics(joints, truth.joints_3d, truth.time)
+            scores |= compute_2d_metrics(mask_points(pose.joints_2d, estimated_2d), true_2d, detections)
+            scores |= compute_plausibility_metrics(joints, truth.time)
             for metric in POSE_METRICS:
                 names = METRO_14.joints if metric.span else _BONES
                 axes = ("frame", "joint") if metric.span else ("sequence", "bone")
-                add_scores(group, metric, scores[metric.name], names, axes)
+                add_metric(group, metric, scores[metric.name], names, axes)
 
 
 def _check_size(true: Points2D, detected: Points2D) -> None:

@@ -8,14 +8,14 @@ import numpy as np
 from flowpose.arrays import File, FrameMask
 from flowpose.io import hdf5
 from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.metric import Metric, Scores, read_scores
-from flowpose.metrics.pose import MARKS, POSE_METRICS
+from flowpose.metrics.metric import Metric, MetricValues, read_metrics
+from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
 
 # In the order of the table's columns.
 METRICS = (*POSE_METRICS, *FLOW_METRICS)
-BY_NAME = {metric.name: metric for metric in METRICS}
+METRICS_BY_NAME = {metric.name: metric for metric in METRICS}
 # These texts are not part of the metrics, so that no scores are computed again if they change.
-SUMMARIES = {
+DESCRIPTIONS = {
     "mpjpe_mm": "mean distance of the joints from the ground truth, relative to the hips",
     "pa_mpjpe_mm": "MPJPE after the best rotation, translation and scale of each frame",
     "n_mpjpe_mm": "MPJPE after the best scale of each frame",
@@ -55,7 +55,7 @@ SUMMARIES = {
     "pose_flow_height_percent": "the same in percent of the person's height",
 }
 # Tables show these metrics only if the one that they replace is missing for some sequence.
-REPLACES = {
+SUBSTITUTE_FOR = {
     "error_2d_px": "mpjpe_mm",
     "pck_2d_percent": "pck_150_percent",
     "bone_sd_mm": "accel_mm",
@@ -64,49 +64,49 @@ REPLACES = {
     "pose_flow_height_percent": "epe_height_percent",
 }
 # For each panel of a picture, the metrics that it can show. It shows the first that has values.
-PICTURED = (
-    (BY_NAME["epe_px"], BY_NAME["pose_flow_px"]),
-    (BY_NAME["mpjpe_mm"], BY_NAME["error_2d_px"], BY_NAME["pose_detections_px"]),
-    (BY_NAME["accel_mm"], BY_NAME["pose_accel_m_s2"]),
+PANEL_METRICS = (
+    (METRICS_BY_NAME["epe_px"], METRICS_BY_NAME["pose_flow_px"]),
+    (METRICS_BY_NAME["mpjpe_mm"], METRICS_BY_NAME["error_2d_px"], METRICS_BY_NAME["pose_detections_px"]),
+    (METRICS_BY_NAME["accel_mm"], METRICS_BY_NAME["pose_accel_m_s2"]),
 )
 
 
-def table_metrics(known: Mapping[str, Iterable[object]]) -> list[Metric]:
+def select_table_metrics(known: Mapping[str, Iterable[object]]) -> list[Metric]:
     """The metrics that a table shows, given whether each is known in every sequence and cycle."""
-    needless = {name for name, replaced in REPLACES.items() if all(known[replaced])}
+    needless = {name for name, replaced in SUBSTITUTE_FOR.items() if all(known[replaced])}
     return [metric for metric in METRICS if any(known[metric.name]) and metric.name not in needless]
 
 
 @dataclass(frozen=True)
-class ScoreFiles:
+class MetricFiles:
     """The pose_scores.h5 of a sequence, and its flow_scores_k.h5 for each cycle k."""
 
     poses: File
     flows: Sequence[File]
 
 
-def files_by_name(
+def group_metric_files(
     names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
-) -> dict[str, ScoreFiles]:
+) -> dict[str, MetricFiles]:
     """Divide the files of several sequences. `flows` has all cycles of one after the other."""
     rows = np.column_stack([poses, np.reshape(flows, (len(poses), -1))]).tolist() if poses else []
     files = dict(zip(names, rows, strict=True))
-    return {name: ScoreFiles(of_poses, of_flows) for name, (of_poses, *of_flows) in files.items()}
+    return {name: MetricFiles(of_poses, of_flows) for name, (of_poses, *of_flows) in files.items()}
 
 
 @dataclass(frozen=True)
-class SequenceScores:
+class SequenceMetrics:
     """The metrics of a sequence, by their names."""
 
     scored: FrameMask  # frames that have an error of the 3D pose
     # Metrics of the first pose estimate, and of the pose after each refinement.
-    poses: Sequence[Mapping[str, Scores]]
-    # For each of these poses, the frames that have each of `MARKS`.
+    poses: Sequence[Mapping[str, MetricValues]]
+    # For each of these poses, the frames that have each of `REPAIR_FLAGS`.
     marks: Sequence[Mapping[str, FrameMask]]
-    flows: Sequence[Mapping[str, Scores]]  # metrics of the flow of each cycle
+    flows: Sequence[Mapping[str, MetricValues]]  # metrics of the flow of each cycle
     has_person: bool = True  # false if nobody was found
 
-    def cycles(self) -> list[dict[str, Scores]]:
+    def cycles(self) -> list[dict[str, MetricValues]]:
         """The metrics of pose and flow of each cycle."""
         return [{**self.poses[self.pose_of(k)], **flow} for k, flow in enumerate(self.flows)]
 
@@ -114,7 +114,7 @@ class SequenceScores:
         """Index of the pose of a cycle in `poses`. The last cycle may not have refined the pose."""
         return min(cycle, len(self.poses) - 1)
 
-    def history(self, metric: Metric) -> list[Scores]:
+    def history(self, metric: Metric) -> list[MetricValues]:
         """The values of a metric for each pose, or for each flow."""
         return [of[metric.name] for of in (*self.poses, *self.flows) if metric.name in of]
 
@@ -123,15 +123,15 @@ class SequenceScores:
         return any(scores.valid.any() for scores in self.history(metric))
 
 
-def read_sequence_scores(files: ScoreFiles) -> SequenceScores:
+def read_sequence_metrics(files: MetricFiles) -> SequenceMetrics:
     """Read the metrics of a sequence."""
     with hdf5.open_file(files.poses) as h5:
         scored, has_person = hdf5.read(h5, "scored"), bool(h5.attrs.get("has_person", True))
         groups = [h5[f"pose_{k}"] for k in range(sum(name.startswith("pose_") for name in h5))]
-        poses = [read_scores(group, POSE_METRICS) for group in groups]
-        marks = [{mark: hdf5.read(group, mark) for mark in MARKS} for group in groups]
+        poses = [read_metrics(group, POSE_METRICS) for group in groups]
+        marks = [{mark: hdf5.read(group, mark) for mark in REPAIR_FLAGS} for group in groups]
     flows = []
     for path in files.flows:
         with hdf5.open_file(path) as h5:
-            flows.append(read_scores(h5, FLOW_METRICS))
-    return SequenceScores(scored, poses, marks, flows, has_person)
+            flows.append(read_metrics(h5, FLOW_METRICS))
+    return SequenceMetrics(scored, poses, marks, flows, has_person)

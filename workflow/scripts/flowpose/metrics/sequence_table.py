@@ -9,24 +9,24 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import markdown_table, write_csv
-from flowpose.metrics.pose import MARKS
+from flowpose.metrics.pose import REPAIR_FLAGS
 from flowpose.metrics.sequence import (
+    DESCRIPTIONS,
     METRICS,
-    SUMMARIES,
-    ScoreFiles,
-    read_sequence_scores,
-    table_metrics,
+    MetricFiles,
+    read_sequence_metrics,
+    select_table_metrics,
 )
 
 # Columns with a number of frames, and what they count. The table leaves out _MARKED that are all 0.
-_MARKED = {f"n_{mark}": meaning for mark, meaning in MARKS.items()}
+_MARKED = {f"n_{mark}": meaning for mark, meaning in REPAIR_FLAGS.items()}
 COUNTS = {
     "n_frames": "frames that are used",
     "n_scored": "frames with a score for the 3D pose; the others lack ground truth or an estimate",
     **_MARKED,
 }
 _BETTER = {"lower": "", "higher": "; higher is better"}
-MEANINGS = COUNTS | {of.name: SUMMARIES[of.name] + _BETTER[of.better] for of in METRICS}
+MEANINGS = COUNTS | {of.name: DESCRIPTIONS[of.name] + _BETTER[of.better] for of in METRICS}
 _HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
 _COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *MEANINGS, "missing")
@@ -41,7 +41,7 @@ _ABOUT_CYCLES = (
 
 def collect(
     dataset: str,
-    scores: Mapping[str, ScoreFiles],
+    scores: Mapping[str, MetricFiles],
     *,
     left_out: Mapping[str, str] = MappingProxyType({}),
     recordings: Mapping[str, tuple[str, str]] = MappingProxyType({}),
@@ -53,7 +53,7 @@ def collect(
     check(scores, dataset, "no sequences", "are the videos where the config says?")
     rows = []
     for name, files in scores.items():
-        of = read_sequence_scores(files)
+        of = read_sequence_metrics(files)
         for k, cycle in enumerate(of.cycles()):
             marks = {"scored": of.scored, **of.marks[of.pose_of(k)]}
             row = {"sequence": name, "cycle": k, "n_frames": len(of.scored)}
@@ -62,7 +62,7 @@ def collect(
                 row["missing"] = "nobody was found, so the first flow is kept"
             rows.append(row | {metric: values.mean() for metric, values in cycle.items()})
     table = pd.DataFrame(rows)
-    shown = table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})
+    shown = select_table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})
     unknown = [metric.name for metric in METRICS if metric not in shown]
     how = dict.fromkeys(COUNTS, "sum") | {metric.name: "mean" for metric in METRICS}
     mean = table.groupby("cycle", as_index=False).agg(how).assign(sequence="mean")

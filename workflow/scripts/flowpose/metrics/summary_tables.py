@@ -16,8 +16,13 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import write_text
 from flowpose.io.tables import markdown_table, write_csv
-from flowpose.metrics.metric import Metric, Scores
-from flowpose.metrics.sequence import BY_NAME, ScoreFiles, read_sequence_scores, table_metrics
+from flowpose.metrics.metric import Metric, MetricValues
+from flowpose.metrics.sequence import (
+    METRICS_BY_NAME,
+    MetricFiles,
+    read_sequence_metrics,
+    select_table_metrics,
+)
 
 # The metrics in the table of variants. It has those without ground truth only if no other is known.
 _WITH_TRUTH = (
@@ -27,7 +32,7 @@ _WITH_TRUTH = (
 WITHOUT_TRUTH = (
     *("pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_flow_px", "photometric_error"),
 )
-MAIN_METRICS = tuple(BY_NAME[name] for name in (*_WITH_TRUTH, *WITHOUT_TRUTH))
+MAIN_METRICS = tuple(METRICS_BY_NAME[name] for name in (*_WITH_TRUTH, *WITHOUT_TRUTH))
 # Suffixes of a metric's columns: for the mean or difference, and for the bounds of its interval.
 MEAN = ("", "_low", "_high")
 DIFFERENCE = ("_difference", "_difference_low", "_difference_high")
@@ -108,17 +113,17 @@ def interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]
 
 
 @dataclass(frozen=True)
-class VariantScores:
+class Variant:
     """A variant of the method, which is a row of the table."""
 
     name: str
     compared_with: str | None  # the variant that the differences refer to
     cycle: int  # number of the cycle whose pose and flow are evaluated
     # The files of each sequence. `flows` has only the file of this cycle.
-    files: Mapping[str, ScoreFiles]
+    files: Mapping[str, MetricFiles]
 
 
-def collect_ablation(variants: Sequence[VariantScores]) -> pd.DataFrame:
+def collect_ablation(variants: Sequence[Variant]) -> pd.DataFrame:
     """A row for each variant, with the columns `MEAN` and `DIFFERENCE` of each metric.
 
     Differences are paired by sequence. Raises an InputError if no metric is known at all.
@@ -142,11 +147,11 @@ def collect_ablation(variants: Sequence[VariantScores]) -> pd.DataFrame:
     return pd.DataFrame(rows)
 
 
-def _sequence_means(variant: VariantScores) -> pd.DataFrame:
+def _sequence_means(variant: Variant) -> pd.DataFrame:
     """A row for each sequence, with `n_frames` and the mean of each metric."""
     rows = []
     for files in variant.files.values():
-        scores = read_sequence_scores(files)
+        scores = read_sequence_metrics(files)
         cycle = {**scores.poses[scores.pose_of(variant.cycle)], **scores.flows[0]}
         means = {metric.name: cycle[metric.name].mean() for metric in MAIN_METRICS}
         rows.append({"n_frames": len(scores.scored), **means})
@@ -192,23 +197,23 @@ def _cells(table: pd.DataFrame, names: list[str], ends: tuple, style: TextStyle)
 
 
 def collect_by_action(
-    scores: Mapping[str, ScoreFiles], actions: Mapping[str, str], order: Sequence[str]
+    scores: Mapping[str, MetricFiles], actions: Mapping[str, str], order: Sequence[str]
 ) -> pd.DataFrame:
     """The usual table for Human3.6M: each metric by the sequences' `actions`, before and after.
 
     An action's mean is over all of its frames. METRO and the authors' code report the mean over all
     frames. `low` and `high` are the bounds of the interval of the mean over the actions.
     """
-    cycles = {name: read_sequence_scores(files).cycles() for name, files in scores.items()}
+    cycles = {name: read_sequence_metrics(files).cycles() for name, files in scores.items()}
     names = {action: [name for name in cycles if actions[name] == action] for action in order}
     groups = {action: of for action, of in names.items() if of} | {_OVER_FRAMES: list(cycles)}
-    known = {name: [of[name].valid.any() for of in chain(*cycles.values())] for name in BY_NAME}
+    known = {name: [of[name].valid.any() for of in chain(*cycles.values())] for name in METRICS_BY_NAME}
     rows = []
-    for metric, (when, k) in product(table_metrics(known), [("before", 0), ("after", -1)]):
+    for metric, (when, k) in product(select_table_metrics(known), [("before", 0), ("after", -1)]):
         means = {}
         for column, group in groups.items():
             values = np.concatenate([cycles[of][k][metric.name].values for of in group], axis=None)
-            means[column] = Scores(values).mean()
+            means[column] = MetricValues(values).mean()
         means[_OVER_ACTIONS], low, high = interval(np.array(list(means.values())[:-1]))
         rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
     return pd.DataFrame(rows)
@@ -231,10 +236,10 @@ def write_by_action(table: pd.DataFrame, dataset: str, paths: Sequence[File]) ->
 def _action_cells(table: pd.DataFrame, style: TextStyle) -> pd.DataFrame:
     cells = table.drop(columns=["low", "high"]).astype(object)
     for name, rows in table.groupby("metric", sort=False):
-        cells.loc[rows.index, "metric"] = BY_NAME[name].heading
+        cells.loc[rows.index, "metric"] = METRICS_BY_NAME[name].heading
         for column in cells.columns.drop(["metric", "when"]):
             numbers = rows[[column, "low", "high"]]
             if column != _OVER_ACTIONS:
                 numbers = numbers.assign(low=np.nan, high=np.nan)
-            cells.loc[rows.index, column] = style.means(numbers.to_numpy(), BY_NAME[name])
+            cells.loc[rows.index, column] = style.means(numbers.to_numpy(), METRICS_BY_NAME[name])
     return cells

@@ -12,9 +12,9 @@ from flowpose.arrays import File
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.io.images_file import Images
-from flowpose.metrics.metric import Metric, Scores
-from flowpose.metrics.pose import speeds_of_change
-from flowpose.metrics.sequence import BY_NAME, SUMMARIES, SequenceScores
+from flowpose.metrics.metric import Metric, MetricValues
+from flowpose.metrics.pose import derivative_magnitude
+from flowpose.metrics.sequence import DESCRIPTIONS, METRICS_BY_NAME, SequenceMetrics
 from flowpose.viz.page import listed, write_page
 from flowpose.viz.palette import COLOURS, ORANGE, WIDTHS, joint_name, label
 from flowpose.viz.scene import Scene
@@ -22,13 +22,13 @@ from flowpose.viz.scene import Scene
 _ERRORS = ("mpjpe_mm", "error_2d_px", "accel_mm", "motion_px", "epe_px")
 _WITHOUT_TRUTH = ("pose_flow_px", "pose_detections_px", "pose_accel_m_s2")
 _MOTION = Metric("motion", "Motion", "px/frame", digits=2)
-_SUMMARIES = SUMMARIES | {"motion": "distance that the projected joints move to the next frame"}
+_SUMMARIES = DESCRIPTIONS | {"motion": "distance that the projected joints move to the next frame"}
 # For "truth", "before" and "after": the values of METRO_14's joints, and their mean last.
 Curves = dict[str, Float[np.ndarray, "T 15"]]
 
 
 def write_comparison_page(
-    path: File, scene: Scene, scores: SequenceScores, frames: Images, title: str, cycles: int
+    path: File, scene: Scene, scores: SequenceMetrics, frames: Images, title: str, cycles: int
 ) -> None:
     """Write comparison.html."""
     time, index = scene.header.time.tolist(), scene.header.index.tolist()
@@ -56,11 +56,11 @@ def write_comparison_page(
     write_page(path, Path(__file__).with_suffix(".html"), title, data)
 
 
-def frame_curves(scene: Scene, scores: SequenceScores) -> Iterator[tuple[Metric, Curves]]:
+def frame_curves(scene: Scene, scores: SequenceMetrics) -> Iterator[tuple[Metric, Curves]]:
     """The curves of all metrics that have values, and then the motion of the joints."""
     truth, n = scene.truth, len(scene.header.time)
-    true = Scores(speeds_of_change(truth.joints_3d, truth.time, 2))
-    for metric in filter(scores.knows, (BY_NAME[name] for name in _ERRORS + _WITHOUT_TRUTH)):
+    true = MetricValues(derivative_magnitude(truth.joints_3d, truth.time, 2))
+    for metric in filter(scores.knows, (METRICS_BY_NAME[name] for name in _ERRORS + _WITHOUT_TRUTH)):
         first, *later = scores.history(metric)
         shown = {"before": first} | ({"after": later[-1]} if later else {})
         if metric.name == "pose_accel_m_s2" and true.valid.any():
@@ -71,12 +71,12 @@ def frame_curves(scene: Scene, scores: SequenceScores) -> Iterator[tuple[Metric,
     for who in scene.joints_2d:
         moved = np.array([norm(scene.motion(who, t)) for t in range(n - 1)])
         curves[who] = _in_frames(
-            Scores(mask_points(moved, both | (who == "truth"))), n, METRO_14.joints
+            MetricValues(mask_points(moved, both | (who == "truth"))), n, METRO_14.joints
         )
     yield _MOTION, curves
 
 
-def _in_frames(scores: Scores, n: int, joints: tuple[str, ...]) -> Float[np.ndarray, "T 15"]:
+def _in_frames(scores: MetricValues, n: int, joints: tuple[str, ...]) -> Float[np.ndarray, "T 15"]:
     """Scores in n frames. A value of two frames is at the first, of three at the middle one."""
     values = convert_joints(scores.values[..., None], Skeleton(joints), METRO_14)[..., 0]
     margins = (n - len(values)) // 2, (n - len(values) + 1) // 2

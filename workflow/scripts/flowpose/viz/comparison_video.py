@@ -28,7 +28,7 @@ _PERIOD_S, _RAISED = 8.0, np.deg2rad(15)
 _FONT = Path(matplotlib.get_data_path(), "fonts", "ttf", "DejaVuSans.ttf")
 
 
-def write_comparison(
+def write_comparison_video(
     path: File, video: Recording, scene: Scene, flows: Sequence, title: str, cycles: int
 ) -> None:
     """Write all frames from the first to the last that is used, with the flows of two files."""

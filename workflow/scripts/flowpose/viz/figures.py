@@ -21,10 +21,10 @@ from flowpose.io.atomic import atomic_write
 from flowpose.kinematics.comparison import ExportedPose
 from flowpose.kinematics.joint_angles import angle_differences, joint_angles, unwrap_degrees
 from flowpose.metrics.metric import Metric
-from flowpose.metrics.sequence import PICTURED, SequenceScores
+from flowpose.metrics.sequence import PANEL_METRICS, SequenceMetrics
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, SKY_BLUE, WIDTHS, label
-from flowpose.viz.previews import Moment
+from flowpose.viz.previews import PreviewPair
 from flowpose.viz.scene import Scene
 
 # The side of the part of a frame that is shown, relative to the extent of the person.
@@ -77,7 +77,7 @@ def save(figure: Figure, *paths: File) -> None:
 
 
 def draw_figure(
-    moment: Moment, scene: Scene, scores: SequenceScores, *paths: File, title: str
+    moment: PreviewPair, scene: Scene, scores: SequenceMetrics, *paths: File, title: str
 ) -> None:
     """Draw the poses and flows of a pair of frames, and below them the scores over time."""
     image, poses = moment.picture, {who: of[moment.pair] for who, of in scene.joints_2d.items()}
@@ -92,7 +92,7 @@ def draw_figure(
     with drawing(paths, title, (16, 10)) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False).flat
         of_poses, of_motions, *flows = upper.subplots(1, 4)
-        *curves, change = lower.subplots(1, len(PICTURED) + 1)
+        *curves, change = lower.subplots(1, len(PANEL_METRICS) + 1)
         rows, columns = part = _draw_poses(of_poses, image, poses)
         _draw_motions(of_motions, image, poses[whose], motions, max(image[part].shape))
         for panel in (of_poses, of_motions):
@@ -100,7 +100,7 @@ def draw_figure(
         before, after = (flow[part] for flow in fields.values())
         _draw_flows(flows, before, after)
         draw_change(change, moment, part)
-        for panel, metrics in zip(curves, PICTURED, strict=True):
+        for panel, metrics in zip(curves, PANEL_METRICS, strict=True):
             draw_scores(panel, metrics, scores, scene.header.time, moment.pair)
         _add_legend(figure, motions, len(scores.flows) - 1)
 
@@ -151,7 +151,7 @@ def _draw_flows(axes: Sequence[Axes], *flows: Flow) -> None:
     axes[1].set_xlabel(f"rim of the wheel: {rim:.1f} px", loc="right")
 
 
-def draw_change(axes: Axes, moment: Moment, part: tuple[slice, slice]) -> None:
+def draw_change(axes: Axes, moment: PreviewPair, part: tuple[slice, slice]) -> None:
     """Draw how the error of each pixel has changed; without a true flow, how far its flow has."""
     before, after, true = moment.flow_before, moment.flow_after, moment.true_flow
     title, values, colours, low = "Change of the flow", norm(after - before), "Greys", 0
@@ -169,7 +169,7 @@ def draw_change(axes: Axes, moment: Moment, part: tuple[slice, slice]) -> None:
 
 
 def draw_scores(
-    axes: Axes, metrics: Sequence[Metric], scores: SequenceScores, time: np.ndarray, mark: int
+    axes: Axes, metrics: Sequence[Metric], scores: SequenceMetrics, time: np.ndarray, mark: int
 ) -> None:
     """Draw the first metric that is known for each pose or flow, and a line at frame `mark`."""
     metric = next(filter(scores.knows, metrics), metrics[0])

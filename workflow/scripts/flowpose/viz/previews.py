@@ -14,14 +14,14 @@ from flowpose.io.images_file import ImageWriter
 from flowpose.io.provenance import Provenance
 from flowpose.io.true_flow_file import open_true_flow
 from flowpose.metrics.flow import FLOW_METRICS
-from flowpose.metrics.metric import read_scores
+from flowpose.metrics.metric import read_metrics
 
 # The longer sides that small frames can have, px, and the size that all together should have.
 _SIDES, _MAX_BYTES = (640, 480, 400, 320, 240, 200, 160), 20_000_000
 
 
 @dataclass(frozen=True)
-class Moment:
+class PreviewPair:
     """A pair of frames with its flows before and after, without the motion of the view."""
 
     pair: int
@@ -31,7 +31,7 @@ class Moment:
     true_flow: Flow | None = None
 
 
-def pair_to_show(before: File, after: File, true_flow: File | None = None) -> int:
+def choose_preview_pair(before: File, after: File, true_flow: File | None = None) -> int:
     """Choose the pair in which the flow's error, or else its distance from the pose, changes most.
 
     Args:
@@ -45,7 +45,7 @@ def pair_to_show(before: File, after: File, true_flow: File | None = None) -> in
     scores = []
     for path in (before, after):
         with hdf5.open_file(path) as h5:
-            scores.append(read_scores(h5, FLOW_METRICS))
+            scores.append(read_metrics(h5, FLOW_METRICS))
     eligible = np.ones(len(scores[0]["epe_px"].values), bool)
     if true_flow is not None:
         with open_true_flow(true_flow) as fields:
@@ -58,19 +58,19 @@ def pair_to_show(before: File, after: File, true_flow: File | None = None) -> in
     return int(eligible.argmax())
 
 
-def take_moment(pair: int, frames: File, flows: Sequence[File], true_flow: File | None) -> Moment:
+def extract_preview(pair: int, frames: File, flows: Sequence[File], true_flow: File | None) -> PreviewPair:
     """Read a pair of frames, with the first and the last flow."""
     view = read_header(frames).view
     with open_flows(flows[0]) as first, open_flows(flows[-1]) as last, open_frames(frames) as rgb:
         before, after = (compensate_crop_motion(of[pair], view, pair) for of in (first, last))
-        moment = Moment(pair, rgb[pair], before, after)
+        moment = PreviewPair(pair, rgb[pair], before, after)
     if true_flow is None:
         return moment
     with open_true_flow(true_flow) as true:
         return replace(moment, true_flow=true[pair].flow)
 
 
-def write_moment(path: File, moment: Moment, provenance: Provenance) -> None:
+def write_preview(path: File, moment: PreviewPair, provenance: Provenance) -> None:
     """Write moment.h5."""
     with hdf5.create(path, provenance) as h5:
         h5.attrs["pair"] = moment.pair
@@ -80,10 +80,10 @@ def write_moment(path: File, moment: Moment, provenance: Provenance) -> None:
                 hdf5.add(h5, name, flow, axes="y x xy", unit="px")
 
 
-def read_moment(path: File) -> Moment:
+def read_preview(path: File) -> PreviewPair:
     """Read moment.h5."""
     with hdf5.open_file(path) as h5:
-        return hdf5.read_fields(h5, Moment, pair=int(h5.attrs["pair"]))
+        return hdf5.read_fields(h5, PreviewPair, pair=int(h5.attrs["pair"]))
 
 
 def write_small_frames(
