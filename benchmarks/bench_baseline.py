@@ -22,7 +22,7 @@ import pandas as pd
 import torch
 from measure import TURNS, row
 
-from flowpose._utils.devices import precision_on
+from flowpose._utils.devices import resolve_precision
 
 ROOT = Path(__file__).parents[1]
 # Without the instructions for bfloat16, oneDNN computes in float32, as on most laptops.
@@ -45,7 +45,7 @@ def baseline_rows(commit: str, video: str) -> Iterator[dict[str, object]]:
         for folder, config in runs[:2]:
             # The first run downloads and compiles.
             _measure(folder, config, "auto")
-        for precision in sorted({"exact", precision_on(torch.device("cpu"), "auto")}):
+        for precision in sorted({"exact", resolve_precision(torch.device("cpu"), "auto")}):
             turns = [[_measure(*run, precision) for run in runs] for _ in range(TURNS)]
             theirs, *ours = np.median(turns, axis=0)
             for setting, values in zip(settings, ours, strict=True):

@@ -11,7 +11,7 @@ from measure import in_turns, row
 from reference_flow import UPDATES, finetune_step_by_step, flows_pair_by_pair
 from torchvision.models.optical_flow import RAFT, raft_large
 
-from flowpose._utils.devices import precision_on, prepare
+from flowpose._utils.devices import configure_torch, resolve_precision
 from flowpose.flow.raft.estimation import estimate_flow
 from flowpose.flow.raft.finetuning import FinetuneConfig
 from flowpose.flow.raft.weights import place_raft
@@ -24,7 +24,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
     """Times for a pair of square frames. flowpose's flow includes the backward flow."""
     frames = moving_frames((side, side), N_PAIRS + 1)
     theirs = network("exact", device)
-    for precision in sorted({"exact", precision_on(device, "auto")}):
+    for precision in sorted({"exact", resolve_precision(device, "auto")}):
         flow, their_flow = in_turns(
             partial(estimated, network(precision, device), frames, precision),
             partial(as_the_authors, flows_pair_by_pair, theirs, frames[:2]),
@@ -41,14 +41,14 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 
 
 def estimated(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
-    prepare(torch.get_num_threads(), fast=precision == "fast")
+    configure_torch(torch.get_num_threads(), fast=precision == "fast")
     flows = estimate_flow(model, frames, updates=UPDATES, precision=precision)
     return np.stack([flow for flow, _ in flows])
 
 
 def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
     """Take one step as `mode: paper` does, toward a flow of zeros. Returns the loss."""
-    prepare(torch.get_num_threads())
+    configure_torch(torch.get_num_threads())
     with patch("flowpose.paper.adapt.should_recompute", return_value=recompute):
         target = no_flow(frames).__getitem__
         return finetune_toward(model, frames[:2], target, FinetuneConfig(1), updates=UPDATES).item()

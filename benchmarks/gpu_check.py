@@ -27,7 +27,7 @@ from guided_scene import make_scene  # noqa: E402
 from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
 
-from flowpose._utils.devices import prepare  # noqa: E402
+from flowpose._utils.devices import configure_torch  # noqa: E402
 from flowpose.flow.raft.adaptation import finetune_all, finetune_heads  # noqa: E402
 from flowpose.flow.raft.finetuning import FinetuneConfig  # noqa: E402
 
@@ -52,7 +52,7 @@ def tests(device: torch.device) -> Iterator[Check]:
 
 def golden(device: torch.device) -> Iterator[Check]:
     """`mode: paper` gives the results of the authors' code."""
-    prepare(torch.get_num_threads())
+    configure_torch(torch.get_num_threads())
     with tempfile.TemporaryDirectory() as folder:
         weights = Path(folder, "raft-random.pth")
         write_random_raft(weights)
@@ -66,7 +66,7 @@ def golden(device: torch.device) -> Iterator[Check]:
 
 def finetune(layers: str, precision: str, side: int, device: torch.device) -> np.ndarray:
     """The flow after an epoch of flowpose's own finetuning, of the heads or of all layers."""
-    prepare(torch.get_num_threads(), fast=precision == "fast")
+    configure_torch(torch.get_num_threads(), fast=precision == "fast")
     model, scene = network(precision, device), make_scene(3, (side, side))
     options = {"config": FinetuneConfig(1), "updates": 6, "precision": precision}
     if layers == "heads":

@@ -23,7 +23,7 @@ from torch import Tensor, nn
 ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
-from flowpose._utils.devices import precision_on  # noqa: E402
+from flowpose._utils.devices import resolve_precision  # noqa: E402
 from flowpose.datasets.h36m_labels import H36M_32, read_motions  # noqa: E402
 from flowpose.geometry.interpolation import resample_linear  # noqa: E402
 from flowpose.geometry.skeletons import METRO_14, convert_joints  # noqa: E402
@@ -42,7 +42,7 @@ HELD_BACK = "07"
 BATCH, WIDTH, N_BLOCKS, RATE = 512, 512, 2, 2e-3
 CLIP_RATE, HUMAN36M_RATE = 30, 50
 # With bfloat16, the training is faster.
-FAST = precision_on(torch.device("cpu"), "auto") == "fast"
+FAST = resolve_precision(torch.device("cpu"), "auto") == "fast"
 N_MOMENTS, NOW = len(MOMENTS_S), int(np.argmin(np.abs(MOMENTS_S)))
 # From the trunk outward.
 LEGS, ARMS = ((2, 1, 0), (3, 4, 5)), ((8, 7, 6), (9, 10, 11))

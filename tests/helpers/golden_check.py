@@ -42,7 +42,7 @@ from golden_compare import (
 from golden_e2e import check_e2e
 from golden_labels import check_labels
 
-from flowpose._utils.devices import prepare
+from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
 from flowpose.flow.raft.finetuning import FinetuneConfig
 from flowpose.flow.raft.weights import load_raft, torchvision_key
@@ -244,7 +244,7 @@ def main() -> int:
     parser.add_argument("--weights", type=Path, metavar="FILE", help="RAFT, if DIR has none")
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     arguments = parser.parse_args()
-    prepare(threads=1)
+    configure_torch(threads=1)
     print(f"{'quantity':52} {'largest':>9} {'allowed':>9}")
     rows = []
     try:

@@ -8,7 +8,7 @@ from far_poses import far_pose
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io import hdf5
-from flowpose.io.images_file import Images, ImageWriter
+from flowpose.io.images_file import ImageReader, ImageWriter
 from flowpose.io.pose_file import write_pose
 from flowpose.io.truth_file import write_truth
 from flowpose.metrics.flow import FLOW_METRICS
@@ -88,7 +88,7 @@ def content_of(folder, joints, true, provenance, *, missing=(), refined=True, tr
     return {
         "scene": read_scene(files, folder / "truth.h5"),
         "scores": replace(scores, flows=flows),
-        "frames": Images(folder / "small.h5"),
+        "frames": ImageReader(folder / "small.h5"),
         "title": 'walk <b>&"1"</b>',
         "cycles": 2,
     }

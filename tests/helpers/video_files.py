@@ -111,7 +111,7 @@ def copy_stream(source: Path, path: Path, *, later: Fraction = Fraction(0), **co
 def decode(path: Path, used: range) -> tuple[FramesHeader, np.ndarray]:
     """Decode some frames of a video without cropping or scaling. Returns their header and them."""
     with open_video(path) as source:
-        index, pictures = zip(*source.pictures(used), strict=True)
+        index, pictures = zip(*source.read_images(used), strict=True)
         view = CropTransform.of(source.size, None, None)
         times = source.times[list(index)]
         return FramesHeader(np.array(index), times, source.info, view), np.stack(pictures)

@@ -12,7 +12,7 @@ import requests
 import torch
 from web import redirect_https, serving
 
-from flowpose._utils.devices import prepare
+from flowpose._utils.devices import configure_torch
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io import hdf5
 from flowpose.metrics.flow import FLOW_METRICS
@@ -41,7 +41,7 @@ def two_threads():
 @pytest.fixture(scope="session")
 def device():
     """The device for computations, which are in full float32 and repeatable."""
-    prepare(threads=1)
+    configure_torch(threads=1)
     return torch.device(DEVICE or "cpu")
 
 

@@ -30,7 +30,7 @@ def project(finished, tmp_path_factory):
     shutil.copy(inputs / "right.avi", project.folder / VIDEO)
     (inputs / "pictures").mkdir()
     with open_video(inputs / "right.avi") as video:
-        for n, picture in video.pictures(range(N_FRAMES)):
+        for n, picture in video.read_images(range(N_FRAMES)):
             cv2.imwrite(str(inputs / "pictures" / f"{n}.png"), picture[..., ::-1])
     estimates = ["inputs/estimates.npz", "right"]
     rows = [
@@ -55,7 +55,7 @@ def test_frames_are_those_of_the_table_and_the_crop_is_found(project):
     assert min(x, y) > 0 and max(width, height) < SIDE
     whole, cut = (h5py.File(project.folder / path) for path in FRAMES)
     with open_video(inputs / "right.avi") as video, whole, cut:
-        pictures = dict(video.pictures(range(N_FRAMES)))
+        pictures = dict(video.read_images(range(N_FRAMES)))
         assert whole["index"][:].tolist() == [0, 3, 6]
         assert (whole["frames"][1] == pictures[3]).all()
         assert cut["index"][:].tolist() == [0, 2, 4, 6, 8]

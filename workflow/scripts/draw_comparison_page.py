@@ -1,7 +1,7 @@
 """Rule comparison_page: the poses and errors of a sequence in the browser."""
 
 from jobs import job
-from flowpose.io.images_file import Images
+from flowpose.io.images_file import ImageReader
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.viz.comparison_page import write_comparison_page
 from flowpose.viz.scene import read_scene
@@ -12,7 +12,7 @@ with job(snakemake):
         snakemake.output[0],
         read_scene(inputs.poses, inputs.truth),
         read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores)),
-        Images(inputs.frames),
+        ImageReader(inputs.frames),
         snakemake.wildcards.sequence,
         snakemake.params.cycles,
     )

@@ -2,11 +2,11 @@
 
 from jobs import job, progress
 from flowpose.io.pose_file import read_exported_pose
-from flowpose.io.video.encoding import Recording
+from flowpose.io.video.encoding import VideoSource
 from flowpose.viz.overlay import write_overlay
 
 with job(snakemake):
     pose = read_exported_pose(snakemake.input.before, snakemake.input.after)
     params = snakemake.params
-    video = Recording(params.video, snakemake.threads, params.fps, progress(snakemake, "frame"))
+    video = VideoSource(params.video, snakemake.threads, params.fps, progress(snakemake, "frame"))
     write_overlay(snakemake.output[0], video, pose, title=snakemake.wildcards.sequence)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.io.pose_file import read_exported_pose
-from flowpose.io.video.encoding import slowdown
+from flowpose.io.video.encoding import compute_slowdown
 from flowpose.kinematics.measures import measure
 from flowpose.viz.motion_page import write_motion_page
 
@@ -15,5 +15,5 @@ with job(snakemake):
         measure(pose, snakemake.params.has_height),
         Path(snakemake.input.overlay),
         title=snakemake.wildcards.sequence,
-        slowdown=slowdown(pose.header.video.fps),
+        slowdown=compute_slowdown(pose.header.video.fps),
     )

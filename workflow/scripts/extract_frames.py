@@ -32,7 +32,7 @@ with job(snakemake) as provenance:
         snakemake.output[0],
         params.video,
         provenance,
-        FrameSettings(**params.frames, part=part),
+        FrameSettings(**params.frames, frame_range=part),
         crop=crop,
         fps=params.fps,
         jpeg=params.jpeg,

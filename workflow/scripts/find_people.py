@@ -2,7 +2,7 @@
 
 from jobs import job, progress
 from flowpose.io import hdf5
-from flowpose.io.images_file import Images, ImageWriter
+from flowpose.io.images_file import ImageReader, ImageWriter
 from flowpose.io.people_file import write_people
 from flowpose.io.video.frame_extraction import FrameSettings
 from flowpose.pose.estimation.instant_hmr import InstantHMR
@@ -27,4 +27,4 @@ with job(snakemake) as provenance:
     write_people_table(
         output.table, people, output.people, video=params.video, crop=params.crop, fps=params.fps
     )
-    draw_people(output.picture, people, Images(output.images))
+    draw_people(output.picture, people, ImageReader(output.images))

@@ -19,7 +19,7 @@ from tqdm import tqdm
 from flowpose.errors import FlowposeError, check
 from flowpose.io.atomic import sha256
 from flowpose.io.manifest import FOLDER_MANIFEST, check_folder
-from flowpose.io.provenance import Provenance, loaded_software, read_records, write_record
+from flowpose.io.provenance import Provenance, get_software_versions, read_records, write_record
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -153,7 +153,7 @@ def _provenance(snakemake) -> Provenance:
         threads=snakemake.threads,
         code=snakemake.params.get("code", ""),
         inputs=inputs,
-        software=loaded_software(),
+        software=get_software_versions(),
     )
 
 

@@ -5,13 +5,13 @@ from contextlib import ExitStack
 import numpy as np
 
 from jobs import job, progress
-from flowpose.io.flow_file import blend_windows, open_flows, window_pairs, write_flows
+from flowpose.io.flow_file import blend_windows, get_window_pairs, open_flows, write_flows
 from flowpose.io.frames_file import read_header
 
 with job(snakemake) as provenance, ExitStack() as files:
     windows = [files.enter_context(open_flows(path)) for path in snakemake.input.windows]
     n_pairs = len(read_header(snakemake.input.frames).index) - 1
-    pairs = [window_pairs(window, n_pairs) for window in snakemake.params.windows]
+    pairs = [get_window_pairs(window, n_pairs) for window in snakemake.params.windows]
     first = windows[0]
     streams = [windows, [window.fb_errors for window in windows]]
     if first.network_flows is not None:

@@ -3,13 +3,13 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.manifest import FOLDER_MANIFEST, take, write_manifest
+from flowpose.io.manifest import FOLDER_MANIFEST, extract_member, write_manifest
 
 with job(snakemake):
     output, member = Path(snakemake.output[0]), Path(snakemake.wildcards.member)
     target = output.parents[len(member.parts) - 1]
     is_folder = member.name == FOLDER_MANIFEST
-    files = take(Path(snakemake.input[0]), str(member.parent if is_folder else member), target)
+    files = extract_member(Path(snakemake.input[0]), str(member.parent if is_folder else member), target)
     if is_folder:
         # Files of an earlier archive, which this one lacks.
         fetched, new = Path(snakemake.input[0]), set(files)

@@ -4,9 +4,9 @@ import sys
 from pathlib import Path
 
 import jobs  # noqa: F401 (lets this script run alone)
-from flowpose.io.provenance import problems, read_records
+from flowpose.io.provenance import find_problems, read_records
 
-found = problems(read_records(snakemake.params.folder))
+found = find_problems(read_records(snakemake.params.folder))
 wrong = sum(map(bool, found.values()))
 lines = [f"{path}: {problem or 'current'}" for path, problem in sorted(found.items())]
 lines.append(f"{len(found)} files, {wrong} damaged or out of date")

@@ -13,7 +13,7 @@ from video_files import B_FRAMES, add_sound, copy_stream, decode, extract_with, 
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.video.decoding import open_video, probe
+from flowpose.io.video.decoding import open_video, probe_video
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 
 N, FPS = 30, 50
@@ -180,7 +180,7 @@ def test_slow_motion_has_the_frame_rate_that_is_given(tmp_path, times):
     """Its times are scaled, evenly spaced or not."""
     path = write_video(tmp_path / "slow.mp4", moving(), "libx264", fps=30, times_ms=times)
     with open_video(path, fps=240) as video:
-        assert len([*video.pictures(WHOLE)]) == N
+        assert len([*video.read_images(WHOLE)]) == N
         assert video.info.fps == 240
     stored = np.arange(N) if times is None else np.array(times)
     np.testing.assert_allclose(video.times, stored / stored[-1] * (N - 1) / 240, atol=1e-4)
@@ -235,7 +235,7 @@ def test_packets_may_say_that_nothing_is_new(tmp_path):
 def test_any_number_of_threads_gives_the_same(tmp_path):
     path = write_video(tmp_path / "video.mp4", moving(), "libx264", options=B_FRAMES)
     with open_video(path, threads=4) as video:
-        frames = np.stack([picture for _, picture in video.pictures(WHOLE)])
+        frames = np.stack([picture for _, picture in video.read_images(WHOLE)])
     np.testing.assert_array_equal(frames, decode(path, WHOLE)[1])
 
 
@@ -330,7 +330,7 @@ def test_a_stream_without_times_is_refused(tmp_path):
 def test_frames_that_all_have_the_same_time_are_refused(tmp_path):
     path = write_video(tmp_path / "still.mkv", moving(n=4), "ffv1", times_ms=[0] * 4)
     with pytest.raises(InputError, match=r"still.mkv: a stream without times .*frame rate"):
-        probe(path)
+        probe_video(path)
 
 
 def test_a_video_that_changes_its_size_is_refused(tmp_path):
@@ -403,6 +403,6 @@ def test_times_in_the_packets_are_those_of_the_decoded_frames(tmp_path, rng, mon
     times_ms = [0, 20, 40, 80, 100, 120, 200, 220, 240, 260, 300, 320]
     path = write_video(tmp_path / "a.mp4", pictures, "libx264", times_ms=times_ms)
     with open_video(path, fps=fps) as video:
-        assert len(list(video.pictures(range(12)))) == 12
-    monkeypatch.delattr(type(video), "pictures")
-    np.testing.assert_array_equal(probe(path, fps=fps).time, video.times)
+        assert len(list(video.read_images(range(12)))) == 12
+    monkeypatch.delattr(type(video), "read_images")
+    np.testing.assert_array_equal(probe_video(path, fps=fps).time, video.times)

@@ -23,7 +23,7 @@ def test_pictures_come_back_at_their_times_in_their_colours(tmp_path):
     pictures = [np.full((48, 64, 3), colour, np.uint8) for colour in COLOURS]
     path = write(tmp_path / "video.mp4", times, pictures)
     with open_video(path) as video:
-        found = [picture for _, picture in video.pictures(range(9))]
+        found = [picture for _, picture in video.read_images(range(9))]
         np.testing.assert_allclose(video.times, times[:-1], atol=1 / 240_000)
     assert video.size == (64, 48) and len(found) == 5
     np.testing.assert_allclose(np.int16(found), np.int16(pictures), atol=4)

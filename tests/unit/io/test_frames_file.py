@@ -60,7 +60,7 @@ def extract(video, tmp_path, provenance):
 )
 def test_frames_without_the_person_do_not_shift_the_others(extract, used, frames):
     """`first` counts from the start of the video, not from the person's first frame."""
-    assert extract(part=range(5, 12), **used)[1].index.tolist() == frames
+    assert extract(frame_range=range(5, 12), **used)[1].index.tolist() == frames
 
 
 def test_scaling_by_half_keeps_pixel_centres():

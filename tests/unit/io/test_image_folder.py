@@ -35,7 +35,7 @@ def folder(tmp_path):
 
 def decoded(folder, used=range(99)):
     with open_video(folder, fps=12) as video:
-        return video, dict(video.pictures(used))
+        return video, dict(video.read_images(used))
 
 
 def test_pictures_are_frames_in_the_order_of_their_numbers(folder):

@@ -10,7 +10,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.io import hdf5
 from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.images_file import Images, ImageWriter
+from flowpose.io.images_file import ImageReader, ImageWriter
 from flowpose.io.video.decoding import open_video
 
 SIZE, SPOT = (402, 306), np.array([170.3, 150.6])
@@ -43,7 +43,7 @@ def files(tmp_path, provenance):
         turn(write_video(video, pictures, "libx264", aspect=aspect), degrees)
         with hdf5.create(images, provenance) as h5, open_video(video) as source:
             writer = ImageWriter(h5)
-            for (index, picture), scale in zip(source.pictures(USED), scales, strict=True):
+            for (index, picture), scale in zip(source.read_images(USED), scales, strict=True):
                 writer.add(index, picture, scale)
             writer.finish(FramesHeader.of_all(source.info, source.times))
         return video, images
@@ -96,8 +96,8 @@ def test_frames_from_copies_match_those_from_the_video(files, extract, crop, asp
 
 
 def test_copies_are_never_larger_than_the_video(files):
-    images = Images(files(scales=(2, 0.5, 0.1, 1e-6))[1])
-    sizes = {index: picture.shape[1::-1] for index, picture in images.pictures(range(9))}
+    images = ImageReader(files(scales=(2, 0.5, 0.1, 1e-6))[1])
+    sizes = {index: picture.shape[1::-1] for index, picture in images.read_images(range(9))}
     assert sizes == {1: SIZE, 3: (201, 153), 5: (40, 31), 7: (1, 1)}
 
 

@@ -2,15 +2,15 @@ import numpy as np
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.io.npz import field, of_camera, read_npz
+from flowpose.io.npz import get_array, make_camera_reader, read_npz
 
 
 def test_arrays_come_back(tmp_path, rng):
     points = rng.normal(size=(2, 3))
     np.savez(tmp_path / "a.npz", points=points, cameras=["left", "right"])
     data = read_npz(tmp_path / "a.npz")
-    np.testing.assert_array_equal(field(data, "a.npz", "points"), points)
-    np.testing.assert_array_equal(of_camera(tmp_path / "a.npz", "right")("points", 3), points[1])
+    np.testing.assert_array_equal(get_array(data, "a.npz", "points"), points)
+    np.testing.assert_array_equal(make_camera_reader(tmp_path / "a.npz", "right")("points", 3), points[1])
 
 
 def test_a_missing_file_array_or_camera_is_named(tmp_path):
@@ -19,9 +19,9 @@ def test_a_missing_file_array_or_camera_is_named(tmp_path):
     data = {"cameras": np.array(["left"]), "R": np.eye(3)}
     np.savez(tmp_path / "a.npz", **data)
     with pytest.raises(InputError, match=r"a.npz: expected an array K, found cameras, R"):
-        field(data, "a.npz", "K")
+        get_array(data, "a.npz", "K")
     with pytest.raises(InputError, match=r"a.npz: expected camera right, found left"):
-        of_camera(tmp_path / "a.npz", "right")
+        make_camera_reader(tmp_path / "a.npz", "right")
 
 
 @pytest.mark.parametrize("content", [b"", b"no npz", b"PK\x03\x04 no npz"])

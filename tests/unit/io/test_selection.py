@@ -10,7 +10,7 @@ SLOWING = np.concatenate([np.arange(90) / 30, 3 + np.arange(20) / 10])
 
 
 def used(times=SLOWING, **changes):
-    return list(FrameSettings(**changes).used(times))
+    return list(FrameSettings(**changes).select(times))
 
 
 def test_frames_from_a_time_on_and_before_another_are_used():

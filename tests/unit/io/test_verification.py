@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from flowpose.io.atomic import sha256
-from flowpose.io.provenance import problems, read_records, write_record
+from flowpose.io.provenance import find_problems, read_records, write_record
 
 STEPS = {"frames": "video", "flow": "frames", "pose": "flow", "truth": "frames"}
 
@@ -23,7 +23,7 @@ def results(tmp_path, monkeypatch, provenance):
 
 
 def found(results):
-    return problems(read_records(results))
+    return find_problems(read_records(results))
 
 
 def test_finished_results_have_no_problems(results):

@@ -201,7 +201,7 @@ def test_the_file_has_all_scores(tmp_path, truth, written):
     assert scores["epe_height_percent"].values.shape == (T - 1, 14)
     with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
         assert hdf5.read_text_attribute(h5["epe_px"], "unit") == "px"
-        assert hdf5.joint_names(h5, "epe_px") == METRO_14.joints
+        assert hdf5.read_joint_names(h5, "epe_px") == METRO_14.joints
 
 
 def test_the_reference_counts_joints_beyond_the_left_border(truth, written):
@@ -234,14 +234,14 @@ def test_pose_and_flow_agree_where_the_pose_moves_as_the_flow_says(tmp_path, tru
     of_height = scores["pose_flow_height_percent"].values[2, 2]
     assert of_height == pytest.approx(100 * 5 / 4, rel=1e-4)
     with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
-        assert hdf5.joint_names(h5, "pose_flow_px") == METRO_14.joints
+        assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 
 
 def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, written):
     written(GroundTruth(truth.joints_3d, truth.joints_2d[:, :2], ("a", "b"), truth.time))
     with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
-        assert hdf5.joint_names(h5, "epe_px") == ("a", "b")
-        assert hdf5.joint_names(h5, "pose_flow_px") == METRO_14.joints
+        assert hdf5.read_joint_names(h5, "epe_px") == ("a", "b")
+        assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 
 
 def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, written):

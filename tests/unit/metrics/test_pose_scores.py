@@ -47,7 +47,7 @@ def test_every_pose_has_all_scores(tmp_path, truth, written):
     with hdf5.open_file(tmp_path / "pose_scores.h5") as h5:
         assert hdf5.read_text_attribute(h5["pose_1/mpjpe_mm"], "unit") == "mm"
         assert hdf5.read_text_attribute(h5["pose_1/accel_mm"], "unit") == "mm/frame²"
-        assert hdf5.joint_names(h5["pose_0"], "mpjpe_mm") == METRO_14.joints
+        assert hdf5.read_joint_names(h5["pose_0"], "mpjpe_mm") == METRO_14.joints
         assert hdf5.read(h5["pose_1"], "repaired").tolist() == [True] + [False] * 5
         assert hdf5.read(h5["pose_1"], "masked").tolist() == [False] * 2 + [True] * 4
         assert hdf5.read_text_attribute(h5["pose_1/accel_m_s2"], "unit") == "m/s²"
@@ -130,7 +130,7 @@ def test_without_any_truth_a_pose_has_what_can_be_said_of_it_alone(tmp_path, tru
         known = [name for name, of in scores.items() if of.valid.any()]
         assert known == ["pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3"]
     with hdf5.open_file(tmp_path / "pose_scores.h5") as h5:
-        assert hdf5.joint_names(h5["pose_1"], "bone_sd_mm")[0] == "r_ankle-r_knee"
+        assert hdf5.read_joint_names(h5["pose_1"], "bone_sd_mm")[0] == "r_ankle-r_knee"
         assert hdf5.read_text_attribute(h5["pose_1/bone_sd_mm"], "axes") == "sequence bone"
 
 

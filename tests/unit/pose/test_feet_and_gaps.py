@@ -15,7 +15,7 @@ from flowpose.io.exports.pose_formats import (
     write_csv,
     write_trc,
 )
-from flowpose.io.video.encoding import Recording
+from flowpose.io.video.encoding import VideoSource
 from flowpose.kinematics.measures import measure
 from flowpose.pose.refinement.refine import refine_pose
 from flowpose.viz.overlay import write_overlay
@@ -83,7 +83,7 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     joints, confidence = puppet(np.tile([40, -30], (9, 1)), 0), np.ones(18)
     confidence[AT["l_ankle"]] = 0.1
     pose = filmed(joints, np.arange(9) / fps, confidence)
-    write_overlay(tmp_path / "overlay.mp4", Recording(black_video(tmp_path, pose)), pose, title="")
+    write_overlay(tmp_path / "overlay.mp4", VideoSource(black_video(tmp_path, pose)), pose, title="")
     header, pictures = decode(tmp_path / "overlay.mp4", range(99))
     assert (len(pictures), header.video.size, header.video.fps) == (n_frames, SIZE, 30)
 

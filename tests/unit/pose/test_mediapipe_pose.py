@@ -10,7 +10,7 @@ import pytest
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.io.download import fetch
-from flowpose.io.manifest import take, write_manifest
+from flowpose.io.manifest import extract_member, write_manifest
 from flowpose.pose.estimation.mediapipe_pose import PEOPLE_SIDE, SIDE, MediaPipe
 from planning.configuration import complete
 
@@ -33,7 +33,7 @@ def files(tmp_path_factory):
     write_manifest(manifest, fetched)
     landmarks = str(Path(config["mediapipe_model"]).relative_to("resources/downloads/mediapipe"))
     detector = "mediapipe/modules/pose_detection/pose_detection.tflite"
-    return [take(manifest, member, folder)[0] for member in (detector, landmarks)]
+    return [extract_member(manifest, member, folder)[0] for member in (detector, landmarks)]
 
 
 @pytest.fixture(scope="module")

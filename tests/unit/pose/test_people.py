@@ -121,7 +121,7 @@ def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     assert (second["video"], second["crop"]) == ("my.mp4", [1, 2, 30, 40])
     assert "fps" not in second
     part = {key: second["frames"][key] for key in ("first", "start", "end")}
-    assert FrameSettings(**part).used(people.times) == range(2, 4)
+    assert FrameSettings(**part).select(people.times) == range(2, 4)
 
 
 @pytest.mark.parametrize(

@@ -160,7 +160,7 @@ def test_somebody_else_is_noticed_and_the_parts_named_have_one_person(body, fps,
     parts = []
     for part in text.partition("longest parts: ")[2].split("; or "):
         keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", part)}
-        parts.append(FrameSettings(**keys).used(used.time))
+        parts.append(FrameSettings(**keys).select(used.time))
     n = len(picture)
     assert sorted(parts, key=min) == [range(first), range(first, second), range(second, n)]
     assert len(parts[0]) == max(map(len, parts))

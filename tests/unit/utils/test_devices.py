@@ -9,8 +9,8 @@ import torch
 from flowpose._utils.devices import (
     choose_device,
     compute_device,
-    precision_on,
-    prepare,
+    configure_torch,
+    resolve_precision,
 )
 from flowpose.errors import FlowposeError
 
@@ -103,7 +103,7 @@ def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
 
 def test_rounding_is_allowed_only_where_it_may_be_fast():
     for fast in (True, False):
-        prepare(torch.get_num_threads(), fast=fast)
+        configure_torch(torch.get_num_threads(), fast=fast)
         assert torch.backends.cuda.matmul.allow_tf32 == fast
         assert torch.backends.cudnn.allow_tf32 == fast
 
@@ -122,6 +122,6 @@ def test_rounding_is_allowed_only_where_it_may_be_fast():
 def test_a_device_that_can_be_fast_is(monkeypatch, device, capability, expected):
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
     monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: capability)
-    assert precision_on(torch.device(device), "auto") == expected
+    assert resolve_precision(torch.device(device), "auto") == expected
     for wanted in ("exact", "fast"):
-        assert precision_on(torch.device(device), wanted) == wanted
+        assert resolve_precision(torch.device(device), wanted) == wanted

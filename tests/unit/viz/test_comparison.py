@@ -19,7 +19,7 @@ from flowpose.io.pose_file import write_pose
 from flowpose.io.provenance import Provenance
 from flowpose.io.truth_file import write_truth
 from flowpose.io.video.decoding import Video, open_video
-from flowpose.io.video.encoding import Recording
+from flowpose.io.video.encoding import VideoSource
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import RefinedPose, Repairs
 from flowpose.viz import comparison_video, palette
@@ -86,7 +86,7 @@ def files(tmp_path_factory, body_px):
 
 def draw(files, path, video=None):
     arguments = {
-        "video": Recording(video or files / "walk.avi"),
+        "video": VideoSource(video or files / "walk.avi"),
         "scene": read_scene([files / "pose_0.h5", files / "pose_1.h5"], files / "truth.h5"),
         "flows": [files / "flow_0.h5", files / "flow_1.h5"],
         "title": "walk",
@@ -102,7 +102,7 @@ def drawn(files, tmp_path_factory):
     draw(files, path)
     with open_video(path) as video:
         pictures = []
-        for _, picture in video.pictures(range(99)):
+        for _, picture in video.read_images(range(99)):
             pictures.append(Canvas((WIDTH, HEIGHT)))
             pictures[-1].pixels[...] = picture
         return pictures, video.times
@@ -191,13 +191,13 @@ def test_pictures_and_fields_are_forgotten_when_they_are_drawn(files, tmp_path, 
         most[kind] = max(most[kind], len(alive[kind]))
         return array
 
-    def pictures(video, used, size, decoded=Video.pictures):
+    def pictures(video, used, size, decoded=Video.read_images):
         return ((n, watched("pictures", picture)) for n, picture in decoded(video, used, size))
 
     def field(flows, t, read=FlowReader.__getitem__):
         return watched("fields", read(flows, t))
 
-    monkeypatch.setattr(Video, "pictures", pictures)
+    monkeypatch.setattr(Video, "read_images", pictures)
     monkeypatch.setattr(FlowReader, "__getitem__", field)
     draw(files, tmp_path / "comparison.mp4")
     assert 0 < most["pictures"] <= 3 and 0 < most["fields"] <= 3

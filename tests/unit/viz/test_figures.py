@@ -9,7 +9,7 @@ from video_files import all_frames
 from flowpose.errors import InputError
 from flowpose.io import hdf5
 from flowpose.io.frames_file import add_header
-from flowpose.io.images_file import Images
+from flowpose.io.images_file import ImageReader
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues, add_metric
 from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
@@ -152,7 +152,7 @@ def shrunk(frames, folder, provenance):
         hdf5.add(h5, "frames", frames, axes="frame row column rgb")
         add_header(h5, all_frames(np.arange(len(frames)) / 10, frames.shape[2:0:-1]))
     write_small_frames(folder / "small.h5", folder / "frames.h5", provenance)
-    return Images(folder / "small.h5")
+    return ImageReader(folder / "small.h5")
 
 
 def test_the_same_picture_is_the_same_file(tmp_path):
@@ -167,7 +167,7 @@ def test_the_same_picture_is_the_same_file(tmp_path):
 def test_all_frames_are_there_and_look_as_they_were(tmp_path, provenance):
     colours = np.array([[200, 30, 30], [30, 200, 30], [30, 30, 200]], np.uint8)
     small = shrunk(np.tile(colours[:, None, None], (1, 480, 800, 1)), tmp_path, provenance)
-    for (_, picture), colour in zip(small.pictures(range(3)), colours, strict=True):
+    for (_, picture), colour in zip(small.read_images(range(3)), colours, strict=True):
         assert picture.shape == (384, 640, 3)
         assert np.abs(picture.astype(int) - colour).max() < 6
 
@@ -176,8 +176,8 @@ def test_the_more_frames_the_smaller_they_are(rng, tmp_path, provenance, monkeyp
     frames = np.tile(rng.integers(0, 255, (360, 640, 3), np.uint8), (3, 1, 1, 1))
     for side in (640, 480, 400, 320, 240, 200, 160, 160):
         small = shrunk(frames, tmp_path, provenance)
-        assert next(small.pictures([0]))[1].shape[1] == side
-        n_bytes = sum(len(jpeg) for _, jpeg in small.jpegs(range(3)))
+        assert next(small.read_images([0]))[1].shape[1] == side
+        n_bytes = sum(len(jpeg) for _, jpeg in small.read_jpegs(range(3)))
         monkeypatch.setattr("flowpose.viz.previews._MAX_BYTES", n_bytes - 1)
 
 
@@ -186,4 +186,4 @@ def test_damaged_small_frames_are_named(rng, tmp_path, provenance):
     path = tmp_path / "small.h5"
     path.write_bytes(path.read_bytes().replace(b"JFIF", b"JFIG"))
     with pytest.raises(InputError, match=r"small\.h5.*damaged"):
-        list(small.pictures(range(3)))
+        list(small.read_images(range(3)))

@@ -10,7 +10,7 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import check
-from flowpose.io.video.file_names import by_number, is_picture
+from flowpose.io.video.file_names import is_image_file, natural_sort_key
 from planning.given_files import VIDEOS, nearby
 
 # A config has one of these.
@@ -49,7 +49,7 @@ def sequence_name(video: str) -> str:
 
 def _one_video(video: str) -> dict[str, dict[str, Any]]:
     """The sequence of a video, or of a folder of images."""
-    pictures = not Path(video).is_dir() or any(map(is_picture, Path(video).iterdir()))
+    pictures = not Path(video).is_dir() or any(map(is_image_file, Path(video).iterdir()))
     remedy = f"for all videos in it: --config videos={video}"
     check(pictures, f"video: {video}", "a folder without images", remedy)
     return {sequence_name(video): {"video": video}}
@@ -61,7 +61,7 @@ def _in_folder(folder: str) -> dict[str, dict[str, Any]]:
     check(not Path(folder).is_file(), f"videos: {folder}", "a file, not a folder", one)
     check(Path(folder).is_dir(), f"videos: {folder}", "no such folder", nearby(folder))
     sequences: dict[str, dict[str, Any]] = {}
-    for path in sorted(Path(folder).iterdir(), key=by_number):
+    for path in sorted(Path(folder).iterdir(), key=natural_sort_key):
         if path.name.startswith(".") or path.suffix.lower() not in VIDEOS:
             continue
         name = sequence_name(str(path))

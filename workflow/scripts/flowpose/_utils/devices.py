@@ -118,7 +118,7 @@ def _reserve_gpu(lock: socket.socket) -> int:
         time.sleep(_SECONDS_BETWEEN_LOOKS)
 
 
-def prepare(threads: int, *, fast: bool = False) -> None:
+def configure_torch(threads: int, *, fast: bool = False) -> None:
     """Set the number of threads, full float32 precision and reproducible algorithms.
 
     The same input then gives the same result on the same machine with the same number of threads.
@@ -139,7 +139,7 @@ def prepare(threads: int, *, fast: bool = False) -> None:
         libc.mallopt(_M_TRIM_THRESHOLD, 2**30)
 
 
-def precision_on(device: torch.device, wanted: Precision | Literal["auto"]) -> Precision:
+def resolve_precision(device: torch.device, wanted: Precision | Literal["auto"]) -> Precision:
     """The precision to compute in; `auto` is fast on devices with bfloat16 units."""
     if wanted != "auto":
         return wanted

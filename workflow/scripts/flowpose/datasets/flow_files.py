@@ -11,7 +11,7 @@ import numpy as np
 from flowpose.arrays import File, Flow, Mask
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.video.file_names import by_number
+from flowpose.io.video.file_names import natural_sort_key
 
 # The first bytes of Middlebury's format, and the value from which flow is unknown.
 _FLO_MAGIC, _FLO_UNKNOWN = b"PIEH", 1e9
@@ -115,7 +115,7 @@ def _of_first_frames(masks: Sequence[Path], header: FramesHeader) -> Sequence[Pa
 def _files(folder: File, patterns: Sequence[str], what: str) -> list[Path]:
     found = [path for pattern in patterns for path in Path(folder).glob(pattern)]
     check(found, folder, f"no files of {what} in this folder")
-    return sorted(found, key=by_number)
+    return sorted(found, key=natural_sort_key)
 
 
 def _read_flo(path: Path) -> Flow:

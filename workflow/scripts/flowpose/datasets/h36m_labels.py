@@ -22,7 +22,7 @@ from flowpose.datasets.h36m_names import (
 from flowpose.errors import check
 from flowpose.geometry.skeletons import Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.npz import read_pickled, shaped
+from flowpose.io.npz import as_float_array, read_pickled
 from flowpose.types.ground_truth import Labels
 
 # Names as in Human3.6M's files. A star marks a joint that coincides with an earlier one.
@@ -183,6 +183,6 @@ def _of_action(actions: dict[str, object], key: str, path: File, subject: str) -
 
 
 def _array(value: object, tail: tuple[int, int], where: str) -> Float[np.ndarray, "F K d"]:
-    joints = shaped(value, where, "frames", *tail)
+    joints = as_float_array(value, where, "frames", *tail)
     check(np.isfinite(joints).any(), where, "no joint is known")
     return joints

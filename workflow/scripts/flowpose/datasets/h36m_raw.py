@@ -29,7 +29,7 @@ from flowpose.datasets.h36m_names import (
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.io.atomic import atomic_write
-from flowpose.io.hdf5 import read_hdf5
+from flowpose.io.hdf5 import open_unlocked
 
 # VideoPose3D requires exactly this number of actions of a subject. Here, fewer are allowed.
 ACTIONS_PER_SUBJECT = 30
@@ -161,7 +161,7 @@ def _read_columns(file: Path, where: str) -> Float[np.ndarray, "*one F columns"]
         check("data" in mat, where, "expected a variable data", "convert the .cdf again")
         return mat["data"][0, 0]
     if file.suffix == ".h5":
-        with read_hdf5(file) as h5:
+        with open_unlocked(file) as h5:
             found = ", ".join(h5)
             check("3D_positions" in h5, where, f"expected a dataset 3D_positions, found {found}")
             return h5["3D_positions"][()].T

@@ -13,7 +13,7 @@ from flowpose.arrays import File, Joints3D
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.io.npz import names, numbers, of_camera, read_npz
+from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_npz
 from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3
@@ -31,7 +31,7 @@ def read_multiview(file: File, camera: str) -> Labels:
     A joint that is NaN or exactly at the origin is unknown.
     """
     source = f"{file}: joints_world_mm"
-    world = numbers(read_npz(file), file, "joints_world_mm", "frames", 14, 3).astype(float)
+    world = get_numbers(read_npz(file), file, "joints_world_mm", "frames", 14, 3).astype(float)
     world[(world == 0).all(-1)] = np.nan
     check(np.isfinite(world).any(), source, "no joint is known")
     return _seen_by(file, camera, world, source)
@@ -50,7 +50,7 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     labels = _seen_by(
         calibration, camera, 1000 * convert_joints(joints, _OPENSIM, METRO_14), str(file)
     )
-    return replace(labels, time=time - of_camera(calibration, camera)("start_s"))
+    return replace(labels, time=time - make_camera_reader(calibration, camera)("start_s"))
 
 
 def read_annotated(file: File) -> Labels:
@@ -59,10 +59,10 @@ def read_annotated(file: File) -> Labels:
     NaN, or 0 in the optional array `confidence` (F, K), means that a joint is not marked.
     """
     data, source = read_npz(file), f"{file}: joints_2d"
-    skeleton = find_skeleton(names(data, file, "joints"), f"{file}: joints")
-    points = numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
+    skeleton = find_skeleton(get_strings(data, file, "joints"), f"{file}: joints")
+    points = get_numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
     if "confidence" in data:
-        points = mask_points(points, numbers(data, file, "confidence", *points.shape[:2]) > 0)
+        points = mask_points(points, get_numbers(data, file, "confidence", *points.shape[:2]) > 0)
     check(is_finite(points).any(), source, "no joint is known")
     problem = f"all are within {_FRACTIONS_END:g} px of the corner"
     remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
@@ -78,7 +78,7 @@ def read_no_labels() -> Labels:
 
 def _seen_by(file: File, camera: str, world_mm: Joints3D, source: str) -> Labels:
     """Joints of the world in the axes of a camera, and in its video."""
-    calibration = of_camera(file, camera)
+    calibration = make_camera_reader(file, camera)
 
     def read(name: str, *shape: int | str) -> Any:
         values = calibration(name, *shape)

@@ -16,7 +16,7 @@ from flowpose.flow.crops import ViewPair, convert_flow, convert_image
 from flowpose.flow.limbs import Body, RenderedLimbs
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.warping import ErrorMap, forward_backward_error, photometric_error
-from flowpose.io.flow_file import open_flows, window_pairs
+from flowpose.io.flow_file import get_window_pairs, open_flows
 from flowpose.io.frames_file import open_frames, read_header
 from flowpose.io.pose_file import read_pose
 from flowpose.types.flow import CheckedFlow, FlowResult
@@ -123,7 +123,7 @@ def open_guide(
     assert isinstance(crop_view, TrackingCrop)
     with open_flows(flows) as reader, open_frames(crops) as images:
         checked = LazyStream(lambda t: (reader[t], reader.fb_errors[t]), range(len(reader)))
-        pairs = window_pairs(window, len(reader))
+        pairs = get_window_pairs(window, len(reader))
         yield PoseGuide(checked, read_pose(pose), view, images, crop_view, pairs)
 
 

@@ -98,7 +98,7 @@ def write_flows(
             hdf5.add(h5, "loss", loss, axes="pass pair", unit="px")
 
 
-def window_pairs(window: str | None, n_pairs: int) -> range:
+def get_window_pairs(window: str | None, n_pairs: int) -> range:
     """The pairs of frames of a window such as `.2_of_9`; None is all of the video."""
     if window is None:
         return range(n_pairs)

@@ -41,7 +41,7 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
         yield h5
 
 
-def read_hdf5(path: Path | str) -> h5py.File:
+def open_unlocked(path: Path | str) -> h5py.File:
     """Open an HDF5 file without a lock, which some network disks do not support."""
     return h5py.File(path, "r", locking=False)
 
@@ -51,7 +51,7 @@ def open_file(path: File) -> Iterator[h5py.File]:
     """Open a file to read; raises an InputError if it is missing or damaged."""
     check(Path(path).is_file(), path, "no such file", "run the workflow to make it")
     with wrap_read_errors(path):
-        h5 = read_hdf5(path)
+        h5 = open_unlocked(path)
     with h5:
         # HDF5 checks the description of an item only when it is read, so read all of them now.
         with wrap_read_errors(path):
@@ -117,7 +117,7 @@ def write_text_attribute(item: h5py.Group | h5py.Dataset, name: str, value: str)
     item.attrs.create(name, np.array(encoded, dtype))
 
 
-def joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
+def read_joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
     """The joints along the joint axis of a stored array."""
     return tuple(read_text_attribute(h5[name], "joints").split())
 

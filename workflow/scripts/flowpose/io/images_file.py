@@ -27,7 +27,7 @@ class ImageWriter:
             "jpeg", (0,), "uint8", maxshape=(None,), chunks=(2**16,), fletcher32=True
         )
 
-    def encoded(self, picture: RgbImage, scale: float) -> UInt8[np.ndarray, "bytes"]:
+    def encode(self, picture: RgbImage, scale: float) -> UInt8[np.ndarray, "bytes"]:
         """The JPEG of an image that is scaled down by this factor."""
         size = [max(1, round(side * min(scale, 1))) for side in picture.shape[1::-1]]
         # Halving is much faster than scaling by area, and also averages all px.
@@ -38,7 +38,7 @@ class ImageWriter:
 
     def add(self, index: int, picture: RgbImage, scale: float) -> None:
         """Add the image that has this number in the video."""
-        data, start = self.encoded(picture, scale), len(self._bytes)
+        data, start = self.encode(picture, scale), len(self._bytes)
         self._bytes.resize(start + len(data), axis=0)
         self._bytes[start:] = data
         self._places.append((index, start, start + len(data)))
@@ -49,7 +49,7 @@ class ImageWriter:
         add_header(self._h5, header)
 
 
-class Images:
+class ImageReader:
     """Like a `Video`: the images in a file, whose numbers in the video are `index`."""
 
     def __init__(self, path: File) -> None:
@@ -60,12 +60,12 @@ class Images:
             self._path, self._places = path, hdf5.read(h5, "places")
         self.index = self._places[:, 0]
 
-    def jpegs(self, used: Container[int]) -> Iterator[tuple[int, UInt8[np.ndarray, "bytes"]]]:
+    def read_jpegs(self, used: Container[int]) -> Iterator[tuple[int, UInt8[np.ndarray, "bytes"]]]:
         """Index and JPEG of the images in `used`."""
         with hdf5.open_file(self._path) as h5, wrap_read_errors(self._path):
             yield from ((n, h5["jpeg"][a:b]) for n, a, b in self._places.tolist() if n in used)
 
-    def pictures(self, used: Container[int]) -> Iterator[tuple[int, RgbImage]]:
+    def read_images(self, used: Container[int]) -> Iterator[tuple[int, RgbImage]]:
         """The same decoded, each in its own size."""
-        for index, jpeg in self.jpegs(used):
+        for index, jpeg in self.read_jpegs(used):
             yield index, np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))

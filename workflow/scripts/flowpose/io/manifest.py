@@ -34,7 +34,7 @@ def check_folder(manifest: Path) -> None:
         check(intact, file, "missing or changed since it was downloaded", remedy)
 
 
-def take(manifest: Path, member: str, target: Path) -> list[Path]:
+def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
     """Copy a file or folder of a download, or of a zip archive in it, to a target folder.
 
     The member `.` is everything. Raises a FlowposeError if it is missing, or an archive is damaged.

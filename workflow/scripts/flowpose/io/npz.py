@@ -33,18 +33,18 @@ def read_npz(path: File) -> Arrays:
             return dict(data)
 
 
-def field(data: Arrays, path: File, name: str) -> np.ndarray:
+def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
     """An array of an npz."""
     check(name in data, path, f"expected an array {name}, found {', '.join(data)}")
     return data[name]
 
 
-def numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.ndarray:
-    """An array of an npz, see `shaped`."""
-    return shaped(field(data, path, name), f"{path}: {name}", *shape)
+def get_numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.ndarray:
+    """An array of an npz, see `as_float_array`."""
+    return as_float_array(get_array(data, path, name), f"{path}: {name}", *shape)
 
 
-def shaped(value: Any, where: str, *shape: int | str) -> np.ndarray:
+def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
     """An array of numbers as floats. Axes that the shape gives a name can have any length."""
     expected = f"expected numbers of shape {shape}".replace("'", "")
     check(isinstance(value, np.ndarray), where, f"{expected}, found {short(value)}")
@@ -54,19 +54,19 @@ def shaped(value: Any, where: str, *shape: int | str) -> np.ndarray:
     return value if value.dtype.kind == "f" else value.astype(float)
 
 
-def names(data: Arrays, path: File, name: str) -> tuple[str, ...]:
+def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
     """The texts of an array of an npz, which may be stored as bytes."""
-    found = field(data, path, name).ravel().tolist()
+    found = get_array(data, path, name).ravel().tolist()
     return tuple(of.decode(errors="replace") if isinstance(of, bytes) else str(of) for of in found)
 
 
-def of_camera(path: File, camera: str) -> Callable[..., np.ndarray]:
-    """A function that reads one camera's `numbers`, by name and shape, from an npz of several."""
+def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
+    """A function that reads one camera's `get_numbers`, by name and shape, from an npz of several."""
     data = read_npz(path)
-    cameras = names(data, path, "cameras")
+    cameras = get_strings(data, path, "cameras")
     check(camera in cameras, path, f"expected camera {camera}, found {', '.join(cameras)}")
     n, index = len(cameras), cameras.index(camera)
-    return lambda name, *shape: numbers(data, path, name, n, *shape)[index]
+    return lambda name, *shape: get_numbers(data, path, name, n, *shape)[index]
 
 
 def read_pickled(path: File, name: str) -> Any:

@@ -67,7 +67,7 @@ def _moved_folders(before: Path, now: Path) -> tuple[str, str]:
     return first, second
 
 
-def problems(records: Iterable[Record]) -> dict[str, str]:
+def find_problems(records: Iterable[Record]) -> dict[str, str]:
     """The problem of each result that exists, or "".
 
     Deleted inputs are no problem, unless they were results whose own inputs have changed.
@@ -93,7 +93,7 @@ def problems(records: Iterable[Record]) -> dict[str, str]:
     }
 
 
-def loaded_software() -> dict[str, str]:
+def get_software_versions() -> dict[str, str]:
     """Versions of Python and of the packages that this process has imported."""
     found = {"python": platform.python_version()}
     for module, package in (_MODULES | {"cv2": "opencv-python-headless", "PIL": "pillow"}).items():

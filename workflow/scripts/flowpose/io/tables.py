@@ -12,7 +12,7 @@ def write_csv(table: pd.DataFrame, path: File) -> None:
         table.to_csv(temporary, index=False, float_format="%.6g")
 
 
-def markdown_table(cells: pd.DataFrame, n_names: int) -> str:
+def format_markdown_table(cells: pd.DataFrame, n_names: int) -> str:
     """A table in Markdown. The first `n_names` columns are aligned left, the others right."""
     align = ["left"] * n_names + ["right"] * (cells.shape[1] - n_names)
     # Line breaks would end a row, and vertical bars a cell.

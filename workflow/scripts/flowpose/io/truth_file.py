@@ -20,4 +20,4 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
 def read_truth(path: File) -> GroundTruth:
     """Read truth.h5."""
     with hdf5.open_file(path) as h5:
-        return hdf5.read_fields(h5, GroundTruth, names_2d=hdf5.joint_names(h5, "joints_2d"))
+        return hdf5.read_fields(h5, GroundTruth, names_2d=hdf5.read_joint_names(h5, "joints_2d"))

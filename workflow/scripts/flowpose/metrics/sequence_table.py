@@ -8,7 +8,7 @@ import pandas as pd
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import wrap_read_errors, write_text
-from flowpose.io.tables import markdown_table, write_csv
+from flowpose.io.tables import format_markdown_table, write_csv
 from flowpose.metrics.pose import REPAIR_FLAGS
 from flowpose.metrics.sequence import (
     DESCRIPTIONS,
@@ -124,4 +124,4 @@ def _format_rows(table: pd.DataFrame) -> str:
     for metric in METRICS:
         if metric.name in table:
             cells[metric.name] = [f"{value:.{metric.digits}f}" for value in table[metric.name]]
-    return markdown_table(cells.where(table.notna(), "").rename(columns=_HEADINGS), 1)
+    return format_markdown_table(cells.where(table.notna(), "").rename(columns=_HEADINGS), 1)

@@ -15,7 +15,7 @@ from flowpose import __version__
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import write_text
-from flowpose.io.tables import markdown_table, write_csv
+from flowpose.io.tables import format_markdown_table, write_csv
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.sequence import (
     METRICS_BY_NAME,
@@ -180,7 +180,7 @@ def write_ablation(
         ("differences", DIFFERENCE, ["variant", "compared with"], f"{data}: {of_differences}"),
     ):
         cells, label = partial(_cells, table, names, ends), f"tab:{title.lower()}-{kind}"
-        paragraphs += [markdown_table(cells(MARKDOWN), len(names)), caption]
+        paragraphs += [format_markdown_table(cells(MARKDOWN), len(names)), caption]
         environments.append(latex_table(cells(LATEX), names, caption, label))
     write_text(markdown, "\n\n".join(paragraphs) + "\n")
     write_text(latex, "\n".join(environments))
@@ -228,7 +228,7 @@ def write_by_action(table: pd.DataFrame, dataset: str, paths: Sequence[File]) ->
         "over actions has ± half the width of its 95 % interval. The better value is bold."
     )
     names = ["metric", "when"]
-    rows = markdown_table(_action_cells(table, MARKDOWN), len(names))
+    rows = format_markdown_table(_action_cells(table, MARKDOWN), len(names))
     write_text(markdown, f"{rows}\n\n{caption}\n")
     write_text(latex, latex_table(_action_cells(table, LATEX), names, caption, "tab:by-action"))
 

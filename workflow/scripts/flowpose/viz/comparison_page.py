@@ -11,7 +11,7 @@ from jaxtyping import Float
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import mask_points, norm
-from flowpose.io.images_file import Images
+from flowpose.io.images_file import ImageReader
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.pose import derivative_magnitude
 from flowpose.metrics.sequence import DESCRIPTIONS, METRICS_BY_NAME, SequenceMetrics
@@ -28,14 +28,14 @@ Curves = dict[str, Float[np.ndarray, "T 15"]]
 
 
 def write_comparison_page(
-    path: File, scene: Scene, scores: SequenceMetrics, frames: Images, title: str, cycles: int
+    path: File, scene: Scene, scores: SequenceMetrics, frames: ImageReader, title: str, cycles: int
 ) -> None:
     """Write comparison.html."""
     time, index = scene.header.time.tolist(), scene.header.index.tolist()
     captions = map("{:.2f} s, frame {}, {}".format, time, index, scene.remarks)
     data = {
         "size": scene.header.view.size,
-        "frames": [base64.b64encode(jpeg.data).decode() for _, jpeg in frames.jpegs(set(index))],
+        "frames": [base64.b64encode(jpeg.data).decode() for _, jpeg in frames.read_jpegs(set(index))],
         "time": time,
         "captions": [caption.removesuffix(", ") for caption in captions],
         "marks": [(at, ORANGE) for at in compress(time, scene.remarks)],

@@ -16,7 +16,7 @@ from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import FLOW_BONES, LIMBS
 from flowpose.geometry.vectors import norm
 from flowpose.io.flow_file import open_flows
-from flowpose.io.video.encoding import Recording, create_video, slowdown
+from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_video
 from flowpose.viz import palette
 from flowpose.viz.palette import BLACK, COLOURS, ORANGE, WHITE, WIDTHS, draw_lines
 from flowpose.viz.scene import Scene
@@ -29,14 +29,14 @@ _FONT = Path(matplotlib.get_data_path(), "fonts", "ttf", "DejaVuSans.ttf")
 
 
 def write_comparison_video(
-    path: File, video: Recording, scene: Scene, flows: Sequence, title: str, cycles: int
+    path: File, video: VideoSource, scene: Scene, flows: Sequence, title: str, cycles: int
 ) -> None:
     """Write all frames from the first to the last that is used, with the flows of two files."""
     index, info, view = scene.header.index, scene.header.video, scene.header.view
     frames = range(int(index[0]), int(index[-1]) + 1)
     time = np.interp(frames, index, scene.header.time)
     places = np.interp(frames, index, np.arange(len(index)))
-    slower = slowdown(info.fps)
+    slower = compute_slowdown(info.fps)
     played = slower * (np.append(time, time[-1] + 1 / info.fps) - time[0])
     canvas, rate = Canvas(info.size, info.aspect), info.fps / slower
     poses = {who: canvas.view.to_frame(view.to_video(of)) for who, of in scene.joints_2d.items()}
@@ -49,7 +49,7 @@ def write_comparison_video(
         )
         canvas.show_legend(scene, cycles, rim)
         pairs = np.minimum(places, len(index) - 2).astype(int).tolist()
-        for n, image in enumerate(video.pictures(info, frames, canvas.view.size)):
+        for n, image in enumerate(video.read_images(info, frames, canvas.view.size)):
             if (t := pairs[n]) != pairs[n - 1] or n == 0:
                 canvas.show_flows(
                     [compensate_crop_motion(of[t], view, t) for of in (before, after)], rim

@@ -9,7 +9,7 @@ from flowpose.arrays import File, Pixels, RgbImage
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
-from flowpose.io.video.encoding import Recording, create_video, slowdown
+from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_video
 from flowpose.kinematics.comparison import ExportedPose
 from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines
 
@@ -24,10 +24,10 @@ _COLOURS = {side[0] + "_": colour for side, colour in SIDE_COLOURS.items()}
 _WIDTH = 1 / 120
 
 
-def write_overlay(path: File, video: Recording, pose: ExportedPose, *, title: str) -> None:
+def write_overlay(path: File, video: VideoSource, pose: ExportedPose, *, title: str) -> None:
     """Write overlay.mp4, with the joints of the refined pose that were seen."""
     header, info = pose.header, pose.header.video
-    slower = slowdown(info.fps)
+    slower = compute_slowdown(info.fps)
     longest = _LONGEST if slower == 1 else _LONGEST_IF_SLOW
     width, height = CropTransform.of(info.size, None, None, longest, info.aspect).size
     size = width - width % 2, height - height % 2
@@ -39,7 +39,7 @@ def write_overlay(path: File, video: Recording, pose: ExportedPose, *, title: st
     seen = resample_linear(pose.seen.astype(float), header.time, time) >= 0.5
     shown = slower * (np.append(time, time[-1] + step / info.fps) - time[0])
     with create_video(path, size, len(time) / shown[-1], title=title, threads=video.threads) as add:
-        for t, picture in enumerate(video.pictures(info, frames, size)):
+        for t, picture in enumerate(video.read_images(info, frames, size)):
             if seen[t].any():
                 _draw_skeleton(picture, joints[t], seen[t])
             add(picture, shown[t], shown[t + 1])

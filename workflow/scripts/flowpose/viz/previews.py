@@ -94,7 +94,7 @@ def write_small_frames(
         header, images = read_header(frames), ImageWriter(h5, quality=70)
         tried = [source[int(t)] for t in np.linspace(0, len(source) - 1, 8)]
         for scale in np.divide(_SIDES, max(header.view.size)):
-            n_bytes = np.mean([len(images.encoded(frame, scale)) for frame in tried])
+            n_bytes = np.mean([len(images.encode(frame, scale)) for frame in tried])
             if n_bytes * len(source) <= _MAX_BYTES:
                 break
         for t, index in enumerate(progress(header.index.tolist())):

@@ -10,7 +10,13 @@ import torch
 from torch import nn
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
-from flowpose._utils.devices import Device, Precision, compute_device, precision_on, prepare
+from flowpose._utils.devices import (
+    Device,
+    Precision,
+    compute_device,
+    configure_torch,
+    resolve_precision,
+)
 from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.io.atomic import atomic_write, wrap_read_errors
@@ -139,8 +145,8 @@ def open_raft(
 ) -> Iterator[LoadedRaft]:
     """Load RAFT, and reserve a device for it. See `load_raft` and `compute_device` for errors."""
     with compute_device(device) as used:
-        found = precision_on(used, precision)
-        prepare(threads, fast=found == "fast")
+        found = resolve_precision(used, precision)
+        configure_torch(threads, fast=found == "fast")
         model = place_raft(load_raft(weights, size), used, precision=found)
         name = torch.cuda.get_device_name(used) if used.type == "cuda" else used.type
         yield LoadedRaft(model, found, name)

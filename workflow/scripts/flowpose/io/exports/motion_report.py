@@ -6,7 +6,7 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.io.atomic import wrap_read_errors, write_text
-from flowpose.io.tables import markdown_table
+from flowpose.io.tables import format_markdown_table
 from flowpose.kinematics.measures import (
     Motion,
     rounded,
@@ -29,7 +29,7 @@ def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
     table = pd.DataFrame(rows, columns=["part", "of", "quantity", "unit", "value"])
     parts = [f"# {title}", "\n".join(f"- {line}" for line in sentences(motion))]
     for part, of in found.items():
-        parts += [f"## {part.capitalize()}", markdown_table(rounded(of), 1)]
+        parts += [f"## {part.capitalize()}", format_markdown_table(rounded(of), 1)]
     _write(table, csv, parts, markdown)
 
 
@@ -45,7 +45,7 @@ def write_motions(csv: File, markdown: File, files: Mapping[str, File], title: s
         sums.append({"sequence": sequence, **total["value"]})
         ranges.append({"sequence": sequence, **angles["value"]})
     both = pd.DataFrame(sums), pd.DataFrame(ranges)
-    parts = [f"# {title}", *(markdown_table(rounded(table), 1) for table in both)]
+    parts = [f"# {title}", *(format_markdown_table(rounded(table), 1) for table in both)]
     _write(pd.merge(*both), csv, parts, markdown)
 
 

@@ -15,7 +15,7 @@ from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
-from flowpose.io.hdf5 import read_hdf5
+from flowpose.io.hdf5 import open_unlocked
 from flowpose.types.estimates import Detections
 
 BODY_25 = Skeleton.of(
@@ -100,7 +100,7 @@ def read_mmpose(file: File) -> Detections:
 
 def read_movement(file: File) -> Detections:
     """The netCDF4 to which movement converts 2D poses of DeepLabCut, SLEAP and others, in px."""
-    with wrap_parse_errors(file, "a netCDF4 file of poses by movement"), read_hdf5(file) as h5:
+    with wrap_parse_errors(file, "a netCDF4 file of poses by movement"), open_unlocked(file) as h5:
         # Times are in seconds if the file has a frame rate.
         frames = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
         names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()

@@ -13,7 +13,7 @@ from jaxtyping import Float
 from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
-from flowpose.io.npz import names, numbers, of_camera, read_joblib, read_npz
+from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_joblib, read_npz
 from flowpose.types.estimates import Detections, Joints, is_found, joints_of
 
 # Of PHALP's 45 joints, 25 are OpenPose's; then those of METRO follow.
@@ -29,10 +29,10 @@ def read_no_pose() -> None:
 def read_npz_detections(file: File) -> Detections:
     """An npz with the names `joints` (J), `joints_2d` (F, J, 2) px, and maybe `confidence`."""
     data = read_npz(file)
-    skeleton = find_skeleton(names(data, file, "joints"), f"{file}: joints")
-    points = numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
+    skeleton = find_skeleton(get_strings(data, file, "joints"), f"{file}: joints")
+    points = get_numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
     n, seen = len(points), is_found(points)
-    sure = numbers({"confidence": seen} | data, file, "confidence", *seen.shape).astype(float)
+    sure = get_numbers({"confidence": seen} | data, file, "confidence", *seen.shape).astype(float)
     valid = ((sure >= 0) & (sure <= 1))[seen].all()
     check(valid, f"{file}: confidence", "numbers from 0 to 1 are needed where joints_2d are known")
     return Detections(f"{file}: joints_2d", np.arange(n), skeleton, points, sure, n_frames=n)
@@ -41,13 +41,13 @@ def read_npz_detections(file: File) -> Detections:
 def read_npz_joints(file: File) -> Joints:
     """The same npz with `joints_3d` (F, J, 3), m, with any origin. NaN means unknown."""
     detections = read_npz_detections(file)
-    points = numbers(read_npz(file), file, "joints_3d", *detections.confidence.shape, 3)
+    points = get_numbers(read_npz(file), file, "joints_3d", *detections.confidence.shape, 3)
     return joints_of(detections, points.astype(float), f"{file}: joints_3d")
 
 
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
     """The 2D landmarks in an npz of several cameras, like that of the demo."""
-    read = of_camera(file, camera)
+    read = make_camera_reader(file, camera)
     points = read("image_px", "frames", 33, 2)
     n, size = len(points), tuple(read("image_size_px", 2).astype(int).tolist())
     rows = np.arange(n), MEDIAPIPE_33, points, read("visibility", n, 33)
@@ -57,7 +57,7 @@ def read_mediapipe_detections(file: File, camera: str) -> Detections:
 def read_mediapipe_joints(file: File, camera: str) -> Joints:
     """The 3D landmarks in the same npz, relative to the hips."""
     detections = read_mediapipe_detections(file, camera)
-    points = of_camera(file, camera)("world_m", detections.length, 33, 3)
+    points = make_camera_reader(file, camera)("world_m", detections.length, 33, 3)
     return joints_of(detections, points, f"{file}: world_m", mediapipe=True)
 
 

@@ -68,7 +68,7 @@ class Video:
         found = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH, ""))
         self.focal_length = f"{found[1]} mm" if found and float(found[1]) > 0 else None
 
-    def pictures(
+    def read_images(
         self, used: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
         """Index and image of the frames in `used`, scaled to a size if there is one.
@@ -240,8 +240,8 @@ def _opened(path: File) -> InputContainer:
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
-def probe(path: File, threads: int = 1, fps: float | None = None) -> FramesHeader:
-    """The header of all frames of a video; see `open_video` and `Video.pictures` for errors.
+def probe_video(path: File, threads: int = 1, fps: float | None = None) -> FramesHeader:
+    """The header of all frames of a video; see `open_video` and `Video.read_images` for errors.
 
     Unusual videos are decoded for this. Of the others, a last frame may turn out to be damaged.
     """
@@ -249,7 +249,7 @@ def probe(path: File, threads: int = 1, fps: float | None = None) -> FramesHeade
         if isinstance(video, ImageFolder) or video.read_times():
             return FramesHeader.of_all(video.info, video.times)
     with open_video(path, threads, fps) as video:
-        deque(video.pictures(range(0)), maxlen=0)
+        deque(video.read_images(range(0)), maxlen=0)
         return FramesHeader.of_all(video.info, video.times)
 
 

@@ -26,7 +26,7 @@ _INDEX_FIRST = {"movflags": "+faststart"}
 _SLOW_MOTION_HZ, _PLAYED_HZ = 90, 30
 
 
-def slowdown(fps: float) -> float:
+def compute_slowdown(fps: float) -> float:
     """How many times slower than real time a recording with this frame rate is played."""
     return fps / _PLAYED_HZ if fps > _SLOW_MOTION_HZ else 1.0
 
@@ -67,7 +67,7 @@ def create_video(
 
 
 @dataclass(frozen=True)
-class Recording:
+class VideoSource:
     """A video to draw on; `open_video` explains `fps`."""
 
     file: File
@@ -75,13 +75,13 @@ class Recording:
     fps: float | None = None
     progress: Progress = iter
 
-    def pictures(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
+    def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
         """Some scaled frames; raises an InputError if it is damaged, or not the expected video."""
         remedy = "is it another video than the pose is of?"
         with open_video(self.file, self.threads, self.fps) as source:
             problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)
-            decoded = (picture for _, picture in source.pictures(frames, size))
+            decoded = (picture for _, picture in source.read_images(frames, size))
             for _ in self.progress(frames):
                 picture = next(decoded, None)
                 check(picture is not None, self.file, f"it ends before frame {frames[-1]}", remedy)

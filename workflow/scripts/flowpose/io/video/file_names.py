@@ -3,15 +3,15 @@
 import re
 from pathlib import Path
 
-PICTURES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
+IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 
 
-def is_picture(path: Path) -> bool:
+def is_image_file(path: Path) -> bool:
     """Whether a file has the suffix of an image."""
-    return path.suffix.lower() in PICTURES
+    return path.suffix.lower() in IMAGE_SUFFIXES
 
 
-def by_number(path: Path) -> tuple[list[int | str], str]:
+def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
     """A key that sorts file names by the numbers in them: 10 after 9."""
     # Text and numbers alternate, so Python never compares one with the other.
     parts = re.split(r"(\d+)", path.name.lower())

@@ -15,9 +15,9 @@ from flowpose.errors import check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
 from flowpose.io import hdf5
 from flowpose.io.frames_file import add_header, read_header
-from flowpose.io.images_file import Images
+from flowpose.io.images_file import ImageReader
 from flowpose.io.provenance import Provenance
-from flowpose.io.video.decoding import open_video, probe
+from flowpose.io.video.decoding import open_video, probe_video
 
 # Finds a crop, from the numbers of the frames that are used and the header of all frames.
 CropFinder = Callable[[range, FramesHeader], Box | TrackingCrop]
@@ -40,12 +40,12 @@ class FrameSettings:
     rate: float | None = None  # about so many frames are used per second
     start: float | None = None  # s
     end: float | None = None  # only frames before this time are used, s
-    part: range | None = None  # only these frames of the video are used
+    frame_range: range | None = None  # only these frames of the video are used
     count: int | None = None  # at most so many
     width: int | None = None  # px
     max_side: int | None = None  # the longer side is at most this, px, if there is no `width`
 
-    def used(self, times: VideoTimes) -> range:
+    def select(self, times: VideoTimes) -> range:
         """The numbers of the frames that are used."""
         limits = self.start or 0, np.inf if self.end is None else self.end
         (begin, stop), step = np.searchsorted(times, limits).tolist(), self.step or 1
@@ -54,7 +54,7 @@ class FrameSettings:
             step = max(1, round(found / self.rate))
             # Rather more than too few: of 15 frames a second, 10 are not 7.5.
             step -= step > 1 and found / step < _LEAST_PART * self.rate
-        used, part = range(begin + self.first, stop, step), self.part or range(stop)
+        used, part = range(begin + self.first, stop, step), self.frame_range or range(stop)
         return used[bisect_left(used, part.start) : bisect_left(used, part.stop)][: self.count]
 
 
@@ -77,26 +77,26 @@ def extract_frames(
         jpeg: re-compress the frames of a file, as the reference does (docs/paper.md, B8).
         images: images.h5. If it has all frames that are used, the video is not decoded.
     """
-    whole = read_header(images) if images else probe(video, provenance.threads, fps)
-    used, info = settings.used(whole.time), whole.video
-    check_used(video, info.n_frames, used)
+    whole = read_header(images) if images else probe_video(video, provenance.threads, fps)
+    used, info = settings.select(whole.time), whole.video
+    check_frame_count(video, info.n_frames, used)
     box = crop(used, whole) if callable(crop) else crop
     scaling = settings.width, settings.max_side, info.aspect
     view = box if isinstance(box, TrackingCrop) else CropTransform.of(info.size, box, *scaling)
-    check_view(video, info.size, view.at(0))
+    check_crop(video, info.size, view.at(0))
     if info.aspect != 1:
         shown = f"px are shown {info.aspect:.4g} times as wide as high"
         _log.info("%s: %s; frames (%d x %d) have square px", video, shown, *view.size)
-    copies = Images(images) if images and np.isin(used, Images(images).index).all() else None
+    copies = ImageReader(images) if images and np.isin(used, ImageReader(images).index).all() else None
     reading = nullcontext(copies) if copies else open_video(video, provenance.threads, fps)
     with hdf5.create(path, provenance) as h5, reading as source:
-        for t, (_, picture) in enumerate(progress(source.pictures(used))):
+        for t, (_, picture) in enumerate(progress(source.read_images(used))):
             frame = view.at(t).cut_copy(picture, info.size) if copies else view.at(t).cut(picture)
             frame = jpeg_round_trip(frame) if jpeg and not info.pictures else frame
             hdf5.append(h5, "frames", frame, "frame row column rgb")
         # The last frame may be damaged.
         used = used[: len(h5.get("frames", ()))]
-        check_used(video, source.info.n_frames, used)
+        check_frame_count(video, source.info.n_frames, used)
         if isinstance(view, TrackingCrop):
             view = TrackingCrop(view.crops[: len(used)], view.size)
         add_header(h5, FramesHeader(np.array(used), source.times[used], source.info, view))
@@ -110,14 +110,14 @@ def jpeg_round_trip(frame: Frame) -> Frame:
     return np.asarray(Image.open(stream))
 
 
-def check_used(video: File, n_frames: int, used: range) -> None:
+def check_frame_count(video: File, n_frames: int, used: range) -> None:
     """Raise an InputError if too few frames are used."""
     problem = f"of which {len(used)} are used (one in {used.step}, from {used.start})"
     remedy = f"at least {_MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end"
     check(len(used) >= _MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
 
 
-def check_view(video: File, size: Size, view: CropTransform) -> None:
+def check_crop(video: File, size: Size, view: CropTransform) -> None:
     """Raise an InputError if the crop leaves the image, or frames are too small for RAFT."""
     x, y, width, height = view.crop
     problem = f"the crop reaches to {x + width, y + height}, the video has {size[0]} x {size[1]} px"

@@ -10,7 +10,7 @@ from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import InputError, check
 from flowpose.geometry.frames import VideoInfo
 from flowpose.io.atomic import check_readable
-from flowpose.io.video.file_names import PICTURES, by_number, is_picture
+from flowpose.io.video.file_names import is_image_file, natural_sort_key
 
 _FOCAL_LENGTH = ExifTags.Base.FocalLengthIn35mmFilm
 
@@ -22,7 +22,7 @@ class ImageFolder:
 
     def __init__(self, folder: File, fps: float) -> None:
         files = [path for path in Path(folder).iterdir() if not path.name.startswith(".")]
-        self._files = sorted((path for path in files if is_picture(path)), key=by_number)
+        self._files = sorted((path for path in files if is_image_file(path)), key=natural_sort_key)
         check(bool(self._files), folder, f"a folder without images ({', '.join(PICTURES)})")
         self.size = _read(self._files[0]).shape[1::-1]
         names = tuple(path.stem for path in self._files)
@@ -32,10 +32,10 @@ class ImageFolder:
         self.times = np.arange(len(names)) / fps
         self.info = VideoInfo(self.size, fps, len(names), 1.0, names, self.focal_length)
 
-    def pictures(
+    def read_images(
         self, used: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Like `Video.pictures`; raises an InputError if an image is damaged or of another size."""
+        """Like `Video.read_images`; raises an InputError if an image is damaged or of another size."""
         for index, file in enumerate(self._files):
             if index not in used:
                 continue

@@ -74,7 +74,7 @@ def estimate_pose(
         detections = replace(read_detections(found, person), source=str(video))
         joints = replace(read_joints(found, person), source=str(video))
         crop = partial(choose_person_crop, detections, max_side=_MAX_SIDE)
-        used = replace(used, part=detections.part)
+        used = replace(used, frame_range=detections.part)
         extract_frames(file, video, provenance, used, crop=crop, images=images)
         with open_frames(file) as stored:
             frames, header = [stored[t] for t in range(len(stored))], read_header(file)

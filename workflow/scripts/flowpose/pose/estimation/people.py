@@ -18,9 +18,9 @@ from flowpose.geometry import skeletons
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.geometry.skeletons import FLOW_BONES, MEDIAPIPE_33, METRO_14, NECK, convert_confidence
 from flowpose.io.atomic import atomic_write
-from flowpose.io.images_file import Images, ImageWriter
-from flowpose.io.video.decoding import open_video, probe
-from flowpose.io.video.frame_extraction import FrameSettings, check_used, check_view
+from flowpose.io.images_file import ImageReader, ImageWriter
+from flowpose.io.video.decoding import open_video, probe_video
+from flowpose.io.video.frame_extraction import FrameSettings, check_crop, check_frame_count
 from flowpose.pose.estimation.instant_hmr import InstantHMR
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.tracker import MOST_CHANGE, Body, Followers, change_of
@@ -65,9 +65,9 @@ def find_people(
         images: gets the frames that are used.
         allow_nobody: return no rows instead of raising an error.
     """
-    times = probe(video, fps=fps).time
-    used = frames.used(times)
-    check_used(video, len(times), used)
+    times = probe_video(video, fps=fps).time
+    used = frames.select(times)
+    check_frame_count(video, len(times), used)
     searched = _searched(used, times)
     rate, scale = frame_rate(times[searched]), 0.5
     followers, latest = Followers(networks, rate), dict[int, Body]()
@@ -77,7 +77,7 @@ def find_people(
     _log.info(networks.name)
     with open_video(video, fps=fps) as source:
         view = CropTransform.of(source.size, crop, None, aspect=source.aspect)
-        check_view(video, source.size, view)
+        check_crop(video, source.size, view)
 
         def look(frame: tuple[int, np.ndarray]) -> tuple[int, np.ndarray, dict[int, Body]]:
             # In a frame that is skipped, everybody stays as before.
@@ -87,7 +87,7 @@ def find_people(
             return *frame, latest
 
         # The last frame may be damaged, and the decoder checks the video only at its end.
-        decoded = zip_longest(source.pictures(searched), progress(searched))
+        decoded = zip_longest(source.read_images(searched), progress(searched))
         pictures = (frame for frame, _ in decoded if frame)
         for index, picture, bodies in prefetch_map(look, pictures, threads=1, ahead=6):
             for number, body in bodies.items():
@@ -174,7 +174,7 @@ def write_people_table(
             table.writerow([*who, 0, step, start, end, crop and list(crop), fps])
 
 
-def draw_people(path: File, people: People, images: Images) -> None:
+def draw_people(path: File, people: People, images: ImageReader) -> None:
     """Write people.png: a few frames that show everybody with their number, or the first few."""
     shown: list[int] = []
     for number in np.unique(people.numbers).tolist():
@@ -185,7 +185,7 @@ def draw_people(path: File, people: People, images: Images) -> None:
     size = _WIDTH, round(_WIDTH * images.size[1] / images.size[0] / images.aspect)
     columns, rows = min(len(shown), _COLUMNS), math.ceil(len(shown) / _COLUMNS)
     sheet = Image.new("RGB", (columns * size[0], rows * size[1]), "white")
-    for place, (frame, picture) in enumerate(images.pictures(shown)):
+    for place, (frame, picture) in enumerate(images.read_images(shown)):
         picture = cv2.resize(picture, size, interpolation=cv2.INTER_AREA)
         _label(picture, f"{people.times[frame]:.1f} s", (0, 0), (0, 0, 0))
         for row in np.flatnonzero(people.frames == frame):
