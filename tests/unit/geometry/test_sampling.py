@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from flowpose.errors import InputError
 from flowpose.geometry.sampling import sample_flow, sample_flow_at_joints
-from flowpose.paper.refine import FlowSampler
+from flowpose.paper.sampling import FlowSampler
 
 WIDTH, HEIGHT = 7, 5
 NAN = float("nan")
