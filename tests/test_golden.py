@@ -109,7 +109,7 @@ def test_the_default_method_finds_all_faults_and_reduces_the_error():
     (scene, *_), (estimate, _) = golden_method.rendered(), golden_method.estimated()
     refined, _ = golden_method.run(False)
     assert np.flatnonzero(refined.repairs.repaired).tolist() == list(golden_method.CONFUSED)
-    assert np.argwhere(refined.repairs.masked).tolist() == [list(golden_method.JUMP)]
+    assert np.argwhere(refined.repairs.outliers).tolist() == [list(golden_method.JUMP)]
     joints, hips = scene.errors(refined.pose)
     assert joints < 0.5 * scene.errors(estimate)[0]
     # The distance follows from an assumed height, and is within 3 % of 5 m.

@@ -54,7 +54,7 @@ def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]
         open_flows(folder / "flow_0.h5") as flow,
         patch("flowpose.pose.refinement.refine.joint_centres", side_effect=correct) as used,
     ):
-        given = estimate, keypoints, flow, PinholeCamera.of(header), header.time
+        given = estimate, keypoints, flow, PinholeCamera.from_header(header), header.time
         pose = refine_pose(*given, fb_errors=flow.fb_errors, network=network).pose
     known = np.isfinite(truth[:, :N]).all((1, 2)) & estimate.estimated
     return (used.call_args.args[0][known], truth[known]), (pose.joints_camera[known], truth[known])

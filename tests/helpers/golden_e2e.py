@@ -86,7 +86,7 @@ class Run:
             read_metro(estimates),
             read_dcpose(detections),
             header,
-            PinholeCamera.of(header),
+            PinholeCamera.from_header(header),
         )
         labels = read_pickled(h36m / "data_2d_h36m_gt.npz", "positions_2d")[subject]
         self._labels = subsampled(labels[video.rpartition(".")[0]][CAMERA], n)

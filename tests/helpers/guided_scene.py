@@ -33,7 +33,7 @@ class GuidedScene:
     def header(self) -> FramesHeader:
         n_frames, height, width, _ = self.frames.shape
         video = VideoInfo((width, height), 30.0, n_frames)
-        return FramesHeader.of_all(video, np.arange(n_frames) / 30)
+        return FramesHeader.for_all_frames(video, np.arange(n_frames) / 30)
 
     @property
     def true_flows(self) -> np.ndarray:
@@ -44,7 +44,7 @@ class GuidedScene:
         flows = np.zeros_like(self.true_flows) if flows is None else flows
         fb_error = np.zeros((flows.shape[1] // 8, flows.shape[2] // 8), np.float32)
         view = follow_person(self.pose, self.header)
-        crops = [view.at(t).cut(frame) for t, frame in enumerate(self.frames)]
+        crops = [view.at(t).apply(frame) for t, frame in enumerate(self.frames)]
         checked = [(flow, fb_error) for flow in flows]
         return PoseGuide(checked, pose or self.pose, self.header.view, crops, view, pairs)
 

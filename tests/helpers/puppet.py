@@ -6,7 +6,7 @@ from video_files import write_video
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.kinematics.comparison import exported_pose
+from flowpose.kinematics.comparison import compare_poses
 from flowpose.pose.feet import add_feet
 from flowpose.types.pose import Keypoints, Pose
 
@@ -46,9 +46,9 @@ def detected(joints, time, confidence=1.0):
     """Pose, keypoints and header of somebody 4 m from a camera, where a metre is 100 px."""
     fps = float((len(time) - 1) / time[-1])
     video = VideoInfo(SIZE, fps, len(time), focal_length="400 px")
-    header = FramesHeader(np.arange(len(time)), time, video, CropTransform.of(SIZE, None, None))
+    header = FramesHeader(np.arange(len(time)), time, video, CropTransform.from_video_size(SIZE, None, None))
     origin = np.tile([0.0, 0, 4], (len(time), 1))
-    pixels = PinholeCamera.of(header).project(joints + origin[:, None])
+    pixels = PinholeCamera.from_header(header).project(joints + origin[:, None])
     found = np.dstack([pixels, np.broadcast_to(confidence, pixels.shape[:2])])
     keypoints = Keypoints(pixels[:, :14], found[:, :14, 2], found[:, 14:])
     return Pose(joints[:, :14], origin, pixels[:, :14]), keypoints, header
@@ -57,8 +57,8 @@ def detected(joints, time, confidence=1.0):
 def filmed(joints, time, confidence=1.0):
     """The exported pose of the same."""
     pose, keypoints, header = detected(joints, time, confidence)
-    pose = add_feet(pose, keypoints, PinholeCamera.of(header), time)
-    return exported_pose(pose, pose, header)
+    pose = add_feet(pose, keypoints, PinholeCamera.from_header(header), time)
+    return compare_poses(pose, pose, header)
 
 
 def black_video(folder, pose):

@@ -112,14 +112,14 @@ def decode(path: Path, used: range) -> tuple[FramesHeader, np.ndarray]:
     """Decode some frames of a video without cropping or scaling. Returns their header and them."""
     with open_video(path) as source:
         index, pictures = zip(*source.read_images(used), strict=True)
-        view = CropTransform.of(source.size, None, None)
+        view = CropTransform.from_video_size(source.size, None, None)
         times = source.times[list(index)]
         return FramesHeader(np.array(index), times, source.info, view), np.stack(pictures)
 
 
 def all_frames(times, size, aspect=1.0, pictures=()) -> FramesHeader:
     """The header of all frames of a video."""
-    return FramesHeader.of_all(
+    return FramesHeader.for_all_frames(
         VideoInfo(size, frame_rate(times), len(times), aspect, pictures), times
     )
 

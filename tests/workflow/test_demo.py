@@ -25,7 +25,7 @@ def distances_from_flow(folder):
     estimate, refined = (read_pose(folder / f"pose_{cycle}.h5") for cycle in (0, 1))
     keypoints, header = read_keypoints(folder / "keypoints.h5"), read_header(folder / "pose_0.h5")
     with open_flows(folder / "flow_0.h5") as flows:
-        given = (estimate, keypoints, flows, PinholeCamera.of(header), header.time)
+        given = (estimate, keypoints, flows, PinholeCamera.from_header(header), header.time)
         without = refine_pose(*given, fb_errors=flows.fb_errors, follow_flow=False).pose
         return [
             np.nanmedian(np.abs(np.diff(joints, axis=0) - sample_flow_at_joints(joints, flows)))

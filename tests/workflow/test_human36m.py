@@ -84,7 +84,7 @@ def test_the_poses_have_the_camera_of_the_data_set(project, table):
     truth = mini.Truth.of(RECORDINGS[0], 30).camera[mini.FIRST :: mini.STEP]
     pose = read_pose(project.folder / "results/h36m/S9 Walking 1/pose_1.h5")
     # With a guessed focal length, the person would be 26 % nearer.
-    assert pose.origin[:, 2].mean() == pytest.approx(truth[:, 0, 2].mean(), rel=0.05)
+    assert pose.root_translation[:, 2].mean() == pytest.approx(truth[:, 0, 2].mean(), rel=0.05)
 
 
 def test_table(project, finished_errors, table):

@@ -134,7 +134,7 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     assert run.ok, run.text
     # The man is nearer to the camera than the woman, so his feet are lower in the image.
     two = read_people(demo.folder / "results" / "demo" / "two" / "people.h5")
-    man, woman = two.of(1), two.of(2)
+    man, woman = two.select_person(1), two.select_person(2)
     # Of 100 frames at 60 Hz, every sixth is used.
     assert set(two.frames) == set(range(0, 97, 6))
     assert min(len(man.frames), len(woman.frames)) > 15
@@ -143,7 +143,7 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
         assert man_feet > woman_feet + 50
     people = read_people(demo.folder / "results" / "demo" / "cam04" / "people.h5")
     # Number 1 is the man in front. The people behind him have other numbers.
-    landmarks = people.of(1)
+    landmarks = people.select_person(1)
     with np.load(ROOT / "resources" / "demo" / "mediapipe.npz") as shipped:
         pixels, world = (shipped[name][3, landmarks.frames] for name in ("image_px", "world_m"))
     # MediaPipe looked once at each frame of the demo, and smoothed its estimates over time.
@@ -157,9 +157,9 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     config["sequences"] = {"again": {"video": sequence["video"], "frames": {"end": 0.3}}}
     path.write_text(yaml.safe_dump(config))
     assert demo.snakemake(target="results/demo/again/people.h5").ok
-    again = read_people(demo.folder / "results" / "demo" / "again" / "people.h5").of(1)
+    again = read_people(demo.folder / "results" / "demo" / "again" / "people.h5").select_person(1)
     assert again.estimator.endswith("model other")
-    first = people.of(1).joints_2d[: len(again.frames)]
+    first = people.select_person(1).joints_2d[: len(again.frames)]
     np.testing.assert_allclose(again.joints_2d, first, atol=0.01)
 
 

@@ -24,7 +24,7 @@ def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeade
         in_video = convert_detections_to_video(detections, header)
         person = import_module(pose_reader["module"]).match_person(pose_reader["file"], in_video)
         pose_reader = pose_reader | {"person": person}
-    return assemble_estimates(read_part(pose_reader), detections, header, PinholeCamera.of(header))
+    return assemble_estimates(read_part(pose_reader), detections, header, PinholeCamera.from_header(header))
 
 
 with job(snakemake) as provenance:

@@ -5,14 +5,14 @@ from pathlib import Path
 from jobs import job
 from flowpose.io.pose_file import read_exported_pose
 from flowpose.io.video.encoding import compute_slowdown
-from flowpose.kinematics.measures import measure
+from flowpose.kinematics.measures import measure_motion
 from flowpose.viz.motion_page import write_motion_page
 
 with job(snakemake):
     pose = read_exported_pose(snakemake.input.before, snakemake.input.after)
     write_motion_page(
         snakemake.output[0],
-        measure(pose, snakemake.params.has_height),
+        measure_motion(pose, snakemake.params.has_height),
         Path(snakemake.input.overlay),
         title=snakemake.wildcards.sequence,
         slowdown=compute_slowdown(pose.header.video.fps),

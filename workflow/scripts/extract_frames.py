@@ -17,9 +17,9 @@ with job(snakemake) as provenance:
         # Without a person, all frames are used.
         with suppress(NobodyFoundError) if params.allow_nobody else nullcontext():
             detections = read_part(params.readers["keypoints"])
-            part = detections.part if params.only_with_person else None
+            part = detections.frame_range if params.only_with_person else None
         if crop == "person":
-            if "pose" in params.readers and len(detections.crowded):
+            if "pose" in params.readers and len(detections.crowded_frames):
                 detections = read_part(params.readers["pose"] | {"function": "read_detections"})
             # By name, so that frames with a given crop do not depend on this code.
             finder = import_module("flowpose.pose.person_crop")

@@ -19,7 +19,7 @@ with job(snakemake) as provenance:
             read_pose(inputs.pose),
             read_keypoints(inputs.keypoints),
             flows,
-            PinholeCamera.of(header),
+            PinholeCamera.from_header(header),
             header.time,
             fb_errors=flows.fb_errors,
             progress=progress(snakemake, "step"),

@@ -14,6 +14,6 @@ with job(snakemake) as provenance:
         [read_repair_flags(path, len(truth.joints_3d)) for path in paths],
         truth,
         # All poses are compared with the detections that the last one was refined against.
-        keypoints.repaired(read_repairs(paths[-1])).known(),
+        keypoints.apply_repairs(read_repairs(paths[-1])).detected_joints(),
         provenance,
     )

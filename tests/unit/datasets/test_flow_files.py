@@ -13,7 +13,7 @@ WIDTH, HEIGHT, N_VIDEO = 60, 40, 9
 
 
 def header(index, crop=None, width=None):
-    view = CropTransform.of((WIDTH, HEIGHT), crop, width)
+    view = CropTransform.from_video_size((WIDTH, HEIGHT), crop, width)
     info = VideoInfo((WIDTH, HEIGHT), 30.0, N_VIDEO)
     return FramesHeader(np.array(index), np.array(index) / 30, info, view)
 

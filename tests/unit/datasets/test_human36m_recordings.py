@@ -40,7 +40,7 @@ def read(files, subject="S9", action="Walking", camera=CAMERAS[3]):
 def header(*index, size=SIZE, width=None, crop=None):
     index = np.array(index)
     return FramesHeader(
-        index, index / 50, VideoInfo(size, 50.0, 99), CropTransform.of(size, crop, width)
+        index, index / 50, VideoInfo(size, 50.0, 99), CropTransform.from_video_size(size, crop, width)
     )
 
 

@@ -58,7 +58,7 @@ def truth_at(labels, *times):
     """The truth in a video with frames at these times."""
     time = np.array(times)
     video = VideoInfo((1000, 800), 60.0, len(time))
-    view = CropTransform.of((1000, 800), None, None)
+    view = CropTransform.from_video_size((1000, 800), None, None)
     return assemble_truth(labels, FramesHeader(np.arange(len(time)), time, video, view))
 
 

@@ -11,10 +11,10 @@ from flowpose.datasets.h36m_intrinsics import INTRINSICS
 from flowpose.errors import InputError
 from flowpose.geometry.camera import (
     PinholeCamera,
+    get_focal_length,
     look_at_rotation,
     set_intrinsics,
     solve_translation,
-    video_focal,
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.vectors import root_relative
@@ -44,14 +44,14 @@ def header(video, view, n=3):
 )
 def test_focal_lengths_are_in_px_or_as_on_film_or_usual(size, focal_length, px):
     video = VideoInfo(size, 30, 9, focal_length=focal_length)
-    np.testing.assert_allclose(video_focal(video), px, rtol=1e-6)
+    np.testing.assert_allclose(get_focal_length(video), px, rtol=1e-6)
 
 
 @pytest.mark.parametrize(
     "view",
     [
-        CropTransform.of(SIZE, None, None),
-        CropTransform.of(SIZE, (400, 100, 800, 900), 200),
+        CropTransform.from_video_size(SIZE, None, None),
+        CropTransform.from_video_size(SIZE, (400, 100, 800, 900), 200),
         TrackingCrop(
             np.array([[0, 0, 400, 400], [50, 9, 800, 800], [700, 80, 1e3, 1e3]], int), (200, 200)
         ),
@@ -61,12 +61,12 @@ def test_focal_lengths_are_in_px_or_as_on_film_or_usual(size, focal_length, px):
 def test_frames_show_what_the_video_shows(view, rng):
     points = rng.uniform([-1, -1, 2], [1, 1, 9], (3, 14, 3))
     in_video = 1500 * points[..., :2] / points[..., 2:] + [959.5, 539.5]
-    camera = PinholeCamera.of(header(VideoInfo(SIZE, 30, 9, focal_length="1500 px"), view))
+    camera = PinholeCamera.from_header(header(VideoInfo(SIZE, 30, 9, focal_length="1500 px"), view))
     for t in range(3):
         x, y, width, _ = view.at(t).crop
         expected = (in_video[t] - [x, y] + 0.5) * view.size[0] / width - 0.5
         np.testing.assert_allclose(camera.project(points)[t], expected)
-        alone = camera.part(slice(t, t + 1)).project(points[t : t + 1])
+        alone = camera.select_frames(slice(t, t + 1)).project(points[t : t + 1])
         np.testing.assert_allclose(alone[0], expected)
 
 
@@ -74,9 +74,9 @@ def test_frames_show_what_the_video_shows(view, rng):
 def test_pixels_that_are_not_square_become_so_in_the_frames(aspect, shown):
     """Of a video of 720 x 576 px. The longer side of the image as it is shown is 36 mm on film."""
     video = VideoInfo((720, 576), 25, 9, aspect, focal_length="18 mm")
-    view = CropTransform.of(video.size, None, None, aspect=aspect)
+    view = CropTransform.from_video_size(video.size, None, None, aspect=aspect)
     assert view.size == shown
-    camera = PinholeCamera.of(header(video, view))
+    camera = PinholeCamera.from_header(header(video, view))
     np.testing.assert_allclose(camera.focal, max(shown) / 2)
     np.testing.assert_allclose(camera.centre, np.tile(np.array(shown) / 2 - 0.5, (3, 1)))
 
@@ -84,8 +84,8 @@ def test_pixels_that_are_not_square_become_so_in_the_frames(aspect, shown):
 def test_intrinsics_are_stored_and_take_the_place_of_the_focal_length(tmp_path):
     video = set_intrinsics(VideoInfo(SIZE, 30, 9, focal_length="26 mm"), [1500, 1400, 900, 600])
     with h5py.File(tmp_path / "header.h5", "w") as h5:
-        add_header(h5, header(video, CropTransform.of(SIZE, (400, 100, 800, 800), 200)))
-    camera = PinholeCamera.of(read_header(tmp_path / "header.h5"))
+        add_header(h5, header(video, CropTransform.from_video_size(SIZE, (400, 100, 800, 800), 200)))
+    camera = PinholeCamera.from_header(read_header(tmp_path / "header.h5"))
     # The point is at (1200, 460) in the video. The frames are a quarter of the crop's size.
     pixels = camera.project(np.tile([1.0, -0.5, 5.0], (3, 1, 1)))
     np.testing.assert_allclose(pixels[:, 0], [[800.5 / 4 - 0.5, 360.5 / 4 - 0.5]] * 3)
@@ -99,14 +99,14 @@ def test_intrinsics_for_a_larger_image_are_refused():
 def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
     """Keypoints, flow and estimate are exact, so all errors come from the camera."""
     scene, (size, intrinsics) = walker(), INTRINSICS["60457274"]
-    n, video, view = len(scene.time), VideoInfo(size, 50, 999), CropTransform.of(size, None, 200)
+    n, video, view = len(scene.time), VideoInfo(size, 50, 999), CropTransform.from_video_size(size, None, 200)
     relative = root_relative(scene.joints)
     root, confidence = (scene.joints - relative)[:, 0], np.ones((n, 14))
     in_video = intrinsics[:2] * scene.joints[..., :2] / scene.joints[..., 2:] + intrinsics[2:]
     pixels, joints = view.to_frame(in_video), relative @ look_at_rotation(root).mT
 
     def measure_errors_mm(video):
-        camera = PinholeCamera.of(header(video, view, n))
+        camera = PinholeCamera.from_header(header(video, view, n))
         start = Pose(
             joints,
             solve_translation(joints, pixels, confidence, camera),
@@ -115,7 +115,7 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
         )
         flow = JointFlow(pixels, view.size[::-1])
         pose = refine_pose(start, Keypoints(pixels, confidence), flow, camera, scene.time).pose
-        errors = root_relative(pose.joints_3d) - relative, pose.origin - root
+        errors = root_relative(pose.joints_3d) - relative, pose.root_translation - root
         return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
 
     mpjpe, root_error = measure_errors_mm(set_intrinsics(video, intrinsics))
@@ -128,7 +128,7 @@ def test_rays_lead_back_to_the_points(rng):
     camera = PinholeCamera(rng.uniform(300, 900, (3, 2)), rng.uniform(0, 900, (3, 2)))
     points = rng.uniform([-3, -3, 0.3], [3, 3, 9], (3, 14, 3))
     expected = points[..., :2] / points[..., 2:]
-    np.testing.assert_allclose(camera.rays(camera.project(points)), expected)
+    np.testing.assert_allclose(camera.unproject(camera.project(points)), expected)
 
 
 def test_points_beside_and_behind_the_camera_stay_on_their_side():

@@ -26,11 +26,11 @@ N_VIDEO = 301
 def header(first=0, step=5, count=None):
     index = np.arange(first, N_VIDEO, step)[:count]
     info = VideoInfo(SIZE, FPS, N_VIDEO, focal_length=f"{FOCAL} px")
-    return FramesHeader(index, index / FPS, info, CropTransform.of(SIZE, None, None))
+    return FramesHeader(index, index / FPS, info, CropTransform.from_video_size(SIZE, None, None))
 
 
 def assembled(joints, detections, header):
-    return assemble_estimates(joints, detections, header, PinholeCamera.of(header))
+    return assemble_estimates(joints, detections, header, PinholeCamera.from_header(header))
 
 
 @pytest.fixture
@@ -119,4 +119,4 @@ def test_keypoints_may_be_lacking_for_long_if_the_pose_has_a_camera(estimates):
 def test_the_place_is_interpolated_where_keypoints_are_lacking(estimates):
     """A person who stays where he is."""
     pose, _ = assembled(*estimates("mediapipe", header(), keypoints=range(20, 40)))
-    np.testing.assert_allclose(pose.origin, np.tile(ORIGIN, (61, 1)), atol=1e-9)
+    np.testing.assert_allclose(pose.root_translation, np.tile(ORIGIN, (61, 1)), atol=1e-9)

@@ -35,7 +35,7 @@ def test_a_joint_at_the_origin_was_not_detected(tmp_path):
     # The reference counts joints with a score of 0.
     seen[10] = 0, 5, 0
     detections = read(tmp_path, [(0, seen)])
-    found = detections.found[0] & (detections.confidence[0] > 0)
+    found = detections.detected[0] & (detections.confidence[0] > 0)
     assert (found[9], found[10], found.sum()) == (False, True, 16)
 
 

@@ -15,7 +15,7 @@ from flowpose.geometry.frames import VideoInfo
 from flowpose.geometry.skeletons import COCO_17, find_skeleton
 from flowpose.io.readers.keypoints import read_coco, read_mmpose, read_movement, read_ultralytics
 from flowpose.io.readers.poses import read_phalp_detections, read_phalp_joints, read_trc
-from flowpose.types.estimates import in_video
+from flowpose.types.estimates import align_to_video
 
 ESTIMATES = Path(__file__).parents[2] / "estimates"
 SIZE = 640, 480
@@ -30,8 +30,8 @@ def joints(frame, person):
 
 def read(reader, name, n_frames=4):
     """The detections of a file or folder, without rows in which nobody was found."""
-    found = in_video(reader(ESTIMATES / name), VideoInfo(SIZE, 30, n_frames))
-    seen = found.found.any(1)
+    found = align_to_video(reader(ESTIMATES / name), VideoInfo(SIZE, 30, n_frames))
+    seen = found.detected.any(1)
     return found.frames[seen].tolist(), found.points[seen], found.confidence[seen], found.skeleton
 
 
@@ -58,7 +58,7 @@ def test_everybody_is_found_in_the_frames_that_the_tool_says(reader, name):
     flags = name == "coco_annotations.json"
     scores = np.ones(17) if flags else np.linspace(0.98, 0.34, 17)
     np.testing.assert_allclose(confidence, np.tile(scores, (5, 1)), atol=1e-6)
-    assert skeleton.joints == COCO_17.joints and skeleton.middles == COCO_17.middles
+    assert skeleton.joints == COCO_17.joints and skeleton.midpoints == COCO_17.midpoints
 
 
 def test_phalp_has_2d_joints_and_the_pose_of_the_person_seen_longest(caplog):
@@ -73,7 +73,7 @@ def test_phalp_has_2d_joints_and_the_pose_of_the_person_seen_longest(caplog):
     pose = read_phalp_joints(ESTIMATES / "phalp.pkl")
     assert "2 people, the pose of track 1 is used" in caplog.text
     assert (pose.frames.tolist(), pose.n_frames, pose.image_size) == ([0, 1, 3], 4, SIZE)
-    np.testing.assert_allclose(pose.picture, expected[[0, 1, 3]], atol=1e-3)
+    np.testing.assert_allclose(pose.joints_2d, expected[[0, 1, 3]], atol=1e-3)
     np.testing.assert_allclose(pose.points[..., :2], expected[[0, 1, 3]] / 200 - 1, atol=1e-6)
 
 
@@ -90,18 +90,18 @@ def test_labels_of_a_video_count_from_1_and_those_of_images_have_their_names(tmp
     for number in (3, 5):
         (tmp_path / f"walk_{number}.txt").write_text(text)
     found = read_ultralytics(tmp_path)
-    assert in_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [2, 4]
+    assert align_to_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [2, 4]
     pictures = tuple(f"walk_{number}" for number in range(10))
-    assert in_video(found, VideoInfo(SIZE, 30, 10, pictures=pictures)).frames.tolist() == [3, 5]
+    assert align_to_video(found, VideoInfo(SIZE, 30, 10, filenames=pictures)).frames.tolist() == [3, 5]
     with pytest.raises(InputError, match="files of 5 frames, but the video has 2 frames"):
-        in_video(found, VideoInfo(SIZE, 30, 2))
+        align_to_video(found, VideoInfo(SIZE, 30, 2))
 
 
 def test_results_of_coco_may_end_when_the_person_leaves(tmp_path):
     results = [{"image_id": frame, "keypoints": [9, 9, 1] * 17} for frame in range(3)]
     (tmp_path / "results.json").write_text(json.dumps(results))
     found = read_coco(tmp_path / "results.json")
-    assert in_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [0, 1, 2]
+    assert align_to_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [0, 1, 2]
 
 
 def test_annotations_of_coco_say_the_size_of_their_images(tmp_path):

@@ -20,7 +20,7 @@ from flowpose.io.exports.pose_formats import (
 from flowpose.io.flow_file import open_flows, write_flows
 from flowpose.io.pose_file import read_exported_pose
 from flowpose.io.readers.keypoints import BODY_25, read_openpose
-from flowpose.types.estimates import in_video
+from flowpose.types.estimates import align_to_video
 
 HEIGHT, WIDTH = 12, 20
 
@@ -32,7 +32,7 @@ def exported(tmp_path, walk, provenance):
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     write_openpose(tmp_path / "openpose", exported)
-    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    found = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
     assert found.skeleton == BODY_25 and found.numbering == "video"
     # Nobody where the pose was interpolated.
     assert found.frames.tolist() == [1, 6, 16, 21, 26]
@@ -99,7 +99,7 @@ def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
     assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
 
     write_openpose(tmp_path / "openpose", exported)
-    found = in_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    found = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
     assert found.frames.tolist() == [1, 16, 21, 26]
     wrist = BODY_25.index["r_wrist"]
     assert found.confidence[0, wrist] == 1 and not np.delete(found.confidence[0], wrist).any()

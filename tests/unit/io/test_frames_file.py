@@ -65,7 +65,7 @@ def test_frames_without_the_person_do_not_shift_the_others(extract, used, frames
 
 def test_scaling_by_half_keeps_pixel_centres():
     """Pixels 0 and 1, centres at 0 and 1, become pixel 0, whose centre they surround."""
-    view = CropTransform.of((100, 80), None, 50)
+    view = CropTransform.from_video_size((100, 80), None, 50)
     assert view.size == (50, 40)
     points = np.array([[0.5, 0.5], [-0.5, -0.5], [2.5, 4.5], [99.5, 79.5]])
     expected = [[0, 0], [-0.5, -0.5], [1, 2], [49.5, 39.5]]
@@ -74,7 +74,7 @@ def test_scaling_by_half_keeps_pixel_centres():
 
 @given(crops, st.integers(16, 2000))
 def test_corners_of_the_crop_are_corners_of_the_frame(crop, width):
-    view = CropTransform.of((2500, 2500), crop, width)
+    view = CropTransform.from_video_size((2500, 2500), crop, width)
     x, y, w, h = crop
     corners = view.to_frame(np.array([[x - 0.5, y - 0.5], [x + w - 0.5, y + h - 0.5]]))
     np.testing.assert_allclose(corners[0], -0.5)
@@ -86,8 +86,8 @@ def test_corners_of_the_crop_are_corners_of_the_frame(crop, width):
 @pytest.mark.parametrize("width", [WIDTH * 3 // 4, WIDTH * 2])
 def test_pixels_are_scaled_as_points_are(pictures, width):
     """A picture whose red is twice its column: a frame's red is twice where it came from."""
-    view = CropTransform.of((WIDTH, HEIGHT), (8, 4, 32, 32), width)
-    frame = view.cut(pictures[0])
+    view = CropTransform.from_video_size((WIDTH, HEIGHT), (8, 4, 32, 32), width)
+    frame = view.apply(pictures[0])
     assert frame.shape == (width, width, 3)
     inner = slice(width // 4, -(width // 4))
     columns = np.arange(width)[inner]
@@ -107,8 +107,8 @@ def test_pixels_are_scaled_as_points_are(pictures, width):
 )
 def test_frames_have_square_pixels(pictures, aspect, scaled, size):
     """Where those of the video are not, as players show it; points go with them."""
-    view = CropTransform.of((WIDTH, HEIGHT), None, **scaled, aspect=aspect)
-    frame = view.cut(pictures[0])
+    view = CropTransform.from_video_size((WIDTH, HEIGHT), None, **scaled, aspect=aspect)
+    frame = view.apply(pictures[0])
     assert (view.size, frame.shape[1::-1]) == (size, size)
     rows, columns = np.mgrid[4 : size[1] - 4, 4 : size[0] - 4]
     x, y = np.moveaxis(view.to_video(np.stack([columns, rows], -1).astype(float)), -1, 0)
@@ -129,7 +129,7 @@ def test_frames_with_narrow_pixels_are_stretched(extract, tmp_path):
 def test_frames_that_shrink_average_all_pixels(pictures):
     stripes = np.zeros_like(pictures[0])
     stripes[:, ::4] = 200
-    frame = CropTransform.of((WIDTH, HEIGHT), None, WIDTH // 4).cut(stripes)
+    frame = CropTransform.from_video_size((WIDTH, HEIGHT), None, WIDTH // 4).apply(stripes)
     np.testing.assert_array_equal(frame, np.full((HEIGHT // 4, WIDTH // 4, 3), 50))
 
 
@@ -146,7 +146,7 @@ def test_frames_used_are_every_nth_in_rgb(extract, pictures, first, step, count,
 def test_header_says_how_frames_came_from_the_video(extract, video):
     frames, header = extract(crop=(10, 4, 40, 20), width=36)
     assert frames.shape == (3, 18, 36, 3)
-    assert header.view == CropTransform.of((WIDTH, HEIGHT), (10, 4, 40, 20), 36)
+    assert header.view == CropTransform.from_video_size((WIDTH, HEIGHT), (10, 4, 40, 20), 36)
     assert header.video == VideoInfo((WIDTH, HEIGHT), FPS, N_FRAMES)
     np.testing.assert_allclose(header.time, np.array([1, 6, 11]) / FPS, rtol=1e-12)
 
@@ -193,7 +193,7 @@ def test_frames_may_follow_a_person(extract, pictures):
     frames, header = extract(crop=lambda *_: TrackingCrop(crops, (20, 30)))
     np.testing.assert_array_equal(frames[0], pictures[1, 4:34, :20])
     np.testing.assert_array_equal(
-        frames[1], CropTransform((9, 2, 40, 15), (0.5, 2)).cut(pictures[6])
+        frames[1], CropTransform((9, 2, 40, 15), (0.5, 2)).apply(pictures[6])
     )
     np.testing.assert_array_equal(frames[2], pictures[11, 18:, 44:])
     assert header.view.size == (20, 30)

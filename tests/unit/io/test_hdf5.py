@@ -64,7 +64,7 @@ def test_a_pose_comes_back_as_it_was(tmp_path, provenance, refined):
 
 def test_what_a_pose_lacks_is_not_in_its_file(tmp_path, provenance, refined):
     pose = refined.pose
-    least = Pose(pose.joints_3d, pose.origin, pose.joints_2d)
+    least = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
     write_pose(tmp_path / "pose.h5", RefinedPose(least), provenance)
     assert_same(read_pose(tmp_path / "pose.h5"), least)
     assert read_repairs(tmp_path / "pose.h5") is None
@@ -89,11 +89,11 @@ def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
     path = tmp_path / "pose.h5"
     write_pose(path, refined, provenance)
     with h5py.File(path, "r+") as h5:
-        origin = h5["origin"][:5]
-        del h5["origin"]
-        h5["origin"] = origin
+        origin = h5["root_translation"][:5]
+        del h5["root_translation"]
+        h5["root_translation"] = origin
     with pytest.raises(
-        InputError, match=r"pose.h5: origin: expected Float \(T 3\), found \(5, 3\)"
+        InputError, match=r"pose.h5: root_translation: expected Float \(T 3\), found \(5, 3\)"
     ):
         read_pose(path)
 

@@ -45,7 +45,7 @@ def files(tmp_path, provenance):
             writer = ImageWriter(h5)
             for (index, picture), scale in zip(source.read_images(USED), scales, strict=True):
                 writer.add(index, picture, scale)
-            writer.finish(FramesHeader.of_all(source.info, source.times))
+            writer.finish(FramesHeader.for_all_frames(source.info, source.times))
         return video, images
 
     return write
@@ -67,8 +67,8 @@ def extract(tmp_path, provenance):
 @pytest.mark.parametrize(("width", "aspect"), [(40, 1), (150, 1), (400, 1), (90, 1.5), (90, 0.5)])
 def test_a_point_of_a_copy_is_where_the_view_says(shrunk, width, aspect):
     copy = spot(SPOT).reshape(SIZE[1] // shrunk, shrunk, -1, shrunk, 3).mean((1, 3))
-    view = CropTransform.of(SIZE, (71, 43, 211, 197), width, aspect=aspect)
-    frame = view.cut_copy(copy.round().astype(np.uint8), SIZE)
+    view = CropTransform.from_video_size(SIZE, (71, 43, 211, 197), width, aspect=aspect)
+    frame = view.apply_to_resized(copy.round().astype(np.uint8), SIZE)
     assert frame.shape[1::-1] == view.size
     np.testing.assert_allclose(middle(frame), view.to_frame(SPOT), atol=0.05)
 
@@ -76,7 +76,7 @@ def test_a_point_of_a_copy_is_where_the_view_says(shrunk, width, aspect):
 def test_fine_stripes_become_grey():
     stripes = np.zeros((300, 300, 3), np.uint8)
     stripes[:, ::3] = 255
-    assert (CropTransform.of((600, 600), None, 100).cut_copy(stripes, (600, 600)) == 85).all()
+    assert (CropTransform.from_video_size((600, 600), None, 100).apply_to_resized(stripes, (600, 600)) == 85).all()
 
 
 @pytest.mark.parametrize("crop", [None, (51, 63, 221, 199), lambda *_: FOLLOWING])

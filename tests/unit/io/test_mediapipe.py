@@ -76,6 +76,6 @@ def test_a_frame_in_which_nobody_was_found_is_left_out(read, arrays):
     detections, joints = read(world_m=world, image_px=pixels, visibility=visibility)
     assert joints.frames.tolist() == [0, 1, 2, 4, 5, 6, 7] and joints.n_frames == F
     np.testing.assert_array_equal(joints.points, arrays["world_m"][1, joints.frames])
-    lost = np.argwhere(~detections.found)
+    lost = np.argwhere(~detections.detected)
     assert lost.tolist() == [[3, joint] for joint in range(33)] + [[5, 7]]
     np.testing.assert_array_equal(detections.confidence[4], arrays["visibility"][1, 4])

@@ -7,7 +7,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.frames import VideoInfo
 from flowpose.geometry.skeletons import METRO_14, find_sources
 from flowpose.io.readers.keypoints import BODY_25, HALPE_26, OPENPOSE_18, read_openpose
-from flowpose.types.estimates import in_video
+from flowpose.types.estimates import align_to_video
 
 
 def person(n=25, shift=0.0):
@@ -29,7 +29,7 @@ def test_a_row_is_a_person_of_a_frame(tmp_path):
     write(tmp_path / "json", 2, person(shift=3), person(shift=400))
     write(tmp_path / "json", 3)
     found = read_openpose(tmp_path / "json")
-    assert (in_video(found, VideoInfo((640, 480), 30, 4)).frames.tolist(), found.numbering) == (
+    assert (align_to_video(found, VideoInfo((640, 480), 30, 4)).frames.tolist(), found.numbering) == (
         [0, 2, 2],
         "video",
     )
@@ -60,8 +60,8 @@ def frames(tmp_path):
     def run(name, numbers, n_frames=6, pictures=()):
         for number in numbers:
             write(tmp_path / "json", number, person(), name=name)
-        found = in_video(
-            read_openpose(tmp_path / "json"), VideoInfo((640, 480), 30, n_frames, pictures=pictures)
+        found = align_to_video(
+            read_openpose(tmp_path / "json"), VideoInfo((640, 480), 30, n_frames, filenames=pictures)
         )
         return sorted(found.frames.tolist())
 
@@ -137,7 +137,7 @@ def test_a_joint_that_is_zero_or_nan_has_confidence_0(tmp_path):
     write(tmp_path, 0, seen)
     write(tmp_path, 1, np.full((26, 3), np.nan))
     write(tmp_path, 2, np.array(np.nan))
-    (found,) = read_openpose(tmp_path).found
+    (found,) = read_openpose(tmp_path).detected
     assert np.flatnonzero(~found).tolist() == [4, 7]
 
 
@@ -147,7 +147,7 @@ def test_a_folder_of_two_videos_is_refused_and_hidden_files_do_not_count(tmp_pat
     assert len(read_openpose(tmp_path).frames) == 1
     write(tmp_path, 1, person(), name="run_{:012}_keypoints.json")
     with pytest.raises(InputError, match="several files for one frame"):
-        in_video(read_openpose(tmp_path), VideoInfo((640, 480), 30, 3))
+        align_to_video(read_openpose(tmp_path), VideoInfo((640, 480), 30, 3))
 
 
 @pytest.mark.parametrize("scale", [1, 2])

@@ -52,7 +52,7 @@ def test_the_example_with_rtmlib(run, tmp_path):
     """Its stand-in finds a small and a large person; nobody in frame 3."""
     (tmp_path / "rtmlib.py").write_text(RTMLIB)
     detections = read_npz_detections(run("rtmlib"))
-    assert detections.found.all(1).tolist() == [True, True, True, False]
+    assert detections.detected.all(1).tolist() == [True, True, True, False]
     np.testing.assert_array_equal(detections.points[0], [[9, j] for j in range(17)])
     assert (detections.confidence[:3] == 1).all()
-    assert detections.skeleton == Skeleton.with_middles(COCO_17.joints)
+    assert detections.skeleton == Skeleton.with_midpoints(COCO_17.joints)

@@ -45,9 +45,9 @@ def test_estimates_are_the_arrays(write, arrays):
     found = [0, 1, 3, 4]
     assert joints.frames.tolist() == found and joints.camera is None
     np.testing.assert_array_equal(joints.points, arrays["joints_3d"][found])
-    np.testing.assert_array_equal(joints.picture, arrays["joints_2d"][found])
+    np.testing.assert_array_equal(joints.joints_2d, arrays["joints_2d"][found])
     np.testing.assert_array_equal(detections.confidence[found], arrays["confidence"][found])
-    assert not detections.found[2].any()
+    assert not detections.detected[2].any()
     for read in (detections, joints):
         assert (read.n_frames, read.numbering, read.image_size) == (F, "video", None)
     metro = convert_joints(joints.points, joints.skeleton, METRO_14)
@@ -74,13 +74,13 @@ def test_joints_that_were_not_detected_may_be_zeros(write, arrays, zero):
     found = np.ones((F, len(arrays["joints"])), bool)
     found[0, 3], found[1:3] = False, False
     given = write(joints_2d=pixels, confidence=None)
-    np.testing.assert_array_equal(read_npz_detections(given).found, found)
+    np.testing.assert_array_equal(read_npz_detections(given).detected, found)
     found[4, 5] = False
     given = write(joints_2d=pixels, confidence=confidence)
-    np.testing.assert_array_equal(read_npz_detections(given).found, found)
+    np.testing.assert_array_equal(read_npz_detections(given).detected, found)
     joints = read_npz_joints(given)
     assert joints.frames.tolist() == [0, 3, 4]
-    np.testing.assert_array_equal(np.isfinite(joints.picture).all(-1), found[[0, 3, 4]])
+    np.testing.assert_array_equal(np.isfinite(joints.joints_2d).all(-1), found[[0, 3, 4]])
 
 
 def test_joints_in_space_that_were_not_estimated_may_be_zeros(write, arrays):

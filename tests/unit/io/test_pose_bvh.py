@@ -61,7 +61,7 @@ def write(folder, joints, provenance):
     """Write pose.bvh; its path, and the joints that it should have."""
     path, pose = folder / "pose.bvh", read_exported_pose(*files(folder, joints, provenance))
     write_bvh(path, pose)
-    return path, pose.on_ground(path)
+    return path, pose.ground_aligned_joints(path)
 
 
 def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
@@ -72,7 +72,7 @@ def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
     )
     pose = replace(pose, header=replace(HEADER, index=np.arange(6)))
     write_bvh(path, pose)
-    places, expected = read_back(path, 6), pose.on_ground(path)
+    places, expected = read_back(path, 6), pose.ground_aligned_joints(path)
     for joint, node in NODES.items():
         of_joint = expected[:, METRO_14.index[joint]]
         np.testing.assert_allclose(places[node], of_joint, atol=1e-4, err_msg=joint)

@@ -23,7 +23,7 @@ from flowpose.types.pose import Pose, RefinedPose
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
 INDEX = np.array([1, 6, 11, 16, 21, 26])
 # Half the size, in the part of the video from (40, 20) on.
-VIEW = CropTransform.of((640, 480), (40, 20, 400, 400), 200)
+VIEW = CropTransform.from_video_size((640, 480), (40, 20, 400, 400), 200)
 VIDEO = VideoInfo((640, 480), 50.0, 30, focal_length="600 px")
 HEADER = FramesHeader(INDEX, INDEX / 50, VIDEO, VIEW)
 # Where the joints' origin is in front of the camera, m.

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from flowpose.geometry.skeletons import HIPS, METRO_14
-from flowpose.kinematics.comparison import on_ground
+from flowpose.kinematics.comparison import align_to_ground
 
 ANKLES = [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]]
 ANKLE_M, STEP_M, STEP_S, N_STEPS = 0.08, 0.6, 0.5, 5
@@ -40,7 +40,7 @@ def test_who_walks_toward_a_camera_stays_on_the_ground(standing, fps, pitch):
         forward = (swing**2 * (3 - 2 * swing)).sum(1)
         joints[:, ankle, 1] = ANKLE_M + 0.1 * np.sin(np.pi * swing).sum(1)
         joints[:, ankle, 2] = STEP_M * (foot - 0.5 + 2 * forward)
-    found = on_ground(seen(joints, pitch), time)
+    found = align_to_ground(seen(joints, pitch), time)
     np.testing.assert_allclose(found, joints, atol=0.02)
     assert np.ptp(found[:, HIPS, 2].mean(1)) == pytest.approx(3, abs=1e-3)
 
@@ -51,7 +51,7 @@ def test_who_jumps_leaves_the_ground(standing, pitch, off):
     time = np.arange(61) / 30
     height = np.maximum(0, 0.4 - 4.9 * ((time % 1) - 0.5) ** 2)
     joints = standing + height[:, None, None] * [0, 1, 0]
-    np.testing.assert_allclose(on_ground(seen(joints, pitch), time), joints, atol=off)
+    np.testing.assert_allclose(align_to_ground(seen(joints, pitch), time), joints, atol=off)
 
 
 def test_who_lies_is_on_the_ground(standing):
@@ -59,7 +59,7 @@ def test_who_lies_is_on_the_ground(standing):
     lying = standing[:, [0, 2, 1]] * [1, 1, -1]
     lying += [0, ANKLE_M - lying[ANKLES, 1].mean(), standing[HIPS, 1].mean()]
     joints = np.tile(lying, (30, 1, 1))
-    found = on_ground(seen(joints), np.arange(30) / 30)
+    found = align_to_ground(seen(joints), np.arange(30) / 30)
     np.testing.assert_allclose(found, joints, atol=5e-3)
 
 
@@ -67,5 +67,5 @@ def test_who_stands_with_one_heel_up_is_not_tilted(standing):
     """For 10 s, with one ankle 6 cm above the other."""
     standing[ANKLES, 1] += [0.03, -0.03]
     joints = np.tile(standing, (300, 1, 1))
-    found = on_ground(seen(joints), np.arange(300) / 30)
+    found = align_to_ground(seen(joints), np.arange(300) / 30)
     np.testing.assert_allclose(found, joints, atol=0.02)

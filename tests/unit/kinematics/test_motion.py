@@ -10,7 +10,7 @@ from walker import captured
 
 from flowpose.io.exports.motion_report import write_motion
 from flowpose.kinematics.gait import find_walks
-from flowpose.kinematics.measures import measure, sentences
+from flowpose.kinematics.measures import describe_motion, measure_motion
 from flowpose.kinematics.repetitions import find_repetitions
 
 
@@ -68,11 +68,11 @@ def test_real_walks_and_runs_have_the_speed_of_their_hips_on_a_treadmill_too(cli
 
 def test_steps_are_no_repetitions_and_pedalling_is_no_walk():
     joints, time = striding()
-    motion = measure(filmed(joints, time))
+    motion = measure_motion(filmed(joints, time))
     assert (len(motion.walks), motion.repetitions) == (1, [])
-    assert not measure(filmed(joints[::-1], time)).walks
+    assert not measure_motion(filmed(joints[::-1], time)).walks
     crank = 2 * np.pi * time[:, None] / 1.1 + [0, np.pi]
-    motion = measure(filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time))
+    motion = measure_motion(filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time))
     assert (motion.walks, len(motion.repetitions)) == ([], 4)
 
 
@@ -113,7 +113,7 @@ def exercise(*postures):
 def test_repetitions_are_counted(postures, turns):
     angle, time = exercise(*postures)
     found = find_repetitions({"knee": angle, "elbow": np.full_like(angle, np.nan)}, time)
-    assert [round(time[of.turn]) for of in found.get("knee", [])] == turns
+    assert [round(time[of.peak_frame]) for of in found.get("knee", [])] == turns
 
 
 def test_different_motions_are_no_repetitions():
@@ -130,13 +130,13 @@ def test_picking_up_a_weight_is_not_counted_and_does_not_hide_the_exercise():
 
 def test_sides_that_take_turns_are_counted_each():
     (right, time), (left, _) = exercise(*[0, 80, 0, 0] * 3, 0), exercise(*[0, 0, 0, 80] * 3, 0)
-    motion = measure(filmed(puppet(0, np.column_stack([right, left])), time))
-    assert (len(motion.repetitions), motion.other_side) == (3, 3)
-    assert measure(filmed(*squats(3))).other_side == 0
+    motion = measure_motion(filmed(puppet(0, np.column_stack([right, left])), time))
+    assert (len(motion.repetitions), motion.other_side_count) == (3, 3)
+    assert measure_motion(filmed(*squats(3))).other_side_count == 0
 
 
 def test_the_tables_of_three_squats(tmp_path):
-    write_motion(tmp_path / "csv", tmp_path / "md", measure(filmed(*squats(3))), "squats")
+    write_motion(tmp_path / "csv", tmp_path / "md", measure_motion(filmed(*squats(3))), "squats")
     table = pd.read_csv(tmp_path / "csv").set_index(["of", "quantity"])["value"]
     assert [table["all", of] for of in ("repetitions", "steps", "period")] == [3, 0, 2]
     assert [table["left hip flexion", of] for of in ("smallest", "largest", "range")] == [0, 65, 65]
@@ -155,4 +155,4 @@ def test_a_walk_asks_only_for_the_settings_that_are_missing(has_height, keys):
     pose = replace(
         pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
     )
-    assert f"Set {keys}, or lengths" in " ".join(sentences(measure(pose, has_height)))
+    assert f"Set {keys}, or lengths" in " ".join(describe_motion(measure_motion(pose, has_height)))

@@ -142,14 +142,14 @@ def test_detections_are_used_as_the_repair_left_them(rng):
     arms, masked = np.zeros((T, 3), bool), np.zeros((T, 14), bool)
     arms[1, 2] = masked[3, 7] = True
     repairs = Repairs(arms, np.zeros((T, 3), bool), masked)
-    used = Keypoints(points, sure).repaired(repairs).known()
+    used = Keypoints(points, sure).apply_repairs(repairs).detected_joints()
     left, right = METRO_14.index["l_wrist"], METRO_14.index["r_wrist"]
     np.testing.assert_array_equal(used[1, left], points[1, right])
     np.testing.assert_array_equal(used[1, :6], points[1, :6])
     np.testing.assert_array_equal(used[[0, 2]], points[[0, 2]])
     assert np.argwhere(np.isnan(used[..., 0])).tolist() == [[3, 7], [4, 2], [5, 3]]
     points[4, 2] = np.nan
-    np.testing.assert_array_equal(Keypoints(points, sure).repaired(None).known(), points)
+    np.testing.assert_array_equal(Keypoints(points, sure).apply_repairs(None).detected_joints(), points)
 
 
 def test_marks_are_those_of_the_file_and_of_frames(tmp_path, provenance):
@@ -158,7 +158,7 @@ def test_marks_are_those_of_the_file_and_of_frames(tmp_path, provenance):
     joints[[1, 3], 4] = True
     with hdf5.create(tmp_path / "pose_1.h5", provenance) as h5:
         hdf5.add(h5, "repaired", np.zeros(5, bool), axes="frame")
-        hdf5.add(h5, "masked", joints, axes="frame joint")
+        hdf5.add(h5, "outliers", joints, axes="frame joint")
         for name in ("keypoints_swapped", "pose_swapped"):
             hdf5.add(h5, name, np.zeros((5, 3), bool), axes="frame part")
     marks = read_repair_flags(tmp_path / "pose_1.h5", 5)

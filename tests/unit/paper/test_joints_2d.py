@@ -146,8 +146,8 @@ def assembled(points, folder):
     (folder / "dcpose.json").write_text(json.dumps({"Info": info}))
     time = np.arange(5) / 10
     video = VideoInfo((WIDTH, HEIGHT), 10, 5)
-    header = FramesHeader(np.arange(5), time, video, CropTransform.of(video.size, None, None))
-    camera = PinholeCamera.of(header)
+    header = FramesHeader(np.arange(5), time, video, CropTransform.from_video_size(video.size, None, None))
+    camera = PinholeCamera.from_header(header)
     return (
         *assemble_estimates(None, read_dcpose(folder / "dcpose.json"), header, camera),
         camera,

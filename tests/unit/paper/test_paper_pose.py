@@ -169,7 +169,7 @@ def test_a_pose_that_agrees_with_everything_does_not_change(body):
 
 def test_estimates_without_such_a_camera_get_one_that_fits(body):
     pose, keypoints = standing_still(body)
-    other = Pose(pose.joints_3d, pose.origin, pose.joints_2d)
+    other = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
     result = refined(other, keypoints, weights={}, steps=1, learning_rate=1e-9)
     assert result.loss[0] < 1e-6
     np.testing.assert_allclose(result.pose.joints_2d, pose.joints_2d, atol=1e-3)

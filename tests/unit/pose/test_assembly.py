@@ -28,7 +28,7 @@ def header(index=USED, crop=(40, 60, 400, 400), width=200, aspect=1.0):
     index = np.array(index)
     video = VideoInfo(SIZE, FPS, F, aspect, focal_length=f"{FOCAL} px")
     return FramesHeader(
-        index, index / FPS, video, CropTransform.of(SIZE, crop, width, aspect=aspect)
+        index, index / FPS, video, CropTransform.from_video_size(SIZE, crop, width, aspect=aspect)
     )
 
 
@@ -38,7 +38,7 @@ def in_frames(pixels):
 
 
 def assembled(joints, detections, header):
-    return assemble_estimates(joints, detections, header, PinholeCamera.of(header))
+    return assemble_estimates(joints, detections, header, PinholeCamera.from_header(header))
 
 
 def seen_by_camera(world):
@@ -115,14 +115,14 @@ def test_a_pose_is_placed_in_front_of_the_camera(joints, seen, detections):
     np.testing.assert_allclose(pose.joints_camera, joints.points[USED] + ORIGIN, atol=1e-6)
     np.testing.assert_allclose(pose.joints_2d, keypoints.joints_2d)
     pose, _ = assembled(seen, detections, header())
-    np.testing.assert_allclose(pose.origin, np.tile(ORIGIN, (4, 1)), atol=0.2)
+    np.testing.assert_allclose(pose.root_translation, np.tile(ORIGIN, (4, 1)), atol=0.2)
 
 
 def test_crops_follow_the_view_of_the_video(seen, detections):
     view = (30, 50, 400, 400), 200
     whole, _ = assembled(seen, detections, header(crop=None, width=None))
     pose, _ = assembled(seen, detections, header(crop=view[0], width=view[1]))
-    expected = CropTransform.of(SIZE, *view).to_frame(whole.joints_2d.astype(np.float64))
+    expected = CropTransform.from_video_size(SIZE, *view).to_frame(whole.joints_2d.astype(np.float64))
     np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
 
 
@@ -239,7 +239,7 @@ def test_a_frame_with_few_joints_has_an_interpolated_place_if_none_fits(
     detections.confidence[4, n_found:] = 0
     detections.points[4] = 2 * MIDDLE - detections.points[4]
     pose, keypoints = assembled(joints, detections, header())
-    np.testing.assert_allclose(pose.origin[1], (pose.origin[0] + pose.origin[2]) / 2)
+    np.testing.assert_allclose(pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2)
     assert (keypoints.confidence[1] > 0).sum() == n_found
 
 
@@ -286,7 +286,7 @@ def test_a_frame_without_detections_has_an_interpolated_place(joints, detections
     pose, keypoints = assembled(joints, fewer, header())
     assert keypoints.confidence.any(1).tolist() == [True, False, True, True]
     assert np.isnan(keypoints.joints_2d[1]).all()
-    np.testing.assert_allclose(pose.origin[1], (pose.origin[0] + pose.origin[2]) / 2)
+    np.testing.assert_allclose(pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2)
     assert "too few joints, place interpolated: [4]" in caplog.text
 
 
@@ -305,7 +305,7 @@ def test_several_people_are_refused_without_a_camera(joints, detections):
 @pytest.fixture
 def pictured(joints, detections):
     """The joints, of an estimator that also says where they are in the image."""
-    return replace(joints, picture=detections.points + 1)
+    return replace(joints, joints_2d=detections.points + 1)
 
 
 def test_the_person_nearest_to_the_2d_joints_of_the_pose_is_used(pictured, detections):

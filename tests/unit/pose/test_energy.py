@@ -256,7 +256,7 @@ def test_variables_that_nothing_depends_on_stay(body):
     )
     origin = np.tile([0, 0, DISTANCE], (2, 1))
     energy = PoseEnergy(
-        np.array([body, body]), origin, evidence, CAMERA.part(slice(2)), nothing + 1
+        np.array([body, body]), origin, evidence, CAMERA.select_frames(slice(2)), nothing + 1
     )
     step, _ = gauss_newton_step(
         energy, energy.state(energy.start + 0.01, Rotation.identity()), 1e-6

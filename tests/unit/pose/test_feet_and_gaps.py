@@ -16,7 +16,7 @@ from flowpose.io.exports.pose_formats import (
     write_trc,
 )
 from flowpose.io.video.encoding import VideoSource
-from flowpose.kinematics.measures import measure
+from flowpose.kinematics.measures import measure_motion
 from flowpose.pose.refinement.refine import refine_pose
 from flowpose.viz.overlay import write_overlay
 
@@ -46,7 +46,7 @@ def test_feet_and_confidences_are_exchanged_back_with_their_legs():
     for values in (keypoints.joints_2d, keypoints.confidence):
         values[5:8] = values[5:8, MIRRORED]
     keypoints.feet[5:8] = keypoints.feet[5:8, [2, 3, 0, 1]]
-    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.of(header), time).pose
+    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.from_header(header), time).pose
     np.testing.assert_allclose(pose.feet[6], pose.feet[0], atol=1e-3)
     np.testing.assert_allclose(pose.confidence[6], confidence)
 
@@ -63,19 +63,19 @@ def test_legs_below_the_picture_have_no_angles_and_no_markers(tmp_path):
     assert np.flatnonzero(empty[2::3]).tolist() == [0, 1, 4, 5, 14, 15, 16, 17]
     nodes = read_back(tmp_path / "bvh", len(time))
     assert np.ptp(nodes["LeftFoot"] - nodes["Hips"], axis=0).max() < 1e-4
-    motion = measure(pose)
-    assert motion.unseen.startswith("The legs are not in the picture.") and not motion.repetitions
+    motion = measure_motion(pose)
+    assert motion.visibility_note.startswith("The legs are not in the picture.") and not motion.repetitions
 
 
 def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
     confidence[10:14, AT["l_ankle"]] = confidence[60:108, AT["l_ankle"]] = 0.3
-    motion = measure(filmed(joints, time, confidence))
+    motion = measure_motion(filmed(joints, time, confidence))
     gaps = {name: np.flatnonzero(np.isnan(of)).tolist() for name, of in motion.angles.items()}
     assert gaps.pop("left knee flexion") == gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
     assert not any(gaps.values())
-    assert motion.unseen.startswith("The left leg is hidden 40 % of the time.")
+    assert motion.visibility_note.startswith("The left leg is hidden 40 % of the time.")
 
 
 @pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])

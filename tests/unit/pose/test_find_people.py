@@ -43,7 +43,7 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     assert people.frames[people.numbers == 1].tolist() == list(range(30))
     assert people.frames[people.numbers == 2].tolist() == list(range(9, 30))
     hips = [MEDIAPIPE_33.index[joint] for joint in ("l_hip", "r_hip")]
-    middles = people.of(1).joints_2d[:, hips].mean(1)
+    middles = people.select_person(1).joints_2d[:, hips].mean(1)
     np.testing.assert_allclose(middles, WALK, atol=1)
     np.testing.assert_allclose(people.joints_3d, np.broadcast_to(BODY, (51, 33, 3)), atol=0.01)
     assert people.skeleton.joints == MEDIAPIPE_33.joints

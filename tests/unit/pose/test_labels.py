@@ -16,7 +16,7 @@ LIMBS = Skeleton(("l_wrist", "r_ankle"))
 
 
 def header(*index, n_frames=F):
-    view = CropTransform.of((1000, 800), (100, 200, 600, 400), 300)
+    view = CropTransform.from_video_size((1000, 800), (100, 200, 600, 400), 300)
     index = np.array(index)
     return FramesHeader(index, index / 30, VideoInfo((1000, 800), 30.0, n_frames), view)
 

@@ -11,7 +11,7 @@ from flowpose.io.people_file import read_people, write_people
 from flowpose.io.readers.people import match_person, read_detections, read_joints
 from flowpose.io.video.frame_extraction import FrameSettings
 from flowpose.pose.estimation.people import write_people_table
-from flowpose.types.estimates import Detections, joints_of
+from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.people import People
 from planning.configuration import complete
 
@@ -35,7 +35,7 @@ def test_frames_count_in_which_joints_that_are_used_are_known(landmarks):
     world[1, MEDIAPIPE_33.index["l_ear"]] = 0
     detections.points[2] = np.nan
     detections.points[2, MEDIAPIPE_33.index["nose"]] = 7
-    joints = joints_of(detections, world, "3D")
+    joints = joints_from_detections(detections, world, "3D")
     assert joints.frames.tolist() == [1, 4, 5]
     unknown = [
         MEDIAPIPE_33.joints[joint] for joint in np.flatnonzero(np.isnan(joints.points[0, :, 0]))
@@ -50,7 +50,7 @@ def people(rng):
     world = rng.normal(0, 0.4, (5, 33, 3)).astype(np.float32)
     pixels = 150 * world[..., :2] + np.float32([250, 240]) + 100 * numbers[:, None, None]
     confidence = rng.uniform(0.1, 1, (5, 33)).astype(np.float32)
-    skeleton = Skeleton.with_middles(MEDIAPIPE_33.joints)
+    skeleton = Skeleton.with_midpoints(MEDIAPIPE_33.joints)
     times = np.arange(F) / 3
     return People(frames, numbers, pixels, world, confidence, skeleton, times, SIZE, "Estimator 1")
 
@@ -80,9 +80,9 @@ def test_a_reader_gives_one_person(people, file, person, rows, part):
     detections, joints = read_detections(file, person), read_joints(file, person)
     assert joints.frames.tolist() == people.frames[rows].tolist()
     np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
-    np.testing.assert_array_equal(joints.picture, people.joints_2d[rows])
-    assert detections.part == part
-    assert detections.frames[detections.found.any(1)].tolist() == people.frames[rows].tolist()
+    np.testing.assert_array_equal(joints.joints_2d, people.joints_2d[rows])
+    assert detections.frame_range == part
+    assert detections.frames[detections.detected.any(1)].tolist() == people.frames[rows].tolist()
     for read in (detections, joints):
         assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
 
@@ -133,7 +133,7 @@ def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     ],
 )
 def test_neck_and_head_are_between_shoulders_and_ears_where_not_named(joints, neck, head):
-    skeleton = Skeleton.with_middles(tuple(joints.split()))
+    skeleton = Skeleton.with_midpoints(tuple(joints.split()))
     points = convert_joints(np.arange(len(skeleton))[:, None] * np.ones(2), skeleton, METRO_14)
     for name, expected in (("neck", neck), ("head", head)):
         wanted = np.nan if expected is None else expected

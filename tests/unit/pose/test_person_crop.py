@@ -14,7 +14,7 @@ from flowpose.types.estimates import Detections
 SIZE = (1000, 800)
 WIDE = (100_000, 800)
 TIMES = np.arange(400) / 30
-BODY = Skeleton.of("head r_ankle l_wrist")
+BODY = Skeleton.from_names("head r_ankle l_wrist")
 # A person of 50 x 200 px.
 POINTS = np.array([[40.0, 0], [0, 200], [50, 100]])
 
@@ -205,7 +205,7 @@ def test_up_to_three_frames_far_off_change_nothing(fps, speed, at, several, far,
     found = detections(*np.stack([path, 0 * path + 300], -1))
     times = np.arange(30) / fps
     # Where the person really was in these frames cannot be known.
-    others = found.rows(np.r_[:at, at + several : 30])
+    others = found.select_rows(np.r_[:at, at + several : 30])
     right = find_person_box(others, range(30), all_frames(times, WIDE))
     found.points[at : at + several] += 200 * far * np.array([np.cos(way), np.sin(way)])
     assert find_person_box(found, range(30), all_frames(times, WIDE)) == right

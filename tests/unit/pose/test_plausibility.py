@@ -25,7 +25,7 @@ HEIGHT_PX = 1.59 * PX_PER_M
 def header(n, fps=10.0, size=SIZE, width=None):
     index = np.arange(n)
     return FramesHeader(
-        index, index / fps, VideoInfo(size, fps, n), CropTransform.of(size, None, width)
+        index, index / fps, VideoInfo(size, fps, n), CropTransform.from_video_size(size, None, width)
     )
 
 
@@ -129,9 +129,9 @@ def test_real_estimates_are_accepted(camera, step, caplog):
     joints = read_mediapipe_joints(DEMO, camera)
     index = np.arange(0, 100, step)
     info = VideoInfo(joints.image_size, 60.0, 100)
-    used = FramesHeader(index, index / 60, info, CropTransform.of(joints.image_size, None, 432))
+    used = FramesHeader(index, index / 60, info, CropTransform.from_video_size(joints.image_size, None, 432))
     detections = read_mediapipe_detections(DEMO, camera)
-    pose, _ = assemble_estimates(joints, detections, used, PinholeCamera.of(used))
+    pose, _ = assemble_estimates(joints, detections, used, PinholeCamera.from_header(used))
     assert pose.missing == () and "other axes" not in caplog.text
 
 

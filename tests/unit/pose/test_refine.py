@@ -57,7 +57,7 @@ def test_a_pose_that_fits_everything_stays(body):
 def test_the_origin_and_the_place_of_the_estimate_do_not_matter(walk, noise, rng):
     estimate = walk.estimate(lambda joints: joints + noise)
     away = rng.normal(0, 0.2, (T, 3))
-    other = replace(estimate, joints_3d=estimate.joints_3d + away[:, None], origin=away + [0, 1, 9])
+    other = replace(estimate, joints_3d=estimate.joints_3d + away[:, None], root_translation=away + [0, 1, 9])
     one, other = (walk.refined(of).pose for of in (estimate, other))
     np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
 
@@ -87,7 +87,7 @@ def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
     joints, hips = walk.errors(walk.refined(estimate, height=height).pose)
     assert joints < 0.003
     assert hips < 0.01
-    small = walk.refined(estimate).pose.origin[:, 2].mean()
+    small = walk.refined(estimate).pose.root_translation[:, 2].mean()
     assert small == pytest.approx(size * walk.joints[:, HIPS, 2].mean(), rel=0.005)
 
 
@@ -337,7 +337,7 @@ def test_errors_of_doubtful_frames_are_reduced_more(walk):
         keypoints.joints_2d[9, WRIST] += jump
         keypoints.confidence[9, WRIST] = confidence
         refined = walk.refined(estimate, keypoints)
-        assert refined.repairs.masked[9, WRIST] == (jump > 0)
+        assert refined.repairs.outliers[9, WRIST] == (jump > 0)
         return refined.pose.joints_camera[9, WRIST, 2] - walk.joints[9, WRIST, 2]
 
     assert error(missing=(9,)) < 0.6 * error()
@@ -351,7 +351,7 @@ def test_detections_that_jump_are_ignored(walk, noise):
     one = walk.refined(estimate, keypoints)
     keypoints.joints_2d[9, WRIST] += [10, 0]
     other = walk.refined(estimate, keypoints)
-    assert np.argwhere(one.repairs.masked).tolist() == [[9, WRIST]]
+    assert np.argwhere(one.repairs.outliers).tolist() == [[9, WRIST]]
     np.testing.assert_array_equal(one.pose.joints_camera, other.pose.joints_camera)
     np.testing.assert_array_equal(one.pose.fused_2d[9, WRIST], one.pose.joints_2d[9, WRIST])
     np.testing.assert_array_equal(one.pose.fused_2d[8], walk.pixels[8])
@@ -406,7 +406,7 @@ def test_a_person_who_is_not_detected_for_a_while_moves_on(walk, noise):
     keypoints.joints_2d[8:12], keypoints.confidence[8:12] = np.nan, 0
     estimate = walk.estimate(lambda joints: joints + noise, missing=(8, 9, 10, 11))
     # Nobody knows where the person was.
-    estimate.origin[8:12] += 1
+    estimate.root_translation[8:12] += 1
     refined = walk.refined(estimate, keypoints).pose
     assert np.linalg.norm((refined.joints_camera - walk.joints)[8:12], axis=-1).mean() < 0.08
     assert refined.missing == (8, 9, 10, 11)

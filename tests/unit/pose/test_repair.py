@@ -83,7 +83,7 @@ def test_a_sequence_without_faults_is_left_as_it_is(body):
     """test_repair_rates.py tries many more."""
     repairs = scene(body, 0).errors()
     assert not repairs.repaired.any()
-    assert not repairs.masked.any()
+    assert not repairs.outliers.any()
     assert repairs.summary() == []
 
 
@@ -206,7 +206,7 @@ def test_detections_that_jump_are_left_out_and_no_others(body):
     jumps = found = wrong = 0
     for seed in range(10):
         one, fault = with_jumps(body, seed)
-        masked = one.errors().masked
+        masked = one.errors().outliers
         jumps += fault.sum()
         found += (fault & masked).sum()
         wrong += (~fault & masked).sum()
@@ -216,13 +216,13 @@ def test_detections_that_jump_are_left_out_and_no_others(body):
 
 def test_jumps_count_only_where_the_flow_before_or_after_them_leads_back(body):
     one, fault = with_jumps(body, 0)
-    np.testing.assert_array_equal(one.errors().masked, fault)
+    np.testing.assert_array_equal(one.errors().outliers, fault)
     wrist, ankle = METRO_14.index["r_wrist"], METRO_14.index["l_ankle"]
     trust = TRUSTED.copy()
     trust[5, wrist] = trust[14, ankle] = 0.4
-    np.testing.assert_array_equal(one.errors(trust).masked, fault)
+    np.testing.assert_array_equal(one.errors(trust).outliers, fault)
     trust[6, wrist] = trust[[13, 15], ankle] = 0.4
-    assert not one.errors(trust).masked.any()
+    assert not one.errors(trust).outliers.any()
 
 
 def test_a_missing_detection_is_not_an_error(body):
@@ -230,7 +230,7 @@ def test_a_missing_detection_is_not_an_error(body):
     one.detections[5:8, ::3] = one.detections[10] = one.detections[:, [2, 3, 12, 13]] = np.nan
     repairs = one.errors()
     assert not repairs.repaired.any()
-    assert not repairs.masked.any()
+    assert not repairs.outliers.any()
 
 
 def test_points_are_carried_over_several_frames():
@@ -259,8 +259,8 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
         assert np.flatnonzero(h5["repaired"]).tolist() == [7, 8]
         np.testing.assert_array_equal(h5["keypoints_swapped"][:], fault)
         assert not h5["pose_swapped"][:].any()
-        assert h5["masked"].shape == (T, 14)
+        assert h5["outliers"].shape == (T, 14)
     # By the file, scores compare poses with the detections that they were refined toward.
     keypoints = Keypoints(one.detections, np.ones((T, 14)))
-    used = keypoints.repaired(read_repairs(tmp_path / "pose_1.h5")).known()
+    used = keypoints.apply_repairs(read_repairs(tmp_path / "pose_1.h5")).detected_joints()
     np.testing.assert_array_equal(used, right)

@@ -15,7 +15,7 @@ NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 
 
 def repairs_of(sequence: NoisySequence) -> Repairs:
-    detections = sequence.keypoints.known()
+    detections = sequence.keypoints.detected_joints()
     trust = np.isfinite(detections[:-1]).all(-1).astype(float)
     return find_errors(sequence.pose.joints_3d, detections, sequence.flow, trust, sequence.camera)
 
@@ -35,14 +35,14 @@ def count(seeds: range) -> tuple[Counter, list[int]]:
             for kind, true, reported in (
                 ("detections", faults.detections_swapped, repairs.keypoints_swapped),
                 ("pose", faults.pose_swapped, repairs.pose_swapped),
-                ("jumps", faults.jumped, repairs.masked),
+                ("jumps", faults.jumped, repairs.outliers),
             ):
                 true, reported = (marks[~faults.missed] for marks in (true, reported))
                 counts[name, kind, "true"] += true.sum()
                 counts[name, kind, "reported"] += reported.sum()
                 counts[name, kind, "found"] += (true & reported).sum()
             nothing = repairs_of(noisy_sequence(seed, noise, Rates()))
-            if nothing.repaired.any() or nothing.masked.any():
+            if nothing.repaired.any() or nothing.outliers.any():
                 needless.append(seed)
     return counts, needless
 

@@ -69,7 +69,7 @@ def test_uneven_frames_are_smoothed_by_their_times(body, name):
     joints = np.tile(body, (40, 1, 1))
     pose = Pose(joints, origin, camera.project(joints + origin[:, None]))
     inner = (time > 0.4) & (time < 2.4)
-    found = smoothed(pose, time, camera, name).origin
+    found = smoothed(pose, time, camera, name).root_translation
     np.testing.assert_allclose(found[inner], origin[inner], atol=1e-3)
 
 
@@ -96,6 +96,6 @@ def test_a_pose_is_smoothed_in_space(body, rng, name):
     pose, camera = pose_and_camera(body, rng)
     found = smoothed(pose, np.arange(T) / 25, camera, name)
     np.testing.assert_allclose(found.joints_3d, FILTERS[name](pose.joints_3d, 25), atol=1e-9)
-    np.testing.assert_allclose(found.origin, FILTERS[name](pose.origin, 25), atol=1e-9)
+    np.testing.assert_allclose(found.root_translation, FILTERS[name](pose.root_translation, 25), atol=1e-9)
     np.testing.assert_array_equal(found.joints_2d, camera.project(found.joints_camera))
     assert found.missing == (3,)

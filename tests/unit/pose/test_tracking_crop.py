@@ -13,7 +13,7 @@ from flowpose.types.estimates import Detections
 FPS = 30
 TIMES = np.arange(300) / FPS
 SIZE = (2000, 800)
-BODY = Skeleton.of("head r_ankle l_wrist")
+BODY = Skeleton.from_names("head r_ankle l_wrist")
 # A person of 50 x 200 px.
 POINTS = np.array([[40.0, 0], [0, 200], [50, 100]])
 
@@ -95,7 +95,7 @@ def test_a_place_of_the_video_is_found_in_each_frame():
     np.testing.assert_allclose(VIEW.to_frame(points), expected)
     np.testing.assert_allclose(VIEW.to_video(VIEW.to_frame(points)), points)
     for t in range(2):
-        np.testing.assert_allclose(VIEW.in_next(t, np.array(expected[t])), expected[t + 1])
+        np.testing.assert_allclose(VIEW.to_next_frame(t, np.array(expected[t])), expected[t + 1])
 
 
 def test_flow_without_the_motion_of_the_view_is_that_of_a_camera_that_stands_still():

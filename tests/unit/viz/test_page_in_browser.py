@@ -11,7 +11,7 @@ from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.video.encoding import VideoSource, compute_slowdown
-from flowpose.kinematics.measures import measure
+from flowpose.kinematics.measures import measure_motion
 from flowpose.viz.comparison_page import write_comparison_page
 from flowpose.viz.motion_page import write_motion_page
 from flowpose.viz.overlay import write_overlay
@@ -185,7 +185,7 @@ def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
     write_overlay(overlay, VideoSource(black_video(tmp_path, pose)), pose, title="")
-    write_motion_page(path, measure(pose), overlay, title="<b>", slowdown=compute_slowdown(float(fps)))
+    write_motion_page(path, measure_motion(pose), overlay, title="<b>", slowdown=compute_slowdown(float(fps)))
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))

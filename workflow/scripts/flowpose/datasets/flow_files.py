@@ -79,7 +79,7 @@ def read_true_flow(
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
     """For each pair, the file with the name of its first image; no list if names do not match."""
-    images, by_name = header.video.pictures, {path.stem: path for path in files}
+    images, by_name = header.video.filenames, {path.stem: path for path in files}
     if (np.diff(header.index) != 1).any() or not by_name.keys() <= set(images):
         return []
     return [by_name.get(images[frame]) for frame in header.index[:-1]]

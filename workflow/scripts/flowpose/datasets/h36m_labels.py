@@ -26,7 +26,7 @@ from flowpose.io.npz import as_float_array, read_pickled
 from flowpose.types.ground_truth import Labels
 
 # Names as in Human3.6M's files. A star marks a joint that coincides with an earlier one.
-H36M_32 = Skeleton.of(
+H36M_32 = Skeleton.from_names(
     "pelvis r_hip r_knee r_ankle r_toe_base r_toe l_hip l_knee l_ankle l_toe_base l_toe pelvis* "
     "spine neck nose head neck* l_shoulder l_elbow l_wrist l_wrist* l_thumb l_hand l_hand* "
     "neck** r_shoulder r_elbow r_wrist r_wrist* r_thumb r_hand r_hand*"

@@ -22,7 +22,7 @@ _FRACTIONS_END = 2.0
 # The origins of these bodies of OpenSim's models are the centres of those joints.
 _BODIES = "talus", "tibia", "femur", "hand", "ulna", "humerus"
 _JOINTS = "ankle", "knee", "hip", "wrist", "elbow", "shoulder"
-_OPENSIM = Skeleton.with_middles(tuple(map("_".join, product("rl", _JOINTS))))
+_OPENSIM = Skeleton.with_midpoints(tuple(map("_".join, product("rl", _JOINTS))))
 
 
 def read_multiview(file: File, camera: str) -> Labels:

@@ -4,13 +4,13 @@ import cv2
 
 from flowpose.arrays import Flow
 from flowpose.geometry.warping import forward_backward_error
-from flowpose.types.flow import CheckedFlow
+from flowpose.types.flow import FlowWithError
 
 # Forward-backward errors are means over cells of this size, px, like those of RAFT.
 _CELL = 8
 
 
-def check_flow(forward: Flow, backward: Flow) -> CheckedFlow:
+def check_flow(forward: Flow, backward: Flow) -> FlowWithError:
     """Add the forward-backward error to a flow, in the form in which it is stored.
 
     Args:

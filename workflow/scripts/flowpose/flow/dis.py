@@ -12,13 +12,13 @@ import numpy as np
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Frame, Frames
 from flowpose.flow.consistency import check_flow
-from flowpose.types.flow import CheckedFlow
+from flowpose.types.flow import FlowWithError
 
 
-def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[CheckedFlow]:
+def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[FlowWithError]:
     """Estimate the flow from each frame to the next, px, and its forward-backward error."""
 
-    def estimate(pair: tuple[Frame, Frame]) -> CheckedFlow:
+    def estimate(pair: tuple[Frame, Frame]) -> FlowWithError:
         no_motion = np.zeros((*pair[0].shape[:2], 2), np.float32)
         return check_flow(search_flow(*pair, no_motion), search_flow(*pair[::-1], no_motion))
 

@@ -19,7 +19,7 @@ from flowpose.geometry.warping import ErrorMap, forward_backward_error, photomet
 from flowpose.io.flow_file import get_window_pairs, open_flows
 from flowpose.io.frames_file import open_frames, read_header
 from flowpose.io.pose_file import read_pose
-from flowpose.types.flow import CheckedFlow, FlowResult
+from flowpose.types.flow import FlowResult, FlowWithError
 from flowpose.types.pose import Pose
 
 # Lengths are in m at the person, so that they do not depend on the size of the images.
@@ -67,7 +67,7 @@ class PoseGuide:
 
     def __init__(
         self,
-        flows: Stream[CheckedFlow],
+        flows: Stream[FlowWithError],
         pose: Pose,
         view: CropTransform | TrackingCrop,
         crops: Frames,

@@ -16,7 +16,7 @@ USUAL_FOCAL = 0.85
 # The longer side of the 35 mm film that focal lengths in mm refer to.
 _FILM_MM = 36.0
 # Joints nearer to the camera than this, m, are treated as if they were this far away.
-NEAREST_M = 0.2
+MIN_DEPTH_M = 0.2
 # The smallest eigenvalue of the equations, relative to the largest, at which they have a solution.
 _SINGULAR = 1e-12
 
@@ -32,39 +32,39 @@ class PinholeCamera:
     centre: Float[np.ndarray, "T 2"]  # where the optical axis meets the frames, px
 
     @classmethod
-    def of(cls, header: FramesHeader) -> "PinholeCamera":
+    def from_header(cls, header: FramesHeader) -> "PinholeCamera":
         """The camera of a video, for the crop and scale of its frames."""
         video, n = header.video, len(header.index)
         centre = np.tile(get_principal_point(video), (n, 1, 1))
-        focal = np.broadcast_to(video_focal(video) * np.array(header.view.scale), (n, 2))
+        focal = np.broadcast_to(get_focal_length(video) * np.array(header.view.scale), (n, 2))
         return cls(focal, header.view.to_frame(centre)[:, 0])
 
-    def part(self, frames: slice | Indices) -> "PinholeCamera":
+    def select_frames(self, frames: slice | Indices) -> "PinholeCamera":
         """The camera of some of the frames."""
         return PinholeCamera(self.focal[frames], self.centre[frames])
 
     def project(self, points: Points3D) -> Points2D:
         """Points in front of the camera, m, in px of the frames."""
-        depth = np.maximum(points[..., 2:], NEAREST_M)
+        depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
         return self.focal[:, None] * points[..., :2] / depth + self.centre[:, None]
 
-    def derivative(self, points: Points3D) -> Float[np.ndarray, "T J 2 3"]:
+    def jacobian(self, points: Points3D) -> Float[np.ndarray, "T J 2 3"]:
         """The derivatives of `project` by the points, px per m."""
-        depth = np.maximum(points[..., 2:], NEAREST_M)
+        depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
         slopes = points[..., :2] / depth * (depth == points[..., 2:])
         per_m = (self.focal[:, None] / depth)[..., None]
         return per_m * (np.eye(2, 3) - slopes[..., None] * [0, 0, 1])
 
-    def rays(self, pixels: Points2D) -> Points2D:
+    def unproject(self, pixels: Points2D) -> Points2D:
         """The directions in which px of the frames see: x / z and y / z."""
         return (pixels - self.centre[:, None]) / self.focal[:, None]
 
 
-def video_focal(video: VideoInfo) -> Float[np.ndarray, "2"]:
+def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
     """The focal length in x and y, px of the video. Without a known one, it is `USUAL_FOCAL`.
 
     Example:
-        >>> video_focal(VideoInfo((1920, 1080), 30, 100, focal_length="27 mm")).tolist()
+        >>> get_focal_length(VideoInfo((1920, 1080), 30, 100, focal_length="27 mm")).tolist()
         [1440.0, 1440.0]
     """
     if video.intrinsics:
@@ -123,7 +123,7 @@ def solve_translation(
     The result is NaN if too few joints are known, or if they would be behind the camera.
     """
     known = is_finite(pixels) & is_finite(joints)
-    rays, joints = (np.where(known[..., None], of, 0) for of in (camera.rays(pixels), joints))
+    rays, joints = (np.where(known[..., None], of, 0) for of in (camera.unproject(pixels), joints))
     # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y) of all joints.
     rows = (np.eye(2, 3) - rays[..., None] * [0, 0, 1]).reshape(len(rays), -1, 3)
     off = (rays * joints[..., 2:] - joints[..., :2]).reshape(len(rays), -1, 1)
@@ -133,7 +133,7 @@ def solve_translation(
     origin = np.full((len(joints), 3), np.nan)
     origin[solvable] = np.linalg.solve(matrix[solvable], right[solvable])[..., 0]
     depth = joints[..., 2].sum(1) / np.maximum(known.sum(1), 1) + origin[:, 2]
-    return mask_points(origin, depth >= NEAREST_M)
+    return mask_points(origin, depth >= MIN_DEPTH_M)
 
 
 def rotate_from_crop_camera(joints: Points3D, origin: Vectors) -> Points3D:

@@ -17,7 +17,7 @@ class VideoInfo:
     fps: float  # mean frame rate, Hz
     n_frames: int  # number of frames that can be decoded
     aspect: float = 1.0  # pixel aspect ratio, width by height; 1: square
-    pictures: tuple[str, ...] = ()  # file names without suffix, if the video is a folder of images
+    filenames: tuple[str, ...] = ()  # file names without suffix, if the video is a folder of images
     # Of the camera, such as "1500 px", or "26 mm" as on 35 mm film; None: unknown.
     focal_length: str | None = None
     # Of a calibrated camera: fx, fy, cx, cy in px. They take the place of `focal_length`.
@@ -32,7 +32,7 @@ class CropTransform:
     scale: tuple[float, float] = (1.0, 1.0)  # frame px per video px, in x and y
 
     @classmethod
-    def of(
+    def from_video_size(
         cls,
         video_size: Size,
         crop: Box | None,
@@ -62,7 +62,7 @@ class CropTransform:
         """The view of a frame."""
         return self
 
-    def in_next(self, t: int, points: Pixels) -> Pixels:
+    def to_next_frame(self, t: int, points: Pixels) -> Pixels:
         """Where the next frame shows the same places, px: at the same ones."""
         return points
 
@@ -74,7 +74,7 @@ class CropTransform:
         """Frame px as video px, the inverse of `to_frame`."""
         return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.crop[:2])
 
-    def cut(self, picture: RgbImage) -> Frame:
+    def apply(self, picture: RgbImage) -> Frame:
         """Crop and scale an image."""
         x, y, width, height = self.crop
         part = picture[y : y + height, x : x + width]
@@ -85,7 +85,7 @@ class CropTransform:
                 part = cv2.resize(part, size, interpolation=way)
         return part
 
-    def cut_copy(self, picture: RgbImage, video_size: Size) -> Frame:
+    def apply_to_resized(self, picture: RgbImage, video_size: Size) -> Frame:
         """The same from a copy of the image in another size."""
         small = np.divide(picture.shape[1::-1], video_size)
         # Interpolating alone would skip px. So the frame is the mean of a finer one.
@@ -113,7 +113,7 @@ class TrackingCrop:
         x, y, width, height = self.crops[t].tolist()
         return CropTransform((x, y, width, height), (self.size[0] / width, self.size[1] / height))
 
-    def in_next(self, t: int, points: Pixels) -> Pixels:
+    def to_next_frame(self, t: int, points: Pixels) -> Pixels:
         """Where the next frame shows the same places of the video, px."""
         return self.at(t + 1).to_frame(self.at(t).to_video(points))
 
@@ -141,7 +141,7 @@ class FramesHeader:
         return frame_rate(self.time)
 
     @classmethod
-    def of_all(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
+    def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
         """That of all frames of a video, neither cropped nor scaled."""
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
 

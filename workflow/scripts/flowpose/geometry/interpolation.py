@@ -22,26 +22,26 @@ def fill_gaps(points: Float[np.ndarray, "T J d"], time: Times) -> Float[np.ndarr
 
 
 def resample_linear(
-    values: Samples, known: Values, wanted: Times, beyond: float | None = None
+    values: Samples, sample_times: Values, query_times: Times, fill_value: float | None = None
 ) -> Series:
-    """Interpolate linearly to other times; outside the known ones, use `beyond` or the nearest."""
-    if not len(known):
-        return np.full((len(wanted), *values.shape[1:]), np.nan)
+    """Interpolate linearly to other times; outside the known ones, use `fill_value` or the nearest."""
+    if not len(sample_times):
+        return np.full((len(query_times), *values.shape[1:]), np.nan)
     columns = values.reshape(len(values), -1).T
-    found = [np.interp(wanted, known, column, left=beyond, right=beyond) for column in columns]
-    return np.stack(found, -1).astype(values.dtype).reshape(len(wanted), *values.shape[1:])
+    found = [np.interp(query_times, sample_times, column, left=fill_value, right=fill_value) for column in columns]
+    return np.stack(found, -1).astype(values.dtype).reshape(len(query_times), *values.shape[1:])
 
 
-def resample_cubic(values: Samples, known: Values, wanted: Times) -> Series:
+def resample_cubic(values: Samples, sample_times: Values, query_times: Times) -> Series:
     """Like `resample_linear`, but by a cubic spline. A value is NaN if that at the nearest time is."""
     columns = values.reshape(len(values), -1).T
-    found = np.zeros((len(columns), len(wanted)))
+    found = np.zeros((len(columns), len(query_times)))
     for column, result in zip(columns, found, strict=True):
         if (there := np.isfinite(column)).sum() > 1:
-            spline = scipy.interpolate.CubicSpline(known[there], column[there], bc_type="natural")
-            result[:] = spline(wanted)
-        result[(there.sum() < 2) | (np.interp(wanted, known, there) < 0.5)] = np.nan
-    return found.T.reshape(len(wanted), *values.shape[1:])
+            spline = scipy.interpolate.CubicSpline(sample_times[there], column[there], bc_type="natural")
+            result[:] = spline(query_times)
+        result[(there.sum() < 2) | (np.interp(query_times, sample_times, there) < 0.5)] = np.nan
+    return found.T.reshape(len(query_times), *values.shape[1:])
 
 
 def low_pass(values: Series, width: float, time: Values) -> Series:

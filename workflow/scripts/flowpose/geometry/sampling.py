@@ -15,7 +15,7 @@ def compensate_crop_motion(flow: Flow, view: CropTransform | TrackingCrop, t: in
         return flow
     rows, columns = np.indices(flow.shape[:2], np.float32)
     places = np.stack([columns, rows], -1)
-    return flow - (view.in_next(t, places) - places).astype(flow.dtype)
+    return flow - (view.to_next_frame(t, places) - places).astype(flow.dtype)
 
 
 def sample_flow(flow: Flow, points: Pixels) -> Pixels:

@@ -18,15 +18,15 @@ class Skeleton:
 
     joints: tuple[str, ...]
     # Further joints that are half way between two of these.
-    middles: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
+    midpoints: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
 
     @classmethod
-    def of(cls, joints: str, **middles: tuple[str, str]) -> "Skeleton":
+    def from_names(cls, joints: str, **middles: tuple[str, str]) -> "Skeleton":
         """A skeleton from a text of names with blanks between them."""
         return cls(tuple(joints.split()), middles)
 
     @classmethod
-    def with_middles(cls, joints: tuple[str, ...]) -> "Skeleton":
+    def with_midpoints(cls, joints: tuple[str, ...]) -> "Skeleton":
         """A skeleton that gets neck and head from shoulders and ears if it lacks them."""
         possible = {middle: ends for middle, ends in _MIDDLES.items() if set(ends) <= set(joints)}
         return cls(joints, {of: ends for of, ends in possible.items() if of not in joints})
@@ -39,7 +39,7 @@ class Skeleton:
     def __len__(self) -> int:
         return len(self.joints)
 
-    def mirrored(self) -> list[int]:
+    def mirror_permutation(self) -> list[int]:
         """The order of joints that exchanges left and right."""
         other, names = {"l": "r", "r": "l"}, [joint.split("_") for joint in self.joints]
         return [names.index([other.get(word, word) for word in name]) for name in names]
@@ -48,7 +48,7 @@ class Skeleton:
         """The indices of a right and a left joint, such as "knee"."""
         return [self.index[f"r_{joint}"], self.index[f"l_{joint}"]]
 
-    def pairs(self, *chains: str) -> tuple[tuple[int, int], ...]:
+    def bones(self, *chains: str) -> tuple[tuple[int, int], ...]:
         """The bones along chains such as "r_hip r_knee r_ankle", as indices of their joints."""
         bones = (bone for chain in chains for bone in pairwise(chain.split()))
         return tuple((self.index[a], self.index[b]) for a, b in bones)
@@ -58,7 +58,7 @@ class Skeleton:
 _WORD = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
 _SIDES = ("l", "left", "r", "right")
 _MIDDLES = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
-METRO_14 = Skeleton.of(
+METRO_14 = Skeleton.from_names(
     "r_ankle r_knee r_hip l_hip l_knee l_ankle r_wrist r_elbow r_shoulder "
     "l_shoulder l_elbow l_wrist neck head"
 )
@@ -67,12 +67,12 @@ WITH_FEET = Skeleton((*METRO_14.joints, *FEET))
 # The ankle of each of FEET.
 ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
 METRO_AND_NOSE = Skeleton((*METRO_14.joints, "nose"))
-COCO_17 = Skeleton.of(
+COCO_17 = Skeleton.from_names(
     "nose l_eye r_eye l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist "
     "l_hip r_hip l_knee r_knee l_ankle r_ankle",
     **_MIDDLES,
 )
-MEDIAPIPE_33 = Skeleton.of(
+MEDIAPIPE_33 = Skeleton.from_names(
     "nose l_eye_inner l_eye l_eye_outer r_eye_inner r_eye r_eye_outer l_ear r_ear mouth_l mouth_r "
     "l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_pinky r_pinky l_index r_index "
     "l_thumb r_thumb l_hip r_hip l_knee r_knee l_ankle r_ankle l_heel r_heel l_foot_index "
@@ -80,14 +80,14 @@ MEDIAPIPE_33 = Skeleton.of(
     **_MIDDLES,
 )
 # The 13 bones along which the flow target is drawn, in drawing order (the last drawn wins).
-FLOW_BONES = METRO_14.pairs(
+FLOW_BONES = METRO_14.bones(
     *("r_ankle r_knee r_hip r_shoulder", "l_ankle l_knee l_hip l_shoulder", "neck r_shoulder"),
     *("neck l_shoulder l_elbow l_wrist", "r_shoulder r_elbow r_wrist", "neck head"),
 )
 # The 15 segments whose lengths the pose refinement keeps constant over time.
-_PELVIS, _CHEST = METRO_14.pairs("r_hip l_hip", "l_shoulder r_shoulder")
+_PELVIS, _CHEST = METRO_14.bones("r_hip l_hip", "l_shoulder r_shoulder")
 LENGTH_BONES = (*FLOW_BONES[:3], _PELVIS, *FLOW_BONES[3:], _CHEST)
-MIRRORED = METRO_14.mirrored()
+MIRRORED = METRO_14.mirror_permutation()
 # Joints of METRO_14 and WITH_FEET, the right one first. The root is the middle of the hips.
 HIPS, KNEES, ANKLES, SHOULDERS = map(METRO_14.sides, ("hip", "knee", "ankle", "shoulder"))
 # (2, 3, 2): legs and arms; their joints from the trunk outward; right and left.
@@ -109,7 +109,7 @@ def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], .
         for name in (joint, *(joint.replace("_toe", toe) for toe in ("_big_toe", "_foot_index"))):
             if name in source.index:
                 return (source.index[name],)
-        return tuple(source.index[part] for part in source.middles.get(joint, ()))
+        return tuple(source.index[part] for part in source.midpoints.get(joint, ()))
 
     return tuple(of(joint) for joint in target.joints)
 
@@ -118,7 +118,7 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
     """The skeleton of names such as "l_hip" or "LeftHip"; or an InputError if they make none."""
     joints = tuple(map(_our_name, names))
     check(len(set(joints)) == len(joints), where, f"a name exists twice: {', '.join(names)}")
-    skeleton = Skeleton.with_middles(joints)
+    skeleton = Skeleton.with_midpoints(joints)
     wanted = ", ".join(METRO_14.joints)
     check(
         any(find_sources(skeleton, METRO_14)),

@@ -40,7 +40,7 @@ def bone_lengths(
     return norm(joints[..., starts, :] - joints[..., ends, :])
 
 
-def rightward(joints: Points3D, pair: Sequence[int]) -> Vectors:
+def left_to_right(joints: Points3D, pair: Sequence[int]) -> Vectors:
     """The line from the left joint of a pair, such as HIPS, to the right one."""
     return joints[:, pair[0]] - joints[:, pair[1]]
 

@@ -13,7 +13,7 @@ from flowpose.arrays import File, Flow, Flows
 from flowpose.errors import check
 from flowpose.io import hdf5
 from flowpose.io.provenance import Provenance
-from flowpose.types.flow import CheckedFlow, FlowResult
+from flowpose.types.flow import FlowResult, FlowWithError
 
 # Flow is rounded to multiples of this, px, if they fit into 16 bits.
 _UNIT = 1 / 128
@@ -59,7 +59,7 @@ def open_flows(path: File) -> Iterator[FlowReader]:
 
 def write_flows(
     path: File,
-    flows: Iterable[Flow | CheckedFlow | FlowResult],
+    flows: Iterable[Flow | FlowWithError | FlowResult],
     provenance: Provenance,
     *,
     lossless: bool = False,

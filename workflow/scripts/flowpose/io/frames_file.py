@@ -35,9 +35,9 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
         write_text_attribute(h5, "focal_length", header.video.focal_length)
     if header.video.intrinsics:
         h5.attrs["intrinsics_px"] = header.video.intrinsics
-    if header.video.pictures:
-        names = np.char.encode(header.video.pictures, "utf-8")
-        add(h5, "pictures", names, axes="picture")
+    if header.video.filenames:
+        names = np.char.encode(header.video.filenames, "utf-8")
+        add(h5, "filenames", names, axes="picture")
     if isinstance(header.view, TrackingCrop):
         add(h5, "crop_px", header.view.crops, axes="frame x_y_width_height", unit="px")
         h5.attrs["size_px"] = header.view.size
@@ -51,7 +51,7 @@ def read_header(path: File) -> FramesHeader:
     with open_file(path) as h5:
         size = tuple(h5.attrs["video_size_px"].tolist())
         fps, n, aspect = (h5.attrs[f"video_{name}"] for name in ("fps", "frames", "px_aspect"))
-        names = read(h5, "pictures") if "pictures" in h5 else ()
+        names = read(h5, "filenames") if "filenames" in h5 else ()
         pictures = tuple(name.decode() for name in names)
         focal = read_text_attribute(h5, "focal_length") if "focal_length" in h5.attrs else None
         intrinsics = tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None

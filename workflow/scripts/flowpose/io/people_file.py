@@ -27,7 +27,7 @@ def read_people(path: File) -> People:
     with hdf5.open_file(path) as h5:
         rest: dict[str, Any] = {"frames": read(h5, "frame"), "numbers": read(h5, "person")}
         rest |= {"times": read(h5, "time"), "image_size": tuple(h5.attrs["video_size_px"].tolist())}
-        skeleton = Skeleton.with_middles(hdf5.read_joint_names(h5, "joints_2d"))
+        skeleton = Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d"))
         return read_fields(
             h5, People, **rest, skeleton=skeleton, estimator=read_text_attribute(h5, "estimator")
         )

@@ -9,7 +9,7 @@ from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.frames_file import add_header, read_header
 from flowpose.io.hdf5 import add, add_joints, create, open_file, read, read_fields
 from flowpose.io.provenance import Provenance
-from flowpose.kinematics.comparison import ExportedPose, exported_pose
+from flowpose.kinematics.comparison import PoseComparison, compare_poses
 from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
 
@@ -23,7 +23,7 @@ def write_pose(
             if (array := getattr(pose, name)) is not None:
                 joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
                 add_joints(h5, name, array, joints)
-        add(h5, "origin", pose.origin, axes="frame xyz", unit="m")
+        add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
         add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
         if (scored := pose.keypoints_with_confidence) is not None:
@@ -48,7 +48,7 @@ def write_pose(
             add(h5, "repaired", repairs.repaired, axes="frame")
             for name in ("keypoints_swapped", "pose_swapped"):
                 add(h5, name, getattr(repairs, name), axes=f"frame {'_'.join(PARTS)}")
-            add(h5, "masked", repairs.masked, axes="frame joint", joints=METRO_14.joints)
+            add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
 
 
 def read_pose(path: File) -> Pose:
@@ -84,6 +84,6 @@ def read_keypoints(path: File) -> Keypoints:
         return read_fields(h5, Keypoints)
 
 
-def read_exported_pose(before: File, after: File) -> ExportedPose:
+def read_exported_pose(before: File, after: File) -> PoseComparison:
     """Read pose_0.h5, which also has the frames' header, and the last pose_k.h5."""
-    return exported_pose(read_pose(before), read_pose(after), read_header(before))
+    return compare_poses(read_pose(before), read_pose(after), read_header(before))

@@ -36,30 +36,30 @@ _STRAIGHT, _ASIDE, _TOWARD = 0.94, 0.2, 0.8
 
 
 @dataclass(frozen=True)
-class PlacedPose:
+class VideoPose:
     """A pose in space and in the image of the video. Its joints are METRO_14, or WITH_FEET."""
 
     joints_3d: Points3D  # m; x is right, y down, z away from the camera
     joints_2d: Points2D  # px of the video
 
     @classmethod
-    def of(cls, pose: Pose, header: FramesHeader) -> "PlacedPose":
+    def from_pose(cls, pose: Pose, header: FramesHeader) -> "VideoPose":
         """Add the feet of a pose to its joints, and convert px of the frames to px of the video."""
         joints, pixels = pose.joints_camera, pose.joints_2d.astype(np.float64)
         if pose.feet is not None:
             feet = joints[:, ANKLE_OF] + pose.feet
             joints = np.concatenate([joints, feet], axis=1)
-            pixels = np.concatenate([pixels, PinholeCamera.of(header).project(feet)], axis=1)
+            pixels = np.concatenate([pixels, PinholeCamera.from_header(header).project(feet)], axis=1)
         return cls(joints, header.view.to_video(pixels))
 
 
 @dataclass(frozen=True)
-class ExportedPose:
+class PoseComparison:
     """The pose of a sequence before and after the method."""
 
     header: FramesHeader
-    before: PlacedPose
-    after: PlacedPose
+    before: VideoPose
+    after: VideoPose
     estimated: FrameMask  # false for frames without an estimate, in which the pose is interpolated
     # Of the detector, 0 to 1; NaN for joints that it does not have. It is 0 outside of the image,
     # and in frames without an estimate.
@@ -71,71 +71,71 @@ class ExportedPose:
         return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
 
     @cached_property
-    def inside(self) -> JointMask:
+    def in_image(self) -> JointMask:
         """Which joints are in the image."""
-        return np.isfinite(in_the_picture(self.after.joints_2d, self.header)[..., 0])
+        return np.isfinite(mask_outside_image(self.after.joints_2d, self.header)[..., 0])
 
     @cached_property
-    def seen(self) -> JointMask:
+    def visible(self) -> JointMask:
         """Which joints were seen. The others are guesses."""
         half = round(_AROUND_S * self.header.fps / 2)
-        there = self.inside & self.estimated[:, None]
+        there = self.in_image & self.estimated[:, None]
         unsure = np.pad(there & (self.confidence < _SURE), ((half, half), (0, 0)), "symmetric")
         return there & (sliding_window_view(unsure, 2 * half + 1, axis=0).sum(-1) <= half)
 
-    def angles(self, placed: PlacedPose) -> dict[str, Float[np.ndarray, "T J"]]:
+    def angles(self, placed: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
         """The `joint_angles` of `before` or `after`, degrees; NaN if they need a guessed joint."""
-        known = self.seen.copy()
+        known = self.visible.copy()
         # If the shoulders are seen, the trunk's direction is good enough for their angles.
         known[:, HIPS] = True
         angles = joint_angles(mask_points(placed.joints_3d, known))
         of_arms = [joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints]
-        counts = self.seen[:, HIPS].any(1, keepdims=True) | np.array(of_arms)
+        counts = self.visible[:, HIPS].any(1, keepdims=True) | np.array(of_arms)
         return {
             name: np.apply_along_axis(unwrap_degrees, 0, np.where(counts, values, np.nan))
             for name, values in angles.items()
         }
 
     def markers(self, path: File) -> Points3D:
-        """The joints of `on_ground` that were seen."""
-        seen = resample_linear(self.seen.astype(float), self.header.time, self.even_times) >= 0.5
-        return mask_points(self.on_ground(path), seen)
+        """The joints of `align_to_ground` that were seen."""
+        seen = resample_linear(self.visible.astype(float), self.header.time, self.uniform_times) >= 0.5
+        return mask_points(self.ground_aligned_joints(path), seen)
 
-    def on_ground(self, path: File, needed: Sequence[int] = (*HIPS, *ANKLES)) -> Points3D:
-        """The refined joints at `even_times`, y up; an InputError if `needed` ones are NaN."""
+    def ground_aligned_joints(self, path: File, needed: Sequence[int] = (*HIPS, *ANKLES)) -> Points3D:
+        """The refined joints at `uniform_times`, y up; an InputError if `needed` ones are NaN."""
         joints, time = self.after.joints_3d.astype(np.float64), self.header.time
         lacking = ", ".join(METRO_14.joints[j] for j in needed if not is_finite(joints[:, j]).all())
         remedy = "export pose.csv, pose.npz, pose.coco.json or openpose"
         check(not lacking, path, f"the 3D positions of {lacking} are not known, but needed", remedy)
-        return resample_cubic(on_ground(joints, time), time, self.even_times)
+        return resample_cubic(align_to_ground(joints, time), time, self.uniform_times)
 
     @property
-    def rate(self) -> float:
+    def video_fps(self) -> float:
         """The video's frames per second, from the first frame that is used to the last."""
         return float(np.ptp(self.header.index) / np.ptp(self.header.time))
 
     @property
-    def even_times(self) -> Values:
+    def uniform_times(self) -> Values:
         """Times at this rate, s. The true ones may be uneven: phones film slower in the dark."""
-        return self.header.time[0] + np.arange(np.ptp(self.header.index) + 1) / self.rate
+        return self.header.time[0] + np.arange(np.ptp(self.header.index) + 1) / self.video_fps
 
 
-def exported_pose(estimate: Pose, refined: Pose, header: FramesHeader) -> ExportedPose:
+def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseComparison:
     """The pose to export."""
-    before, after = PlacedPose.of(estimate, header), PlacedPose.of(refined, header)
-    there = np.isfinite(in_the_picture(after.joints_2d, header)[..., 0])
+    before, after = VideoPose.from_pose(estimate, header), VideoPose.from_pose(refined, header)
+    there = np.isfinite(mask_outside_image(after.joints_2d, header)[..., 0])
     confidence = np.nan if refined.confidence is None else refined.confidence
     confidence = np.where(there & estimate.estimated[:, None], confidence, 0)
-    return ExportedPose(header, before, after, estimate.estimated, confidence)
+    return PoseComparison(header, before, after, estimate.estimated, confidence)
 
 
-def in_the_picture(points: Points2D, header: FramesHeader) -> Points2D:
+def mask_outside_image(points: Points2D, header: FramesHeader) -> Points2D:
     """Points in px of the video; NaN outside of the image."""
     inside = (points >= -0.5) & (points <= np.array(header.video.size) - 0.5)
     return np.where(inside.all(-1, keepdims=True), points, np.nan)
 
 
-def on_ground(joints: Points3D, time: Times) -> Points3D:
+def align_to_ground(joints: Points3D, time: Times) -> Points3D:
     """Joints with y up, on a level ground at y = 0, m.
 
     The ground is the plane on which the feet stand. A person who stays in place shows only its

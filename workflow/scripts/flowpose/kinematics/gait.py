@@ -13,7 +13,7 @@ from jaxtyping import Float
 from flowpose.arrays import FrameMask, Indices, Points3D, Times, Values
 from flowpose.geometry.interpolation import find_runs, low_pass, resample_linear
 from flowpose.geometry.skeletons import HIPS, KNEES, WITH_FEET
-from flowpose.geometry.vectors import norm, normalize, rightward
+from flowpose.geometry.vectors import left_to_right, norm, normalize
 from flowpose.kinematics.joint_angles import joint_angles
 
 # A leg leads if it is so far ahead of the other one, m. In a step, it gets at least that far.
@@ -98,7 +98,7 @@ class _Legs:
     def __init__(self, joints: Points3D, time: Times) -> None:
         self.joints, self.time = joints, time
         self.hips = joints[:, HIPS].mean(1)
-        right = low_pass(rightward(joints, HIPS), _HEADING_S, time)
+        right = low_pass(left_to_right(joints, HIPS), _HEADING_S, time)
         self.forward = normalize(np.cross([0, 1, 0], right))
         # Forward velocities relative to the hips, m/s.
         self.heel, self.toe = (np.gradient(self.ahead(of), time, axis=0) for of in ("heel", "toe"))

@@ -10,7 +10,7 @@ from jaxtyping import Float
 from flowpose.arrays import Angle, Points3D, Vectors
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import HIPS, LIMBS, NECK, SHOULDERS, WITH_FEET
-from flowpose.geometry.vectors import body_axes, mask_points, norm, rightward, root_relative
+from flowpose.geometry.vectors import body_axes, left_to_right, mask_points, norm, root_relative
 
 ANGLES = ("flexion", "adduction", "elevation", "elevation_plane", "lean_forward", "lean_right")
 # Up in the image, in the camera's frame.
@@ -35,12 +35,12 @@ def joint_angles(joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
     joints = joints.astype(np.float64)
     angles = np.full((len(ANGLES), *joints.shape[:2]), np.nan)
     flexion, adduction, elevation, plane, forward, right = angles
-    trunk, hips = root_relative(joints)[:, NECK], rightward(joints, HIPS)
+    trunk, hips = root_relative(joints)[:, NECK], left_to_right(joints, HIPS)
     # Of who lies on the side, the hips do not show which way is forward.
     level = mask_points(hips, np.abs(_between(hips, _UP) - 90) < 90 - _FROM_POLE_DEG)
     # The axes of the pelvis follow the hips exactly, and the trunk as far as they can.
     pelvis = body_axes(np.cross(hips, np.cross(trunk, hips)), hips)
-    thorax = body_axes(trunk, rightward(joints, SHOULDERS))
+    thorax = body_axes(trunk, left_to_right(joints, SHOULDERS))
     vertical = body_axes(np.broadcast_to(_UP, trunk.shape), level)
     # The upper end of a segment leans in the opposite direction of its lower end.
     forward[:, NECK], right[:, NECK] = np.negative(_swing(-trunk, vertical))

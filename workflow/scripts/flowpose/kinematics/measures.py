@@ -9,7 +9,7 @@ from scipy.ndimage import maximum_filter1d
 from flowpose.arrays import Angle, Times
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
-from flowpose.kinematics.comparison import ExportedPose, on_ground
+from flowpose.kinematics.comparison import PoseComparison, align_to_ground
 from flowpose.kinematics.gait import Walk, find_walks
 from flowpose.kinematics.repetitions import Repetition, find_repetitions
 
@@ -48,23 +48,23 @@ class Motion:
     time: Times  # of each frame, s
     angles: dict[str, Angle]  # ANGLES, degrees; NaN where their joints were not seen
     walks: list[Walk]
-    repeated: str  # the angle by which the repetitions were counted
+    counted_angle: str  # the angle by which the repetitions were counted
     repetitions: list[Repetition]
-    other_side: int  # how many more the other arm or leg makes, in turns or afterwards
-    unseen: str  # a sentence about the limbs that were not seen; empty if all were
-    guessed: list[str]  # which of `height` and `focal_length` were not known
+    other_side_count: int  # how many more the other arm or leg makes, in turns or afterwards
+    visibility_note: str  # a sentence about the limbs that were not seen; empty if all were
+    guessed_settings: list[str]  # which of `height` and `focal_length` were not known
 
 
-def measure(pose: ExportedPose, has_height: bool = False) -> Motion:
+def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
     """Find the angles, steps and repetitions; `has_height`: the pose has the person's true size."""
     time, index, every = pose.header.time, METRO_14.index, pose.angles(pose.after)
     angles = {name: every[angle][:, index[joint]] for name, (angle, joint) in ANGLES.items()}
     joints, walks = pose.after.joints_3d.astype(np.float64), []
     legs, hidden = ANKLES + KNEES + HIPS, round(_HIDDEN_S * pose.header.fps)
     if np.isfinite(joints[:, legs]).all():
-        lately = maximum_filter1d(pose.seen[:, ANKLES], hidden + 1, axis=0)
-        seen = np.all(lately, axis=1) & np.all(pose.inside[:, legs], axis=1)
-        walks = find_walks(on_ground(joints, time), time, seen)
+        lately = maximum_filter1d(pose.visible[:, ANKLES], hidden + 1, axis=0)
+        seen = np.all(lately, axis=1) & np.all(pose.in_image[:, legs], axis=1)
+        walks = find_walks(align_to_ground(joints, time), time, seen)
     walking = np.zeros(len(time), bool)
     for walk in walks:
         start, end = time[walk.frames][[0, -1]]
@@ -92,7 +92,7 @@ def _repeated(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetiti
     return name, repetitions, 0 if together else len(found[other])
 
 
-def _unseen(pose: ExportedPose) -> str:
+def _unseen(pose: PoseComparison) -> str:
     """A sentence such as "The legs are not in the picture"."""
     said = []
     for limb, joints in zip(("leg", "arm"), LIMBS[:, 1:], strict=True):
@@ -104,16 +104,16 @@ def _unseen(pose: ExportedPose) -> str:
     return sentence and f"{sentence}. Angles that were not seen are left out."
 
 
-def _why_unseen(pose: ExportedPose, joints: list[int]) -> str:
+def _why_unseen(pose: PoseComparison, joints: list[int]) -> str:
     """Why, and how often, one of these joints is not seen; empty if this is rare."""
-    unseen, outside = (1 - of[:, joints].all(1).mean() for of in (pose.seen, pose.inside))
+    unseen, outside = (1 - of[:, joints].all(1).mean() for of in (pose.visible, pose.in_image))
     if unseen < _OFTEN:
         return ""
     why = "not in the picture" if outside > unseen / 2 else "hidden"
     return why if unseen > _ALWAYS else f"{why} {10 * round(10 * unseen)} % of the time"
 
 
-def tables(motion: Motion) -> dict[str, pd.DataFrame]:
+def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
     """The tables that have rows. Their first column names a row; the others have "name (unit)"."""
     steps = enumerate((step for walk in motion.walks for step in walk.steps), 1)
     rows = [(f"{n} {of.side}", of.time, of.contact, of.duration, of.length) for n, of in steps]
@@ -126,9 +126,9 @@ def tables(motion: Motion) -> dict[str, pd.DataFrame]:
     return {name: table for name, table in found.items() if len(table)}
 
 
-def totals(motion: Motion) -> dict[str, float]:
+def compute_totals(motion: Motion) -> dict[str, float]:
     """The numbers of repetitions and steps, and their means if there are any."""
-    walks, found = motion.walks, tables(motion)
+    walks, found = motion.walks, build_tables(motion)
     counts = [len(walk.steps) for walk in walks]
     total: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(counts)}
     if motion.repetitions:
@@ -136,7 +136,7 @@ def totals(motion: Motion) -> dict[str, float]:
         periods = found["repetitions"]["turn (s)"].diff()
         # Without the breaks between sets.
         total["period (s)"] = periods[periods < 2 * periods.median()].mean()
-        total["repetitions of the other side"] = motion.other_side
+        total["repetitions of the other side"] = motion.other_side_count
     if walks:
         total["cadence (1/min)"] = np.average([of.cadence for of in walks], weights=counts)
         total["speed (m/s)"] = np.average([of.speed for of in walks], weights=counts)
@@ -144,18 +144,18 @@ def totals(motion: Motion) -> dict[str, float]:
     return total
 
 
-def sentences(motion: Motion) -> list[str]:
+def describe_motion(motion: Motion) -> list[str]:
     """The main results, and what the reader has to know about them."""
-    total, said = totals(motion), []
+    total, said = compute_totals(motion), []
     if motion.repetitions:
         said.append(
-            f"{total['repetitions']} repetitions, counted by the {motion.repeated}: one every "
+            f"{total['repetitions']} repetitions, counted by the {motion.counted_angle}: one every "
             f"{total['period (s)']:.2f} s ({60 / total['period (s)']:.0f} per minute)."
         )
-        if motion.other_side:
-            said.append(f"The other side makes {motion.other_side} repetitions of its own.")
-        during = slice(motion.repetitions[0].turn, motion.repetitions[-1].turn)
-        gaps = find_runs(np.isnan(motion.angles[motion.repeated][during]))
+        if motion.other_side_count:
+            said.append(f"The other side makes {motion.other_side_count} repetitions of its own.")
+        during = slice(motion.repetitions[0].peak_frame, motion.repetitions[-1].peak_frame)
+        gaps = find_runs(np.isnan(motion.angles[motion.counted_angle][during]))
         if any(np.ptp(motion.time[during][gap]) > total["period (s)"] / 2 for gap in gaps):
             said.append("There may be more, because this angle was not seen for a while.")
     if motion.walks:
@@ -164,7 +164,7 @@ def sentences(motion: Motion) -> list[str]:
             f"{total['step length (m)']:.2f} m long, at {total['speed (m/s)']:.2f} m/s."
         )
     said = said or ["No steps and no repetitions were found."]
-    largest = tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
+    largest = build_tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
     ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
     if ranges:
         said.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
@@ -173,12 +173,12 @@ def sentences(motion: Motion) -> list[str]:
         said.append("The ground or the camera moves, so the speed is measured at the feet.")
     if any(walk.running and walk.cadence < _SLOWEST_RUN for walk in motion.walks):
         said.append("This looks like slow motion. If so, set fps to the rate of the recording.")
-    if motion.walks and (keys := " and ".join(motion.guessed)):
+    if motion.walks and (keys := " and ".join(motion.guessed_settings)):
         said.append(f"Set {keys}, or lengths and speed may be wrong by 10 to 20 %.")
-    return said + [motion.unseen] * bool(motion.unseen)
+    return said + [motion.visibility_note] * bool(motion.visibility_note)
 
 
-def rounded(table: pd.DataFrame) -> pd.DataFrame:
+def format_table(table: pd.DataFrame) -> pd.DataFrame:
     """A table as text, with as many decimals as its units deserve; unknown values are empty."""
     table = table.copy()
     for name in table.columns[1:]:
@@ -205,8 +205,8 @@ def _repetitions(motion: Motion) -> pd.DataFrame:
     """A row for each repetition, with the ranges of the angles that move most."""
     angles, found, time = pd.DataFrame(motion.angles), motion.repetitions, motion.time
     ranges = pd.DataFrame(angles[of.frames].max() - angles[of.frames].min() for of in found)
-    ranges = ranges.loc[:, ranges.mean() >= _TAKES_PART * ranges[motion.repeated].mean()]
-    rows = [(str(n), of.start, time[of.turn], of.end - of.start) for n, of in enumerate(found, 1)]
+    ranges = ranges.loc[:, ranges.mean() >= _TAKES_PART * ranges[motion.counted_angle].mean()]
+    rows = [(str(n), of.start, time[of.peak_frame], of.end - of.start) for n, of in enumerate(found, 1)]
     table = pd.DataFrame(rows, columns=["repetition", "start (s)", "turn (s)", "duration (s)"])
     return table.join(ranges.add_suffix(" range (deg)"))
 

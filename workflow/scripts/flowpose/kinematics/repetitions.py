@@ -36,7 +36,7 @@ class Repetition:
     frames: slice  # from the rest before it to the rest after it
     start: float  # when the angle leaves the rest, s
     leaves: int  # the last frame before that
-    turn: int  # the frame in which it is farthest from it
+    peak_frame: int  # the frame in which it is farthest from it
     end: float  # when it is back, s; NaN if the video ends before
     size: float  # how far it goes both out and back, degrees
 
@@ -57,7 +57,7 @@ def _alike(found: list[Repetition], angles: Float[np.ndarray, "T n"]) -> list[Re
         return []
     starts = [of.leaves for of in found]
     changes = np.nan_to_num(
-        normalize(np.nan_to_num(angles[[of.turn for of in found]] - angles[starts]))
+        normalize(np.nan_to_num(angles[[of.peak_frame for of in found]] - angles[starts]))
     )
     cosines = (changes * normalize(changes.sum(0) - changes)).sum(1)
     durations = np.array([of.end - of.start for of in found])

@@ -155,7 +155,7 @@ def _percent_within(errors: Errors, *limits: float) -> MetricValues:
 def read_repair_flags(path: File, n_frames: int) -> dict[str, FrameMask]:
     """Which frames of pose_k.h5 have each of MARKS, for any of their joints."""
     if repairs := read_repairs(path):
-        return {"repaired": repairs.repaired, "masked": np.any(repairs.masked, axis=1)}
+        return {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
     return dict.fromkeys(REPAIR_FLAGS, np.zeros(n_frames, bool))
 
 

@@ -22,7 +22,7 @@ _LEARNING_RATE = 1e-5
 POINTS_PER_BONE = 22
 RADIUS_PX = 15
 # Bones of 2D joints alone, in the order in which they are drawn.
-_BONES_2D = METRO_AND_NOSE.pairs(
+_BONES_2D = METRO_AND_NOSE.bones(
     *("head nose neck l_shoulder l_elbow l_wrist", "neck r_shoulder r_elbow r_wrist"),
     *("l_shoulder l_hip l_knee l_ankle", "r_shoulder r_hip r_knee r_ankle"),
 )

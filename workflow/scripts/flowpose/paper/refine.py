@@ -88,7 +88,7 @@ def refine_pose(
     weak = replace(weak, parameters=parameters)
     joints_2d = weak.project(joints)
     origin = solve_translation(joints, joints_2d, np.ones(joints.shape[:2]), camera)
-    pose = replace(estimate, joints_3d=joints, origin=origin, joints_2d=joints_2d, weak_camera=weak)
+    pose = replace(estimate, joints_3d=joints, root_translation=origin, joints_2d=joints_2d, weak_camera=weak)
     return RefinedPose(pose.with_detections(keypoints.joints_2d, keypoints.weights()), loss=loss)
 
 

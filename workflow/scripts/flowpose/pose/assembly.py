@@ -37,7 +37,13 @@ from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.pose.feet import add_feet
 from flowpose.pose.lifting import lift_pose
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
-from flowpose.types.estimates import FRAMES_OFF, Detections, Estimates, Joints, in_video
+from flowpose.types.estimates import (
+    FRAME_COUNT_TOLERANCE,
+    Detections,
+    Estimates,
+    Joints,
+    align_to_video,
+)
 from flowpose.types.pose import Keypoints, Pose
 
 # With at least this many joints, it is an error if the person cannot be placed.
@@ -68,15 +74,15 @@ def assemble_estimates(
     used. Without `joints`, a network estimates them. Raises an InputError if the estimates are of
     another video or person, are not plausible, or if several people cannot be told apart.
     """
-    joints = joints and in_video(joints, header.video)
-    detections = in_video(detections, header.video)
+    joints = joints and align_to_video(joints, header.video)
+    detections = align_to_video(detections, header.video)
     for estimates in filter(None, (joints, detections)):
         _check_length(estimates, header)
     if joints is None:
         pose, keypoints = _from_2d(detections, header, camera)
     else:
         pose, keypoints = _from_3d(joints, detections, header, camera)
-    check_one_person(keypoints.known(), header, detections)
+    check_one_person(keypoints.detected_joints(), header, detections)
     return add_feet(pose, keypoints, camera, header.time), keypoints
 
 
@@ -98,22 +104,22 @@ def _from_3d(
     joints: Joints, detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     used, missing = _joints_in_used_frames(joints, header)
-    points, picture, weak_camera = used.points, used.picture, used.camera
-    if joints.is_foreign:
+    points, picture, weak_camera = used.points, used.joints_2d, used.camera
+    if joints.is_external:
         check_size(points, joints.source)
     if weak_camera is not None:
         picture = weak_camera.project(points)
         square = header.video.aspect == 1
         weak_camera = _in_frames(weak_camera, header.view) if square else None
     keypoints = _keypoints(detections, header, picture)
-    seen, sure = keypoints.known(), keypoints.confidence
+    seen, sure = keypoints.detected_joints(), keypoints.confidence
     if picture is not None:
         seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
         sure = is_finite(seen).astype(float)
     # Estimators that see a crop always have the camera's axes.
     if joints.camera is None and not joints.in_crop_camera:
         points = _in_camera_axes(points, seen, camera, joints.source)
-    if joints.camera is None and joints.is_foreign:
+    if joints.camera is None and joints.is_external:
         check_shape(points, seen, header, joints.source)
     where = f"{joints.source} and {detections.source}"
     origin = _placed(solve_translation(points, seen, sure, camera), sure, header, where)
@@ -140,7 +146,7 @@ def _from_2d(
     found = confidence > 0
     scored = np.where(found[..., None], np.dstack([points, confidence]), 0).astype(np.float32)
     keypoints = _keypoints(detections, header, None)
-    filled = fill_gaps(keypoints.known(), header.time)
+    filled = fill_gaps(keypoints.detected_joints(), header.time)
     missing = tuple(np.flatnonzero(~found.any(1)).tolist())
     known = is_finite(filled).astype(float)
     joints_3d = lift_pose(filled, known, camera, header.time)
@@ -176,16 +182,16 @@ def _in_camera_axes(
     from scipy.spatial.transform import Rotation
 
     some = np.unique(np.linspace(0, len(points) - 1, _MOST_FRAMES).astype(int))
-    joints, seen, camera = points[some], seen[some], camera.part(some)
+    joints, seen, camera = points[some], seen[some], camera.select_frames(some)
     known = is_finite(seen) & is_finite(joints)
-    rays = camera.rays(seen)
+    rays = camera.unproject(seen)
 
     def off(further: Float[np.ndarray, "3"], start: Rotation) -> Values:
         """How far the placed joints are from where they were seen, as angles."""
         turned = joints @ (Rotation.from_rotvec(further) * start).as_matrix().T
         origin = solve_translation(turned, seen, known, camera)
         # A pose that can only be placed behind the camera is wrong everywhere.
-        found = camera.rays(camera.project(turned + np.nan_to_num(origin)[:, None]))
+        found = camera.unproject(camera.project(turned + np.nan_to_num(origin)[:, None]))
         return np.where(known[..., None], found - rays, 0).ravel()
 
     # The search starts from the best of all rotations that exchange or invert axes.
@@ -242,7 +248,7 @@ def _check_picture(pose: Pose, header: FramesHeader, where: str) -> None:
 
 def _check_person(keypoints: Keypoints, estimated: Joints2D, where: str) -> None:
     """Raise an InputError if the detections are far from the pose in the image."""
-    distances = norm(keypoints.known() - estimated)
+    distances = norm(keypoints.detected_joints() - estimated)
     seen = np.isfinite(distances).any(1)
     means = np.nanmean(distances[seen], axis=1)
     # The median size, because a frame with a single joint has none.
@@ -258,27 +264,27 @@ def _check_length(estimates: Estimates, header: FramesHeader) -> None:
     # Files with only the frames in which somebody was found may end early.
     where, may_end_early = estimates.source, estimates.n_frames is None
     if estimates.numbering == "used":
-        fits = abs(n - used) <= FRAMES_OFF or (may_end_early and n < used)
+        fits = abs(n - used) <= FRAME_COUNT_TOLERANCE or (may_end_early and n < used)
         remedy = "are they of another video, or do frames.first and frames.step differ from theirs?"
         check(fits, where, f"estimates of {n} frames, but {used} are used", remedy)
     elif not may_end_early:
         problem = f"estimates of {n} frames, but frame {last} of the video is used"
         remedy = "are they of another video, or of a part of it? Then use that part: frames.end"
-        check(n + FRAMES_OFF > last, where, problem, remedy)
+        check(n + FRAME_COUNT_TOLERANCE > last, where, problem, remedy)
 
 
 def convert_detections_to_video(detections: Detections, header: FramesHeader) -> Detections:
     """Detections in px of the video, with its frame numbers, however the file numbers them."""
-    detections = in_video(detections, header.video)
+    detections = align_to_video(detections, header.video)
     if detections.numbering == "video":
         return detections
-    detections = detections.rows(detections.frames < len(header.index))
+    detections = detections.select_rows(detections.frames < len(header.index))
     return replace(detections, frames=header.index[detections.frames], numbering="video")
 
 
 def _joints_in_used_frames(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
     """METRO_14 joints with a row for each frame that is used; and which rows are interpolated."""
-    n, where, picture, camera = len(header.index), joints.source, joints.picture, joints.camera
+    n, where, picture, camera = len(header.index), joints.source, joints.joints_2d, joints.camera
     check((np.diff(joints.frames) > 0).all(), where, "the numbers of the frames do not increase")
     places = _places(joints.frames, joints, header)
     rows, points = places >= 0, np.full((n, len(METRO_14), 3), np.nan, joints.points.dtype)
@@ -312,7 +318,7 @@ def detections_of_one_person(
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
     """Joints, px of the frames, and confidences of the person nearest to `near` (video px)."""
     points = convert_joints(detections.points, detections.skeleton, skeleton)
-    confidence = np.where(detections.found, detections.confidence, 0)
+    confidence = np.where(detections.detected, detections.confidence, 0)
     confidence = convert_confidence(confidence, detections.skeleton, skeleton)
     found, n = confidence > 0, len(header.index)
     # The joints that the pose has, too.

@@ -13,7 +13,7 @@ from flowpose.arrays import Joints3D, Points2D, Times, Vectors
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import HIPS, WITH_FEET
-from flowpose.geometry.vectors import body_axes, norm, normalize, rightward
+from flowpose.geometry.vectors import body_axes, left_to_right, norm, normalize
 from flowpose.types.pose import Keypoints, Pose
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
@@ -43,7 +43,7 @@ def fit_feet(
 ) -> Float[np.ndarray, "T 4 3"]:
     """The FEET of a pose in space, each relative to its ankle. Unseen ones are at a right angle."""
     index, feet = WITH_FEET.index, []
-    hips = normalize(rightward(joints, HIPS))
+    hips = normalize(left_to_right(joints, HIPS))
     for side in "rl":
         hip, knee, ankle = (joints[:, index[f"{side}_{of}"]] for of in ("hip", "knee", "ankle"))
         up = normalize(knee - ankle)

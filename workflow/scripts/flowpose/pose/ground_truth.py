@@ -11,7 +11,7 @@ from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.vectors import mask_points
 from flowpose.pose.plausibility import check_size
-from flowpose.types.estimates import check_rows, is_found
+from flowpose.types.estimates import check_row_count, is_detected
 from flowpose.types.ground_truth import GroundTruth, Labels
 
 _log = logging.getLogger(__name__)
@@ -24,7 +24,7 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
     """
     if labels.time is None:
         n, n_frames = len(labels.joints_3d), header.video.n_frames
-        check_rows(labels.source, n, n_frames, may_end_early=labels.may_end_early)
+        check_row_count(labels.source, n, n_frames, may_end_early=labels.may_end_early)
         if 0 < n <= header.index[-1]:
             problem = f"labels of {n} frames, but the video has {n_frames}"
             _log.warning("%s: %s: only frames with labels are scored", labels.source, problem)
@@ -39,11 +39,11 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
             "is it of another video, or does the video start at another time?",
         )
         known, wanted = labels.time, header.time
-    used = partial(resample_linear, known=known, wanted=wanted, beyond=np.nan)
+    used = partial(resample_linear, sample_times=known, query_times=wanted, fill_value=np.nan)
     problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
     remedy = "use the data set's own video, and frames.width to make its frames smaller"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
-    known_2d = mask_points(labels.joints_2d, is_found(labels.joints_2d))
+    known_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
     joints_3d = convert_joints(used(labels.joints_3d), labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
     joints_2d = header.view.to_frame(used(known_2d))

@@ -8,7 +8,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Joints3D
 from flowpose.geometry.skeletons import HIPS, NECK, SHOULDERS
-from flowpose.geometry.vectors import body_axes, norm, rightward, root_relative
+from flowpose.geometry.vectors import body_axes, left_to_right, norm, root_relative
 from flowpose.io.npz import read_npz
 
 # training/learn_joint_centres.py has learned it from five people.
@@ -52,6 +52,6 @@ def regress_joint_centres(joints: Joints3D, learned: JointRegressor | None = Non
 def trunk(joints: Joints3D) -> tuple[Float[np.ndarray, "T 3 3"], Float[np.ndarray, "T 1"]]:
     """The axes of the trunk (left, up and forward), and its length, m."""
     up = root_relative(joints)[:, NECK]
-    right = rightward(joints, HIPS) + rightward(joints, SHOULDERS)
+    right = left_to_right(joints, HIPS) + left_to_right(joints, SHOULDERS)
     forward, upward, right = body_axes(up, right).swapaxes(0, 1)
     return np.stack([-right, upward, forward], axis=1), norm(up)[:, None]

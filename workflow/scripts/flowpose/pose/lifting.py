@@ -169,7 +169,7 @@ def lift_pose(
     An `estimate` in these axes is corrected. Without one, gaps in the detections are interpolated.
     Raises an InputError if the file `network` does not have the weights of this network.
     """
-    rays = np.pad(camera.rays(detections[:, :_N]), ((0, 0), (0, 0), (0, 1)), constant_values=1)
+    rays = np.pad(camera.unproject(detections[:, :_N]), ((0, 0), (0, 0), (0, 1)), constant_values=1)
     if estimate is None:
         both = fill_gaps(mask_points(np.dstack([rays, weights[:, :_N]]), weights[:, :_N] > 0), time)
         joints, _ = lift(both[..., :3], both[..., 3], time, None, network)

@@ -12,7 +12,7 @@ from flowpose.errors import InputError, check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
-from flowpose.types.estimates import Detections, in_video
+from flowpose.types.estimates import Detections, align_to_video
 
 # Margin on each side, in sizes of the person: joints are inside the body, and RAFT needs context.
 _MARGIN = 0.2
@@ -34,13 +34,13 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
 
     Raises an InputError if the detections are of nobody, of several people, or of another video.
     """
-    detections, where, size = in_video(detections, whole.video), detections.source, whole.video.size
-    frames, found = detections.frames, detections.found
+    detections, where, size = align_to_video(detections, whole.video), detections.source, whole.video.size
+    frames, found = detections.frames, detections.detected
     has_only_used = detections.numbering == "used"
     rows = np.flatnonzero((np.isin(frames, used) | has_only_used) & found.any(1))
     remedy = "use other frames of the video (the keys of frames), or give your own estimates"
     check(len(rows), where, f"nobody was found in the {len(used)} frames that are used", remedy)
-    crowded = np.intersect1d(detections.crowded, frames[rows]).tolist()
+    crowded = np.intersect1d(detections.crowded_frames, frames[rows]).tolist()
     problem = f"several people in frames {crowded[:3]}, so it is not clear whom to crop to"
     remedy = "set the sequence's crop to [x, y, width, height], or to null for all of the image"
     check(not crowded, where, problem, remedy)
@@ -50,7 +50,7 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
         time = frames * used.step / whole.fps
     # Sizes and distances are measured in square px.
     stretch = np.array([whole.video.aspect, 1.0])
-    alone = ~np.isin(frames, detections.crowded)[:, None]
+    alone = ~np.isin(frames, detections.crowded_frames)[:, None]
     points = mask_points(detections.points * stretch, found & alone)
     margin = _MARGIN * float(np.nan_to_num(person_height(points[rows])))
     first, last = _corners(points, rows, time, margin)
@@ -107,13 +107,13 @@ def choose_person_crop(
     fixed, video = find_person_box(detections, used, whole), whole.video
     if max_side is None or max(fixed[2:]) <= max_side or detections.numbering == "used":
         return fixed
-    detections = replace(in_video(detections, video), n_frames=video.n_frames)
+    detections = replace(align_to_video(detections, video), n_frames=video.n_frames)
     shown, seconds = whole.time.take(detections.frames, mode="clip"), whole.time[used]
     centres = np.arange(seconds[0], seconds[-1] + _SPAN_S, _SPAN_S)
     boxes = {}
     for centre in centres:
         first, stop = np.searchsorted(seconds, (centre - _SPAN_S, centre + _SPAN_S), "left")
-        near = detections.rows(np.abs(shown - centre) <= 2 * _SPAN_S)
+        near = detections.select_rows(np.abs(shown - centre) <= 2 * _SPAN_S)
         # Where nobody was found, the crop is interpolated.
         with suppress(InputError):
             x, y, width, height = find_person_box(near, used[first : stop + 1], whole)
@@ -129,7 +129,7 @@ def choose_person_crop(
     crops[:, :2] = np.minimum(crops[:, :2], np.array(video.size) - crops[:, 2:])
     largest = tuple(crops[crops[:, 2].argmax()].tolist())
     return TrackingCrop(
-        crops, CropTransform.of(video.size, largest, None, max_side, video.aspect).size
+        crops, CropTransform.from_video_size(video.size, largest, None, max_side, video.aspect).size
     )
 
 

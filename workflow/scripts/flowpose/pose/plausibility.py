@@ -12,10 +12,10 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import (
     is_finite,
+    left_to_right,
     mask_points,
     norm,
     normalize,
-    rightward,
     root_relative,
 )
 from flowpose.types.estimates import Estimates
@@ -78,7 +78,7 @@ def _limb_length(joints: Joints3D) -> float:
 def check_shape(joints: Joints3D, picture: Joints2D, header: FramesHeader, where: str) -> None:
     """Raise an InputError if joints are mirrored, or are fractions of the image instead of m."""
     # How far the knees are from the lines between hip and ankle, m: forward, and at all.
-    ahead = normalize(np.cross(root_relative(joints)[:, NECK], rightward(joints, HIPS)))[:, None]
+    ahead = normalize(np.cross(root_relative(joints)[:, NECK], left_to_right(joints, HIPS)))[:, None]
     legs, thighs = (
         normalize(joints[:, ANKLES] - joints[:, HIPS]),
         joints[:, KNEES] - joints[:, HIPS],

@@ -16,7 +16,7 @@ from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.weak_perspective import WeakCamera
 
 # Decoders differ in the number of frames at the end of a video, by up to this.
-FRAMES_OFF = 2
+FRAME_COUNT_TOLERANCE = 2
 # If the middle of the hips is within this distance of the origin, m, it counts as the origin. This
 # is half the width of a child's hips.
 _HIPS_OFF_M = 0.03
@@ -33,7 +33,7 @@ class Estimates:
     # Whether `frames` count the frames of the video, or only those that are used.
     numbering: Literal["video", "used"] = "video"
     # File names without suffix, if they say which frames the estimates are of. `frames` are then
-    # positions in this list (`in_video`).
+    # positions in this list (`align_to_video`).
     files: tuple[str, ...] = ()
     # The number in the name of the first frame's file, from tools that write no file for frames
     # without people; None: there is a file for every frame.
@@ -53,22 +53,22 @@ class Detections(Estimates):
 
     points: Float[np.ndarray, "n K 2"]  # video px
     confidence: Float[np.ndarray, "n K"]  # 0 to 1; ignored for joints that were not `found`
-    # Whether `points` are fractions of the image's size instead (`in_video`).
-    fractions: bool = False
-    part: range | None = None  # the part of the video in which the person is there, if it is known
+    # Whether `points` are fractions of the image's size instead (`align_to_video`).
+    normalized: bool = False
+    frame_range: range | None = None  # the part of the video in which the person is there, if it is known
 
     @property
-    def found(self) -> Bool[np.ndarray, "n K"]:
+    def detected(self) -> Bool[np.ndarray, "n K"]:
         """Which joints were found."""
-        return is_found(self.points) & (self.confidence > 0)
+        return is_detected(self.points) & (self.confidence > 0)
 
     @property
-    def crowded(self) -> Int[np.ndarray, "m"]:
+    def crowded_frames(self) -> Int[np.ndarray, "m"]:
         """The frames in which several people were found."""
-        frames, people = np.unique(self.frames[self.found.any(1)], return_counts=True)
+        frames, people = np.unique(self.frames[self.detected.any(1)], return_counts=True)
         return frames[people > 1]
 
-    def rows(self, rows: np.ndarray) -> "Detections":
+    def select_rows(self, rows: np.ndarray) -> "Detections":
         """Some of the rows."""
         names = "frames", "points", "confidence"
         return replace(self, **{name: getattr(self, name)[rows] for name in names})
@@ -79,17 +79,17 @@ class Joints(Estimates):
     """3D joints of one person: one row for each frame, in order. Frames may be missing."""
 
     points: Float[np.ndarray, "n J 3"]
-    picture: Float[np.ndarray, "n J 2"] | None = None  # the same in video px, if there is no camera
+    joints_2d: Float[np.ndarray, "n J 2"] | None = None  # the same in video px, if there is no camera
     camera: WeakCamera | None = None
     in_crop_camera: bool = False  # whether the estimator has seen only a crop (`turned_toward`)
     needs_lifting: bool = False  # whether they are MediaPipe's, whose depth a network corrects
-    is_foreign: bool = True  # false if flowpose made them, so that units and axes are known
+    is_external: bool = True  # false if flowpose made them, so that units and axes are known
 
 
 _Found = TypeVar("_Found", bound=Estimates)
 
 
-def in_video(estimates: _Found, video: VideoInfo) -> _Found:
+def align_to_video(estimates: _Found, video: VideoInfo) -> _Found:
     """Estimates in px of a video, and with the numbers of its frames instead of `files`.
 
     Estimates with the `numbering` "used" keep their numbers.
@@ -100,24 +100,24 @@ def in_video(estimates: _Found, video: VideoInfo) -> _Found:
     remedy = "are they of another video?"
     check(size == video.size, source, problem.format(*size, *video.size), remedy)
     found, n = estimates, video.n_frames
-    if isinstance(estimates, Detections) and estimates.fractions:
-        found = cast(_Found, replace(estimates, points=estimates.points * size, fractions=False))
-    if set(video.pictures) & set(files):
-        frames = _by_name(files, video.pictures, source)
+    if isinstance(estimates, Detections) and estimates.normalized:
+        found = cast(_Found, replace(estimates, points=estimates.points * size, normalized=False))
+    if set(video.filenames) & set(files):
+        frames = _by_name(files, video.filenames, source)
     elif files:
         frames = _by_number(files, n, source, found.first_file)
         # Only tools with a `first_file` leave out frames. For the others, the last file is the end.
         n = int(frames.max()) + 1 if found.first_file is None else n
     elif found.numbering == "video":
-        check_rows(source, found.length, n, may_end_early=found.n_frames is None)
+        check_row_count(source, found.length, n, may_end_early=found.n_frames is None)
     return replace(found, frames=frames[found.frames], files=(), n_frames=n) if files else found
 
 
-def joints_of(
+def joints_from_detections(
     detections: Detections, points: Float[np.ndarray, "n J 3"], source: str, mediapipe: bool = False
 ) -> Joints:
     """The 3D joints that belong to detections, in frames in which both have a joint of METRO_14."""
-    skeleton, seen, zero = detections.skeleton, detections.found, (points == 0).all(-1)
+    skeleton, seen, zero = detections.skeleton, detections.detected, (points == 0).all(-1)
     # Zeros mean "not estimated", unless a single joint is the origin: it is zero in every frame
     # with a person, while the other joints and the middle of the hips are not.
     person = (is_finite(points) & ~zero).any(1)
@@ -139,15 +139,15 @@ def joints_of(
     return replace(joints, n_frames=detections.n_frames, image_size=detections.image_size)
 
 
-def check_rows(source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False) -> None:
+def check_row_count(source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False) -> None:
     """Raise an InputError unless a file has one row for every frame of the video."""
-    fewest = 0 if may_end_early else n_frames - FRAMES_OFF
+    fewest = 0 if may_end_early else n_frames - FRAME_COUNT_TOLERANCE
     problem = f"{n_rows} rows, but the video has {n_frames} frames"
     remedy = "is it of another video or frame rate? Give a row for every frame, NaN if unknown"
-    check(fewest <= n_rows <= n_frames + FRAMES_OFF, source, problem, remedy)
+    check(fewest <= n_rows <= n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
 
 
-def is_found(points: Pixels) -> Bool[np.ndarray, "*n"]:
+def is_detected(points: Pixels) -> Bool[np.ndarray, "*n"]:
     """Which joints were found. Tools write others as NaN, (0, 0) or (-1, -1)."""
     nowhere = (points == 0).all(-1) | (points == -1).all(-1)
     return np.asarray(is_finite(points) & ~nowhere)
@@ -192,9 +192,9 @@ def _by_number(files: Sequence[str], n_frames: int, source: str, first_file: int
         )
     problem = f"files of {last + 1} frames, but the video has {n_frames} frames"
     remedy = "were they made from another video, or at another frame rate?"
-    check(last < n_frames + FRAMES_OFF, source, problem, remedy)
+    check(last < n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
     check(
-        first_file is not None or len(numbers) <= last or last + FRAMES_OFF >= n_frames - 1,
+        first_file is not None or len(numbers) <= last or last + FRAME_COUNT_TOLERANCE >= n_frames - 1,
         source,
         f"files of frames 0 to {last}, but the video has {n_frames} frames",
         "were they made from a part of the video? Then number them like its frames. If they "

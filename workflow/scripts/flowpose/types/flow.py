@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 from flowpose.arrays import FbErrorMap, Flow
 
-CheckedFlow = tuple[Flow, FbErrorMap]
+FlowWithError = tuple[Flow, FbErrorMap]
 
 
 class FlowResult(NamedTuple):

@@ -26,7 +26,7 @@ class People:
     image_size: Size  # width and height of the video, px
     estimator: str  # its name, version and licence
 
-    def of(self, number: int) -> "People":
+    def select_person(self, number: int) -> "People":
         """One person only."""
         rows = self.numbers == number
         arrays = ("frames", "numbers", "joints_2d", "joints_3d", "confidence")

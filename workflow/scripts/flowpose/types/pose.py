@@ -18,7 +18,7 @@ class Pose:
     """The pose of a person in a sequence."""
 
     joints_3d: Joints3D  # relative to `origin`; NaN for joints that are never known
-    origin: Vectors  # a point near the hips, in front of the camera
+    root_translation: Vectors  # a point near the hips, in front of the camera
     joints_2d: Joints2D  # the same joints in the image
     missing: tuple[int, ...] = ()  # frames without an estimate: interpolated, and not scored
     fused_2d: Joints2D | None = None  # see `with_detections`
@@ -34,7 +34,7 @@ class Pose:
     @property
     def joints_camera(self) -> Joints3D:
         """The joints in front of the camera."""
-        return self.joints_3d + self.origin[:, None]
+        return self.joints_3d + self.root_translation[:, None]
 
     @property
     def estimated(self) -> FrameMask:
@@ -52,11 +52,11 @@ class Pose:
         away = np.nan_to_num(confidence[..., None] * (detections - self.joints_2d))
         return replace(self, fused_2d=self.joints_2d + away)
 
-    def moved_to(self, joints: Joints3D, origin: Vectors, camera: PinholeCamera) -> "Pose":
+    def with_joints(self, joints: Joints3D, origin: Vectors, camera: PinholeCamera) -> "Pose":
         """The pose with other joints. Those that were never detected stay unknown."""
         joints = mask_points(joints, is_finite(self.joints_3d))
         pixels = camera.project(joints + origin[:, None])
-        return replace(self, joints_3d=joints, origin=origin, joints_2d=pixels)
+        return replace(self, joints_3d=joints, root_translation=origin, joints_2d=pixels)
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ class Repairs:
 
     keypoints_swapped: Bool[np.ndarray, "T 3"]
     pose_swapped: Bool[np.ndarray, "T 3"]
-    masked: Bool[np.ndarray, "T 14"]  # detections that jumped; joints as after the exchange
+    outliers: Bool[np.ndarray, "T 14"]  # detections that jumped; joints as after the exchange
 
     @property
     def repaired(self) -> FrameMask:
@@ -80,7 +80,7 @@ class Repairs:
             for part, column in zip(LIMB_GROUPS, exchanged.T, strict=True):
                 if frames := np.flatnonzero(column).tolist():
                     lines.append(f"{what}: left and right {part} exchanged in frames {frames}")
-        for joint, column in zip(METRO_14.joints, self.masked.T, strict=True):
+        for joint, column in zip(METRO_14.joints, self.outliers.T, strict=True):
             if frames := np.flatnonzero(column).tolist():
                 lines.append(f"detections: {joint} jumps in frames {frames}, and is ignored there")
         return lines
@@ -95,15 +95,15 @@ class Keypoints:
     # x, y and confidence of FEET; None: the detector has found none.
     feet: Float[np.ndarray, "T 4 3"] | None = None
 
-    def known(self) -> Joints2D:
+    def detected_joints(self) -> Joints2D:
         """The joints that were detected, px; NaN for the others."""
         return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
 
     def weights(self) -> Float[np.ndarray, "T 14"]:
         """1 for joints that were detected, else 0."""
-        return is_finite(self.known()).astype(np.float64)
+        return is_finite(self.detected_joints()).astype(np.float64)
 
-    def repaired(self, repairs: Repairs | None) -> "Keypoints":
+    def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
         """With left and right exchanged back, and without the detections that jump."""
         if repairs is None:
             return self
@@ -111,9 +111,9 @@ class Keypoints:
         if feet is not None:
             # A foot goes with its ankle.
             feet = np.where(exchanged[:, 1, None, None], np.roll(feet, 2, axis=1), feet)
-            feet[repairs.masked[:, ANKLE_OF], 2] = 0
+            feet[repairs.outliers[:, ANKLE_OF], 2] = 0
         at = np.arange(len(exchanged))[:, None], skeletons.swap_permutations(exchanged)
-        return Keypoints(self.joints_2d[at], self.confidence[at] * ~repairs.masked, feet)
+        return Keypoints(self.joints_2d[at], self.confidence[at] * ~repairs.outliers, feet)
 
 
 @dataclass(frozen=True)

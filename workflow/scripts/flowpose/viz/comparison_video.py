@@ -73,9 +73,9 @@ class Canvas:
     """
 
     def __init__(self, video_size: Size, aspect: float = 1.0) -> None:
-        self.view = CropTransform.of(video_size, None, None, _LONGEST, aspect)
+        self.view = CropTransform.from_video_size(video_size, None, None, _LONGEST, aspect)
         if (factor := math.ceil(_SHORTEST / max(self.view.size))) > 1:
-            self.view = CropTransform.of(
+            self.view = CropTransform.from_video_size(
                 video_size, None, factor * self.view.size[0], aspect=aspect
             )
         width, height = self.view.size

@@ -18,7 +18,7 @@ from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.atomic import atomic_write
-from flowpose.kinematics.comparison import ExportedPose
+from flowpose.kinematics.comparison import PoseComparison
 from flowpose.kinematics.joint_angles import angle_differences, joint_angles, unwrap_degrees
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import PANEL_METRICS, SequenceMetrics
@@ -209,7 +209,7 @@ def _draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, name: str
 
 
 def draw_angle_curves(
-    pose: ExportedPose, truth: Joints3D, *paths: File, title: str, cycles: int
+    pose: PoseComparison, truth: Joints3D, *paths: File, title: str, cycles: int
 ) -> None:
     """Draw a panel for each angle. The true joints are in the camera's frame; NaN: unknown."""
     angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 
 from flowpose.arrays import File
-from flowpose.kinematics.measures import Motion, rounded, sentences, tables
+from flowpose.kinematics.measures import Motion, build_tables, describe_motion, format_table
 from flowpose.viz.page import listed, write_page
 from flowpose.viz.palette import BLACK, SIDE_COLOURS
 
@@ -33,12 +33,12 @@ def write_motion_page(
         "time": motion.time.round(4).tolist(),
         "slowdown": slowdown,
         "panels": panels,
-        "bands": [[of.start, np.fmax(of.end, motion.time[of.turn])] for of in motion.repetitions],
+        "bands": [[of.start, np.fmax(of.end, motion.time[of.peak_frame])] for of in motion.repetitions],
         "marks": [[of.time, SIDE_COLOURS[of.side]] for walk in motion.walks for of in walk.steps],
     }
     parts = {**SIDE_COLOURS, "video": video, "tables": ""}
-    parts["sentences"] = "".join(f"<li>{html.escape(line)}</li>" for line in sentences(motion))
-    for name, table in tables(motion).items():
-        rows = rounded(table).to_html(index=False, border=0)
+    parts["sentences"] = "".join(f"<li>{html.escape(line)}</li>" for line in describe_motion(motion))
+    for name, table in build_tables(motion).items():
+        rows = format_table(table).to_html(index=False, border=0)
         parts["tables"] += f'<h2>{name.capitalize()}</h2><div class="table">{rows}</div>'
     write_page(path, Path(__file__).with_suffix(".html"), title, data, **parts)

@@ -10,7 +10,7 @@ from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
 from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_video
-from flowpose.kinematics.comparison import ExportedPose
+from flowpose.kinematics.comparison import PoseComparison
 from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines
 
 # The longer side, px. Slow motion has many times as many frames, so they are smaller.
@@ -24,19 +24,19 @@ _COLOURS = {side[0] + "_": colour for side, colour in SIDE_COLOURS.items()}
 _WIDTH = 1 / 120
 
 
-def write_overlay(path: File, video: VideoSource, pose: ExportedPose, *, title: str) -> None:
+def write_overlay(path: File, video: VideoSource, pose: PoseComparison, *, title: str) -> None:
     """Write overlay.mp4, with the joints of the refined pose that were seen."""
     header, info = pose.header, pose.header.video
     slower = compute_slowdown(info.fps)
     longest = _LONGEST if slower == 1 else _LONGEST_IF_SLOW
-    width, height = CropTransform.of(info.size, None, None, longest, info.aspect).size
+    width, height = CropTransform.from_video_size(info.size, None, None, longest, info.aspect).size
     size = width - width % 2, height - height % 2
     step = max(1, int(info.fps / slower / _LEAST_HZ))
     frames = range(int(header.index[0]), int(header.index[-1]) + 1, step)
     time = np.interp(frames, header.index, header.time)
     joints = resample_cubic(pose.after.joints_2d, header.time, time)
     joints = (joints + 0.5) * size / info.size - 0.5
-    seen = resample_linear(pose.seen.astype(float), header.time, time) >= 0.5
+    seen = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
     shown = slower * (np.append(time, time[-1] + step / info.fps) - time[0])
     with create_video(path, size, len(time) / shown[-1], title=title, threads=video.threads) as add:
         for t, picture in enumerate(video.read_images(info, frames, size)):

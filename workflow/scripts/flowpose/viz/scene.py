@@ -29,7 +29,7 @@ class Scene:
 
     def motion(self, who: str, t: int) -> Pixels:
         """How far the joints of a pose move to the next frame, without the motion of the view."""
-        return self.joints_2d[who][t + 1] - self.header.view.in_next(t, self.joints_2d[who][t])
+        return self.joints_2d[who][t + 1] - self.header.view.to_next_frame(t, self.joints_2d[who][t])
 
 
 def read_scene(poses: Sequence[File], truth: File) -> Scene:
@@ -52,7 +52,7 @@ def remarks_of(estimated: FrameMask, repairs: Repairs | None) -> tuple[str, ...]
         for what, names, marked in (
             ("left and right keypoints repaired", list(LIMB_GROUPS), repairs.keypoints_swapped),
             ("left and right of the pose repaired", list(LIMB_GROUPS), repairs.pose_swapped),
-            ("keypoints ignored", METRO_14.joints, repairs.masked),
+            ("keypoints ignored", METRO_14.joints, repairs.outliers),
         ):
             for t in np.flatnonzero(marked.any(1)):
                 remarks[t].append(f"{what}: {', '.join(np.array(names)[marked[t]])}")

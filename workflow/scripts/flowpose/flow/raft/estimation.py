@@ -13,7 +13,7 @@ from flowpose.arrays import Frames
 from flowpose.flow.consistency import check_flow
 from flowpose.flow.raft.inference import Encoded, apply_heads, map_pairs, run_updates
 from flowpose.flow.raft.padding import as_array, unpad
-from flowpose.types.flow import CheckedFlow
+from flowpose.types.flow import FlowWithError
 
 # The backward flow starts from the negative forward flow. More updates do not improve poses.
 BACKWARD_UPDATES = 2
@@ -21,7 +21,7 @@ BACKWARD_UPDATES = 2
 
 def estimate_flow(
     model: RAFT, frames: Frames, *, updates: int, precision: Precision = "exact"
-) -> Iterator[CheckedFlow]:
+) -> Iterator[FlowWithError]:
     """Estimate the flow from each frame to the next, px, and its forward-backward error."""
     size = frames[0].shape[:2]
 

@@ -9,31 +9,31 @@ from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import format_markdown_table
 from flowpose.kinematics.measures import (
     Motion,
-    rounded,
-    sentences,
+    build_tables,
+    compute_totals,
+    describe_motion,
+    format_table,
     split_column,
-    tables,
-    totals,
 )
 
 
 def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
     """Write motion.csv, with a row for each number, and motion.md."""
-    found = tables(motion)
+    found = build_tables(motion)
     rows = [
-        ("summary", "all", *split_column(name), value) for name, value in totals(motion).items()
+        ("summary", "all", *split_column(name), value) for name, value in compute_totals(motion).items()
     ]
     for part, table in found.items():
         values = table.set_index(table.columns[0]).stack()
         rows += [(part, of, *split_column(name), value) for (of, name), value in values.items()]
     table = pd.DataFrame(rows, columns=["part", "of", "quantity", "unit", "value"])
-    parts = [f"# {title}", "\n".join(f"- {line}" for line in sentences(motion))]
+    parts = [f"# {title}", "\n".join(f"- {line}" for line in describe_motion(motion))]
     for part, of in found.items():
-        parts += [f"## {part.capitalize()}", format_markdown_table(rounded(of), 1)]
+        parts += [f"## {part.capitalize()}", format_markdown_table(format_table(of), 1)]
     _write(table, csv, parts, markdown)
 
 
-def write_motions(csv: File, markdown: File, files: Mapping[str, File], title: str) -> None:
+def write_motion_overview(csv: File, markdown: File, files: Mapping[str, File], title: str) -> None:
     """Write a row for each sequence's motion.csv; raises an InputError if one is damaged."""
     sums, ranges = [], []
     for sequence, file in files.items():
@@ -45,7 +45,7 @@ def write_motions(csv: File, markdown: File, files: Mapping[str, File], title: s
         sums.append({"sequence": sequence, **total["value"]})
         ranges.append({"sequence": sequence, **angles["value"]})
     both = pd.DataFrame(sums), pd.DataFrame(ranges)
-    parts = [f"# {title}", *(format_markdown_table(rounded(table), 1) for table in both)]
+    parts = [f"# {title}", *(format_markdown_table(format_table(table), 1) for table in both)]
     _write(pd.merge(*both), csv, parts, markdown)
 
 

@@ -10,9 +10,9 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import File, Points3D, Vectors
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
-from flowpose.geometry.vectors import norm, normalize, orthonormal_axes, rightward
+from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
 from flowpose.io.atomic import write_text
-from flowpose.kinematics.comparison import ExportedPose
+from flowpose.kinematics.comparison import PoseComparison
 
 _log = logging.getLogger(__name__)
 # Order of a node's rotations, the outermost first. Its gimbal lock is far from usual poses.
@@ -99,8 +99,8 @@ def fit_rigid_body(joints: Points3D, unknown: Collection[str] = ()) -> RigidBody
         length = norm(at[bone.name] - at[bone.parent]).mean()
         offsets[bone.name] = length * np.array(bone.direction)
     spine = places["neck"] - places[""]
-    pelvis = _axes(-rightward(joints, HIPS), spine)
-    thorax = _axes(spine, -rightward(joints, SHOULDERS))[..., [1, 0, 2]] * [1, 1, -1]
+    pelvis = _axes(-left_to_right(joints, HIPS), spine)
+    thorax = _axes(spine, -left_to_right(joints, SHOULDERS))[..., [1, 0, 2]] * [1, 1, -1]
     rotations = {"Hips": Rotation.from_matrix(pelvis), "Spine": Rotation.from_matrix(thorax)}
     for bone in bones:
         if bone.name not in rotations:
@@ -137,10 +137,10 @@ def _axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
     return orthonormal_axes(first, second).mT
 
 
-def write_bvh(path: File, pose: ExportedPose) -> None:
+def write_bvh(path: File, pose: PoseComparison) -> None:
     """Write pose.bvh: the pose after the method, m and degrees, y up."""
-    joints = pose.on_ground(path, range(len(METRO_14)))
-    outside = np.array(pose.skeleton.joints)[pose.inside.mean(0) < _RARELY]
+    joints = pose.ground_aligned_joints(path, range(len(METRO_14)))
+    outside = np.array(pose.skeleton.joints)[pose.in_image.mean(0) < _RARELY]
     body = fit_rigid_body(joints, unknown=outside.tolist())
     moved_mm = 1000 * body.distances(joints)
     amount = f"{moved_mm.mean():.2f} mm on average, at most {moved_mm.max():.2f} mm"
@@ -150,7 +150,7 @@ def write_bvh(path: File, pose: ExportedPose) -> None:
         own = world[bone.parent].inv() * world[bone.name]
         channels.append(_without_jumps(own.as_euler(_ORDER, degrees=True, suppress_warnings=True)))
     lines = ["HIERARCHY", *_hierarchy(body, "Hips")]
-    lines += ["MOTION", f"Frames: {len(body.root)}", f"Frame Time: {1 / pose.rate:.8f}"]
+    lines += ["MOTION", f"Frames: {len(body.root)}", f"Frame Time: {1 / pose.video_fps:.8f}"]
     lines += [" ".join(f"{value:.6f}" for value in row) for row in np.hstack(channels)]
     write_text(path, "\n".join(lines) + "\n")
 

@@ -10,26 +10,26 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.geometry.camera import get_principal_point, video_focal
+from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.atomic import atomic_write, write_text
 from flowpose.io.readers.keypoints import BODY_25
-from flowpose.kinematics.comparison import ExportedPose, in_the_picture
+from flowpose.kinematics.comparison import PoseComparison, mask_outside_image
 
 # C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
 _MAX_C3D_FRAMES = 2**16 - 2
 _COCO_VISIBLE = 2
 
 
-def write_npz(path: File, pose: ExportedPose) -> None:
-    """Write pose.npz: `PlacedPose` and `joint_angles` as plain arrays."""
+def write_npz(path: File, pose: PoseComparison) -> None:
+    """Write pose.npz: `VideoPose` and `joint_angles` as plain arrays."""
     header = pose.header
     arrays: dict[str, Any] = {"joints": pose.skeleton.joints, "frame": header.index}
     arrays |= {"time_s": header.time, "fps": header.fps, "video_size_px": header.video.size}
-    arrays |= {"focal_length_px": video_focal(header.video), "estimated": pose.estimated}
+    arrays |= {"focal_length_px": get_focal_length(header.video), "estimated": pose.estimated}
     arrays |= {"principal_point_px": get_principal_point(header.video)}
-    arrays |= {"confidence": pose.confidence, "seen": pose.seen}
+    arrays |= {"confidence": pose.confidence, "seen": pose.visible}
     for when, placed in (("before", pose.before), ("after", pose.after)):
         arrays |= {f"joints_3d_{when}": placed.joints_3d, f"joints_2d_{when}": placed.joints_2d}
         angles = pose.angles(placed)
@@ -38,9 +38,9 @@ def write_npz(path: File, pose: ExportedPose) -> None:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
 
-def write_csv(path: File, pose: ExportedPose) -> None:
+def write_csv(path: File, pose: PoseComparison) -> None:
     """Write pose.csv: a row for each frame and joint, with units in the column names."""
-    columns = {"confidence": pose.confidence, "seen": pose.seen}
+    columns = {"confidence": pose.confidence, "seen": pose.visible}
     for when, placed in (("before", pose.before), ("after", pose.after)):
         columns |= {f"{axis}_{when}_m": placed.joints_3d[..., i] for i, axis in enumerate("xyz")}
         columns |= {f"{axis}_{when}_px": placed.joints_2d[..., i] for i, axis in enumerate("xy")}
@@ -55,15 +55,15 @@ def write_csv(path: File, pose: ExportedPose) -> None:
                 stream.write((line % (*frame, joint, pose.estimated[t], *row)).replace("nan", ""))
 
 
-def write_trc(path: File, pose: ExportedPose) -> None:
+def write_trc(path: File, pose: PoseComparison) -> None:
     """Write pose.trc: the pose after the method, m, y up."""
-    rate = f"{pose.rate:.6f}"
+    rate = f"{pose.video_fps:.6f}"
     joints = pose.markers(path)
     n_frames, n_joints = joints.shape[:2]
     head = {"DataRate": rate, "CameraRate": rate, "NumFrames": n_frames, "NumMarkers": n_joints}
     head |= {"Units": "m", "OrigDataRate": rate, "OrigDataStartFrame": 1, "OrigNumFrames": n_frames}
     numbers = [f"{axis}{j}" for j in range(1, n_joints + 1) for axis in "XYZ"]
-    rows = np.column_stack([pose.even_times, joints.reshape(n_frames, -1)])
+    rows = np.column_stack([pose.uniform_times, joints.reshape(n_frames, -1)])
     lines = [
         ["PathFileType", "4", "(X/Y/Z)", Path(path).name],
         list(head),
@@ -77,13 +77,13 @@ def write_trc(path: File, pose: ExportedPose) -> None:
     write_text(path, "".join("\t".join(line) + "\n" for line in lines))
 
 
-def write_c3d(path: File, pose: ExportedPose) -> None:
+def write_c3d(path: File, pose: PoseComparison) -> None:
     """Write pose.c3d: the pose after the method, mm, y up."""
-    n_frames = len(pose.even_times)
+    n_frames = len(pose.uniform_times)
     problem = f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}"
     remedy = "export pose.trc, or use a part of the video: frames.start, frames.end"
     check(n_frames <= _MAX_C3D_FRAMES, path, problem, remedy)
-    writer = c3d.Writer(point_rate=pose.rate, point_units="mm")
+    writer = c3d.Writer(point_rate=pose.video_fps, point_units="mm")
     writer.set_point_labels(pose.skeleton.joints)
     writer.set_screen_axis("+X", "+Y")
     points = 1000 * pose.markers(path)
@@ -97,13 +97,13 @@ def write_c3d(path: File, pose: ExportedPose) -> None:
         writer.write(stream)
 
 
-def write_openpose(path: File, pose: ExportedPose) -> None:
+def write_openpose(path: File, pose: PoseComparison) -> None:
     """Write BODY_25 for each frame: the joints that are in the image and not interpolated, px."""
     joints = pose.after.joints_2d
     names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
     points = convert_joints(joints, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints[:, HIPS].mean(1)
-    points = in_the_picture(points, pose.header)
+    points = mask_outside_image(points, pose.header)
     known = np.isfinite(points).all(-1, keepdims=True)
     rows = np.concatenate([np.nan_to_num(points), known], axis=-1).round(3)
     with atomic_write(path) as temporary:
@@ -116,11 +116,11 @@ def write_openpose(path: File, pose: ExportedPose) -> None:
             (temporary / name).write_text(json.dumps(content))
 
 
-def write_coco(path: File, pose: ExportedPose) -> None:
+def write_coco(path: File, pose: PoseComparison) -> None:
     """Write pose.coco.json with the same joints. The id of an image is the number of the frame."""
     frames = pose.header.index.tolist()
     size = dict(zip(("width", "height"), pose.header.video.size, strict=True))
-    points = convert_joints(in_the_picture(pose.after.joints_2d, pose.header), METRO_14, COCO_17)
+    points = convert_joints(mask_outside_image(pose.after.joints_2d, pose.header), METRO_14, COCO_17)
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
     images, annotations = [], []
     for t, (frame, known) in enumerate(zip(frames, is_finite(points), strict=True)):

@@ -18,7 +18,7 @@ from flowpose.geometry.vectors import is_finite
 from flowpose.io.hdf5 import open_unlocked
 from flowpose.types.estimates import Detections
 
-BODY_25 = Skeleton.of(
+BODY_25 = Skeleton.from_names(
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
     "l_hip l_knee l_ankle r_eye l_eye r_ear l_ear l_big_toe l_small_toe l_heel r_big_toe "
     "r_small_toe r_heel"
@@ -138,7 +138,7 @@ def read_ultralytics(folder: File) -> Detections:
     found = _of_files(folder, files, _ultralytics_labels)
     # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
     of_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in found.files)
-    return replace(found, fractions=True, first_file=1 if of_video else None)
+    return replace(found, normalized=True, first_file=1 if of_video else None)
 
 
 def _files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:

@@ -18,7 +18,7 @@ from flowpose.io.npz import read_pickled
 from flowpose.types.estimates import Detections, Joints
 
 # In PoseTrack's order. Hips, head and neck have other names because METRO defines them differently.
-DCPOSE_17 = Skeleton.of(
+DCPOSE_17 = Skeleton.from_names(
     "nose neck_posetrack head_posetrack l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist "
     "r_wrist l_hip_posetrack r_hip_posetrack l_knee r_knee l_ankle r_ankle"
 )

@@ -14,7 +14,7 @@ from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
 from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_joblib, read_npz
-from flowpose.types.estimates import Detections, Joints, is_found, joints_of
+from flowpose.types.estimates import Detections, Joints, is_detected, joints_from_detections
 
 # Of PHALP's 45 joints, 25 are OpenPose's; then those of METRO follow.
 _METRO_IN_PHALP = slice(25, 39)
@@ -31,7 +31,7 @@ def read_npz_detections(file: File) -> Detections:
     data = read_npz(file)
     skeleton = find_skeleton(get_strings(data, file, "joints"), f"{file}: joints")
     points = get_numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
-    n, seen = len(points), is_found(points)
+    n, seen = len(points), is_detected(points)
     sure = get_numbers({"confidence": seen} | data, file, "confidence", *seen.shape).astype(float)
     valid = ((sure >= 0) & (sure <= 1))[seen].all()
     check(valid, f"{file}: confidence", "numbers from 0 to 1 are needed where joints_2d are known")
@@ -42,7 +42,7 @@ def read_npz_joints(file: File) -> Joints:
     """The same npz with `joints_3d` (F, J, 3), m, with any origin. NaN means unknown."""
     detections = read_npz_detections(file)
     points = get_numbers(read_npz(file), file, "joints_3d", *detections.confidence.shape, 3)
-    return joints_of(detections, points.astype(float), f"{file}: joints_3d")
+    return joints_from_detections(detections, points.astype(float), f"{file}: joints_3d")
 
 
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
@@ -58,7 +58,7 @@ def read_mediapipe_joints(file: File, camera: str) -> Joints:
     """The 3D landmarks in the same npz, relative to the hips."""
     detections = read_mediapipe_detections(file, camera)
     points = make_camera_reader(file, camera)("world_m", detections.length, 33, 3)
-    return joints_of(detections, points, f"{file}: world_m", mediapipe=True)
+    return joints_from_detections(detections, points, f"{file}: world_m", mediapipe=True)
 
 
 def read_phalp_detections(file: File) -> Detections:
@@ -73,7 +73,7 @@ def read_phalp_joints(file: File) -> Joints:
     if others:
         _log.warning("%s: %d people, the pose of track %d is used", file, len(others) + 1, track)
     rows = tracks == track
-    joints = joints_of(detections.rows(rows), joints_3d[rows], f"{file}: 3d_joints")
+    joints = joints_from_detections(detections.select_rows(rows), joints_3d[rows], f"{file}: 3d_joints")
     return replace(joints, in_crop_camera=True)
 
 

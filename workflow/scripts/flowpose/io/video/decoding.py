@@ -247,10 +247,10 @@ def probe_video(path: File, threads: int = 1, fps: float | None = None) -> Frame
     """
     with open_video(path, 1, fps) as video:
         if isinstance(video, ImageFolder) or video.read_times():
-            return FramesHeader.of_all(video.info, video.times)
+            return FramesHeader.for_all_frames(video.info, video.times)
     with open_video(path, threads, fps) as video:
         deque(video.read_images(range(0)), maxlen=0)
-        return FramesHeader.of_all(video.info, video.times)
+        return FramesHeader.for_all_frames(video.info, video.times)
 
 
 def _has_all_bytes(path: File) -> bool:

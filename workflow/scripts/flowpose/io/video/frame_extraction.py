@@ -82,7 +82,7 @@ def extract_frames(
     check_frame_count(video, info.n_frames, used)
     box = crop(used, whole) if callable(crop) else crop
     scaling = settings.width, settings.max_side, info.aspect
-    view = box if isinstance(box, TrackingCrop) else CropTransform.of(info.size, box, *scaling)
+    view = box if isinstance(box, TrackingCrop) else CropTransform.from_video_size(info.size, box, *scaling)
     check_crop(video, info.size, view.at(0))
     if info.aspect != 1:
         shown = f"px are shown {info.aspect:.4g} times as wide as high"
@@ -91,8 +91,8 @@ def extract_frames(
     reading = nullcontext(copies) if copies else open_video(video, provenance.threads, fps)
     with hdf5.create(path, provenance) as h5, reading as source:
         for t, (_, picture) in enumerate(progress(source.read_images(used))):
-            frame = view.at(t).cut_copy(picture, info.size) if copies else view.at(t).cut(picture)
-            frame = jpeg_round_trip(frame) if jpeg and not info.pictures else frame
+            frame = view.at(t).apply_to_resized(picture, info.size) if copies else view.at(t).apply(picture)
+            frame = jpeg_round_trip(frame) if jpeg and not info.filenames else frame
             hdf5.append(h5, "frames", frame, "frame row column rgb")
         # The last frame may be damaged.
         used = used[: len(h5.get("frames", ()))]

@@ -74,13 +74,13 @@ def estimate_pose(
         detections = replace(read_detections(found, person), source=str(video))
         joints = replace(read_joints(found, person), source=str(video))
         crop = partial(choose_person_crop, detections, max_side=_MAX_SIDE)
-        used = replace(used, frame_range=detections.part)
+        used = replace(used, frame_range=detections.frame_range)
         extract_frames(file, video, provenance, used, crop=crop, images=images)
         with open_frames(file) as stored:
             frames, header = [stored[t] for t in range(len(stored))], read_header(file)
     if focal_length:
         header = replace(header, video=replace(header.video, focal_length=focal_length))
-    return *assemble_estimates(joints, detections, header, PinholeCamera.of(header)), frames, header
+    return *assemble_estimates(joints, detections, header, PinholeCamera.from_header(header)), frames, header
 
 
 def _networks(folder: str) -> MediaPipe:

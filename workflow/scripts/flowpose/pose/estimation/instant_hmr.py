@@ -32,7 +32,7 @@ _FOCAL = 1.05
 class InstantHMR:
     """A network that finds the joints of the person in a square of an image."""
 
-    skeleton = Skeleton.with_middles(tuple(_JOINTS))
+    skeleton = Skeleton.with_midpoints(tuple(_JOINTS))
 
     def __init__(self, file: File, threads: int = 1) -> None:
         """Raises an InputError if onnxruntime is missing, or the file is not such a network."""

@@ -33,7 +33,7 @@ _OF_DETECTOR, _OF_LANDMARKS = (2254 * 12, 2254), (39 * 5, 1, 64 * 64 * 39, 39 * 
 _REACH = 3
 # Two looks at the same pose differ by less than this on average, px.
 _ALIKE = 10
-_MIRRORED = MEDIAPIPE_33.mirrored()
+_MIRRORED = MEDIAPIPE_33.mirror_permutation()
 _LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
 # The middle of the hips, and the point of the circle around a body toward the head, px.

@@ -76,14 +76,14 @@ def find_people(
     row, rows = np.dtype([*_ROW, ("joints", "f4", (len(skeleton), 6))]), bytearray()
     _log.info(networks.name)
     with open_video(video, fps=fps) as source:
-        view = CropTransform.of(source.size, crop, None, aspect=source.aspect)
+        view = CropTransform.from_video_size(source.size, crop, None, aspect=source.aspect)
         check_crop(video, source.size, view)
 
         def look(frame: tuple[int, np.ndarray]) -> tuple[int, np.ndarray, dict[int, Body]]:
             # In a frame that is skipped, everybody stays as before.
             nonlocal latest
             if frame[0] in used or not followers.skip_if_slow():
-                latest = _bodies(followers, joint_network, view.cut(frame[1]))
+                latest = _bodies(followers, joint_network, view.apply(frame[1]))
             return *frame, latest
 
         # The last frame may be damaged, and the decoder checks the video only at its end.
@@ -98,7 +98,7 @@ def find_people(
                 scale = _KEPT_PX / max(1, min(sizes)) if sizes else scale
                 images.add(index, picture, scale)
     if images:
-        images.finish(FramesHeader.of_all(source.info, source.times))
+        images.finish(FramesHeader.for_all_frames(source.info, source.times))
     found = _real_people(np.frombuffer(rows, row), source.times, used, rate)
     problem = f"MediaPipe finds nobody in {len(used)} frames, or only for a moment"
     remedy = "is a person visible from head to hips, and large enough?"
@@ -166,7 +166,7 @@ def write_people_table(
         table = csv.writer(stream, "excel-tab", lineterminator="\n")
         table.writerow(columns)
         for number in np.unique(people.numbers).tolist():
-            first, last = people.of(number).frames[[0, -1]]
+            first, last = people.select_person(number).frames[[0, -1]]
             # Rounded so that both frames are in between.
             start = max(0, math.floor(1000 * people.times[first]) - 1) / 1000
             end = (math.ceil(1000 * people.times[last]) + 1) / 1000

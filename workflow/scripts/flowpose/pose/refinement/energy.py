@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 from scipy.special import huber
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
-from flowpose.geometry.camera import NEAREST_M, PinholeCamera
+from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import is_finite, norm
@@ -51,7 +51,7 @@ Variables = Float[np.ndarray, "T 45"]
 Bends = Float[np.ndarray, "T-2 45"]  # their changes of velocity
 # (15, 14): 1 where a bone starts, -1 where it ends.
 _ENDS = np.subtract(*np.eye(_N)[np.array(LENGTH_BONES).T])
-_TRUNK = METRO_14.pairs("r_hip r_shoulder", "l_hip l_shoulder")
+_TRUNK = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
 _STRETCH_M = np.array([TRUNK_M if bone in _TRUNK else BONE_M for bone in LENGTH_BONES])
 # Avoids a division by 0 for bones without length, m squared.
 _TINY = 1e-12
@@ -107,7 +107,7 @@ class PoseEnergy:
         self._estimate, self._camera, time = joints, camera, evidence.time
         self._seen, self._moved = np.nan_to_num(evidence.seen), evidence.moved
         # Metres at the person for a px.
-        metres = (np.maximum(origin[:, 2:], NEAREST_M) / camera.focal)[:, None]
+        metres = (np.maximum(origin[:, 2:], MIN_DEPTH_M) / camera.focal)[:, None]
         pace = _TENTH_S / np.diff(time)[:, None]
         # A flow that has lost a fast limb shows no motion there, so the detections count, too.
         ways = np.array([evidence.moved, np.diff(evidence.seen, axis=0)])
@@ -157,7 +157,7 @@ class PoseEnergy:
         # A small further turn moves the estimate by its cross product with it.
         turned = (self._estimate @ state.turn.as_matrix().T).reshape(-1, 1, 3)
         by_turn = sparse.csr_array(np.cross(np.eye(3), turned).reshape(-1, 3))
-        pixels = _blocks(self._camera.derivative(joints)) @ linear["joints"]
+        pixels = _blocks(self._camera.jacobian(joints)) @ linear["joints"]
         lengths = _blocks((bones / _lengths(bones)[..., None])[:, :, None]) @ linear["bones"]
         rows = linear | {
             "estimate": linear["relative"] + by_turn @ linear["turn"],

@@ -45,8 +45,8 @@ def resting(
     time: Times,
 ) -> Float[np.ndarray, "T-1 2"]:
     """How surely ANKLES rest, 0 to 1: the flow there (`moved`), or the detection, hardly moves."""
-    rays, pace = camera.rays(places), 0.1 / np.diff(time)[:, None]
-    followed = camera.part(slice(1, None)).rays(places[:-1] + np.nan_to_num(moved))
+    rays, pace = camera.unproject(places), 0.1 / np.diff(time)[:, None]
+    followed = camera.select_frames(slice(1, None)).unproject(places[:-1] + np.nan_to_num(moved))
 
     def speed(to: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n 2"]:
         """M per 0.1 s, if the person's distance does not change."""

@@ -84,17 +84,17 @@ def refine_pose(
     joints, repairs = estimate.joints_3d - hips[:, None], None
     sure = np.tile(np.where(estimate.estimated, 1, _DOUBTFUL)[:, None], len(METRO_14))
     if repair:
-        repairs = find_errors(joints, keypoints.known(), flow, trust(keypoints.known()), camera)
+        repairs = find_errors(joints, keypoints.detected_joints(), flow, trust(keypoints.detected_joints()), camera)
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
         joints = np.take_along_axis(
             joints, swap_permutations(repairs.pose_swapped)[..., None], axis=1
         )
-        keypoints = keypoints.repaired(repairs)
-        sure[repairs.masked | repairs.pose_swapped.any(1, keepdims=True)] = _DOUBTFUL
+        keypoints = keypoints.apply_repairs(repairs)
+        sure[repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)] = _DOUBTFUL
 
-    seen, confidence = keypoints.known(), keypoints.confidence
+    seen, confidence = keypoints.detected_joints(), keypoints.confidence
     weights = np.where(confidence > 0, np.clip(confidence, _LEAST_CONFIDENCE, 1), 0)
-    pose = replace(estimate, joints_3d=joints, origin=estimate.origin + hips)
+    pose = replace(estimate, joints_3d=joints, root_translation=estimate.root_translation + hips)
     joints, origin = start_of(pose, seen, weights, camera, time, height, network)
 
     places = np.where(np.isfinite(seen), seen, camera.project(joints + origin[:, None]))
@@ -105,7 +105,7 @@ def refine_pose(
     evidence = Evidence(time, seen, weights, np.nan_to_num(moved), follow_flow * trusted, rests)
     joints, origin, loss = minimise(joints.astype(float), origin, evidence, camera, sure, progress)
     pose = replace(
-        estimate.moved_to(joints, origin, camera), in_crop_camera=False, needs_lifting=False
+        estimate.with_joints(joints, origin, camera), in_crop_camera=False, needs_lifting=False
     )
     pose = add_feet(pose, keypoints, camera, time).with_detections(seen, weights)
     return RefinedPose(pose, repairs, loss)
@@ -125,7 +125,7 @@ def start_of(
     The estimate is corrected if it is MediaPipe's, turned toward the person if its estimator has
     seen only a crop, and scaled to the person's height.
     """
-    joints, origin = estimate.joints_3d, estimate.origin
+    joints, origin = estimate.joints_3d, estimate.root_translation
     only_2d = estimate.keypoints_with_confidence is not None
 
     def placed() -> Vectors:

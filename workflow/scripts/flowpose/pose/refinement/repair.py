@@ -20,7 +20,7 @@ from flowpose.geometry.skeletons import (
     SHOULDERS,
     swap_permutations,
 )
-from flowpose.geometry.vectors import is_finite, norm, person_height, rightward
+from flowpose.geometry.vectors import is_finite, left_to_right, norm, person_height
 from flowpose.pose.refinement.flow_weights import Carried, FlowTrust, carry
 from flowpose.types.pose import Repairs
 
@@ -79,7 +79,7 @@ def find_errors(
     for frames in filter(len, np.split(seen, np.flatnonzero(np.diff(seen) > MOST_FRAMES + 1) + 1)):
         part = slice(frames[0], frames[-1] + 1)
         by_seen[part], by_pose[part] = exchanged_sides(
-            detections[part], carried[:, part], joints[part], camera.part(part), height
+            detections[part], carried[:, part], joints[part], camera.select_frames(part), height
         )
     order = swap_permutations(by_seen)
     detections = np.take_along_axis(detections, order[..., None], axis=1)
@@ -183,7 +183,7 @@ def _disagreement(
 
 def _twist(joints: Joints3D) -> Costs:
     """The cost of a twisted trunk: shoulders turned by more than 90 degrees to the hips."""
-    shoulders, hips = rightward(joints, SHOULDERS), rightward(joints, HIPS)
+    shoulders, hips = left_to_right(joints, SHOULDERS), left_to_right(joints, HIPS)
     longer = np.maximum(norm(shoulders), norm(hips))
     along = (shoulders * hips).sum(-1) / np.maximum(longer, 1e-9) / HEIGHT_M
     opposite = np.where(_HIPS != _ARMS, -1, 1)

@@ -46,5 +46,5 @@ def smoothed(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -
         )
 
     # Joints that were never detected may be unknown.
-    joints, origin = smooth(np.nan_to_num(pose.joints_3d)), smooth(pose.origin)
-    return pose.moved_to(joints, origin, camera)
+    joints, origin = smooth(np.nan_to_num(pose.joints_3d)), smooth(pose.root_translation)
+    return pose.with_joints(joints, origin, camera)

@@ -44,7 +44,7 @@ def minimise(
     total, weights, losses = np.zeros((n, N_VARIABLES)), np.zeros((n, 1)), []
     for start in progress(range(0, max(n - OVERLAP, 1), WINDOW - OVERLAP)):
         at = slice(start, min(start + WINDOW, n))
-        energy = PoseEnergy(joints[at], origin[at], evidence.part(at), camera.part(at), trust[at])
+        energy = PoseEnergy(joints[at], origin[at], evidence.part(at), camera.select_frames(at), trust[at])
         variables, loss = _least(energy)
         # From 0 at its ends to 1 after the overlap.
         rising = np.arange(1, len(variables) + 1)[:, None] / OVERLAP
