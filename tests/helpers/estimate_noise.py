@@ -74,17 +74,17 @@ class Rates:
         swap_all, swap_legs, swap_shins, swap_arms: left and right are exchanged for one to four
             frames: everywhere, in hips and legs, only below the hips, or in the arms. This affects
             less than a third of the frames.
-        jump: one forearm or shank is detected in a wrong place for one or two frames. The
+        outlier: one forearm or shank is detected in a wrong place for one or two frames. The
             probability is that of each of the four.
-        miss: the person is not found in one or two frames, but always in the first and last one.
+        missing: the person is not found in one or two frames, but always in the first and last one.
     """
 
     swap_all: float = 0.0
     swap_legs: float = 0.0
     swap_shins: float = 0.0
     swap_arms: float = 0.0
-    jump: float = 0.0
-    miss: float = 0.0
+    outlier: float = 0.0
+    missing: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -95,13 +95,13 @@ class Faults:
         detections_swapped: frames in which each of `LIMB_GROUPS` of the 2D keypoints has left and right
             exchanged.
         pose_swapped: the same for the 3D pose.
-        jumped: 2D keypoints in a wrong place. Joints have their indices from before the exchange.
+        outliers: 2D keypoints in a wrong place. Joints have their indices from before the exchange.
         missed: frames in which the person was not found. The pose is interpolated there.
     """
 
     detections_swapped: Bool[np.ndarray, "T 3"]
     pose_swapped: Bool[np.ndarray, "T 3"]
-    jumped: Bool[np.ndarray, "T 14"]
+    outliers: Bool[np.ndarray, "T 14"]
     missed: Bool[np.ndarray, "T"]
 
 
@@ -197,12 +197,12 @@ def _faults(rng: np.random.Generator, noise: Noise, rates: Rates) -> Faults:
 
     of_detections = swapped()
     of_pose = of_detections if noise.one_network else swapped()
-    jumped = np.zeros((N_FRAMES, len(METRO_14)), bool)
+    outliers = np.zeros((N_FRAMES, len(METRO_14)), bool)
     for limb in LIMBS:
-        jumped[:, limb] = _runs(rng, rates.jump, 2)[:, None]
-    missed = _runs(rng, rates.miss, 2)
+        outliers[:, limb] = _runs(rng, rates.outlier, 2)[:, None]
+    missed = _runs(rng, rates.missing, 2)
     missed[[0, -1]] = False
-    return Faults(of_detections, of_pose.copy(), jumped & ~missed[:, None], missed)
+    return Faults(of_detections, of_pose.copy(), outliers & ~missed[:, None], missed)
 
 
 def _runs(rng: np.random.Generator, rate: float, longest: int) -> Bool[np.ndarray, "T"]:
@@ -233,7 +233,7 @@ def _detections(
     for t in range(N_FRAMES):
         for limb in LIMBS:
             angle, way = fault_rng.uniform(0, 2 * np.pi), fault_rng.uniform(0.25, 0.6) * height
-            if faults.jumped[t, limb[0]]:
+            if faults.outliers[t, limb[0]]:
                 points[t, list(limb)] += way * np.array([np.cos(angle), np.sin(angle)])
     return (
         _exchanged(points, faults.detections_swapped),

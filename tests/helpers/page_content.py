@@ -43,7 +43,7 @@ def flow_scores(epe):
     return scores
 
 
-def content_of(folder, joints, true, provenance, *, missing=(), refined=True, true_3d=None) -> dict:
+def make_page_content(folder, joints, true, provenance, *, missing=(), refined=True, true_3d=None) -> dict:
     """The arguments of `write_comparison_page`.
 
     Args:

@@ -59,7 +59,7 @@ def write_video(
     return path
 
 
-def turn(path: Path, degrees: int, *, mirrored: bool = False) -> None:
+def set_rotation(path: Path, degrees: int, *, mirrored: bool = False) -> None:
     """Write a clockwise rotation into the header of an MP4 file, like a phone.
 
     Args:

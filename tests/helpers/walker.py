@@ -116,10 +116,10 @@ def walking(frames=range(0, 100, 5), speed: float = 1.0) -> Float[np.ndarray, "T
 
 def walker(frames=range(0, 100, 5), speed: float = 1.0) -> Scene:
     """The man of `walking`."""
-    return seen(walking(frames, speed)[:, files.METRO_14], np.array(frames) / body.FPS)
+    return film_joints(walking(frames, speed)[:, files.METRO_14], np.array(frames) / body.FPS)
 
 
-def seen(joints: Float[np.ndarray, "T 14 3"], time: Float[np.ndarray, "T"]) -> Scene:
+def film_joints(joints: Float[np.ndarray, "T 14 3"], time: Float[np.ndarray, "T"]) -> Scene:
     """A scene whose camera does not move."""
     middle = (np.array(SIZE) - 1) / 2
     return Scene(

@@ -9,7 +9,15 @@ import cv2
 import h5py
 import numpy as np
 import pytest
-from video_files import B_FRAMES, add_sound, copy_stream, decode, extract_with, turn, write_video
+from video_files import (
+    B_FRAMES,
+    add_sound,
+    copy_stream,
+    decode,
+    extract_with,
+    set_rotation,
+    write_video,
+)
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.io.frames_file import open_frames, read_header
@@ -107,7 +115,7 @@ def test_frames_with_the_same_time_are_shown_one_after_the_other(tmp_path):
 def test_pictures_are_turned_as_a_phone_says(tmp_path, degrees, size):
     settings = {"pixels": "yuv444p", "options": B_FRAMES | {"qp": "1"}}
     path = write_video(tmp_path / "phone.mp4", moving(*size), "libx264", **settings)
-    turn(path, degrees)
+    set_rotation(path, degrees)
     header, frames = decode(path, WHOLE)
     np.testing.assert_array_equal(frames, of_opencv(path))
     assert header.video.size == frames.shape[2:0:-1]
@@ -120,7 +128,7 @@ def test_pictures_are_mirrored_as_the_camera_of_a_selfie_says(tmp_path, degrees)
     """Players do this. OpenCV does not."""
     settings = {"pixels": "yuv444p", "options": B_FRAMES | {"qp": "1"}}
     path = write_video(tmp_path / "phone.mp4", moving(), "libx264", **settings)
-    turn(path, degrees, mirrored=True)
+    set_rotation(path, degrees, mirrored=True)
     header, frames = decode(path, WHOLE)
     shown = np.rot90(moving(), -degrees // 90, axes=(1, 2))[:, :, ::-1]
     assert header.video.size == shown.shape[2:0:-1]
@@ -129,7 +137,7 @@ def test_pictures_are_mirrored_as_the_camera_of_a_selfie_says(tmp_path, degrees)
 
 def test_a_turned_video_is_cropped_and_scaled_upright(tmp_path, provenance):
     path = write_video(tmp_path / "phone.mp4", moving(), "libx264")
-    turn(path, 90)
+    set_rotation(path, 90)
     used = {"first": 0, "step": 10, "count": None, "jpeg": True}
     crop = {"crop": (10, 20, 40, 60), "width": 20}
     extract_with(tmp_path / "frames.h5", path, provenance, **used, **crop)
@@ -171,7 +179,7 @@ def test_the_aspect_ratio_of_the_container_counts_before_that_of_the_stream(tmp_
 @pytest.mark.parametrize(("degrees", "expected"), [(90, 3 / 4), (180, 4 / 3)])
 def test_the_aspect_ratio_is_turned_with_the_picture(tmp_path, degrees, expected):
     path = write_video(tmp_path / "phone.mp4", moving(), "libx264", aspect=Fraction(4, 3))
-    turn(path, degrees)
+    set_rotation(path, degrees)
     assert decode(path, WHOLE)[0].video.aspect == pytest.approx(expected)
 
 

@@ -4,7 +4,7 @@ from fractions import Fraction
 
 import numpy as np
 import pytest
-from video_files import extract_with, turn, write_video
+from video_files import extract_with, set_rotation, write_video
 
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
@@ -40,7 +40,7 @@ def files(tmp_path, provenance):
     def write(aspect=None, degrees=0, scales=(2, 0.7, 0.5, 0.23)):
         pictures = np.stack([spot(SPOT + [3 * t, -t]) for t in range(8)])
         video, images = tmp_path / "spot.mp4", tmp_path / "images.h5"
-        turn(write_video(video, pictures, "libx264", aspect=aspect), degrees)
+        set_rotation(write_video(video, pictures, "libx264", aspect=aspect), degrees)
         with hdf5.create(images, provenance) as h5, open_video(video) as source:
             writer = ImageWriter(h5)
             for (index, picture), scale in zip(source.read_images(USED), scales, strict=True):

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, Rates, noisy_sequence
 from scipy.spatial.transform import Rotation
-from walker import SIZE, AffineFlow, JointFlow, Scene, captured, seen, walker
+from walker import SIZE, AffineFlow, JointFlow, Scene, captured, film_joints, walker
 
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
@@ -47,7 +47,7 @@ def distance(one, other):
 def test_a_pose_that_fits_everything_stays(body):
     """A statue that is carried past at a constant speed."""
     time = np.arange(8) / 10
-    scene = seen(body + [-0.3, 0, 4] + time[:, None, None] * [0.8, 0.1, -0.5], time)
+    scene = film_joints(body + [-0.3, 0, 4] + time[:, None, None] * [0.8, 0.1, -0.5], time)
     refined = scene.refined(scene.estimate())
     np.testing.assert_allclose(refined.pose.joints_camera, scene.joints, atol=1e-5)
     assert refined.repairs.summary() == []
@@ -250,7 +250,7 @@ def test_a_fast_limb_keeps_its_range_of_motion(body):
     for t, angle in ((3, -40), (4, -80), (5, -30)):
         arm = joints[t, 6:8] - body[8]
         joints[t, 6:8] = body[8] + turned(angle, 1)(arm)
-    scene = seen(joints + [0, 0, 4], np.arange(9) / 10)
+    scene = film_joints(joints + [0, 0, 4], np.arange(9) / 10)
     way = joints[4, WRIST] - joints[0, WRIST]
 
     def kept(**options):
@@ -372,7 +372,7 @@ def test_confidence_is_from_a_twentieth_to_1(walk, noise):
 
 def test_poses_of_crops_are_turned(walk):
     """The man walks from the left border to the right one, where crops are seen from aside."""
-    scene = seen(walk.joints + np.linspace(-1, 1.3, T)[:, None, None] * [1, 0, 0], walk.time)
+    scene = film_joints(walk.joints + np.linspace(-1, 1.3, T)[:, None, None] * [1, 0, 0], walk.time)
     x, y, z = scene.joints[:, HIPS].mean(1).T
     assert (x / z).min() < -0.3 and (x / z).max() > 0.3
     angle = np.arctan2(np.hypot(x, y), z) / np.hypot(x, y)
@@ -428,7 +428,7 @@ def test_estimates_with_faults_become_as_good_as_those_without(noise, least):
         return np.mean(found, axis=0)
 
     before, after = errors(Rates())
-    worse, repaired = errors(Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, jump=0.02))
+    worse, repaired = errors(Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02))
     assert after < (1 - least) * before
     assert worse > before + 0.02
     assert repaired < after + 0.004
@@ -455,7 +455,7 @@ def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     """With a cutoff of 4 Hz, the runner would lose 17 degrees: the knee straightens briefly."""
     joints, time = captured(clip)
     # Toward the camera, where only the estimate shows how the knees bend.
-    scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
+    scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
     refined = scene.refined(scene.estimate(), follow_flow=False).pose.joints_camera
     found, true = (joint_angles(of)["flexion"][:, KNEES] for of in (refined, scene.joints))
     np.testing.assert_allclose(found.max(0), true.max(0), rtol=0.04)
@@ -465,7 +465,7 @@ def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
 def test_jumps_toward_the_camera_are_not_smoothed_away():
     """If the distance were always smoothed alike, the hips would be more than 80 mm off."""
     joints, time = (of[:200] for of in captured("01_01"))
-    scene = seen((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
+    scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
     refined = scene.refined(scene.estimate(), follow_flow=False, repair=False).pose
     assert scene.errors(refined)[1] < 0.055
 

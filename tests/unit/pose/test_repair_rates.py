@@ -10,7 +10,7 @@ from flowpose.pose.refinement.repair import find_errors
 from flowpose.types.pose import Repairs
 
 SEEDS = range(200)
-FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, jump=0.02, miss=0.03)
+FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, missing=0.03)
 NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 
 
@@ -35,7 +35,7 @@ def count(seeds: range) -> tuple[Counter, list[int]]:
             for kind, true, reported in (
                 ("detections", faults.detections_swapped, repairs.keypoints_swapped),
                 ("pose", faults.pose_swapped, repairs.pose_swapped),
-                ("jumps", faults.jumped, repairs.outliers),
+                ("jumps", faults.outliers, repairs.outliers),
             ):
                 true, reported = (marks[~faults.missed] for marks in (true, reported))
                 counts[name, kind, "true"] += true.sum()

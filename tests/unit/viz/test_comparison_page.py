@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 
 import numpy as np
 import pytest
-from page_content import EPE, TIME, N, content_of
+from page_content import EPE, TIME, N, make_page_content
 
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
@@ -26,7 +26,7 @@ def curves(tmp_path, provenance):
     """The curves of a pose and its truth, by title."""
 
     def run(joints, true, change=lambda content: content, view=STILL, **more):
-        content = change(content_of(tmp_path, joints, true, provenance, **more))
+        content = change(make_page_content(tmp_path, joints, true, provenance, **more))
         scene = replace(content["scene"], header=replace(content["scene"].header, view=view))
         return {metric.title: of for metric, of in frame_curves(scene, content["scores"])}
 
@@ -145,7 +145,7 @@ def test_joints_of_the_truth_are_found_by_name(curves, walk):
 
 @pytest.fixture
 def content(tmp_path, walk, provenance):
-    return content_of(tmp_path, walk, walk + [0.5, 0, 1], provenance, missing=(5,))
+    return make_page_content(tmp_path, walk, walk + [0.5, 0, 1], provenance, missing=(5,))
 
 
 class Elements(HTMLParser):
@@ -203,11 +203,11 @@ def test_frames_are_named_as_in_the_video_and_marked(content):
 
 
 def test_a_missing_truth_and_refined_pose_are_not_named(tmp_path, walk, provenance):
-    content = content_of(tmp_path, walk, np.full_like(walk, np.nan), provenance, refined=False)
+    content = make_page_content(tmp_path, walk, np.full_like(walk, np.nan), provenance, refined=False)
     assert [pose["name"] for pose in page_data(content)["poses"]] == ["before"]
 
 
 def test_a_truth_in_the_picture_only_is_one(tmp_path, walk, provenance):
-    content = content_of(tmp_path, walk, walk, provenance, true_3d=np.full_like(walk, np.nan))
+    content = make_page_content(tmp_path, walk, walk, provenance, true_3d=np.full_like(walk, np.nan))
     shown = page_data(content)["poses"][0]
     assert set(np.ravel(shown["space"])) == {None} and np.isfinite(shown["picture"]).all()

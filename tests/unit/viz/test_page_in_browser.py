@@ -6,7 +6,7 @@ import subprocess
 
 import numpy as np
 import pytest
-from page_content import EPE, GREYS, HEIGHT, WIDTH, N, content_of
+from page_content import EPE, GREYS, HEIGHT, WIDTH, N, make_page_content
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
@@ -69,7 +69,7 @@ def opened(browser, tmp_path, provenance):
     path = tmp_path / "page.html"
 
     def run(joints, true, **more):
-        content = content_of(tmp_path, joints, true, provenance, **more)
+        content = make_page_content(tmp_path, joints, true, provenance, **more)
         write_comparison_page(path, **content)
         page.goto(path.as_uri())
         page.wait_for_function("state.image !== null")
