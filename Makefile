@@ -11,7 +11,7 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table paper h36m pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes gpu-check docs lock
+.PHONY: table paper h36m pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes gpu-check docs api-docs lock
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -53,7 +53,7 @@ test-conda: .venv/dev
 unit: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) tests/unit
 
-lint: lint-python lint-workflow
+lint: lint-python lint-workflow api-docs
 
 lint-python: .venv/dev
 	$(BIN)/ruff check .
@@ -91,6 +91,10 @@ gpu-check: .venv/dev
 # Write the keys of a config from the schema to config/README.md.
 docs: .venv/pose
 	$(BIN)/python docs/config_keys.py
+
+# Build the reference of the Python API in site/. A warning about a docstring is an error.
+api-docs: .venv/dev
+	$(BIN)/mkdocs build
 
 # Update the versions of all packages.
 lock: .venv/dev

@@ -49,7 +49,7 @@ def test_the_library_alone_finds_the_same_as_the_workflow(clone):
         re.findall(r"```python\n(.*?)```", (clone / name).read_text(), re.DOTALL)
         for name in ("README.md", "docs/example.md")
     )
-    save = "import numpy; numpy.save('joints.npy', refined.pose.joints_camera)"
+    save = "import numpy; numpy.save('joints.npy', result.pose.joints_camera)"
     run(clone, "../python/bin/python", "-c", readme[-1] + save)
     with np.load(clone / "results/video/my/pose.npz") as pose:
         joints = pose["joints_3d_after"]

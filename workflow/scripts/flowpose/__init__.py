@@ -1,3 +1,69 @@
-"""flowpose: test-time adaptation of human optical flow and 3D pose to each other."""
+"""flowpose: optical flow and 3D human pose from one video, each improved by the other.
+
+`process_video` does everything for one video. The other functions are its steps.
+"""
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
 
 __version__ = "0.1.0"
+
+if TYPE_CHECKING:
+    from flowpose.api import (
+        Result,
+        adapt_flow,
+        bootstrap,
+        estimate_flow,
+        estimate_pose,
+        measure_motion,
+        process_video,
+        refine_pose,
+    )
+    from flowpose.config import EnergyConfig
+    from flowpose.errors import InputError
+    from flowpose.flow.raft.weights import load_raft
+    from flowpose.metrics.pose import mpjpe, pa_mpjpe
+    from flowpose.types.clip import Clip
+    from flowpose.types.flow import FlowResult
+    from flowpose.types.pose import Pose
+
+__all__ = [
+    "Clip",
+    "EnergyConfig",
+    "FlowResult",
+    "InputError",
+    "Pose",
+    "Result",
+    "adapt_flow",
+    "bootstrap",
+    "estimate_flow",
+    "estimate_pose",
+    "load_raft",
+    "measure_motion",
+    "mpjpe",
+    "pa_mpjpe",
+    "process_video",
+    "refine_pose",
+]
+# A name is imported when it is first used: PyTorch takes seconds, and Snakemake plans without NumPy.
+# Those that are not listed here are in `flowpose.api`.
+_MODULES = {
+    "Clip": "types.clip",
+    "EnergyConfig": "config",
+    "FlowResult": "types.flow",
+    "InputError": "errors",
+    "Pose": "types.pose",
+    "load_raft": "flow.raft.weights",
+    "mpjpe": "metrics.pose",
+    "pa_mpjpe": "metrics.pose",
+}
+
+
+def __getattr__(name: str) -> Any:
+    if name not in __all__:
+        raise AttributeError(f"module 'flowpose' has no attribute {name!r}")
+    return getattr(import_module(f"flowpose.{_MODULES.get(name, 'api')}"), name)
+
+
+def __dir__() -> list[str]:
+    return __all__
