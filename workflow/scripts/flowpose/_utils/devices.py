@@ -19,11 +19,17 @@ Device = Literal["auto", "cpu", "cuda"]
 # RAFT computes in float32 (exact), or its networks in bfloat16 (fast).
 Precision = Literal["exact", "fast"]
 
-_OLDER_BUILD = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
-_OR_CPU = "or set device to cpu"
-_SECONDS_BETWEEN_LOOKS = 5
+_OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
+_CPU_REMEDY = "or set device to cpu"
+# How often a waiting job asks for a free GPU.
+_POLL_INTERVAL_S = 5
 # Parameters of mallopt, from malloc.h.
-_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+_M_TRIM_THRESHOLD = -1
+_M_MMAP_THRESHOLD = -3
+# Smaller blocks come from the heap, where they can be reused. This is glibc's maximum.
+_MMAP_THRESHOLD_BYTES = 32 * 2**20
+# The heap keeps this much free memory before it returns any to the system.
+_TRIM_THRESHOLD_BYTES = 2**30
 
 
 def choose_device(configured: Device, reserved_gpus: int) -> Device:
@@ -78,12 +84,13 @@ def _check_driver() -> None:
     if torch.cuda.is_available():
         return
     if torch.version.cuda is None:
-        reason, remedy = "it was built without CUDA", "install a build with CUDA"
+        reason = "it was built without CUDA"
+        remedy = "install a build with CUDA"
     else:
         reason = f"there is none, or the driver is too old for CUDA {torch.version.cuda}"
-        remedy = f"see what nvidia-smi says, then update the driver or {_OLDER_BUILD}"
+        remedy = f"see what nvidia-smi says, then update the driver or {_OLDER_BUILD_REMEDY}"
     raise FlowposeError(
-        f"this job needs a GPU, but PyTorch finds no GPU: {reason} ({remedy}; {_OR_CPU})"
+        f"this job needs a GPU, but PyTorch finds no GPU: {reason} ({remedy}; {_CPU_REMEDY})"
     )
 
 
@@ -91,18 +98,21 @@ def _check_architecture(index: int) -> None:
     """Raise a FlowposeError if a GPU is older than all for which PyTorch has kernels."""
     # Such as sm_75, for the compute capability 7.5. AMD's architectures have other names.
     supported = re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))
-    gpu, oldest = torch.cuda.get_device_properties(index), min(map(int, supported), default=0)
+    oldest = min(map(int, supported), default=0)
+    gpu = torch.cuda.get_device_properties(index)
     if 10 * gpu.major + gpu.minor < oldest:
         raise FlowposeError(
             f"{gpu.name} has the compute capability {gpu.major}.{gpu.minor}, but this build of "
-            f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD}; {_OR_CPU})"
+            f"PyTorch needs at least {oldest / 10} "
+            f"(use a newer GPU, or {_OLDER_BUILD_REMEDY}; {_CPU_REMEDY})"
         )
 
 
 def _reserve_gpu(lock: socket.socket) -> int:
-    """Wait for a free GPU, and return its index. Snakemake counts GPUs, but does not assign them.
+    """Return the index of a free GPU after locking it; wait if there is none.
 
-    Only one socket can have a name. Linux's abstract names need no file, and end with the process.
+    Snakemake counts GPUs, but does not assign them. The lock is a socket name, which only one
+    socket can bind. Linux's abstract names need no file, and are released when the process ends.
     """
     while True:
         for index in range(torch.cuda.device_count()):
@@ -115,15 +125,18 @@ def _reserve_gpu(lock: socket.socket) -> int:
                 if error.errno != errno.EADDRINUSE:
                     raise
         logging.info("waiting for a free GPU")
-        time.sleep(_SECONDS_BETWEEN_LOOKS)
+        time.sleep(_POLL_INTERVAL_S)
 
 
 def configure_torch(threads: int, *, fast: bool = False) -> None:
-    """Set the number of threads, full float32 precision and reproducible algorithms.
+    """Set PyTorch's threads, seed and precision, and select deterministic algorithms.
 
     The same input then gives the same result on the same machine with the same number of threads.
     The exception is the training of all of RAFT on a GPU, which sums some gradients in any order.
-    If `fast`, a GPU may multiply float32 matrices as TF32, which has 10 bits of precision.
+
+    Args:
+        threads: Number of CPU threads.
+        fast: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
     """
     torch.set_num_threads(threads)
     torch.manual_seed(0)
@@ -135,18 +148,26 @@ def configure_torch(threads: int, *, fast: bool = False) -> None:
     # next tensor, which takes a tenth of RAFT's time. Other C libraries have no mallopt.
     with suppress(AttributeError):
         libc = ctypes.CDLL(None)
-        libc.mallopt(_M_MMAP_THRESHOLD, 32 * 2**20)  # The maximum of glibc.
-        libc.mallopt(_M_TRIM_THRESHOLD, 2**30)
+        libc.mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
+        libc.mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
 
 
-def resolve_precision(device: torch.device, wanted: Precision | Literal["auto"]) -> Precision:
-    """The precision to compute in; `auto` is fast on devices with bfloat16 units."""
-    if wanted != "auto":
-        return wanted
+def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
+    """Choose the precision for a device.
+
+    Args:
+        device: Where RAFT runs.
+        requested: A precision, or `auto`.
+
+    Returns:
+        The requested precision. For `auto`, `fast` if the hardware supports bfloat16, else `exact`.
+    """
+    if requested != "auto":
+        return requested
     if device.type == "cuda":
-        # NVIDIA GPUs have them since Ampere.
-        has_units = torch.cuda.get_device_capability(device) >= (8, 0)
+        # NVIDIA GPUs support it since Ampere.
+        has_bfloat16 = torch.cuda.get_device_capability(device) >= (8, 0)
     else:
-        can = torch.cpu.get_capabilities()
-        has_units = can.get("avx512_bf16", False) or can.get("amx_bf16", False)
-    return "fast" if has_units else "exact"
+        features = torch.cpu.get_capabilities()
+        has_bfloat16 = features.get("avx512_bf16", False) or features.get("amx_bf16", False)
+    return "fast" if has_bfloat16 else "exact"

@@ -1,13 +1,24 @@
-"""The memory that RAFT needs. Snakemake asks for it while it plans, so this imports no package."""
+"""Estimates of the memory that RAFT needs.
+
+Snakemake calls these while it plans, so this module has no third-party imports.
+"""
 
 # Python, PyTorch, weights and buffers, measured on a CPU and rounded up.
 PROCESS_MB = 1200
-# The following were counted for the tensors of raft_large in float32, and rounded up. A cell has
-# 8 x 8 px. RAFT correlates all pairs of cells.
+
+# RAFT has one feature vector for each cell of this side.
+_CELL_SIDE_PX = 8
+# Smaller frames are padded, so that the correlation pyramid has all its levels.
+_MIN_SIDE_PX = 128
+
+# The following were counted for the tensors of raft_large in float32, and rounded up. The terms per
+# pair of cells are the all-pairs correlation volume.
 _INFERENCE_MB_PER_CELL = 0.15
 _INFERENCE_MB_PER_CELL_PAIR = 1e-5
+# Activations that training stores for the backward pass: of the encoders, and of each update.
 _ENCODERS_MB_PER_CELL = 0.25
 _UPDATE_MB_PER_CELL = 0.021
+# With gradient checkpointing, this replaces both.
 _RECOMPUTING_MB_PER_CELL = 0.1
 _TRAINING_MB_PER_CELL_PAIR = 1.9e-5
 
@@ -16,8 +27,8 @@ def estimate_inference_mb(height: int, width: int) -> float:
     """Estimate the peak memory of the tensors for the flow of one pair of frames.
 
     Args:
-        height: Of the frames, px.
-        width: Of the frames, px.
+        height: Frame height, px.
+        width: Frame width, px.
 
     Returns:
         An upper bound, MB.
@@ -30,8 +41,8 @@ def estimate_training_mb(height: int, width: int, *, updates: int, recompute: bo
     """Estimate the peak memory of the tensors in a step that trains all of RAFT.
 
     Args:
-        height: Of the frames, px.
-        width: Of the frames, px.
+        height: Frame height, px.
+        width: Frame width, px.
         updates: Number of recurrent updates.
         recompute: Whether activations are recomputed instead of stored.
 
@@ -45,5 +56,5 @@ def estimate_training_mb(height: int, width: int, *, updates: int, recompute: bo
 
 
 def _count_cells(height: int, width: int) -> float:
-    """Frames are padded to at least 128 px."""
-    return max(height, 128) * max(width, 128) / 64
+    """Return the number of cells of a padded frame."""
+    return max(height, _MIN_SIDE_PX) * max(width, _MIN_SIDE_PX) / _CELL_SIDE_PX**2

@@ -1,4 +1,4 @@
-"""Reading and writing frames and flows in the background."""
+"""Lazy sequences and prefetching, so that a long video never has to fit into memory."""
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
@@ -7,52 +7,71 @@ from dataclasses import dataclass
 from typing import Generic, Protocol, TypeVar, runtime_checkable
 
 Item = TypeVar("Item", covariant=True)
-Result = TypeVar("Made")
+Result = TypeVar("Result")
 
 
 @runtime_checkable
 class Stream(Protocol[Item]):
-    """A sequence of which each item is read when it is needed."""
+    """A sequence that loads each item on access. Lists and arrays also qualify."""
 
     def __len__(self) -> int:
-        """The number of items."""
+        """Return the number of items."""
 
     def __getitem__(self, t: int, /) -> Item:
-        """Read an item."""
+        """Return the item with the index t."""
 
 
 @dataclass(frozen=True)
 class LazyStream(Generic[Item]):
-    """A stream whose items a function makes from their numbers."""
+    """A stream that calls a function on every access. It caches nothing.
 
-    make: Callable[[int], Item]
-    numbers: range
+    Attributes:
+        load: Returns the item for an index.
+        indices: The arguments for `load`: `stream[t]` is `load(indices[t])`.
+    """
+
+    load: Callable[[int], Item]
+    indices: range
 
     def __len__(self) -> int:
-        return len(self.numbers)
+        return len(self.indices)
 
     def __getitem__(self, t: int) -> Item:
-        return self.make(self.numbers[t])
+        return self.load(self.indices[t])
 
 
-def slice_stream(stream: Stream[Item], numbers: range) -> Stream[Item]:
-    """Some items of a stream."""
-    return LazyStream(stream.__getitem__, numbers)
+def slice_stream(stream: Stream[Item], indices: range) -> Stream[Item]:
+    """Select items of a stream without loading them.
+
+    Args:
+        stream: The source.
+        indices: The items to select.
+
+    Returns:
+        A stream of the selected items, indexed from 0.
+    """
+    return LazyStream(stream.__getitem__, indices)
 
 
 def prefetch_map(
-    work: Callable[[Item], Result], items: Iterable[Item], threads: int, ahead: int = 1
+    function: Callable[[Item], Result], items: Iterable[Item], threads: int, ahead: int = 1
 ) -> Iterator[Result]:
-    """Yield `work(item)` for each item, in order, computed by threads in the background.
+    """Apply a function to items in background threads, like `map`.
 
-    At most `ahead` items wait for a thread, which limits the memory. Errors of `work` are
-    raised instead of yielding its result.
+    Args:
+        function: Called once for each item. Its exceptions are raised in place of its result.
+        items: Consumed in the caller's thread.
+        threads: Number of worker threads.
+        ahead: Maximum number of items that wait for a free thread. This limits the memory.
+
+    Yields:
+        The results, in the order of the items.
     """
-    coming: deque[Future[Result]] = deque()
-    with ThreadPoolExecutor(threads) as workers:
+    futures: deque[Future[Result]] = deque()
+    with ThreadPoolExecutor(threads) as executor:
         for item in items:
-            coming.append(workers.submit(work, item))
-            if len(coming) >= threads + ahead:
-                yield coming.popleft().result()
-        for made in coming:
-            yield made.result()
+            futures.append(executor.submit(function, item))
+            if len(futures) >= threads + ahead:
+                yield futures.popleft().result()
+        for future in futures:
+            yield future.result()

@@ -1,4 +1,4 @@
-"""Writing files completely or not at all, and reading them with checks for damage."""
+"""Atomic writes, checksums, and clear errors for full disks and damaged files."""
 
 import hashlib
 import io
@@ -14,11 +14,18 @@ from typing import Any
 from flowpose.errors import FlowposeError, InputError
 
 # If a write fails with fewer free bytes than this, the disk is full.
-_ALMOST_NOTHING = 100_000
+_MIN_FREE_BYTES = 100_000
 
 
 def sha256(path: Path | str) -> str:
-    """SHA-256 of a file's content, or of the names and contents of a folder's files."""
+    """Compute the SHA-256 of a file or folder.
+
+    Args:
+        path: A file, or a folder. For a folder, the names and contents of its files count.
+
+    Returns:
+        The digest in hexadecimal.
+    """
     if Path(path).is_dir():
         # Without the hidden file that Snakemake writes to folders.
         names = sorted(file.name for file in Path(path).glob("[!.]*"))
@@ -30,13 +37,21 @@ def sha256(path: Path | str) -> str:
 
 @contextmanager
 def atomic_write(path: Path | str) -> Iterator[Path]:
-    """A temporary path for a new file or folder, which replaces `path` unless the body fails.
+    """Write a file or folder completely or not at all.
 
-    Raises a FlowposeError if the disk is full.
+    Args:
+        path: The destination. Missing parent folders are created.
+
+    Yields:
+        A temporary path to write to. It replaces `path` if the block succeeds, and is deleted
+        otherwise.
+
+    Raises:
+        FlowposeError: The disk is full.
     """
     path = Path(path)
     path.parent.mkdir(parents=True, exist_ok=True)
-    # Always the same name, so that the next job deletes what a killed one has left.
+    # Always the same name, so that the next job deletes what a killed one has remaining.
     temporary = path.with_name(f".{path.name}.part")
     _delete(temporary)
     try:
@@ -53,7 +68,12 @@ def atomic_write(path: Path | str) -> Iterator[Path]:
 
 
 def write_text(path: Path | str, text: str) -> None:
-    """Replace a file by a text."""
+    """Write a text file atomically.
+
+    Args:
+        path: The file to create or replace.
+        text: Its content, stored as UTF-8.
+    """
     with atomic_write(path) as temporary:
         temporary.write_text(text, "utf-8")
 
@@ -68,43 +88,70 @@ def _delete(path: Path) -> None:
 
 @contextmanager
 def wrap_disk_full(path: Path) -> Iterator[None]:
-    """Raise a FlowposeError in place of any error that a full disk causes."""
+    """Report errors that a full disk causes, with a remedy. Other errors pass through.
+
+    Args:
+        path: The file that the block writes.
+
+    Raises:
+        FlowposeError: The block failed, and the disk is full or the quota is used up.
+    """
     try:
         yield
     except Exception as error:
-        free, code = shutil.disk_usage(path.parent).free, getattr(error, "errno", None)
+        free_bytes = shutil.disk_usage(path.parent).free
+        code = getattr(error, "errno", None)
         # HDF5 and PyTorch raise the same errors for a full disk as for other failures.
-        if free < _ALMOST_NOTHING or code in (ENOSPC, EDQUOT):
-            what = "your quota is used up" if code == EDQUOT else "the disk is full"
+        if free_bytes < _MIN_FREE_BYTES or code in (ENOSPC, EDQUOT):
+            problem = "your quota is used up" if code == EDQUOT else "the disk is full"
             remedy = "free some space, or set results to a folder on another disk"
-            raise FlowposeError(f"{path}: {what}: {remedy}; then run it again") from error
+            raise FlowposeError(f"{path}: {problem}: {remedy}; then run it again") from error
         raise
 
 
-class FileForHdf5(io.FileIO):
-    """A file that raises errors only at the end: HDF5 may crash when a write fails."""
+class DeferredErrorFile(io.FileIO):
+    """A file that raises write errors only when it is closed, because they can crash HDF5.
+
+    Attributes:
+        error: The first write error, if any.
+    """
 
     error: OSError | None = None
 
     def write(self, data: Any, /) -> int:
-        """Write all data, unless an error occurred."""
-        left = memoryview(data).cast("B")
-        while left and self.error is None:
+        """Write all data. After an error, discard it.
+
+        Args:
+            data: A bytes-like object.
+
+        Returns:
+            Its size in bytes, even if the write failed.
+        """
+        remaining = memoryview(data).cast("B")
+        while remaining and self.error is None:
             try:
-                left = left[super().write(left) :]
+                remaining = remaining[super().write(remaining) :]
             except OSError as error:
                 self.error = error
         return memoryview(data).nbytes
 
-    def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
-        super().__exit__(kind, *details)
-        if self.error and kind is None:
+    def __exit__(self, error_type: type[BaseException] | None, *details: Any) -> None:
+        super().__exit__(error_type, *details)
+        if self.error and error_type is None:
             raise self.error
 
 
 @contextmanager
 def wrap_read_errors(path: Path | str) -> Iterator[None]:
-    """Name the file in errors of reading: an InputError if damaged, else see `check_readable`."""
+    """Report read errors with the file's name, and tell a damaged file from a failing disk.
+
+    Args:
+        path: The file that the block reads.
+
+    Raises:
+        InputError: The file's content is damaged.
+        FlowposeError: The file cannot be read.
+    """
     try:
         yield
     except (OSError, RuntimeError, KeyError, ValueError, zipfile.BadZipFile) as error:
@@ -116,7 +163,14 @@ def wrap_read_errors(path: Path | str) -> Iterator[None]:
 
 
 def check_readable(path: Path | str) -> None:
-    """Raise a FlowposeError if a file exists but cannot be read to its end."""
+    """Check that a file can be read to its end.
+
+    Args:
+        path: The file. A missing file is not an error.
+
+    Raises:
+        FlowposeError: The disk fails, or the permission is missing.
+    """
     try:
         sha256(path)
     except FileNotFoundError:

@@ -16,13 +16,14 @@ from flowpose.errors import FlowposeError
 from flowpose.io import atomic
 from flowpose.io.manifest import unzip
 
+# A server that is silent for this long has failed.
 _TIMEOUT_S = 60
 _REMEDY = (
     "check the network and the config's downloads; or download it in another way, save it as {}, "
     "and run the same command again"
 )
 # Packages are downloaded for their data. All machines get the same file, which has a known SHA-256.
-_SAME_WHEEL = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
+_WHEEL_OPTIONS = ("--python-version=3.12", "--platform=manylinux_2_28_x86_64")
 
 
 def fetch(
@@ -34,23 +35,32 @@ def fetch(
     sha256: str | None = None,
     file: str | None = None,
 ) -> list[Path]:
-    """Download files to a folder, unless they exist. Without `file`, one source is given.
+    """Download files to a folder, unless they are already there.
+
+    Give exactly one of `url`, `requirement` and `gdrive`. With `file`, the first two can be
+    combined.
 
     Args:
-        url: address of a file, http or https.
-        requirement: a Python package, `name==version`, without its dependencies. If there are
-            several wheels, this is the one for Python 3.12 and Linux on x86-64.
-        gdrive: id of a public folder of Google Drive.
-        sha256: SHA-256 of the file or package. Other files with its name are replaced.
-        file: keep only the file with this name and `sha256`. It is taken from the zip archive at
-            `url`, or from the package if that fails.
+        folder: The destination.
+        url: Address of a file, http or https.
+        requirement: A Python package, `name==version`, without its dependencies. If it has several
+            wheels, the one for Python 3.12 and Linux on x86-64 is used.
+        gdrive: ID of a public folder on Google Drive.
+        sha256: Expected SHA-256 of the file or package. A local file with another one is replaced.
+        file: Keep only the file with this name and `sha256`. It is extracted from the zip archive
+            at `url`, or from the package if that fails.
 
-    Raises a FlowposeError if the download failed, or has another SHA-256.
+    Returns:
+        The local files.
+
+    Raises:
+        FlowposeError: The download failed, or has another SHA-256.
     """
     if file:
-        return [_from_archives(folder / file, sha256, [{"url": url}, {"requirement": requirement}])]
+        sources = [{"url": url}, {"requirement": requirement}]
+        return [_fetch_from_archives(folder / file, sha256, sources)]
     if gdrive:
-        return _from_drive(folder, gdrive)
+        return _fetch_drive_folder(folder, gdrive)
     if requirement:
         return [_retrieve(folder / f"{requirement}.whl", requirement, sha256, _download_package)]
     assert url is not None
@@ -59,19 +69,23 @@ def fetch(
     return [_retrieve(folder / name, url, sha256, download)]
 
 
-def _from_archives(path: Path, sha256: str | None, sources: list[dict[str, str | None]]) -> Path:
-    """Take a file from the first source whose archive has it, unless it exists."""
+def _fetch_from_archives(
+    path: Path, sha256: str | None, sources: list[dict[str, str | None]]
+) -> Path:
+    """Return `path`, after extracting it from the first archive that has it, if necessary."""
     if path.is_file() and atomic.sha256(path) == sha256:
         return path
     path.parent.mkdir(parents=True, exist_ok=True)
     failures = []
-    for source in (source for source in sources if all(source.values())):
+    for source in sources:
+        if not all(source.values()):
+            continue
         try:
             with TemporaryDirectory(dir=path.parent) as folder:
                 (archive,) = fetch(Path(folder), **source)
-                for found in unzip(archive, Path(folder), lambda of: of.name == path.name):
-                    if atomic.sha256(found) == sha256:
-                        return found.replace(path)
+                for file in unzip(archive, Path(folder), lambda member: member.name == path.name):
+                    if atomic.sha256(file) == sha256:
+                        return file.replace(path)
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
         except FlowposeError as error:
             failures.append(f"{source}: {error.__cause__ or error}")
@@ -80,7 +94,7 @@ def _from_archives(path: Path, sha256: str | None, sources: list[dict[str, str |
 
 
 def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) -> Path:
-    """Download a file to a path, unless it exists and has the right SHA-256."""
+    """Return `path`, after downloading it unless it exists and has the right SHA-256."""
     try:
         pooch.retrieve(address, sha256, path.name, path.parent, downloader=download)
     except (FlowposeError, gdown.exceptions.DownloadError, ValueError, OSError) as error:
@@ -91,22 +105,23 @@ def _retrieve(path: Path, address: str, sha256: str | None, download: Callable) 
 def _download_package(requirement: str, path: str, _: object) -> None:
     """Download a package to a path, with pip's own settings."""
     with TemporaryDirectory(dir=Path(path).parent) as folder:
-        options = ["--no-deps", "--only-binary=:all:", *_SAME_WHEEL, "--dest", folder]
+        options = ["--no-deps", "--only-binary=:all:", *_WHEEL_OPTIONS, "--dest", folder]
         command = [sys.executable, "-m", "pip", "download", *options, requirement]
-        done = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
-        if done.returncode:
-            raise FlowposeError(f"{' '.join(command)} failed:\n{done.stderr.strip()}")
+        process = subprocess.run(command, stderr=subprocess.PIPE, text=True, check=False)
+        if process.returncode:
+            raise FlowposeError(f"{' '.join(command)} failed:\n{process.stderr.strip()}")
         (wheel,) = Path(folder).iterdir()
         wheel.replace(path)
 
 
-def _download_drive(url: str, path: str, _: object) -> None:
+def _download_drive_file(url: str, path: str, _: object) -> None:
+    """Download one file from Google Drive. The signature is that of a Pooch downloader."""
     quiet = not sys.stderr.isatty()
     gdown.download(url, path, quiet=quiet, use_cookies=False, timeout=_TIMEOUT_S)
 
 
-def _from_drive(folder: Path, folder_id: str) -> list[Path]:
-    """Download the files in a folder of Google Drive and its subfolders."""
+def _fetch_drive_folder(folder: Path, folder_id: str) -> list[Path]:
+    """Return local copies of the files in a Google Drive folder and its subfolders."""
     try:
         files: list[Any] = gdown.download_folder(
             id=folder_id, skip_download=True, quiet=True, use_cookies=False, timeout=_TIMEOUT_S
@@ -117,4 +132,7 @@ def _from_drive(folder: Path, folder_id: str) -> list[Path]:
             f"{url}: {error} (check the network, and whether a browser shows the folder)"
         ) from error
     address = "https://drive.google.com/uc?id="
-    return [_retrieve(folder / of.path, address + of.id, None, _download_drive) for of in files]
+    return [
+        _retrieve(folder / file.path, address + file.id, None, _download_drive_file)
+        for file in files
+    ]

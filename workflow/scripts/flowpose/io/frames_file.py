@@ -1,4 +1,4 @@
-"""Reading frames.h5: the frames that are used, and their crop, scale and times in the video."""
+"""frames.h5: the selected frames, and a header with their crop, scale and times in the video."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -24,7 +24,14 @@ from flowpose.io.hdf5 import (
 
 
 def add_header(h5: h5py.File, header: FramesHeader) -> None:
-    """Store a header in another file, for `read_header`: frames.h5 may be deleted."""
+    """Store a header for `read_header`.
+
+    Other files than frames.h5 also get one, because frames.h5 is large and may be deleted.
+
+    Args:
+        h5: A file that is open for writing.
+        header: The frames' indices, times and crop, and the properties of their video.
+    """
     add(h5, "index", header.index, axes="frame")
     add(h5, "time", header.time, axes="frame", unit="s")
     h5.attrs["video_size_px"] = header.video.size
@@ -37,7 +44,7 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
         h5.attrs["intrinsics_px"] = header.video.intrinsics
     if header.video.filenames:
         names = np.char.encode(header.video.filenames, "utf-8")
-        add(h5, "filenames", names, axes="picture")
+        add(h5, "filenames", names, axes="image")
     if isinstance(header.view, TrackingCrop):
         add(h5, "crop_px", header.view.crops, axes="frame x_y_width_height", unit="px")
         h5.attrs["size_px"] = header.view.size
@@ -47,28 +54,60 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
 
 
 def read_header(path: File) -> FramesHeader:
-    """The header of frames.h5, or of another file that has one (pose_0.h5)."""
+    """Read the header that `add_header` stored.
+
+    Args:
+        path: frames.h5, or another file with a header, such as pose_0.h5.
+
+    Returns:
+        The frames' indices, times and crop, and the properties of their video.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
     with open_file(path) as h5:
-        size = tuple(h5.attrs["video_size_px"].tolist())
-        fps, n, aspect = (h5.attrs[f"video_{name}"] for name in ("fps", "frames", "px_aspect"))
-        names = read(h5, "filenames") if "filenames" in h5 else ()
-        pictures = tuple(name.decode() for name in names)
-        focal = read_text_attribute(h5, "focal_length") if "focal_length" in h5.attrs else None
-        intrinsics = tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None
-        video = VideoInfo(size, float(fps), int(n), float(aspect), pictures, focal, intrinsics)
-        index, time = read(h5, "index"), read(h5, "time")
-        view: CropTransform | TrackingCrop
-        if "crop_px" in h5:
-            view = TrackingCrop(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
-        else:
-            view = CropTransform(
-                tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist())
-            )
-        return FramesHeader(index, time, video, view)
+        return FramesHeader(
+            index=read(h5, "index"),
+            time=read(h5, "time"),
+            video=_read_video_info(h5),
+            view=_read_crop(h5),
+        )
 
 
 @contextmanager
 def open_frames(path: File) -> Iterator[Frames]:
-    """The frames of frames.h5, to read one at a time."""
+    """Open frames.h5 or crops.h5.
+
+    Args:
+        path: The file.
+
+    Yields:
+        The T RGB frames, shape (H, W, 3), loaded one at a time.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
     with open_file(path) as h5:
         yield read_stream(h5, "frames")
+
+
+def _read_video_info(h5: h5py.File) -> VideoInfo:
+    """Return the video's properties from a header."""
+    filenames = read(h5, "filenames") if "filenames" in h5 else ()
+    has_focal_length = "focal_length" in h5.attrs
+    return VideoInfo(
+        size=tuple(h5.attrs["video_size_px"].tolist()),
+        fps=float(h5.attrs["video_fps"]),
+        n_frames=int(h5.attrs["video_frames"]),
+        aspect=float(h5.attrs["video_px_aspect"]),
+        filenames=tuple(name.decode() for name in filenames),
+        focal_length=read_text_attribute(h5, "focal_length") if has_focal_length else None,
+        intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
+    )
+
+
+def _read_crop(h5: h5py.File) -> CropTransform | TrackingCrop:
+    """Return the crop of a header: a tracking crop is a dataset, a fixed crop an attribute."""
+    if "crop_px" in h5:
+        return TrackingCrop(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
+    return CropTransform(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))

@@ -17,55 +17,129 @@ from flowpose.io import hdf5
 from flowpose.io.atomic import wrap_read_errors
 from flowpose.io.frames_file import add_header, read_header
 
+# The JPEGs are concatenated in one dataset, which HDF5 checksums in chunks of this size.
+_CHUNK_BYTES = 2**16
+
 
 class ImageWriter:
-    """Fills a new file with images, which have a JPEG quality of 0 to 100."""
+    """Writes images as JPEG. Call `add` for each image, then `finish`.
+
+    Args:
+        h5: A new file.
+        quality: JPEG quality, 0 to 100.
+    """
 
     def __init__(self, h5: h5py.File, quality: int = 85) -> None:
-        self._h5, self._quality, self._places = h5, quality, list[tuple[int, int, int]]()
+        self._h5 = h5
+        self._quality = quality
+        # For each image: its index in the video, and the start and end of its bytes.
+        self._byte_offsets: list[tuple[int, int, int]] = []
         self._bytes = h5.create_dataset(
-            "jpeg", (0,), "uint8", maxshape=(None,), chunks=(2**16,), fletcher32=True
+            "jpeg", (0,), "uint8", maxshape=(None,), chunks=(_CHUNK_BYTES,), fletcher32=True
         )
 
-    def encode(self, picture: RgbImage, scale: float) -> UInt8[np.ndarray, "bytes"]:
-        """The JPEG of an image that is scaled down by this factor."""
-        size = [max(1, round(side * min(scale, 1))) for side in picture.shape[1::-1]]
-        # Halving is much faster than scaling by area, and also averages all px.
-        while min(picture.shape[:2]) > 2 * min(size):
-            picture = cv2.resize(picture, [side // 2 for side in picture.shape[1::-1]])
-        bgr = cv2.cvtColor(cv2.resize(picture, size), cv2.COLOR_RGB2BGR)
-        return cv2.imencode(".jpg", bgr, (cv2.IMWRITE_JPEG_QUALITY, self._quality))[1].ravel()
+    def encode(self, image: RgbImage, scale: float) -> UInt8[np.ndarray, "bytes"]:
+        """Scale an image down and compress it, without storing it.
 
-    def add(self, index: int, picture: RgbImage, scale: float) -> None:
-        """Add the image that has this number in the video."""
-        data, start = self.encode(picture, scale), len(self._bytes)
-        self._bytes.resize(start + len(data), axis=0)
-        self._bytes[start:] = data
-        self._places.append((index, start, start + len(data)))
+        Args:
+            image: RGB, shape (h, w, 3).
+            scale: Factor for both sides. Values above 1 count as 1.
+
+        Returns:
+            The bytes of the JPEG.
+        """
+        size = [max(1, round(side * min(scale, 1))) for side in image.shape[1::-1]]
+        # Halving is much faster than scaling by area, and also averages all pixels.
+        while min(image.shape[:2]) > 2 * min(size):
+            image = cv2.resize(image, [side // 2 for side in image.shape[1::-1]])
+        bgr = cv2.cvtColor(cv2.resize(image, size), cv2.COLOR_RGB2BGR)
+        _, jpeg = cv2.imencode(".jpg", bgr, (cv2.IMWRITE_JPEG_QUALITY, self._quality))
+        return jpeg.ravel()
+
+    def add(self, index: int, image: RgbImage, scale: float) -> None:
+        """Scale an image down, compress it and store it.
+
+        Args:
+            index: The frame's index in the video.
+            image: RGB, shape (h, w, 3).
+            scale: Factor for both sides. Values above 1 count as 1.
+        """
+        jpeg = self.encode(image, scale)
+        start = len(self._bytes)
+        stop = start + len(jpeg)
+        self._bytes.resize(stop, axis=0)
+        self._bytes[start:] = jpeg
+        self._byte_offsets.append((index, start, stop))
 
     def finish(self, header: FramesHeader) -> None:
-        """Describe the images and their video."""
-        hdf5.add(self._h5, "places", np.array(self._places), axes="image index_start_stop")
+        """Store the table of images and the header.
+
+        Args:
+            header: Describes the video and the times of its frames.
+        """
+        offsets = np.array(self._byte_offsets)
+        hdf5.add(self._h5, "byte_offsets", offsets, axes="image index_start_stop")
         add_header(self._h5, header)
 
 
 class ImageReader:
-    """Like a `Video`: the images in a file, whose numbers in the video are `index`."""
+    """Reads the images of an `ImageWriter`, with the interface of a `Video`.
+
+    Args:
+        path: The file.
+
+    Attributes:
+        info: The properties of the original video.
+        times: The times in the header, s.
+        size: Width and height of the original video, px.
+        aspect: Its pixel aspect ratio.
+        index: The index in the video of each stored image.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
 
     def __init__(self, path: File) -> None:
         header = read_header(path)
-        self.info, self.times = header.video, header.time
-        self.size, self.aspect = self.info.size, self.info.aspect
+        self.info = header.video
+        self.times = header.time
+        self.size = self.info.size
+        self.aspect = self.info.aspect
+        self._path = path
         with hdf5.open_file(path) as h5:
-            self._path, self._places = path, hdf5.read(h5, "places")
-        self.index = self._places[:, 0]
+            self._byte_offsets = hdf5.read(h5, "byte_offsets")
+        self.index = self._byte_offsets[:, 0]
 
-    def read_jpegs(self, used: Container[int]) -> Iterator[tuple[int, UInt8[np.ndarray, "bytes"]]]:
-        """Index and JPEG of the images in `used`."""
+    def read_jpegs(
+        self, indices: Container[int]
+    ) -> Iterator[tuple[int, UInt8[np.ndarray, "bytes"]]]:
+        """Read images without decoding them.
+
+        Args:
+            indices: The frames to read. Those that are not stored are skipped.
+
+        Yields:
+            The frame's index in the video, and the bytes of its JPEG.
+
+        Raises:
+            InputError: The file is damaged.
+        """
         with hdf5.open_file(self._path) as h5, wrap_read_errors(self._path):
-            yield from ((n, h5["jpeg"][a:b]) for n, a, b in self._places.tolist() if n in used)
+            for index, start, stop in self._byte_offsets.tolist():
+                if index in indices:
+                    yield index, h5["jpeg"][start:stop]
 
-    def read_images(self, used: Container[int]) -> Iterator[tuple[int, RgbImage]]:
-        """The same decoded, each in its own size."""
-        for index, jpeg in self.read_jpegs(used):
+    def read_images(self, indices: Container[int]) -> Iterator[tuple[int, RgbImage]]:
+        """Read and decode images.
+
+        Args:
+            indices: The frames to read. Those that are not stored are skipped.
+
+        Yields:
+            The frame's index in the video, and its RGB image. Sizes may differ between images.
+
+        Raises:
+            InputError: The file is damaged.
+        """
+        for index, jpeg in self.read_jpegs(indices):
             yield index, np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))

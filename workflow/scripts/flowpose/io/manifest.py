@@ -14,33 +14,54 @@ FOLDER_MANIFEST = "FOLDER.sha256"
 
 
 def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
-    """Write the manifest of files in its folder."""
+    """List files with their SHA-256.
+
+    Args:
+        manifest: The file to write.
+        files: Files in the manifest's folder or its subfolders.
+    """
     names = sorted(file.relative_to(manifest.parent).as_posix() for file in files)
     lines = [f"{sha256(manifest.parent / name)}  {name}\n" for name in names]
     write_text(manifest, "".join(lines))
 
 
-def read_manifest(manifest: Path) -> dict[Path, str]:
-    """The SHA-256 of each file."""
+def _read_manifest(manifest: Path) -> dict[Path, str]:
+    """Return the SHA-256 of each listed file, by path."""
     lines = (line.split("  ", 1) for line in manifest.read_text().splitlines())
     return {manifest.parent / name: digest for digest, name in lines}
 
 
 def check_folder(manifest: Path) -> None:
-    """Raise a FlowposeError if a file of the manifest is missing or has changed."""
+    """Verify the files of a manifest.
+
+    Args:
+        manifest: A file from `write_manifest`.
+
+    Raises:
+        InputError: A file is missing or has changed.
+    """
     remedy = f"delete {manifest}, and run the same command again"
-    for file, digest in read_manifest(manifest).items():
+    for file, digest in _read_manifest(manifest).items():
         intact = file.is_file() and sha256(file) == digest
         check(intact, file, "missing or changed since it was downloaded", remedy)
 
 
 def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
-    """Copy a file or folder of a download, or of a zip archive in it, to a target folder.
+    """Copy a file or folder out of a download, or out of a zip archive or wheel in it.
 
-    The member `.` is everything. Raises a FlowposeError if it is missing, or an archive is damaged.
+    Args:
+        manifest: The manifest of the download.
+        member: The relative path of the file or folder. `.` is everything.
+        target: The destination folder. Files keep their relative paths in it.
+
+    Returns:
+        The new files.
+
+    Raises:
+        FlowposeError: The member is missing, or an archive is damaged.
     """
     copies = []
-    for file in read_manifest(manifest):
+    for file in _read_manifest(manifest):
         name = file.relative_to(manifest.parent)
         if file.suffix in (".zip", ".whl"):
             copies += unzip(file, target, lambda name: name.is_relative_to(member))
@@ -51,12 +72,25 @@ def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
     return copies
 
 
-def unzip(archive: Path, target: Path, wanted: Callable[[PurePath], bool]) -> list[Path]:
-    """Extract some files. This creates no links, and no files outside of the target folder."""
+def unzip(archive: Path, target: Path, should_extract: Callable[[PurePath], bool]) -> list[Path]:
+    """Extract files from a zip archive. This creates no links, and nothing outside the target.
+
+    Args:
+        archive: The zip file.
+        target: The destination folder.
+        should_extract: Selects files by their path in the archive.
+
+    Returns:
+        The extracted files.
+
+    Raises:
+        FlowposeError: The archive is damaged, or is not a zip file.
+    """
     try:
         with zipfile.ZipFile(archive) as zipped:
             files = (name for name in zipped.namelist() if not name.endswith("/"))
-            return [Path(zipped.extract(name, target)) for name in files if wanted(PurePath(name))]
+            selected = [name for name in files if should_extract(PurePath(name))]
+            return [Path(zipped.extract(name, target)) for name in selected]
     except (zipfile.BadZipFile, zlib.error) as error:
         raise FlowposeError(
             f"{archive}: damaged, or not a zip archive: {error} "

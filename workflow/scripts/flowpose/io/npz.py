@@ -1,19 +1,20 @@
-"""Reading npz and pickle files without running code from them. Wrong ones raise an InputError.
+"""Reading npz and pickle files without running code from them.
 
-METRO, VideoPose3D and PHALP pickle arrays or CUDA tensors. A pickle can call any function; here,
-only those in `_ALLOWED`. NumPy's own are not among them, because they accept bytes as pointers.
+METRO, VideoPose3D and PHALP pickle arrays or CUDA tensors. An ordinary unpickler calls any function
+that a file names. This one calls only those in `_ALLOWED`. It replaces NumPy's own functions,
+because they can be tricked into treating bytes as pointers.
 """
 
 import io
 import math
 import pickle
 import re
+import reprlib
 import zipfile
 import zlib
 from collections import OrderedDict
 from collections.abc import Callable
 from pathlib import Path
-from reprlib import repr as short
 from typing import IO, Any, ClassVar
 
 import numpy as np
@@ -23,9 +24,22 @@ from flowpose.errors import check, wrap_parse_errors
 
 Arrays = dict[str, np.ndarray]
 
+# The first byte of a zlib stream.
+_ZLIB_MAGIC = b"\x78"
+
 
 def read_npz(path: File) -> Arrays:
-    """All arrays of an npz, except pickled objects, which could run code: these are errors."""
+    """Read all arrays of an npz file.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The arrays by name.
+
+    Raises:
+        InputError: The file is missing, damaged, or has pickled objects, which could run code.
+    """
     with wrap_parse_errors(path, "a readable npz file of plain arrays"):
         data = np.load(path, allow_pickle=False)
         check(isinstance(data, np.lib.npyio.NpzFile), path, "a single array, not an npz file")
@@ -34,43 +48,121 @@ def read_npz(path: File) -> Arrays:
 
 
 def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
-    """An array of an npz."""
+    """Look up an array of an npz file.
+
+    Args:
+        data: The result of `read_npz`.
+        path: The file, for error messages.
+        name: The array's name.
+
+    Returns:
+        The array.
+
+    Raises:
+        InputError: There is no such array.
+    """
     check(name in data, path, f"expected an array {name}, found {', '.join(data)}")
     return data[name]
 
 
 def get_numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.ndarray:
-    """An array of an npz, see `as_float_array`."""
+    """Look up a numeric array of an npz file, and validate its shape.
+
+    Args:
+        data: The result of `read_npz`.
+        path: The file, for error messages.
+        name: The array's name.
+        *shape: The length of each axis, or a name for an axis of any length.
+
+    Returns:
+        The array as floats.
+
+    Raises:
+        InputError: The array is missing, is not numeric, or has another shape.
+    """
     return as_float_array(get_array(data, path, name), f"{path}: {name}", *shape)
 
 
 def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
-    """An array of numbers as floats. Axes that the shape gives a name can have any length."""
+    """Validate that a value from a file is a numeric array of a given shape.
+
+    Args:
+        value: Any object.
+        where: The file and the field, for error messages.
+        *shape: The length of each axis, or a name for an axis of any length.
+
+    Returns:
+        The array. Floats keep their dtype; integers and booleans become float64.
+
+    Raises:
+        InputError: The value is not a numeric array, or has another shape.
+    """
     expected = f"expected numbers of shape {shape}".replace("'", "")
-    check(isinstance(value, np.ndarray), where, f"{expected}, found {short(value)}")
-    fits = value.ndim == len(shape) and value.dtype.kind in "fiub"
-    fits = fits and all(isinstance(n, str) or n == value.shape[i] for i, n in enumerate(shape))
-    check(fits, where, f"{expected}, found {value.dtype} of shape {value.shape}")
+    check(isinstance(value, np.ndarray), where, f"{expected}, found {reprlib.repr(value)}")
+    is_numeric = value.dtype.kind in "fiub"
+    has_shape = value.ndim == len(shape) and all(
+        isinstance(axis, str) or axis == length
+        for axis, length in zip(shape, value.shape, strict=True)
+    )
+    problem = f"{expected}, found {value.dtype} of shape {value.shape}"
+    check(is_numeric and has_shape, where, problem)
     return value if value.dtype.kind == "f" else value.astype(float)
 
 
 def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
-    """The texts of an array of an npz, which may be stored as bytes."""
-    found = get_array(data, path, name).ravel().tolist()
-    return tuple(of.decode(errors="replace") if isinstance(of, bytes) else str(of) for of in found)
+    """Look up an array of strings of an npz file.
+
+    Args:
+        data: The result of `read_npz`.
+        path: The file, for error messages.
+        name: The array's name.
+
+    Returns:
+        Its elements. Bytes are decoded as UTF-8.
+
+    Raises:
+        InputError: There is no such array.
+    """
+    items = get_array(data, path, name).ravel().tolist()
+    return tuple(
+        item.decode(errors="replace") if isinstance(item, bytes) else str(item) for item in items
+    )
 
 
 def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
-    """A function that reads one camera's `get_numbers`, by name and shape, from an npz of several."""
+    """Select one camera of an npz file whose arrays have the camera as their first axis.
+
+    Args:
+        path: The file. Its array `cameras` names the cameras.
+        camera: One of these names.
+
+    Returns:
+        A function `read(name, *shape)` that works like `get_numbers`. The shape and the result are
+        without the camera axis.
+
+    Raises:
+        InputError: The file is invalid, or has no such camera.
+    """
     data = read_npz(path)
     cameras = get_strings(data, path, "cameras")
     check(camera in cameras, path, f"expected camera {camera}, found {', '.join(cameras)}")
-    n, index = len(cameras), cameras.index(camera)
-    return lambda name, *shape: get_numbers(data, path, name, n, *shape)[index]
+    index = cameras.index(camera)
+    return lambda name, *shape: get_numbers(data, path, name, len(cameras), *shape)[index]
 
 
 def read_pickled(path: File, name: str) -> Any:
-    """The object that `np.savez(path, name=object)` stored, with its tensors on the CPU."""
+    """Safely read an object that `np.savez(path, name=object)` stored.
+
+    Args:
+        path: The npz file.
+        name: The entry's name.
+
+    Returns:
+        The object, with its tensors on the CPU.
+
+    Raises:
+        InputError: The entry is missing or damaged, or names a function that is not allowed.
+    """
     with wrap_parse_errors(path, "a readable npz file"), zipfile.ZipFile(path) as archive:
         members = [member.removesuffix(".npy") for member in archive.namelist()]
         check(name in members, path, f"expected an entry {name}, found {', '.join(members)}")
@@ -78,8 +170,8 @@ def read_pickled(path: File, name: str) -> Any:
             # NumPy stores the object as an array with one element.
             np.lib.format.read_magic(stream)
             shape, _, dtype = np.lib.format.read_array_header_1_0(stream)
-            found = f"expected one pickled object, found an array of {dtype}, shape {shape}"
-            check(dtype.hasobject and shape == (), f"{path}: {name}", found)
+            problem = f"expected one pickled object, found an array of {dtype}, shape {shape}"
+            check(dtype.hasobject and shape == (), f"{path}: {name}", problem)
             pickled = _Unpickler(stream, path).load()
             # Reading to the end verifies the checksum.
             stream.read()
@@ -87,24 +179,34 @@ def read_pickled(path: File, name: str) -> Any:
 
 
 def read_joblib(path: File) -> object:
-    """The object that `joblib.dump(object, path)` stored, uncompressed or by zlib."""
+    """Safely read an object that `joblib.dump` stored.
+
+    Args:
+        path: The file, uncompressed or compressed with zlib.
+
+    Returns:
+        The object, with its tensors on the CPU.
+
+    Raises:
+        InputError: The file is missing or damaged, or names a function that is not allowed.
+    """
     with wrap_parse_errors(path, "a readable joblib file"):
         content = Path(path).read_bytes()
-        if content.startswith(b"\x78"):
+        if content.startswith(_ZLIB_MAGIC):
             content = zlib.decompress(content)
         return _Unpickler(io.BytesIO(content), path).load()
 
 
-def _dtype(spec: Any, *_: Any) -> np.dtype:
-    """A dtype of booleans, numbers, text or objects; neither records nor dates."""
+def _build_dtype(spec: Any, *_: Any) -> np.dtype:
+    """Return a dtype of booleans, numbers, text or objects. Records and dates are refused."""
     if not re.fullmatch(r"[biufcSUO]\d*", spec):
         raise pickle.UnpicklingError(f"refused: a dtype of {spec!r}")
     # A copy, so that a pickle cannot change NumPy's own.
     return np.dtype(spec, copy=True)
 
 
-def _array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.ndarray:
-    """An array, if its content fits dtype and shape."""
+def _build_array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.ndarray:
+    """Return an array, if its content fits the dtype and shape."""
     if isinstance(content, list):
         return np.fromiter(content, object).reshape(shape, order=order)
     if not isinstance(content, bytes | bytearray):
@@ -114,19 +216,17 @@ def _array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.ndarray
     return np.frombuffer(content, dtype).reshape(shape, order=order)
 
 
-def _storage(content: Any) -> object:
-    """The memory of a tensor, which PyTorch has pickled on its own, as a flat tensor.
-
-    PyTorch also loads classes and functions, which a pickle could call. These are no storage.
-    """
+def _build_storage(content: Any) -> object:
+    """Return the storage of a tensor, which is a nested pickle, as a flat tensor."""
     import torch  # Only here, as it takes seconds.
 
     storage = torch.load(io.BytesIO(content), map_location="cpu", weights_only=True)
+    # `weights_only` still loads some classes, which the outer pickle could call. They fail here.
     return torch.empty(0, dtype=storage.dtype).set_(storage)
 
 
-def _tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> object:
-    """A tensor, if it is inside its storage: `as_strided` checks this."""
+def _build_tensor(storage: Any, offset: Any, size: Any, stride: Any, *_: Any) -> object:
+    """Return a view of a storage. `as_strided` checks that it stays within bounds."""
     return storage.as_strided(size, stride, offset)
 
 
@@ -134,16 +234,16 @@ class _JoblibArray:
     """Replaces joblib's NumpyArrayWrapper: the shape of an array whose content follows."""
 
 
-# What a pickle may use, by module and name.
+# The globals that a pickle may name, and their safe replacements.
 _ALLOWED: dict[tuple[str, str], Any] = {
     # Only an argument of `_reconstruct`.
     ("numpy", "ndarray"): None,
-    ("numpy", "dtype"): _dtype,
+    ("numpy", "dtype"): _build_dtype,
     ("joblib.numpy_pickle", "NumpyArrayWrapper"): _JoblibArray,
     ("collections", "OrderedDict"): OrderedDict,
-    ("torch._utils", "_rebuild_tensor"): _tensor,
-    ("torch._utils", "_rebuild_tensor_v2"): _tensor,
-    ("torch.storage", "_load_from_bytes"): _storage,
+    ("torch._utils", "_rebuild_tensor"): _build_tensor,
+    ("torch._utils", "_rebuild_tensor_v2"): _build_tensor,
+    ("torch.storage", "_load_from_bytes"): _build_storage,
     ("torch", "Size"): tuple,
     # Protocol 2 of pickle stores bytes by these calls.
     ("_codecs", "encode"): lambda text, _: text.encode("latin1"),
@@ -154,13 +254,18 @@ for _core in ("core", "_core"):
     _ALLOWED |= {
         # The array is empty until `load_build`.
         (f"numpy.{_core}.multiarray", "_reconstruct"): lambda *_: np.empty(0),
-        (f"numpy.{_core}.multiarray", "scalar"): lambda dtype, raw: _array(raw, dtype, ())[()],
-        (f"numpy.{_core}.numeric", "_frombuffer"): _array,
+        (f"numpy.{_core}.multiarray", "scalar"): lambda dtype, raw: _build_array(raw, dtype, ())[
+            ()
+        ],
+        (f"numpy.{_core}.numeric", "_frombuffer"): _build_array,
     }
 
 
 class _Unpickler(pickle._Unpickler):
-    """Based on Python's version: with that in C, a small bad pickle can fill the memory."""
+    """An unpickler for plain data, arrays and tensors.
+
+    It extends the pure Python unpickler. With the C one, a small bad pickle can fill the memory.
+    """
 
     stack: list
     read: Callable[[int], bytes]
@@ -170,26 +275,28 @@ class _Unpickler(pickle._Unpickler):
         self._path = path
 
     def find_class(self, module: str, name: str) -> Any:
+        """Return the safe replacement of a global that the pickle names."""
         problem = f"refused: the file names {module}.{name}, which is no array and could run code"
         check((module, name) in _ALLOWED, self._path, problem, "get it from a source you trust")
         return _ALLOWED[module, name]
 
     def load_build(self) -> None:
-        """Set the state of an object; that of arrays and dtypes comes from NumPy, not the file."""
-        state, built = self.stack.pop(), self.stack[-1]
-        if isinstance(built, np.ndarray):
+        """Handle the BUILD opcode. NumPy gets only states that it made itself, never the file's."""
+        state = self.stack.pop()
+        target = self.stack[-1]
+        if isinstance(target, np.ndarray):
             _, shape, dtype, fortran, content = state
-            array: Any = _array(content, dtype, shape, "F" if fortran else "C")
-            built.__setstate__(array.__reduce__()[2])
-        elif isinstance(built, np.dtype):
-            state = built.newbyteorder(state[1]).__reduce__()[2]
-            built.__setstate__(state)  # type: ignore[attr-defined]
-        elif isinstance(built, _JoblibArray):
+            array: Any = _build_array(content, dtype, shape, "F" if fortran else "C")
+            target.__setstate__(array.__reduce__()[2])
+        elif isinstance(target, np.dtype):
+            state = target.newbyteorder(state[1]).__reduce__()[2]
+            target.__setstate__(state)  # type: ignore[attr-defined]
+        elif isinstance(target, _JoblibArray):
             if state.get("numpy_array_alignment_bytes"):
                 self.read(self.read(1)[0])
             content = self.read(math.prod(state["shape"]) * state["dtype"].itemsize)
-            self.stack[-1] = _array(content, state["dtype"], state["shape"], state["order"])
+            self.stack[-1] = _build_array(content, state["dtype"], state["shape"], state["order"])
         else:
-            raise pickle.UnpicklingError(f"refused: a state of {type(built).__name__}")
+            raise pickle.UnpicklingError(f"refused: a state of {type(target).__name__}")
 
     dispatch: ClassVar[dict] = {**pickle._Unpickler.dispatch, pickle.BUILD[0]: load_build}

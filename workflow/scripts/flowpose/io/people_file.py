@@ -1,6 +1,4 @@
-"""Everybody in a video, and people.h5."""
-
-from typing import Any
+"""Reading and writing people.h5: the poses of all tracked people in a video."""
 
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import Skeleton
@@ -11,7 +9,13 @@ from flowpose.types.people import People
 
 
 def write_people(path: File, people: People, provenance: Provenance) -> None:
-    """Write people.h5."""
+    """Write people.h5.
+
+    Args:
+        path: The file to write.
+        people: One row for each person in each frame.
+        provenance: How the file is made.
+    """
     with hdf5.create(path, provenance) as h5:
         hdf5.add(h5, "frame", people.frames, axes="row")
         hdf5.add(h5, "person", people.numbers, axes="row")
@@ -23,11 +27,25 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
 
 
 def read_people(path: File) -> People:
-    """Read people.h5; raises an InputError if it is missing, damaged, or has another format."""
+    """Read people.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        One row for each person in each frame.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
     with hdf5.open_file(path) as h5:
-        rest: dict[str, Any] = {"frames": read(h5, "frame"), "numbers": read(h5, "person")}
-        rest |= {"times": read(h5, "time"), "image_size": tuple(h5.attrs["video_size_px"].tolist())}
-        skeleton = Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d"))
         return read_fields(
-            h5, People, **rest, skeleton=skeleton, estimator=read_text_attribute(h5, "estimator")
+            h5,
+            People,
+            frames=read(h5, "frame"),
+            numbers=read(h5, "person"),
+            times=read(h5, "time"),
+            image_size=tuple(h5.attrs["video_size_px"].tolist()),
+            skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
+            estimator=read_text_attribute(h5, "estimator"),
         )

@@ -1,10 +1,11 @@
-"""The pose and the keypoints of a person in a sequence, and their files."""
+"""Reading and writing pose_k.h5 and keypoints.h5. docs/results.md lists their datasets."""
 
+import h5py
 import numpy as np
 
 from flowpose.arrays import File
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import FEET, METRO_14, METRO_AND_NOSE, WITH_FEET
+from flowpose.geometry.skeletons import FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.frames_file import add_header, read_header
 from flowpose.io.hdf5 import add, add_joints, create, open_file, read, read_fields
@@ -16,8 +17,15 @@ from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 def write_pose(
     path: File, refined: RefinedPose, provenance: Provenance, header: FramesHeader | None = None
 ) -> None:
-    """Write pose_k.h5, with the header of frames.h5, which may be deleted."""
-    pose, repairs = refined.pose, refined.repairs
+    """Write pose_k.h5.
+
+    Args:
+        path: The file to write.
+        refined: The pose, with its repairs and its loss if it has any.
+        provenance: How the file is made.
+        header: The header of frames.h5, to keep a copy: frames.h5 may be deleted.
+    """
+    pose = refined.pose
     with create(path, provenance) as h5:
         for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
             if (array := getattr(pose, name)) is not None:
@@ -26,50 +34,71 @@ def write_pose(
         add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
         add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
-        if (scored := pose.keypoints_with_confidence) is not None:
+        if pose.keypoints_with_confidence is not None:
             add(
                 h5,
                 "keypoints_with_confidence",
-                scored,
+                pose.keypoints_with_confidence,
                 axes="frame joint x_y_score",
                 joints=METRO_AND_NOSE.joints,
             )
         if pose.weak_camera is not None:
-            parameters, crop = pose.weak_camera.parameters, pose.weak_camera.crop
-            add(h5, "camera", parameters, axes="frame s_tx_ty", unit="1, m, m")
-            crops = np.column_stack([crop.scale, crop.start])
-            add(h5, "crop", crops, axes="frame scale_x_y", unit="1, px, px")
-            h5["crop"].attrs["size_px"] = crop.size
+            _add_weak_camera(h5, pose.weak_camera)
         if header is not None:
             add_header(h5, header)
         if refined.loss is not None:
             add(h5, "loss", refined.loss, axes="step")
-        if repairs is not None:
-            add(h5, "repaired", repairs.repaired, axes="frame")
-            for name in ("keypoints_swapped", "pose_swapped"):
-                add(h5, name, getattr(repairs, name), axes=f"frame {'_'.join(PARTS)}")
-            add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
+        if refined.repairs is not None:
+            _add_repairs(h5, refined.repairs)
 
 
 def read_pose(path: File) -> Pose:
-    """Read pose_k.h5."""
+    """Read the pose of pose_k.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The pose, with 3D joints in m and 2D joints in px of the frames.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
     with open_file(path) as h5:
-        missing, weak_camera = tuple(np.flatnonzero(~read(h5, "estimated")).tolist()), None
-        if "camera" in h5:
-            crops, size = read(h5, "crop"), int(h5["crop"].attrs["size_px"])
-            weak_camera = WeakCamera(read(h5, "camera"), Crop(crops[:, 0], crops[:, 1:], size))
-        flags = {name: bool(h5.attrs[name]) for name in ("in_crop_camera", "needs_lifting")}
-        return read_fields(h5, Pose, missing=missing, weak_camera=weak_camera, **flags)
+        return read_fields(
+            h5,
+            Pose,
+            missing=tuple(np.flatnonzero(~read(h5, "estimated")).tolist()),
+            weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
+            in_crop_camera=bool(h5.attrs["in_crop_camera"]),
+            needs_lifting=bool(h5.attrs["needs_lifting"]),
+        )
 
 
 def read_repairs(path: File) -> Repairs | None:
-    """The repairs in pose_k.h5; None: it has none."""
+    """Read the repairs of pose_k.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The left/right swaps and the outliers, or None if the file stores no repairs.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
     with open_file(path) as h5:
         return read_fields(h5, Repairs) if "repaired" in h5 else None
 
 
 def write_keypoints(path: File, keypoints: Keypoints, provenance: Provenance) -> None:
-    """Write keypoints.h5."""
+    """Write keypoints.h5.
+
+    Args:
+        path: The file to write.
+        keypoints: The 2D keypoints in px of the frames, with their confidence.
+        provenance: How the file is made.
+    """
     with create(path, provenance) as h5:
         add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
         add_joints(h5, "confidence", keypoints.confidence, METRO_14.joints)
@@ -79,11 +108,56 @@ def write_keypoints(path: File, keypoints: Keypoints, provenance: Provenance) ->
 
 
 def read_keypoints(path: File) -> Keypoints:
-    """Read keypoints.h5."""
+    """Read keypoints.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The 2D keypoints in px of the frames, with their confidence.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
     with open_file(path) as h5:
         return read_fields(h5, Keypoints)
 
 
 def read_exported_pose(before: File, after: File) -> PoseComparison:
-    """Read pose_0.h5, which also has the frames' header, and the last pose_k.h5."""
+    """Read the initial and the refined pose of a sequence, for exports and figures.
+
+    Args:
+        before: pose_0.h5, which also has the header of the frames.
+        after: The last pose_k.h5.
+
+    Returns:
+        Both poses, as `compare_poses` combines them.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
     return compare_poses(read_pose(before), read_pose(after), read_header(before))
+
+
+def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
+    """Store the left/right swaps and the outliers."""
+    swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
+    add(h5, "repaired", repairs.repaired, axes="frame")
+    add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
+    add(h5, "pose_swapped", repairs.pose_swapped, axes=swap_axes)
+    add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
+
+
+def _add_weak_camera(h5: h5py.File, camera: WeakCamera) -> None:
+    """Store METRO's weak-perspective camera and its crops."""
+    add(h5, "camera", camera.parameters, axes="frame s_tx_ty", unit="1, m, m")
+    crops = np.column_stack([camera.crop.scale, camera.crop.start])
+    add(h5, "crop", crops, axes="frame scale_x_y", unit="1, px, px")
+    h5["crop"].attrs["size_px"] = camera.crop.size
+
+
+def _read_weak_camera(h5: h5py.File) -> WeakCamera:
+    """Return the camera that `_add_weak_camera` stored."""
+    crops = read(h5, "crop")
+    size = int(h5["crop"].attrs["size_px"])
+    return WeakCamera(read(h5, "camera"), Crop(crops[:, 0], crops[:, 1:], size))

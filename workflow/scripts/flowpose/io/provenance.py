@@ -12,91 +12,140 @@ from pathlib import Path
 
 from flowpose.io.atomic import sha256, write_text
 
-_MODULES = {name: name for name in ("torch", "torchvision", "numpy", "scipy", "av", "h5py")}
+# The packages whose versions can change results, by the name of their module.
+_PACKAGES = {
+    "torch": "torch",
+    "torchvision": "torchvision",
+    "numpy": "numpy",
+    "scipy": "scipy",
+    "av": "av",
+    "h5py": "h5py",
+    "cv2": "opencv-python-headless",
+    "PIL": "pillow",
+}
 
 
 @dataclass(frozen=True)
 class Provenance:
-    """How a file was made."""
+    """How a file was made.
 
-    stage: str  # name of the rule
+    Attributes:
+        stage: The name of the rule.
+        parameters: Its settings.
+        threads: The number of threads, on which the last digits of results depend.
+        code: A digest of the code.
+        inputs: The SHA-256 of each input file, by path.
+        software: The versions of Python and of the packages.
+    """
+
+    stage: str
     parameters: Mapping[str, object]
-    threads: int  # their number, because the last digits of results depend on it
-    code: str  # digest of the code
-    inputs: Mapping[str, str]  # SHA-256 of each input file, by path
-    # Versions of Python and of the packages.
+    threads: int
+    code: str
+    inputs: Mapping[str, str]
     software: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
-class Record(Provenance):
-    """The record of a job."""
+class JobRecord(Provenance):
+    """The provenance of a finished job, with its outputs.
 
-    outputs: Mapping[str, str] = field(default_factory=dict)  # SHA-256 of each output, by path
-    record: str = ""  # path of the record itself, which shows whether the results were moved
+    Attributes:
+        outputs: The SHA-256 of each output file, by path.
+        record: The path at which this record was written. It shows whether the results were moved.
+    """
+
+    outputs: Mapping[str, str] = field(default_factory=dict)
+    record: str = ""
 
 
 def write_record(path: Path | str, provenance: Provenance, outputs: Iterable[Path | str]) -> None:
-    """Write the record of a job as JSON."""
+    """Write the record of a finished job as JSON.
+
+    Args:
+        path: The file to write.
+        provenance: How the job made its outputs.
+        outputs: The files and folders that it made.
+    """
     digests = {str(output): sha256(output) for output in outputs}
-    record = Record(**vars(provenance), outputs=digests, record=str(path))
+    record = JobRecord(**vars(provenance), outputs=digests, record=str(path))
     write_text(path, json.dumps(asdict(record), indent=1))
 
 
-def read_records(folder: Path | str) -> Iterator[Record]:
-    """The records in all folders `logs` below a folder; damaged ones are skipped.
+def read_records(folder: Path | str) -> Iterator[JobRecord]:
+    """Read the job records in all `logs` folders below a folder. Damaged ones are skipped.
 
-    If the results were moved or renamed, the paths in their records are changed accordingly.
+    Args:
+        folder: The results folder.
+
+    Yields:
+        The records. If the results were moved or renamed, their paths are updated.
     """
     for path in sorted(Path(folder).glob("**/logs/**/*.json")):
         with suppress(OSError, ValueError, KeyError, TypeError):
             text = path.read_text()
-            before = Path(json.loads(text)["record"])
-            if before != path:
-                text = text.replace(*_moved_folders(before, path))
-            yield Record(**json.loads(text))
+            original_path = Path(json.loads(text)["record"])
+            if original_path != path:
+                text = text.replace(*_find_moved_prefixes(original_path, path))
+            yield JobRecord(**json.loads(text))
 
 
-def _moved_folders(before: Path, now: Path) -> tuple[str, str]:
-    """How the paths in a record begin, in JSON, before and after its folder was moved."""
-    # Up to the last folder of a new name; of `results` and `/disk/results`, that is all of both.
-    old, new = before.parent, now.parent
+def _find_moved_prefixes(old_path: Path, new_path: Path) -> tuple[str, str]:
+    """Return the old and the new prefix of the paths in a moved record, as JSON text."""
+    # Strip the folders that both paths end with. Keep at least one, so that no prefix is empty.
+    old, new = old_path.parent, new_path.parent
     while old.name == new.name and old.parent.name and new.parent.name:
         old, new = old.parent, new.parent
-    first, second = (json.dumps(str(folder))[:-1] + "/" for folder in (old, new))
-    return first, second
+    # The opening quote stays, so that a prefix matches only at the start of a path.
+    old_prefix, new_prefix = (json.dumps(str(folder))[:-1] + "/" for folder in (old, new))
+    return old_prefix, new_prefix
 
 
-def find_problems(records: Iterable[Record]) -> dict[str, str]:
-    """The problem of each result that exists, or "".
+def find_problems(records: Iterable[JobRecord]) -> dict[str, str]:
+    """Find results that are damaged or out of date.
 
-    Deleted inputs are no problem, unless they were results whose own inputs have changed.
+    A deleted input is no problem, unless it was a result whose own inputs have changed.
+
+    Args:
+        records: The records of the jobs that made the results.
+
+    Returns:
+        For the path of each existing result, a description of its problem, or "" if it has none.
     """
-    made = {path: record for record in records for path in record.outputs}
-    digest = cache(sha256)
+    producers = {path: record for record in records for path in record.outputs}
+    cached_sha256 = cache(sha256)
 
     @cache
-    def changed_input(path: str) -> str:
-        for source, before in made[path].inputs.items() if path in made else ():
-            if Path(source).exists() and digest(source) != before:
+    def describe_changed_input(path: str) -> str:
+        if path not in producers:
+            return ""
+        for source, recorded_sha256 in producers[path].inputs.items():
+            if Path(source).exists() and cached_sha256(source) != recorded_sha256:
                 return f"{source} has changed"
-            if why := changed_input(source):
-                return why
+            if problem := describe_changed_input(source):
+                return problem
         return ""
 
-    return {
-        path: "damaged: its content is not what was written"
-        if digest(path) != record.outputs[path]
-        else changed_input(path)
-        for path, record in made.items()
-        if Path(path).exists()
-    }
+    problems = {}
+    for path, record in producers.items():
+        if not Path(path).exists():
+            continue
+        if cached_sha256(path) != record.outputs[path]:
+            problems[path] = "damaged: its content is not what was written"
+        else:
+            problems[path] = describe_changed_input(path)
+    return problems
 
 
 def get_software_versions() -> dict[str, str]:
-    """Versions of Python and of the packages that this process has imported."""
-    found = {"python": platform.python_version()}
-    for module, package in (_MODULES | {"cv2": "opencv-python-headless", "PIL": "pillow"}).items():
-        with suppress(PackageNotFoundError):
-            found |= {package: version(package)} if module in sys.modules else {}
-    return found
+    """Look up the versions of Python and of the numerical packages that are imported.
+
+    Returns:
+        The versions, by package name.
+    """
+    versions = {"python": platform.python_version()}
+    for module, package in _PACKAGES.items():
+        if module in sys.modules:
+            with suppress(PackageNotFoundError):
+                versions[package] = version(package)
+    return versions

@@ -11,7 +11,13 @@ from flowpose.types.ground_truth import GroundTruthFlow
 
 
 def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: Provenance) -> None:
-    """Write true_flow.h5, with the masks that the fields have."""
+    """Write true_flow.h5, one pair of frames at a time.
+
+    Args:
+        path: The file to write.
+        fields: The T-1 true flows, px. Either all or none of them have each mask.
+        provenance: How the file is made.
+    """
     with hdf5.create(path, provenance) as h5:
         for field in fields:
             hdf5.append(h5, "flow", field.flow.astype("f4"), "pair row column xy", "px")
@@ -22,9 +28,21 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
 
 @contextmanager
 def open_true_flow(path: File) -> Iterator[Stream[GroundTruthFlow]]:
-    """The fields of true_flow.h5, to read one at a time."""
+    """Open true_flow.h5.
+
+    Args:
+        path: The file.
+
+    Yields:
+        The T-1 true flows with their masks, loaded one at a time.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
     with hdf5.open_file(path) as h5:
-        parts = {name: hdf5.read_stream(h5, name) for name in h5}
-        yield LazyStream(
-            lambda t: GroundTruthFlow(**{of: parts[of][t] for of in h5}), range(len(h5["flow"]))
-        )
+        streams = {name: hdf5.read_stream(h5, name) for name in h5}
+
+        def read_pair(t: int) -> GroundTruthFlow:
+            return GroundTruthFlow(**{name: stream[t] for name, stream in streams.items()})
+
+        yield LazyStream(read_pair, range(len(h5["flow"])))

@@ -1,4 +1,4 @@
-"""The ground truth of a sequence's joints, from the labels of a data set, and its file."""
+"""Reading and writing truth.h5, the ground truth of the joints."""
 
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import METRO_14
@@ -9,7 +9,13 @@ from flowpose.types.ground_truth import GroundTruth
 
 
 def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
-    """Write truth.h5, with masks of the known joints."""
+    """Write truth.h5, with masks of the valid joints.
+
+    Args:
+        path: The file to write.
+        truth: The true joints; NaN where there is no label.
+        provenance: How the file is made.
+    """
     with hdf5.create(path, provenance) as h5:
         for name, joints in (("joints_3d", METRO_14.joints), ("joints_2d", truth.names_2d)):
             hdf5.add_joints(h5, name, getattr(truth, name), joints)
@@ -18,6 +24,16 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
 
 
 def read_truth(path: File) -> GroundTruth:
-    """Read truth.h5."""
+    """Read truth.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The true joints in m and in px; NaN where there is no label.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
     with hdf5.open_file(path) as h5:
         return hdf5.read_fields(h5, GroundTruth, names_2d=hdf5.read_joint_names(h5, "joints_2d"))

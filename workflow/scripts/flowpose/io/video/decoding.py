@@ -1,4 +1,4 @@
-"""Decoding videos."""
+"""Decoding videos with PyAV: upright RGB images, exact frame times, and checks for damage."""
 
 import logging
 import re
@@ -24,182 +24,238 @@ from flowpose.io.atomic import check_readable
 from flowpose.io.video.image_folder import ImageFolder
 
 # Containers may count a frame or two that no decoder returns.
-_SLACK = 2
+_MAX_MISSING_FRAMES = 2
 # Aspect ratios such as 1280:1281 come from scaling to whole px, and count as 1.
-_SQUARE = 0.01
-_GIVE_TIMES = "put it into a container, with its frame rate: ffmpeg -r RATE -i IN -c copy OUT.mp4"
-_FOCAL_LENGTH = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
+_ASPECT_TOLERANCE = 0.01
+_NO_TIMES_REMEDY = (
+    "put it into a container, with its frame rate: ffmpeg -r RATE -i IN -c copy OUT.mp4"
+)
+# iPhones write this tag since iOS 26.
+_FOCAL_LENGTH_TAG = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
 
 _log = logging.getLogger(__name__)
 
 
 class Video:
-    """A video, which can be decoded once, in the order of display.
+    """An open video, which can be decoded once, in display order. Use `open_video` to get one.
 
-    Its `size` and `aspect` (see `VideoInfo`) are those after the rotation that the file specifies.
+    `times` and `info` are available after `read_images` has finished.
+
+    Args:
+        path: The file, for error messages.
+        container: The open file.
+        threads: Number of decoder threads.
+        fps: The frame rate of the recording, Hz. None trusts the file's timestamps.
+
+    Attributes:
+        size: Width and height after the rotation that the file specifies, px.
+        aspect: The pixel aspect ratio after that rotation, width by height.
+        focal_length: The 35 mm equivalent, such as "26 mm"; None if unknown.
+
+    Raises:
+        InputError: The file has no video stream, or no frame can be decoded.
     """
 
     def __init__(
         self, path: File, container: InputContainer, threads: int, fps: float | None
     ) -> None:
         check(bool(container.streams.video), path, "a file without a video")
-        self._path, self._container, self._fps = path, container, fps
+        self._path = path
+        self._container = container
+        self._fps = fps
         self._stream = container.streams.video[0]
-        self._stream.thread_type, self._stream.codec_context.thread_count = "AUTO", threads
+        self._stream.thread_type = "AUTO"
+        self._stream.codec_context.thread_count = threads
         self._is_avi = container.format.name == "avi"
-        self._discarded = 0
-        self._lost: list[int] = []
-        # Times of all frames, and the duration of the last one, in units of `_unit` s.
-        self._unit = self._stream.time_base or Fraction(1)
-        self._times: list[int] = []
-        self._duration = 0
-        self._frames = self._decoded()
+        self._n_discarded = 0
+        self._undecodable_timestamps: list[int] = []
+        # Timestamps and durations are in ticks of `_time_base` s.
+        self._time_base = self._stream.time_base or Fraction(1)
+        self._timestamps: list[int] = []
+        self._last_duration = 0
+
+        # Peek at the first frame, which has the size and the rotation.
+        self._frames = self._decode_frames()
         first = next(self._frames, None)
         if first is None:
             raise InputError(f"{path}: no frame of the video can be decoded")
         self._frames = chain([first], self._frames)
-        self.size = _turned((first.width, first.height), first)
+        self.size = _rotate_size((first.width, first.height), first)
         # Like players, prefer the ratio of the container to that of the codec.
         ratio = self._stream.sample_aspect_ratio or self._stream.codec_context.sample_aspect_ratio
-        aspect = float(ratio) if ratio and abs(ratio - 1) >= _SQUARE else 1.0
+        aspect = float(ratio) if ratio and abs(ratio - 1) >= _ASPECT_TOLERANCE else 1.0
         self.aspect = 1 / aspect if first.rotation % 180 == 90 else aspect
-        # The videos of iPhones say their focal length since iOS 26.
         tags = container.metadata | self._stream.metadata
-        found = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH, ""))
-        self.focal_length = f"{found[1]} mm" if found and float(found[1]) > 0 else None
+        match = re.fullmatch(r"([\d.]+)( ?mm)?", tags.get(_FOCAL_LENGTH_TAG, ""))
+        self.focal_length = f"{match[1]} mm" if match and float(match[1]) > 0 else None
 
     def read_images(
-        self, used: Container[int], size: Size | None = None
+        self, indices: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Index and image of the frames in `used`, scaled to a size if there is one.
+        """Decode the whole video, and convert selected frames to RGB.
 
-        This decodes the whole video. It raises an InputError if the video is truncated or damaged,
-        the size of its frames changes, or they have no times.
+        Args:
+            indices: The frames to convert.
+            size: Width and height to scale them to, px. None keeps their size.
+
+        Yields:
+            The index and the upright RGB image of each frame, in order.
+
+        Raises:
+            InputError: The video is truncated or damaged, changes its size, or has no timestamps.
         """
         damaged = []
         for index, frame in enumerate(self._frames):
-            self._times.append(self._time(frame))
-            self._duration = frame.duration
-            if index in used:
-                own = _turned((frame.width, frame.height), frame)
-                sizes = "frame {} is {} x {} px, the first {} x {}".format(index, *own, *self.size)
-                check(own == self.size, self._path, sizes, "cut the video where its size changes")
-                damaged += [index] if frame.is_corrupt else []
-                yield index, _upright(frame, size)
+            self._timestamps.append(self._get_timestamp(frame))
+            self._last_duration = frame.duration
+            if index not in indices:
+                continue
+            width, height = _rotate_size((frame.width, frame.height), frame)
+            problem = (
+                f"frame {index} is {width} x {height} px, the first {self.size[0]} x {self.size[1]}"
+            )
+            remedy = "cut the video where its size changes"
+            check((width, height) == self.size, self._path, problem, remedy)
+            if frame.is_corrupt:
+                damaged.append(index)
+            yield index, _to_upright_rgb(frame, size)
         if damaged:
             _log.warning("%s: damaged frames: %s", self._path, damaged)
         # Some containers store the times of packets, which may have another order.
-        self._times.sort()
-        self._check_whole()
+        self._timestamps.sort()
+        self._check_complete()
 
     def read_times(self) -> bool:
-        """Read `times` from the packets, which is much faster than decoding. It ends the decoding.
+        """Try to get `times` from the packets, which is much faster than decoding.
 
-        Returns whether the file is complete and each packet is a frame, as in the videos of phones.
+        This works if the file is complete and each packet is one frame, as in videos from phones.
+        The video cannot be decoded afterwards.
+
+        Returns:
+            Whether it worked. If not, `times` and `info` are invalid.
         """
         first = next(self._frames)
-        usual = "mp4" in self._container.format.name and not first.interlaced_frame
-        if not usual or self._stream.codec_context.name not in ("h264", "hevc"):
+        is_progressive_mp4 = "mp4" in self._container.format.name and not first.interlaced_frame
+        if not is_progressive_mp4 or self._stream.codec_context.name not in ("h264", "hevc"):
             return False
         n_packets = 0
-        with suppress(av.error.FFmpegError), _opened(self._path) as container:
+        with suppress(av.error.FFmpegError), _open_container(self._path) as container:
             for packet in container.demux(video=0):
                 if packet.pts is not None and packet.size and not packet.is_corrupt:
                     n_packets += 1
-                    self._times += [] if packet.is_discard else [packet.pts]
-        self._times.sort()
-        return n_packets == self._stream.frames and self._times[:1] == [first.pts]
+                    if not packet.is_discard:
+                        self._timestamps.append(packet.pts)
+        self._timestamps.sort()
+        return n_packets == self._stream.frames and self._timestamps[:1] == [first.pts]
 
     @property
     def times(self) -> VideoTimes:
-        """When each decoded frame is shown. No two have the same time."""
-        unit = self._recorded_unit()
-        times = np.array([float((time - self._times[0]) * unit) for time in self._times])
-        # Some cameras give two frames the same time. The second is shown half a frame later.
-        first = np.flatnonzero(np.diff(times, prepend=-1) > 0)
-        if len(first) == len(times):
+        """The time of each frame since the first, shape (F,), s; strictly increasing."""
+        time_base = self._real_time_base()
+        start = self._timestamps[0]
+        times = np.array([float((timestamp - start) * time_base) for timestamp in self._timestamps])
+        distinct = np.flatnonzero(np.diff(times, prepend=-1) > 0)
+        if len(distinct) == len(times):
             return times
-        check(len(first) > 1, self._path, "a stream without times", _GIVE_TIMES)
-        after = times[-1] + np.median(np.diff(times[first]))
-        return np.interp(np.arange(len(times)), [*first, len(times)], [*times[first], after])
+        # Some cameras repeat a timestamp. Spread such frames evenly up to the next timestamp.
+        check(len(distinct) > 1, self._path, "a stream without times", _NO_TIMES_REMEDY)
+        end = times[-1] + np.median(np.diff(times[distinct]))
+        return np.interp(np.arange(len(times)), [*distinct, len(times)], [*times[distinct], end])
 
     @property
     def info(self) -> VideoInfo:
         """The properties of the video, after it has been decoded."""
-        # Fractions are exact: the rate of 60 Hz is 60.0.
-        n, span = len(self._times), (self._times[-1] - self._times[0]) * self._recorded_unit()
-        fps = float((n - 1) / span) if span else 0.0
-        return VideoInfo(self.size, fps, n, self.aspect, focal_length=self.focal_length)
+        n_frames = len(self._timestamps)
+        # Fractions keep the rate exact: 60 Hz gives 60.0.
+        span_s = (self._timestamps[-1] - self._timestamps[0]) * self._real_time_base()
+        fps = float((n_frames - 1) / span_s) if span_s else 0.0
+        return VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
 
-    def _time(self, frame: av.VideoFrame) -> int:
-        """The time of a frame in units of the stream.
+    def _get_timestamp(self, frame: av.VideoFrame) -> int:
+        """Return the time of a frame in ticks.
 
         AVI has only decoding times (dts), and the display times that FFmpeg computes from them may
-        be wrong. The last frames may have none: the interval before them is repeated.
+        be wrong. The last frames may have none; then the previous interval is repeated.
         """
         if self._is_avi and frame.dts is not None:
             return frame.dts
-        if self._is_avi and self._times:
-            before, last = self._times[-2:][0], self._times[-1]
-            return last + (last - before or self._duration)
-        check(frame.pts is not None, self._path, "a stream without times", _GIVE_TIMES)
+        if self._is_avi and self._timestamps:
+            last = self._timestamps[-1]
+            interval = last - self._timestamps[-2] if len(self._timestamps) > 1 else 0
+            return last + (interval or self._last_duration)
+        check(frame.pts is not None, self._path, "a stream without times", _NO_TIMES_REMEDY)
         return frame.pts or 0
 
-    def _recorded_unit(self) -> Fraction:
-        """How long a unit of the stream took in reality, s. It is shorter in slow motion."""
-        n, span = len(self._times), self._times[-1] - self._times[0]
-        return (n - 1) / (span * Fraction(self._fps)) if self._fps and span else self._unit
+    def _real_time_base(self) -> Fraction:
+        """Return the real duration of a tick, s. In slow motion, it is less than the time base."""
+        span = self._timestamps[-1] - self._timestamps[0]
+        if not self._fps or not span:
+            return self._time_base
+        return (len(self._timestamps) - 1) / (span * Fraction(self._fps))
 
-    def _decoded(self) -> Iterator[av.VideoFrame]:
+    def _decode_frames(self) -> Iterator[av.VideoFrame]:
+        """Yield all decodable frames, and keep count of the packets that give none."""
         try:
             for packet in self._container.demux(self._stream):
                 # Packets before the start that an edit list sets.
-                self._discarded += packet.is_discard
+                if packet.is_discard:
+                    self._n_discarded += 1
                 try:
                     yield from packet.decode()
                 except av.error.InvalidDataError:
-                    time = packet.dts if packet.pts is None else packet.pts
-                    self._lost += [] if time is None else [time]
+                    timestamp = packet.dts if packet.pts is None else packet.pts
+                    if timestamp is not None:
+                        self._undecodable_timestamps.append(timestamp)
         except av.error.FFmpegError as error:
             check_readable(self._path)
             raise InputError(f"{self._path}: the video is damaged ({error.strerror})") from error
 
-    def _check_whole(self) -> None:
+    def _check_complete(self) -> None:
         """Raise an InputError if frames are missing at the end, or cannot be decoded."""
         remedy = "the video is truncated or damaged: copy or download it again"
-        n = len(self._times)
-        lost = sum(self._times[0] < time < self._times[-1] for time in self._lost)
-        check(not lost, self._path, f"{lost} frames cannot be decoded", remedy)
-        promised = self._stream.frames - self._discarded
-        problem = f"expected {promised} frames, only {n} can be decoded"
-        check(n >= promised - _SLACK or self._lacks_only_skipped(), self._path, problem, remedy)
+        first, last = self._timestamps[0], self._timestamps[-1]
+        # A frame that is lost in the middle would shift the indices of all later ones.
+        lost = [timestamp for timestamp in self._undecodable_timestamps if first < timestamp < last]
+        check(not lost, self._path, f"{len(lost)} frames cannot be decoded", remedy)
+
+        n_decoded = len(self._timestamps)
+        n_declared = self._stream.frames - self._n_discarded
+        has_all_frames = n_decoded >= n_declared - _MAX_MISSING_FRAMES
+        problem = f"expected {n_declared} frames, only {n_decoded} can be decoded"
+        check(has_all_frames or self._only_empty_frames_missing(), self._path, problem, remedy)
+
         # Matroska and WebM have a duration, but no number of frames.
-        end = self._promised_end()
-        if not self._stream.frames and end is not None and n > 1:
-            last = (self._times[-1] + self._duration) * self._unit
-            longest = int(np.diff(self._times).max()) * self._unit
-            problem = f"expected {float(end):.3f} s, only {float(last):.3f} s can be decoded"
-            check(last >= end - (_SLACK + 1) * longest, self._path, problem, remedy)
+        declared_s = self._declared_end()
+        if not self._stream.frames and declared_s is not None and n_decoded > 1:
+            decoded_s = (last + self._last_duration) * self._time_base
+            max_interval_s = int(np.diff(self._timestamps).max()) * self._time_base
+            tolerance_s = (_MAX_MISSING_FRAMES + 1) * max_interval_s
+            problem = (
+                f"expected {float(declared_s):.3f} s, only {float(decoded_s):.3f} s can be decoded"
+            )
+            check(decoded_s >= declared_s - tolerance_s, self._path, problem, remedy)
 
-    def _lacks_only_skipped(self) -> bool:
-        """Whether a video is complete, although its container counts more frames than were decoded.
+    def _only_empty_frames_missing(self) -> bool:
+        """Return whether the video is complete, although fewer frames were decoded than declared.
 
-        Containers also count empty frames, which cameras write if they have no new image. A
-        truncated video ends too early.
+        Containers also count empty frames, which cameras write if they have no new image. Such a
+        video still reaches its declared end, whereas a truncated one does not.
         """
         if self._is_avi:
             # It may end with empty frames, and FFmpeg corrects the duration of truncated files.
-            return not self._lost and _has_all_bytes(self._path)
-        end, start = self._promised_end(), self._stream.start_time or 0
-        if end is None or len(self._times) < 2:
+            return not self._undecodable_timestamps and _is_complete_avi(self._path)
+        end = self._declared_end()
+        if end is None or len(self._timestamps) < 2:
             return False
-        slack = _SLACK * int(np.median(np.diff(self._times)))
-        return (self._times[-1] + self._duration + slack - start) * self._unit >= end
+        start = self._stream.start_time or 0
+        decoded_end = self._timestamps[-1] + self._last_duration
+        tolerance = _MAX_MISSING_FRAMES * int(np.median(np.diff(self._timestamps)))
+        return (decoded_end + tolerance - start) * self._time_base >= end
 
-    def _promised_end(self) -> Fraction | None:
-        """The end of the video according to its container, s; None: not known."""
+    def _declared_end(self) -> Fraction | None:
+        """Return the end of the video according to its container, s; None if unknown."""
         if self._stream.duration is not None:
-            return self._stream.duration * self._unit
+            return self._stream.duration * self._time_base
         tag = self._stream.metadata.get("DURATION", "")
         if match := re.fullmatch(r"(\d+):(\d+):(\d+\.?\d*)", tag):
             hours, minutes, seconds = map(Fraction, match.groups())
@@ -213,10 +269,20 @@ class Video:
 def open_video(
     path: File, threads: int = 1, fps: float | None = None
 ) -> Iterator[Video | ImageFolder]:
-    """Open a video or a folder of images; raises an InputError if it is neither.
+    """Open a video or a folder of images.
 
-    A folder needs `fps`, the recorded frames per second. The times of a video are scaled to it, for
-    example for slow motion.
+    Args:
+        path: The file or folder.
+        threads: Number of decoder threads.
+        fps: The frame rate of the recording, Hz. A folder needs it. The times of a video are scaled
+            to match it, for example for slow motion.
+
+    Yields:
+        The source of the frames.
+
+    Raises:
+        InputError: The path is missing or is not a video, or it is a folder and `fps` is None.
+        FlowposeError: The file cannot be read.
     """
     if Path(path).is_dir():
         remedy = "set fps, for example: --config fps=30"
@@ -225,7 +291,7 @@ def open_video(
         return
     check(Path(path).is_file(), path, "no such video")
     try:
-        container = _opened(path)
+        container = _open_container(path)
     except av.error.FFmpegError as error:
         check_readable(path)
         raise InputError(
@@ -235,27 +301,42 @@ def open_video(
         yield Video(path, container, threads, fps)
 
 
-def _opened(path: File) -> InputContainer:
-    # `file:`, as names may have a colon. Tags with invalid text do not matter.
+def _open_container(path: File) -> InputContainer:
+    """Return a video file, opened with PyAV."""
+    # Without `file:`, a name with a colon would be taken for a protocol.
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
 def probe_video(path: File, threads: int = 1, fps: float | None = None) -> FramesHeader:
-    """The header of all frames of a video; see `open_video` and `Video.read_images` for errors.
+    """Find the size of a video and the times of all its frames.
 
-    Unusual videos are decoded for this. Of the others, a last frame may turn out to be damaged.
+    H.264 and HEVC in MP4 are usually not decoded for this, so their last frame may later turn out
+    to be damaged. Other videos are decoded completely.
+
+    Args:
+        path: The video, or a folder of images.
+        threads: Number of decoder threads.
+        fps: The frame rate of the recording, Hz; see `open_video`.
+
+    Returns:
+        A header for all frames, without a crop.
+
+    Raises:
+        InputError: The video is missing, truncated or damaged, or has no timestamps.
     """
     with open_video(path, 1, fps) as video:
         if isinstance(video, ImageFolder) or video.read_times():
             return FramesHeader.for_all_frames(video.info, video.times)
     with open_video(path, threads, fps) as video:
+        # Decode everything, but convert no frame to RGB.
         deque(video.read_images(range(0)), maxlen=0)
         return FramesHeader.for_all_frames(video.info, video.times)
 
 
-def _has_all_bytes(path: File) -> bool:
-    """Whether an AVI file is complete: each of its parts begins with its length."""
-    size, end = Path(path).stat().st_size, 0
+def _is_complete_avi(path: File) -> bool:
+    """Return whether an AVI file is as long as its RIFF chunks declare."""
+    size = Path(path).stat().st_size
+    end = 0
     with Path(path).open("rb") as file:
         while end < size:
             file.seek(end)
@@ -267,27 +348,28 @@ def _has_all_bytes(path: File) -> bool:
     return 8 < end <= size
 
 
-def _turned(size: Size, frame: av.VideoFrame) -> Size:
-    """Width and height, exchanged if the frame is shown on its side."""
+def _rotate_size(size: Size, frame: av.VideoFrame) -> Size:
+    """Return a size with width and height swapped if the frame is rotated by 90 or 270 degrees."""
     return size[::-1] if frame.rotation % 180 == 90 else size
 
 
-def _upright(frame: av.VideoFrame, size: Size | None) -> RgbImage:
-    """RGB of a frame, rotated and mirrored as its file specifies, and scaled to a size.
-
-    Apart from mirroring, the result is identical to OpenCV's. That needs the conversion by way of
-    BGR, as videos with 10 bits are rounded differently otherwise.
-    """
-    scaled = frame if size is None else frame.reformat(*_turned(size, frame), threads=1)
+def _to_upright_rgb(frame: av.VideoFrame, size: Size | None) -> RgbImage:
+    """Return a frame as RGB: scaled, then rotated and mirrored as its file specifies."""
+    scaled = frame if size is None else frame.reformat(*_rotate_size(size, frame), threads=1)
+    # Converting by way of BGR gives OpenCV's pixels. Otherwise, 10-bit videos round differently.
     bgr = scaled.to_ndarray(format="bgr24", interpolation=Interpolation.BICUBIC, threads=1)
     rgb = cv2.cvtColor(bgr, cv2.COLOR_BGR2RGB)
     matrix = frame.side_data.get(Type.DISPLAYMATRIX)
     if matrix is None or frame.rotation % 90:
         return rgb
-    # A point x, y of the frame is shown at x', y' = x * to_x[0] + y * to_y[0], ...
-    to_x, to_y = np.sign(np.frombuffer(bytes(matrix), np.int32).reshape(3, 3)[:2, :2])
+    # The rows of the matrix are the directions on the display of the frame's x and y axes.
+    x_axis, y_axis = np.sign(np.frombuffer(bytes(matrix), np.int32).reshape(3, 3)[:2, :2])
     if frame.rotation % 180:
-        rgb, to_x, to_y = cv2.transpose(rgb), to_y, to_x
+        rgb = cv2.transpose(rgb)
+        x_axis, y_axis = y_axis, x_axis
     # NumPy's views would be copied by every function of OpenCV, which is slow.
-    rgb = cv2.flip(rgb, 0) if to_y[1] < 0 else rgb
-    return cv2.flip(rgb, 1) if to_x[0] < 0 else rgb
+    if y_axis[1] < 0:
+        rgb = cv2.flip(rgb, 0)
+    if x_axis[0] < 0:
+        rgb = cv2.flip(rgb, 1)
+    return rgb

@@ -17,58 +17,93 @@ from flowpose.geometry.frames import VideoInfo
 from flowpose.io.atomic import atomic_write
 from flowpose.io.video.decoding import open_video
 
-# Time base, s. Frame times are multiples of it at 24, 25, 30, 50 and 60 Hz, and 1000/1001 of these.
-_UNIT = Fraction(1, 240_000)
+# Frame times are multiples of this at 24, 25, 30, 50 and 60 Hz, and 1000/1001 of these.
+_TIME_BASE_S = Fraction(1, 240_000)
 # Fast, without visible artefacts. Without B-frames (bf), the container has each frame's duration.
-_OPTIONS = {"preset": "veryfast", "crf": "20", "bf": "0"}
-_INDEX_FIRST = {"movflags": "+faststart"}
-# A recording with more frames per second than the first is slow motion, and plays with the second.
-_SLOW_MOTION_HZ, _PLAYED_HZ = 90, 30
+_X264_OPTIONS = {"preset": "veryfast", "crf": "20", "bf": "0"}
+# With the index at the start, a browser can play the video while it loads.
+_MP4_OPTIONS = {"movflags": "+faststart"}
+# A recording with a higher frame rate is slow motion.
+_SLOW_MOTION_HZ = 90
+# Slow motion is played at this frame rate.
+_PLAYBACK_HZ = 30
 
 
 def compute_slowdown(fps: float) -> float:
-    """How many times slower than real time a recording with this frame rate is played."""
-    return fps / _PLAYED_HZ if fps > _SLOW_MOTION_HZ else 1.0
+    """Choose the playback speed of a recording.
+
+    Args:
+        fps: The frame rate of the recording, Hz.
+
+    Returns:
+        How many times slower than real time it is played: 1, unless it is slow motion.
+    """
+    return fps / _PLAYBACK_HZ if fps > _SLOW_MOTION_HZ else 1.0
 
 
 @contextmanager
 def create_video(
     path: File, size: Size, fps: float, *, title: str, threads: int = 1
 ) -> Iterator[Callable[[np.ndarray, float, float], None]]:
-    """A function that adds an image of an even size, to be shown from a start to an end, s."""
+    """Write an MP4 file atomically, frame by frame.
+
+    Args:
+        path: The file to write.
+        size: Width and height, px. Both must be even.
+        fps: The nominal frame rate, Hz. Each frame has its own time.
+        title: The title in the file's metadata.
+        threads: Number of encoder threads.
+
+    Yields:
+        A function `add_frame(image, start, end)`. It adds an RGB image of shape (H, W, 3), which is
+        shown from `start` to `end`, s.
+    """
     with (
         atomic_write(path) as temporary,
-        av.open(str(temporary), "w", "mp4", container_options=_INDEX_FIRST) as container,
+        av.open(str(temporary), "w", "mp4", container_options=_MP4_OPTIONS) as container,
     ):
         container.metadata["title"] = title
         rate = Fraction(fps).limit_denominator(1001)
-        stream = container.add_stream("libx264", rate=rate, options=_OPTIONS)
+        stream = container.add_stream("libx264", rate=rate, options=_X264_OPTIONS)
         stream.width, stream.height = size
         stream.pix_fmt = "yuv420p"
         codec = stream.codec_context
-        codec.time_base, codec.thread_count = _UNIT, threads
+        codec.time_base = _TIME_BASE_S
+        codec.thread_count = threads
         codec.flags |= Flags.frame_duration
         # A key frame every second, so that players can seek quickly.
         codec.gop_size = max(1, round(fps))
-        codec.colorspace, codec.color_range = Colorspace.ITU601, ColorRange.MPEG
-        codec.color_primaries, codec.color_trc = ColorPrimaries.BT709, ColorTrc.BT709
+        codec.colorspace = Colorspace.ITU601
+        codec.color_range = ColorRange.MPEG
+        codec.color_primaries = ColorPrimaries.BT709
+        codec.color_trc = ColorTrc.BT709
 
-        def add(picture: Frame, start: float, end: float) -> None:
+        def add_frame(image: Frame, start: float, end: float) -> None:
             # Faster than FFmpeg's conversion. Both use BT.601.
-            planes = np.asarray(cv2.cvtColor(picture, cv2.COLOR_RGB2YUV_I420), np.uint8)
+            planes = np.asarray(cv2.cvtColor(image, cv2.COLOR_RGB2YUV_I420), np.uint8)
             frame = av.VideoFrame.from_ndarray(planes, format="yuv420p")
-            frame.time_base, frame.pts = _UNIT, round(start / _UNIT)
-            frame.duration = round(end / _UNIT) - frame.pts
-            frame.colorspace, frame.color_range = codec.colorspace, codec.color_range
+            frame.time_base = _TIME_BASE_S
+            frame.pts = round(start / _TIME_BASE_S)
+            frame.duration = round(end / _TIME_BASE_S) - frame.pts
+            frame.colorspace = codec.colorspace
+            frame.color_range = codec.color_range
             container.mux(stream.encode(frame))
 
-        yield add
+        yield add_frame
+        # Flush the encoder.
         container.mux(stream.encode())
 
 
 @dataclass(frozen=True)
 class VideoSource:
-    """A video to draw on; `open_video` explains `fps`."""
+    """A video to draw on, with the settings for decoding it.
+
+    Attributes:
+        file: The video, or a folder of images.
+        threads: Number of decoder threads.
+        fps: The frame rate of the recording, Hz; see `open_video`.
+        progress: Wraps the loop over the frames, like tqdm.
+    """
 
     file: File
     threads: int = 1
@@ -76,13 +111,25 @@ class VideoSource:
     progress: Progress = iter
 
     def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
-        """Some scaled frames; raises an InputError if it is damaged, or not the expected video."""
+        """Decode frames, and check that this is the expected video.
+
+        Args:
+            info: The properties of the video in which the pose was estimated.
+            frames: The indices of the frames to decode.
+            size: Width and height to scale them to, px.
+
+        Yields:
+            The RGB images, contiguous and writable so that OpenCV can draw on them.
+
+        Raises:
+            InputError: The video is damaged, too short, or has another size than `info`.
+        """
         remedy = "is it another video than the pose is of?"
         with open_video(self.file, self.threads, self.fps) as source:
             problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)
-            decoded = (picture for _, picture in source.read_images(frames, size))
+            decoded = (image for _, image in source.read_images(frames, size))
             for _ in self.progress(frames):
-                picture = next(decoded, None)
-                check(picture is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
-                yield np.require(picture, requirements=["C", "W"])
+                image = next(decoded, None)
+                check(image is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
+                yield np.require(image, requirements=["C", "W"])

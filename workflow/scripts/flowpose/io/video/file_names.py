@@ -1,4 +1,4 @@
-"""The names of image files. Planning uses this module, so it imports no other packages."""
+"""Recognising and sorting image files. Planning uses this, so it has no third-party imports."""
 
 import re
 from pathlib import Path
@@ -7,12 +7,26 @@ IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 
 
 def is_image_file(path: Path) -> bool:
-    """Whether a file has the suffix of an image."""
+    """Recognise an image file by its suffix, in any case.
+
+    Args:
+        path: The file, which need not exist.
+
+    Returns:
+        Whether the suffix is one of `IMAGE_SUFFIXES`.
+    """
     return path.suffix.lower() in IMAGE_SUFFIXES
 
 
 def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
-    """A key that sorts file names by the numbers in them: 10 after 9."""
+    """Make a key that sorts file names by the numbers in them: 10 after 9.
+
+    Args:
+        path: The file. Only its name counts.
+
+    Returns:
+        The name split into text and numbers, and the name itself to break ties.
+    """
     # Text and numbers alternate, so Python never compares one with the other.
-    parts = re.split(r"(\d+)", path.name.lower())
-    return [int(part) if n % 2 else part for n, part in enumerate(parts)], path.name
+    tokens = re.split(r"(\d+)", path.name.lower())
+    return [int(token) if n % 2 else token for n, token in enumerate(tokens)], path.name
