@@ -27,7 +27,7 @@ def read(path):
         return hdf5.read(h5, "values")
 
 
-def names(folder):
+def list_names(folder):
     return [path.name for path in folder.iterdir()]
 
 
@@ -44,15 +44,15 @@ def flip_byte(path, offset):
         arrays.array_shapes(min_dims=0, max_dims=4, min_side=0, max_side=4),
     )
 )
-def test_arrays_come_back_as_they_were(tmp_path, provenance, values):
+def test_arrays_survive_a_round_trip(tmp_path, provenance, values):
     axes = " ".join("abcd"[: values.ndim])
     write(tmp_path / "a.h5", provenance, values, axes)
-    again = read(tmp_path / "a.h5")
-    assert again.dtype == values.dtype
-    np.testing.assert_array_equal(again, values)
+    loaded = read(tmp_path / "a.h5")
+    assert loaded.dtype == values.dtype
+    np.testing.assert_array_equal(loaded, values)
 
 
-def test_a_file_says_what_made_it(tmp_path, provenance):
+def test_a_file_stores_its_provenance(tmp_path, provenance):
     write(tmp_path / "a.h5", provenance, np.zeros((2, 3, 4, 2)))
     with h5py.File(tmp_path / "a.h5") as h5:
         assert hdf5.read_text_attribute(h5, "flowpose_version") == __version__
@@ -65,7 +65,7 @@ def test_a_file_says_what_made_it(tmp_path, provenance):
         assert hdf5.read_text_attribute(h5["values"], "unit") == "px"
 
 
-def test_arrays_are_stored_in_chunks_of_64_kb_and_guarded(tmp_path, provenance):
+def test_arrays_are_stored_in_chunks_of_64_kb_with_checksums(tmp_path, provenance):
     write(tmp_path / "a.h5", provenance, np.zeros((1000, 3, 4, 2)))
     with h5py.File(tmp_path / "a.h5") as h5:
         dataset = h5["values"]
@@ -73,7 +73,7 @@ def test_arrays_are_stored_in_chunks_of_64_kb_and_guarded(tmp_path, provenance):
         assert (dataset.fletcher32, dataset.shuffle, dataset.compression) == (True, True, "gzip")
 
 
-def test_axes_must_be_as_many_as_the_array_has(tmp_path, provenance):
+def test_the_number_of_axes_must_match_the_array(tmp_path, provenance):
     with pytest.raises(ValueError, match=r"values: the axes frame for an array of shape \(2, 3\)"):
         write(tmp_path / "a.h5", provenance, np.zeros((2, 3)), axes="frame")
 
@@ -96,13 +96,13 @@ def test_a_file_that_is_not_hdf5_is_named(tmp_path):
         read(tmp_path / "a.h5")
 
 
-@pytest.mark.parametrize("part", [0.0, 0.5, 0.999])
-def test_a_flipped_byte_in_a_chunk_is_noticed(tmp_path, provenance, rng, part):
+@pytest.mark.parametrize("fraction", [0.0, 0.5, 0.999])
+def test_a_flipped_byte_in_a_chunk_is_noticed(tmp_path, provenance, rng, fraction):
     path = tmp_path / "a.h5"
     write(path, provenance, rng.integers(0, 999, (3, 8, 8, 2)))
     with h5py.File(path) as h5:
         chunk = h5["values"].id.get_chunk_info(h5["values"].id.get_num_chunks() - 1)
-    flip_byte(path, chunk.byte_offset + int(part * chunk.size))
+    flip_byte(path, chunk.byte_offset + int(fraction * chunk.size))
     with pytest.raises(InputError, match=r"a.h5: damaged: .*delete it"):
         read(path)
 
@@ -131,21 +131,22 @@ def test_a_writer_that_fails_leaves_the_old_file_and_no_other(tmp_path):
         temporary.write_text("half")
         raise RuntimeError("stop")
     assert path.read_text() == "old"
-    assert names(tmp_path) == ["a.txt"]
+    assert list_names(tmp_path) == ["a.txt"]
 
 
-def test_what_a_killed_writer_left_is_gone_with_the_next(tmp_path):
+def test_the_next_writer_deletes_the_file_of_a_killed_one(tmp_path):
     """A job that is killed cannot clean up; its file must not stay for ever."""
-    path, left = tmp_path / "a.txt", []
+    path = tmp_path / "a.txt"
+    leftovers = []
     for text in ("half", "new"):
         with atomic_write(path) as temporary:
             temporary.write_text(text)
-            left.append(temporary)
-    left[0].write_text("half")
+            leftovers.append(temporary)
+    leftovers[0].write_text("half")
     with atomic_write(path) as temporary:
         temporary.write_text("whole")
     assert path.read_text() == "whole"
-    assert names(tmp_path) == ["a.txt"]
+    assert list_names(tmp_path) == ["a.txt"]
 
 
 @pytest.mark.parametrize("error", [RuntimeError, KeyboardInterrupt, SystemExit])
@@ -153,21 +154,21 @@ def test_a_stage_that_fails_leaves_nothing(tmp_path, provenance, error):
     with pytest.raises(error), hdf5.create(tmp_path / "a.h5", provenance) as h5:
         hdf5.add(h5, "x", np.zeros(3), axes="frame")
         raise error
-    assert names(tmp_path) == []
+    assert list_names(tmp_path) == []
 
 
-def test_a_file_appears_only_once_it_is_whole(tmp_path):
+def test_a_file_appears_only_once_it_is_complete(tmp_path):
     path = tmp_path / "folder" / "folder" / "a.txt"
     with atomic_write(path) as temporary:
         temporary.write_text("new")
         assert not path.exists()
         assert temporary.parent == path.parent, "a rename must not cross file systems"
     assert path.read_text() == "new"
-    assert names(path.parent) == ["a.txt"]
+    assert list_names(path.parent) == ["a.txt"]
 
 
 @pytest.mark.parametrize("umask", [0o022, 0o077])
-def test_a_file_gets_the_usual_permissions(tmp_path, umask):
+def test_a_file_gets_the_default_permissions(tmp_path, umask):
     before = os.umask(umask)
     try:
         with atomic_write(tmp_path / "a.txt") as temporary:
@@ -186,7 +187,7 @@ def test_sha256_is_that_of_the_content(tmp_path):
 
 @pytest.mark.parametrize("code", [errno.EIO, errno.EACCES])
 def test_a_failing_disk_is_not_reported_as_a_damaged_file(tmp_path, monkeypatch, code):
-    """HDF5 says the same of both."""
+    """HDF5 raises the same error for both."""
     path = tmp_path / "a.h5"
     path.write_bytes(b"damaged")
     with pytest.raises(InputError, match=r"a\.h5: damaged"), wrap_read_errors(path):
@@ -205,11 +206,12 @@ def test_a_failing_disk_is_not_reported_as_a_damaged_file(tmp_path, monkeypatch,
 
 
 @pytest.mark.parametrize(
-    ("code", "said"), [(errno.ENOSPC, "the disk is full"), (errno.EDQUOT, "your quota is used up")]
+    ("code", "message"),
+    [(errno.ENOSPC, "the disk is full"), (errno.EDQUOT, "your quota is used up")],
 )
-def test_a_full_disk_is_told_from_a_quota_that_is_used_up(tmp_path, code, said):
+def test_a_full_disk_is_told_from_a_quota_that_is_used_up(tmp_path, code, message):
     with (
-        pytest.raises(FlowposeError, match=f"pose.csv: {said}: free some space"),
+        pytest.raises(FlowposeError, match=f"pose.csv: {message}: free some space"),
         atomic_write(tmp_path / "pose.csv"),
     ):
         raise OSError(code, os.strerror(code))

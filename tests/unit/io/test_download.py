@@ -35,7 +35,7 @@ def test_a_file_with_another_sha256_is_refused_or_replaced(server, tmp_path, fil
     assert (tmp_path / "a.zip").read_bytes() == CONTENT
 
 
-def test_a_transfer_that_breaks_off_leaves_no_half_file(server, tmp_path, files_under):
+def test_an_interrupted_transfer_leaves_no_partial_file(server, tmp_path, files_under):
     server.files["/a.zip"] = CONTENT
     server.faults["/a.zip"] = [cut(2**19)]
     url = server.url("/a.zip")
@@ -51,7 +51,7 @@ def test_a_file_that_does_not_exist_is_named(server, tmp_path):
         fetch(tmp_path, url=server.url("/a.zip"))
 
 
-def test_without_a_network_only_what_is_there_is_used(no_network, tmp_path):
+def test_without_a_network_only_local_files_are_used(no_network, tmp_path):
     sources = {
         "a.zip": {"url": "https://example.org/a.zip", "sha256": SHA256},
         "a==1.whl": {"requirement": "a==1", "sha256": SHA256},
@@ -81,7 +81,7 @@ def test_a_package_is_downloaded_by_pip_and_verified(tiny_wheel, tmp_path, monke
     assert list(folder.iterdir()) == [file]
 
 
-# Google Drive, played by a server of ours: gdown's own code reads its pages.
+# Google Drive, simulated by a local server: gdown's own code reads its pages.
 ROOT, S9, S11, ONE, TWO = (letter * 33 for letter in "rabyz")
 LINK = '<a href="https://drive.google.com/file/d/{}/view">{}</a>'
 FOLDER = '<a href="https://drive.google.com/drive/folders/{}">{}</a>'

@@ -28,9 +28,9 @@ def flows(rng):
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=30)
 @given(arrays.arrays(np.float32, (*SHAPE, 2), elements=st.floats(-255, 255, width=32)))
 def test_flow_is_kept_to_half_a_128th_of_a_pixel(tmp_path, provenance, flows):
-    again, units = round_trip(tmp_path / "flow.h5", provenance, flows)
-    assert again.dtype == np.float32
-    assert np.abs(again.astype(np.float64) - flows).max() <= 1 / 256
+    loaded, units = round_trip(tmp_path / "flow.h5", provenance, flows)
+    assert loaded.dtype == np.float32
+    assert np.abs(loaded.astype(np.float64) - flows).max() <= 1 / 256
     assert (units == 1 / 128).all()
 
 
@@ -40,34 +40,34 @@ def test_flow_is_kept_to_half_a_128th_of_a_pixel(tmp_path, provenance, flows):
 def test_large_flow_is_kept_in_the_finest_unit_that_fits(tmp_path, provenance, largest):
     flows = np.zeros((*SHAPE, 2))
     flows[1] = np.linspace(-largest, largest, 40).reshape(4, 5, 2)
-    again, units = round_trip(tmp_path / "flow.h5", provenance, flows)
+    loaded, units = round_trip(tmp_path / "flow.h5", provenance, flows)
     assert units[0] == units[2] == 1 / 128
-    assert np.abs(again - flows).max() <= units[1] / 2
+    assert np.abs(loaded - flows).max() <= units[1] / 2
     assert largest <= units[1] * 32767
     assert units[1] == 1 / 128 or largest > units[1] / 2 * 32767
 
 
-def test_lossless_flow_comes_back_as_it_was(tmp_path, provenance, flows):
-    again, units = round_trip(tmp_path / "flow.h5", provenance, flows, lossless=True)
-    np.testing.assert_array_equal(again, flows)
+def test_lossless_flow_survives_a_round_trip(tmp_path, provenance, flows):
+    loaded, units = round_trip(tmp_path / "flow.h5", provenance, flows, lossless=True)
+    np.testing.assert_array_equal(loaded, flows)
     assert (units == 1).all()
 
 
 @pytest.mark.parametrize("lossless", [False, True])
 def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
     path = tmp_path / "flow.h5"
-    # In the order of memory that RAFT's have.
+    # With the memory layout of RAFT's output: channels first.
     fields = np.moveaxis(np.ascontiguousarray(np.moveaxis(flows, 3, 1)), 1, 3)
     write_flows(path, fields, provenance, **DEFAULTS | {"lossless": lossless})
     with h5py.File(path) as h5:
-        found = h5["flow"][...] * h5["flow_unit"][...][:, None, None, None]
-    assert np.abs(found - flows).max() <= (0 if lossless else 1 / 256)
+        loaded = h5["flow"][...] * h5["flow_unit"][...][:, None, None, None]
+    assert np.abs(loaded - flows).max() <= (0 if lossless else 1 / 256)
 
 
 def test_the_file_has_its_precision_device_and_loss(tmp_path, provenance, flows):
     loss = np.arange(6.0).reshape(2, 3)
-    said = {"precision": "fast", "device": "NVIDIA H200", "loss": loss}
-    round_trip(tmp_path / "flow.h5", provenance, flows, **said)
+    metadata = {"precision": "fast", "device": "NVIDIA H200", "loss": loss}
+    round_trip(tmp_path / "flow.h5", provenance, flows, **metadata)
     with hdf5.open_file(tmp_path / "flow.h5") as h5, open_flows(tmp_path / "flow.h5") as reader:
         assert reader.precision == "fast"
         assert hdf5.read_text_attribute(h5, "device") == "NVIDIA H200"

@@ -13,8 +13,11 @@ from flowpose.geometry.frames import CropTransform, TrackingCrop, VideoInfo
 from flowpose.io.frames_file import open_frames, read_header
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 
-WIDTH, HEIGHT, N_FRAMES, FPS = 64, 48, 14, 50
-USED = {"first": 1, "step": 5, "count": None, "crop": None, "width": None, "jpeg": False}
+WIDTH = 64
+HEIGHT = 48
+N_FRAMES = 14
+FPS = 50
+SETTINGS = {"first": 1, "step": 5, "count": None, "crop": None, "width": None, "jpeg": False}
 
 crops = st.tuples(
     st.integers(0, 500), st.integers(0, 500), st.integers(1, 2000), st.integers(1, 2000)
@@ -22,8 +25,8 @@ crops = st.tuples(
 
 
 @pytest.fixture(scope="module")
-def pictures():
-    """RGB pictures (n, h, w, 3), smooth enough for a JPEG, each of another colour."""
+def images():
+    """RGB images (n, h, w, 3), smooth enough for a JPEG, each of another colour."""
     rows, columns = np.mgrid[:HEIGHT, :WIDTH]
     return np.stack(
         [np.stack([2 * columns, 3 * rows, 0 * rows + 15 * t], -1) for t in range(N_FRAMES)]
@@ -31,23 +34,23 @@ def pictures():
 
 
 @pytest.fixture(scope="module")
-def video(pictures, tmp_path_factory):
-    """The pictures as a lossless video."""
+def video(images, tmp_path_factory):
+    """The images as a lossless video."""
     path = tmp_path_factory.mktemp("video") / "video.avi"
     writer = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"FFV1"), FPS, (WIDTH, HEIGHT))
-    for picture in pictures:
-        writer.write(picture[..., ::-1])
+    for image in images:
+        writer.write(image[..., ::-1])
     writer.release()
     return path
 
 
 @pytest.fixture
 def extract(video, tmp_path, provenance):
-    """Extracts frames with some settings changed; returns them and what the file says of them."""
+    """Extracts frames with some settings changed; returns them and their header."""
 
     def run(source=video, **changes):
         path = tmp_path / "frames.h5"
-        extract_with(path, source, provenance, **USED | changes)
+        extract_with(path, source, provenance, **SETTINGS | changes)
         with open_frames(path) as frames:
             return np.stack(list(frames)), read_header(path)
 
@@ -55,12 +58,12 @@ def extract(video, tmp_path, provenance):
 
 
 @pytest.mark.parametrize(
-    ("used", "frames"),
+    ("settings", "frames"),
     [({"step": 2}, [5, 7, 9, 11]), ({"first": 6, "step": 1, "count": 3}, [6, 7, 8])],
 )
-def test_frames_without_the_person_do_not_shift_the_others(extract, used, frames):
+def test_frames_without_the_person_do_not_shift_the_others(extract, settings, frames):
     """`first` counts from the start of the video, not from the person's first frame."""
-    assert extract(frame_range=range(5, 12), **used)[1].index.tolist() == frames
+    assert extract(frame_range=range(5, 12), **settings)[1].index.tolist() == frames
 
 
 def test_scaling_by_half_keeps_pixel_centres():
@@ -84,16 +87,16 @@ def test_corners_of_the_crop_are_corners_of_the_frame(crop, width):
 
 
 @pytest.mark.parametrize("width", [WIDTH * 3 // 4, WIDTH * 2])
-def test_pixels_are_scaled_as_points_are(pictures, width):
-    """A picture whose red is twice its column: a frame's red is twice where it came from."""
+def test_pixels_are_scaled_as_points_are(images, width):
+    """An image whose red is twice its column: a frame's red is twice where it came from."""
     view = CropTransform.from_video_size((WIDTH, HEIGHT), (8, 4, 32, 32), width)
-    frame = view.apply(pictures[0])
+    frame = view.apply(images[0])
     assert frame.shape == (width, width, 3)
     inner = slice(width // 4, -(width // 4))
     columns = np.arange(width)[inner]
-    middles = (columns + 0.5) * 32 / width - 0.5
-    np.testing.assert_allclose(frame[inner, inner, 0].mean(0), 2 * (8 + middles), atol=0.6)
-    np.testing.assert_allclose(frame[inner, inner, 1].mean(1), 3 * (4 + middles), atol=0.6)
+    centres = (columns + 0.5) * 32 / width - 0.5
+    np.testing.assert_allclose(frame[inner, inner, 0].mean(0), 2 * (8 + centres), atol=0.6)
+    np.testing.assert_allclose(frame[inner, inner, 1].mean(1), 3 * (4 + centres), atol=0.6)
 
 
 @pytest.mark.parametrize(
@@ -105,10 +108,10 @@ def test_pixels_are_scaled_as_points_are(pictures, width):
         (2 / 3, {"width": None, "max_side": 36}, (32, 36)),
     ],
 )
-def test_frames_have_square_pixels(pictures, aspect, scaled, size):
-    """Where those of the video are not, as players show it; points go with them."""
+def test_frames_have_square_pixels(images, aspect, scaled, size):
+    """Non-square pixels are stretched as in a player, and points move with them."""
     view = CropTransform.from_video_size((WIDTH, HEIGHT), None, **scaled, aspect=aspect)
-    frame = view.apply(pictures[0])
+    frame = view.apply(images[0])
     assert (view.size, frame.shape[1::-1]) == (size, size)
     rows, columns = np.mgrid[4 : size[1] - 4, 4 : size[0] - 4]
     x, y = np.moveaxis(view.to_video(np.stack([columns, rows], -1).astype(float)), -1, 0)
@@ -117,8 +120,8 @@ def test_frames_have_square_pixels(pictures, aspect, scaled, size):
 
 
 def test_frames_with_narrow_pixels_are_stretched(extract, tmp_path):
-    pictures = np.zeros((3, 60, 80, 3), np.uint8)
-    path = write_video(tmp_path / "pal.mp4", pictures, "libx264", aspect=Fraction(3, 2))
+    images = np.zeros((3, 60, 80, 3), np.uint8)
+    path = write_video(tmp_path / "pal.mp4", images, "libx264", aspect=Fraction(3, 2))
     frames, header = extract(path, first=0, step=1)
     assert frames.shape[1:3] == (60, 120)
     assert header.video == VideoInfo((80, 60), FPS, 3, 1.5)
@@ -126,8 +129,8 @@ def test_frames_with_narrow_pixels_are_stretched(extract, tmp_path):
     assert frames.shape[1:3] == (20, 40) and header.view.crop == (20, 10, 40, 30)
 
 
-def test_frames_that_shrink_average_all_pixels(pictures):
-    stripes = np.zeros_like(pictures[0])
+def test_frames_that_shrink_average_all_pixels(images):
+    stripes = np.zeros_like(images[0])
     stripes[:, ::4] = 200
     frame = CropTransform.from_video_size((WIDTH, HEIGHT), None, WIDTH // 4).apply(stripes)
     np.testing.assert_array_equal(frame, np.full((HEIGHT // 4, WIDTH // 4, 3), 50))
@@ -137,13 +140,13 @@ def test_frames_that_shrink_average_all_pixels(pictures):
     ("first", "step", "count", "index"),
     [(0, 3, 4, [0, 3, 6, 9]), (11, 1, 99, [11, 12, 13])],
 )
-def test_frames_used_are_every_nth_in_rgb(extract, pictures, first, step, count, index):
+def test_frames_used_are_every_nth_in_rgb(extract, images, first, step, count, index):
     frames, header = extract(first=first, step=step, count=count)
     assert header.index.tolist() == index
-    np.testing.assert_array_equal(frames, pictures[index])
+    np.testing.assert_array_equal(frames, images[index])
 
 
-def test_header_says_how_frames_came_from_the_video(extract, video):
+def test_the_header_has_the_crop_and_the_times(extract, video):
     frames, header = extract(crop=(10, 4, 40, 20), width=36)
     assert frames.shape == (3, 18, 36, 3)
     assert header.view == CropTransform.from_video_size((WIDTH, HEIGHT), (10, 4, 40, 20), 36)
@@ -166,55 +169,55 @@ def test_frames_are_scaled_down_to_a_longest_side_and_never_up(extract, crop, si
     assert header.view.scale == (size[0] / width, size[1] / height)
 
 
-def test_frames_are_used_by_their_time(extract, pictures):
+def test_frames_are_used_by_their_time(extract, images):
     frames, header = extract(first=0, step=None, rate=25, start=0.1, end=0.2)
     assert header.index.tolist() == [5, 7, 9]
-    np.testing.assert_array_equal(frames, pictures[[5, 7, 9]])
+    np.testing.assert_array_equal(frames, images[[5, 7, 9]])
     with pytest.raises(InputError, match=r"14 frames, of which 0 are used \(one in 1, from 14\)"):
         extract(first=0, step=1, start=1)
 
 
-def test_a_crop_may_be_found_from_the_frames_that_are_used(extract, pictures):
-    asked = []
+def test_a_crop_may_be_found_from_the_frames_that_are_used(extract, images):
+    calls = []
 
-    def crop(used, whole):
-        times, size, aspect = whole.time, whole.video.size, whole.video.aspect
-        asked.append((list(used), size, (times * FPS).round(9).tolist(), aspect))
+    def crop(indices, video_header):
+        times, size, aspect = video_header.time, video_header.video.size, video_header.video.aspect
+        calls.append((list(indices), size, (times * FPS).round(9).tolist(), aspect))
         return (3, 2, 20, 30)
 
     frames, header = extract(crop=crop)
-    assert asked == [([1, 6, 11], (WIDTH, HEIGHT), list(range(N_FRAMES)), 1)]
+    assert calls == [([1, 6, 11], (WIDTH, HEIGHT), list(range(N_FRAMES)), 1)]
     assert header.view == CropTransform((3, 2, 20, 30))
-    np.testing.assert_array_equal(frames, pictures[[1, 6, 11], 2:32, 3:23])
+    np.testing.assert_array_equal(frames, images[[1, 6, 11], 2:32, 3:23])
 
 
-def test_frames_may_follow_a_person(extract, pictures):
+def test_the_crop_may_track_a_person(extract, images):
     crops = np.array([[0, 4, 20, 30], [9, 2, 40, 15], [44, 18, 20, 30]])
     frames, header = extract(crop=lambda *_: TrackingCrop(crops, (20, 30)))
-    np.testing.assert_array_equal(frames[0], pictures[1, 4:34, :20])
+    np.testing.assert_array_equal(frames[0], images[1, 4:34, :20])
     np.testing.assert_array_equal(
-        frames[1], CropTransform((9, 2, 40, 15), (0.5, 2)).apply(pictures[6])
+        frames[1], CropTransform((9, 2, 40, 15), (0.5, 2)).apply(images[6])
     )
-    np.testing.assert_array_equal(frames[2], pictures[11, 18:, 44:])
+    np.testing.assert_array_equal(frames[2], images[11, 18:, 44:])
     assert header.view.size == (20, 30)
     np.testing.assert_array_equal(header.view.crops, crops)
 
 
-def test_jpeg_mode_compresses_the_frames(extract, pictures):
+def test_jpeg_mode_compresses_the_frames(extract, images):
     frames, _ = extract(jpeg=True)
-    assert (frames != pictures[[1, 6, 11]]).any()
-    np.testing.assert_array_equal(frames[0], jpeg_round_trip(pictures[1]))
-    assert abs(frames.astype(int) - pictures[[1, 6, 11]]).max() < 30
+    assert (frames != images[[1, 6, 11]]).any()
+    np.testing.assert_array_equal(frames[0], jpeg_round_trip(images[1]))
+    assert abs(frames.astype(int) - images[[1, 6, 11]]).max() < 30
 
 
-def test_jpeg_is_of_quality_75_with_colours_at_half_the_size(pictures):
+def test_jpeg_is_of_quality_75_with_colours_at_half_the_size(images):
     """As another encoder makes it, to a grey level or two."""
-    noise = np.random.default_rng(0).integers(0, 40, pictures[1].shape, np.uint8)
-    picture = pictures[1] // 2 + noise
-    _, encoded = cv2.imencode(".jpg", picture[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 75])
+    noise = np.random.default_rng(0).integers(0, 40, images[1].shape, np.uint8)
+    image = images[1] // 2 + noise
+    _, encoded = cv2.imencode(".jpg", image[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 75])
     expected = cv2.imdecode(encoded, cv2.IMREAD_COLOR)[..., ::-1].astype(int)
-    assert np.abs(jpeg_round_trip(picture) - expected).max() <= 2
-    assert np.abs(picture - expected).max() > 10
+    assert np.abs(jpeg_round_trip(image) - expected).max() <= 2
+    assert np.abs(image - expected).max() > 10
 
 
 def test_a_missing_video_is_named(extract, tmp_path):

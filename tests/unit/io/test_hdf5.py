@@ -42,17 +42,17 @@ def refined(walk, rng):
     return RefinedPose(pose, repairs, np.arange(9.0))
 
 
-def assert_same(found, expected):
+def assert_same(actual, expected):
     """Compare two objects field by field."""
     for field in fields(expected):
-        one, other = getattr(found, field.name), getattr(expected, field.name)
+        one, other = getattr(actual, field.name), getattr(expected, field.name)
         if is_dataclass(other):
             assert_same(one, other)
         else:
             np.testing.assert_array_equal(one, other, err_msg=field.name)
 
 
-def test_a_pose_comes_back_as_it_was(tmp_path, provenance, refined):
+def test_a_pose_survives_a_round_trip(tmp_path, provenance, refined):
     write_pose(tmp_path / "pose.h5", refined, provenance)
     assert_same(read_pose(tmp_path / "pose.h5"), refined.pose)
     assert_same(read_repairs(tmp_path / "pose.h5"), refined.repairs)
@@ -62,27 +62,27 @@ def test_a_pose_comes_back_as_it_was(tmp_path, provenance, refined):
         assert read_text_attribute(h5["joints_3d"], "unit") == "m"
 
 
-def test_what_a_pose_lacks_is_not_in_its_file(tmp_path, provenance, refined):
+def test_optional_fields_of_a_pose_may_be_missing(tmp_path, provenance, refined):
     pose = refined.pose
-    least = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
-    write_pose(tmp_path / "pose.h5", RefinedPose(least), provenance)
-    assert_same(read_pose(tmp_path / "pose.h5"), least)
+    minimal = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
+    write_pose(tmp_path / "pose.h5", RefinedPose(minimal), provenance)
+    assert_same(read_pose(tmp_path / "pose.h5"), minimal)
     assert read_repairs(tmp_path / "pose.h5") is None
 
 
 def test_a_reader_of_the_format_of_hdf5_1_8_reads_all(tmp_path, provenance, refined):
     """As MATLAB before R2021b, pyfive and jsfive: they know no later one."""
     path = tmp_path / "pose.h5"
-    many = {f"openpose/walk_{k:012}_keypoints.json": 64 * "0" for k in range(700)}
-    write_pose(path, refined, replace(provenance, inputs=many))
+    many_inputs = {f"openpose/walk_{k:012}_keypoints.json": 64 * "0" for k in range(700)}
+    write_pose(path, refined, replace(provenance, inputs=many_inputs))
     assert path.read_bytes()[8] == 2, "version of the superblock"
-    with h5py.File(path) as h5, pyfive.File(path) as found:
+    with h5py.File(path) as h5, pyfive.File(path) as other:
         assert len(h5.attrs["inputs"]) > 2**16
-        assert {*found} == {*h5} and len(found) >= 6
-        for item, expected in ((found, h5), *((found[name], h5[name]) for name in h5)):
+        assert {*other} == {*h5} and len(other) >= 6
+        for item, expected in ((other, h5), *((other[name], h5[name]) for name in h5)):
             assert dict(item.attrs) == dict(expected.attrs)
         for name in h5:
-            np.testing.assert_array_equal(found[name][()], h5[name][()])
+            np.testing.assert_array_equal(other[name][()], h5[name][()])
 
 
 def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
@@ -98,16 +98,16 @@ def test_a_pose_of_another_shape_is_refused(tmp_path, provenance, refined):
         read_pose(path)
 
 
-def test_keypoints_come_back_as_they_were(tmp_path, provenance, rng):
+def test_keypoints_survive_a_round_trip(tmp_path, provenance, rng):
     keypoints = Keypoints(rng.uniform(0, 99, (6, 14, 2)), rng.uniform(size=(6, 14)))
     keypoints.joints_2d[2, 3] = np.nan
     write_keypoints(tmp_path / "keypoints.h5", keypoints, provenance)
-    again = read_keypoints(tmp_path / "keypoints.h5")
-    np.testing.assert_array_equal(again.joints_2d, keypoints.joints_2d)
-    np.testing.assert_array_equal(again.confidence, keypoints.confidence)
+    loaded = read_keypoints(tmp_path / "keypoints.h5")
+    np.testing.assert_array_equal(loaded.joints_2d, keypoints.joints_2d)
+    np.testing.assert_array_equal(loaded.confidence, keypoints.confidence)
 
 
-def test_keypoints_weigh_where_they_are_known():
+def test_only_valid_keypoints_have_weight():
     keypoints = Keypoints(np.zeros((1, 14, 2)), np.full((1, 14), 0.7))
     keypoints.confidence[0, :2] = 0, 0.01
     keypoints.joints_2d[0, 5, 1] = np.nan
@@ -115,24 +115,24 @@ def test_keypoints_weigh_where_they_are_known():
     assert (keypoints.weights()[0, [0, 5]] == 0).all()
 
 
-def test_truth_comes_back_as_it_was_with_masks_of_what_is_known(tmp_path, provenance, walk, rng):
+def test_truth_survives_a_round_trip_with_validity_masks(tmp_path, provenance, walk, rng):
     truth = GroundTruth(
         walk, rng.uniform(0, 99, (6, 3, 2)), ("nose", "l_hip", "r_hip"), np.arange(6) / 12.5
     )
     truth.joints_3d[1, 2], truth.joints_2d[3, 0] = np.nan, np.nan
     write_truth(tmp_path / "truth.h5", truth, provenance)
-    again = read_truth(tmp_path / "truth.h5")
-    np.testing.assert_array_equal(again.joints_3d, truth.joints_3d)
-    np.testing.assert_array_equal(again.joints_2d, truth.joints_2d)
-    np.testing.assert_array_equal(again.time, truth.time)
-    assert again.names_2d == truth.names_2d
+    loaded = read_truth(tmp_path / "truth.h5")
+    np.testing.assert_array_equal(loaded.joints_3d, truth.joints_3d)
+    np.testing.assert_array_equal(loaded.joints_2d, truth.joints_2d)
+    np.testing.assert_array_equal(loaded.time, truth.time)
+    assert loaded.names_2d == truth.names_2d
     with h5py.File(tmp_path / "truth.h5") as h5:
         assert np.argwhere(~h5["valid_joints_3d"][()]).tolist() == [[1, 2]]
         assert np.argwhere(~h5["valid_joints_2d"][()]).tolist() == [[3, 0]]
 
 
 @pytest.mark.parametrize("dtype", ["uint8", "int16", "float32"])
-def test_frames_that_are_written_directly_can_be_read(tmp_path, provenance, rng, dtype):
+def test_appended_frames_can_be_read(tmp_path, provenance, rng, dtype):
     """They are not contiguous."""
     path, values = tmp_path / "frames.h5", rng.uniform(0, 255, (3, 7, 5, 4)).T
     with create(path, provenance) as h5:
@@ -145,7 +145,7 @@ def test_frames_that_are_written_directly_can_be_read(tmp_path, provenance, rng,
             np.testing.assert_array_equal(h5["frames"][:], values.astype(dtype), strict=True)
 
 
-def test_frames_that_are_written_directly_have_a_checksum(tmp_path, provenance):
+def test_appended_frames_have_a_checksum(tmp_path, provenance):
     path = tmp_path / "frames.h5"
     with create(path, provenance) as h5:
         append(h5, "frames", np.arange(9), "frame column")

@@ -1,4 +1,4 @@
-"""Folders of pictures in the place of a video."""
+"""Folders of images instead of a video."""
 
 import numpy as np
 import pytest
@@ -10,49 +10,52 @@ from flowpose.geometry.frames import VideoInfo
 from flowpose.io.frames_file import open_frames, read_header
 from flowpose.io.video.decoding import open_video
 
-WIDTH, HEIGHT = 40, 30
+WIDTH = 40
+HEIGHT = 30
 # In this order; PNG keeps every px.
 NAMES = ["1.png", "2.png", "9.png", "010.png", "10.PNG", "shot 2 of 11.png", "shot 10 of 11.png"]
 N = len(NAMES)
 
 
-def picture(n, width=WIDTH, height=HEIGHT):
+def make_image(n, width=WIDTH, height=HEIGHT):
     rows, columns = np.mgrid[:height, :width]
     return np.stack([5 * columns, 7 * rows, 0 * rows + 30 * n], -1).astype(np.uint8)
 
 
 @pytest.fixture
 def folder(tmp_path):
-    """Pictures, written in another order than that of their numbers, and other files."""
+    """Images, written in another order than that of their numbers, and other files."""
     folder = tmp_path / "it's a folder"
     folder.mkdir()
     for n in reversed(range(N)):
-        Image.fromarray(picture(n)).save(folder / NAMES[n])
-    (folder / "notes.txt").write_text("no picture")
-    (folder / ".thumbnail.png").write_text("no picture")
+        Image.fromarray(make_image(n)).save(folder / NAMES[n])
+    (folder / "notes.txt").write_text("no image")
+    (folder / ".thumbnail.png").write_text("no image")
     return folder
 
 
-def decoded(folder, used=range(99)):
+def decode(folder, indices=range(99)):
     with open_video(folder, fps=12) as video:
-        return video, dict(video.read_images(used))
+        return video, dict(video.read_images(indices))
 
 
-def test_pictures_are_frames_in_the_order_of_their_numbers(folder):
-    video, frames = decoded(folder)
+def test_images_are_frames_in_the_order_of_their_numbers(folder):
+    video, frames = decode(folder)
     assert list(frames) == list(range(N))
-    np.testing.assert_array_equal(np.stack(list(frames.values())), [picture(n) for n in range(N)])
+    np.testing.assert_array_equal(
+        np.stack(list(frames.values())), [make_image(n) for n in range(N)]
+    )
     np.testing.assert_array_equal(video.times, np.arange(N) / 12)
     stems = ("1", "2", "9", "010", "10", "shot 2 of 11", "shot 10 of 11")
     assert video.info == VideoInfo((WIDTH, HEIGHT), 12, N, filenames=stems)
-    assert list(decoded(folder, range(1, 5, 3))[1]) == [1, 4]
+    assert list(decode(folder, range(1, 5, 3))[1]) == [1, 4]
 
 
-def test_they_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
+def test_images_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
     (folder / "010.png").rename(folder / "9 übung.png")
-    part = {"first": 0, "step": None, "rate": 6, "count": None, "start": 1 / 12, "end": None}
+    selection = {"first": 0, "step": None, "rate": 6, "count": None, "start": 1 / 12, "end": None}
     size = {"crop": (5, 4, 20, 20), "width": None, "max_side": 16}
-    extract_with(tmp_path / "frames.h5", folder, provenance, **part, **size, fps=12, jpeg=True)
+    extract_with(tmp_path / "frames.h5", folder, provenance, **selection, **size, fps=12, jpeg=True)
     header = read_header(tmp_path / "frames.h5")
     assert header.index.tolist() == [1, 3, 5]
     np.testing.assert_allclose(header.time, np.array([1, 3, 5]) / 12)
@@ -62,60 +65,60 @@ def test_they_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
         assert frames[2][..., 2].tolist() == [[150] * 16] * 16
 
 
-def test_pictures_are_turned_as_a_camera_says_and_grey_ones_are_rgb(folder):
+def test_exif_orientation_is_applied_and_grey_images_become_rgb(folder):
     exif = Image.Exif()
     # The first row is the image's right side.
     exif[0x0112] = 6
     for n, name in enumerate(NAMES):
-        Image.fromarray(np.rot90(picture(n))).save(folder / name, exif=exif)
-    Image.fromarray(picture(3)[..., 0]).save(folder / NAMES[3])
-    video, frames = decoded(folder)
+        Image.fromarray(np.rot90(make_image(n))).save(folder / name, exif=exif)
+    Image.fromarray(make_image(3)[..., 0]).save(folder / NAMES[3])
+    video, frames = decode(folder)
     assert video.size == (WIDTH, HEIGHT)
-    np.testing.assert_array_equal(frames[4], picture(4))
-    np.testing.assert_array_equal(frames[3], np.repeat(picture(3)[..., :1], 3, -1))
+    np.testing.assert_array_equal(frames[4], make_image(4))
+    np.testing.assert_array_equal(frames[3], np.repeat(make_image(3)[..., :1], 3, -1))
 
 
-def other_size(folder):
-    Image.fromarray(picture(2, 41)).save(folder / NAMES[2])
+def resize(folder):
+    Image.fromarray(make_image(2, 41)).save(folder / NAMES[2])
 
 
-def no_picture(folder):
-    (folder / NAMES[2]).write_text("no picture")
+def replace_with_text(folder):
+    (folder / NAMES[2]).write_text("no image")
 
 
-def cut_off(folder):
+def truncate(folder):
     noise = np.random.default_rng(0).integers(0, 256, (HEIGHT, WIDTH, 3), np.uint8)
     Image.fromarray(noise).save(folder / NAMES[2])
     content = (folder / NAMES[2]).read_bytes()
     (folder / NAMES[2]).write_bytes(content[: len(content) // 2])
 
 
-def sixteen_bits(folder):
+def make_16_bit(folder):
     Image.fromarray(np.full((HEIGHT, WIDTH), 300, np.uint16)).save(folder / NAMES[2])
 
 
 @pytest.mark.parametrize(
-    ("spoil", "message"),
+    ("damage", "message"),
     [
-        (other_size, r"9.png: 41 x 30 px, 1.png has 40 x 30 \(all images of a folder must be"),
-        (no_picture, r"9.png: not a readable image"),
-        (cut_off, r"9.png: not a readable image"),
-        (sixteen_bits, r"9.png: grey levels of more than 8 bits \(mode I;16\) \(convert the imag"),
+        (resize, r"9.png: 41 x 30 px, 1.png has 40 x 30 \(all images of a folder must be"),
+        (replace_with_text, r"9.png: not a readable image"),
+        (truncate, r"9.png: not a readable image"),
+        (make_16_bit, r"9.png: grey levels of more than 8 bits \(mode I;16\) \(convert the imag"),
     ],
 )
-def test_a_picture_that_is_not_right_is_named(folder, spoil, message):
-    spoil(folder)
+def test_an_invalid_image_is_named(folder, damage, message):
+    damage(folder)
     with pytest.raises(InputError, match=message):
-        decoded(folder)
+        decode(folder)
 
 
-def test_a_folder_says_no_frame_rate(folder):
+def test_a_folder_needs_a_frame_rate(folder):
     with pytest.raises(InputError, match=r"does not say its frame rate \(set fps, for example"):
         open_video(folder).__enter__()
 
 
-def test_a_folder_without_pictures_is_refused(folder):
+def test_a_folder_without_images_is_refused(folder):
     for name in NAMES:
         (folder / name).unlink()
     with pytest.raises(InputError, match=r"it's a folder: a folder without images \(.bmp, .jpeg,"):
-        decoded(folder)
+        decode(folder)

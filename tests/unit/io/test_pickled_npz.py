@@ -33,7 +33,7 @@ def save(path, value):
     np.savez(path, results=wrapped)
 
 
-def test_arrays_tensors_and_what_holds_them_come_back(tmp_path):
+def test_arrays_tensors_and_containers_survive_a_round_trip(tmp_path):
     value = {0: [np.arange(6.0).reshape(2, 3), {"scale": np.float64(0.5), "size": 224}], "s": "x"}
     value[1] = torch.arange(4, dtype=torch.float32).reshape(2, 2)[:, 1]
     save(tmp_path / "good.npz", value)
@@ -100,7 +100,7 @@ def test_a_missing_entry_and_a_plain_array_are_named(tmp_path):
 
 
 class Calls:
-    """Pickles as a call of a function, and what is then given to its result."""
+    """Pickles as a function call, with an optional state for its result."""
 
     def __init__(self, function, *arguments, state=None) -> None:
         self.call = (function, arguments) if state is None else (function, arguments, state)
@@ -135,7 +135,7 @@ FLOAT, OBJECT = np.dtype("f8"), np.dtype("O")
         (np.zeros(2, "M8[s]"), "a dtype of 'M8'"),
     ],
 )
-def test_what_would_reach_beyond_an_array_is_refused(tmp_path, value, message):
+def test_out_of_bounds_access_is_refused(tmp_path, value, message):
     save(tmp_path / "evil.npz", value)
     with pytest.raises(InputError, match=f"evil.npz: .*{message}"):
         read_pickled(tmp_path / "evil.npz", "results")
@@ -151,10 +151,10 @@ def test_what_would_reach_beyond_an_array_is_refused(tmp_path, value, message):
 )
 def test_only_the_byte_order_of_a_dtype_is_taken_from_the_file(tmp_path, spec, state):
     """Other flags or fields would let NumPy take numbers for pointers."""
-    usual = np.dtype(spec).__reduce__()
+    expected = np.dtype(spec).__reduce__()
     save(tmp_path / "evil.npz", Calls(np.dtype, spec, state=state))
-    assert read_pickled(tmp_path / "evil.npz", "results").__reduce__() == usual
-    assert np.dtype(spec).__reduce__() == usual
+    assert read_pickled(tmp_path / "evil.npz", "results").__reduce__() == expected
+    assert np.dtype(spec).__reduce__() == expected
 
 
 def test_a_tensor_larger_than_its_storage_is_refused(tmp_path):
@@ -183,9 +183,9 @@ def test_arrays_of_every_protocol_come_back(protocol):
         np.array(1.5),
     ):
         stream = io.BytesIO(pickle.dumps({"a": array, "b": [array]}, protocol))
-        usual = pickle.loads(stream.getvalue())["a"]
+        expected = pickle.loads(stream.getvalue())["a"]
         read = _Unpickler(stream, "a.npz").load()
-        assert read["a"].dtype == usual.dtype and read["b"][0] is read["a"]
+        assert read["a"].dtype == expected.dtype and read["b"][0] is read["a"]
         np.testing.assert_array_equal(read["a"], array)
 
 
@@ -194,9 +194,9 @@ FUZZ = Path(__file__).with_name("fuzz_pickles.py")
 
 def test_no_pickle_crashes_calls_or_opens_anything():
     """10,000 mutated pickles and made-up streams of opcodes, in a process of their own."""
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, FUZZ, "10000"], capture_output=True, text=True, check=False
     )
-    assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-2000:]
-    assert re.fullmatch(r"10000 tried, \d+ read\n", done.stdout)
-    assert int(done.stdout.split()[2]) > 100, "hardly any was good enough to be read"
+    assert process.returncode == 0, process.stdout[-2000:] + process.stderr[-2000:]
+    assert re.fullmatch(r"10000 tried, \d+ read\n", process.stdout)
+    assert int(process.stdout.split()[2]) > 100, "hardly any was good enough to be read"

@@ -5,12 +5,14 @@ from flowpose.errors import InputError
 from flowpose.io.npz import get_array, make_camera_reader, read_npz
 
 
-def test_arrays_come_back(tmp_path, rng):
+def test_arrays_survive_a_round_trip(tmp_path, rng):
     points = rng.normal(size=(2, 3))
     np.savez(tmp_path / "a.npz", points=points, cameras=["left", "right"])
     data = read_npz(tmp_path / "a.npz")
     np.testing.assert_array_equal(get_array(data, "a.npz", "points"), points)
-    np.testing.assert_array_equal(make_camera_reader(tmp_path / "a.npz", "right")("points", 3), points[1])
+    np.testing.assert_array_equal(
+        make_camera_reader(tmp_path / "a.npz", "right")("points", 3), points[1]
+    )
 
 
 def test_a_missing_file_array_or_camera_is_named(tmp_path):
@@ -25,7 +27,7 @@ def test_a_missing_file_array_or_camera_is_named(tmp_path):
 
 
 @pytest.mark.parametrize("content", [b"", b"no npz", b"PK\x03\x04 no npz"])
-def test_a_file_of_something_else_is_named(tmp_path, content):
+def test_a_file_of_another_format_is_named(tmp_path, content):
     (tmp_path / "a.npz").write_bytes(content)
     with pytest.raises(InputError, match=r"a.npz: not a readable npz file of plain arrays"):
         read_npz(tmp_path / "a.npz")

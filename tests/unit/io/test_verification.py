@@ -12,27 +12,27 @@ STEPS = {"frames": "video", "flow": "frames", "pose": "flow", "truth": "frames"}
 
 @pytest.fixture
 def results(tmp_path, monkeypatch, provenance):
-    """A folder with a result a step, each made from another."""
+    """A folder with one result per step, each made from another."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "video").write_text("video")
     for name, source in STEPS.items():
         (tmp_path / name).write_text(name)
-        made = vars(provenance) | {"inputs": {source: sha256(source)}}
-        write_record(tmp_path / "logs" / f"{name}.json", type(provenance)(**made), [name])
+        fields = vars(provenance) | {"inputs": {source: sha256(source)}}
+        write_record(tmp_path / "logs" / f"{name}.json", type(provenance)(**fields), [name])
     return tmp_path
 
 
-def found(results):
+def verify(results):
     return find_problems(read_records(results))
 
 
 def test_finished_results_have_no_problems(results):
-    assert found(results) == dict.fromkeys(STEPS, "")
+    assert verify(results) == dict.fromkeys(STEPS, "")
 
 
 def test_a_damaged_result_and_what_was_made_from_it(results):
     (results / "flow").write_text("folw")
-    assert found(results) == {
+    assert verify(results) == {
         "frames": "",
         "flow": "damaged: its content is not what was written",
         "pose": "flow has changed",
@@ -45,18 +45,18 @@ def test_a_changed_input_is_found_through_deleted_results(results, deleted):
     (results / "video").write_text("other")
     for name in deleted:
         (results / name).unlink()
-    left = STEPS.keys() - set(deleted)
-    assert found(results) == dict.fromkeys(left, "video has changed")
+    remaining = STEPS.keys() - set(deleted)
+    assert verify(results) == dict.fromkeys(remaining, "video has changed")
 
 
 def test_inputs_may_be_deleted(results):
     (results / "video").unlink()
-    assert found(results) == dict.fromkeys(STEPS, "")
+    assert verify(results) == dict.fromkeys(STEPS, "")
 
 
 def test_a_damaged_record_is_skipped(results):
     (results / "logs" / "pose.json").write_text("{")
-    assert found(results).keys() == STEPS.keys() - {"pose"}
+    assert verify(results).keys() == STEPS.keys() - {"pose"}
 
 
 @pytest.mark.parametrize("moved", ["other", "/disk/results", "a/b/results", "results/tøy"])
@@ -67,8 +67,8 @@ def test_records_of_moved_results_have_their_new_paths(tmp_path, monkeypatch, pr
     frames, flow = (before / "toy" / "right" / name for name in ("frames.h5", "flow.h5"))
     flow.parent.mkdir(parents=True)
     flow.write_text("flow")
-    made = vars(provenance) | {"inputs": {str(frames): "1", "inputs/right.avi": "2"}}
-    write_record(flow.parent / "logs" / "flow.json", type(provenance)(**made), [flow])
+    fields = vars(provenance) | {"inputs": {str(frames): "1", "inputs/right.avi": "2"}}
+    write_record(flow.parent / "logs" / "flow.json", type(provenance)(**fields), [flow])
     moved.parent.mkdir(parents=True, exist_ok=True)
     before.rename(moved)
     (record,) = read_records(moved)

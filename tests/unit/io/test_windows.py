@@ -36,5 +36,5 @@ def test_values_are_blended_linearly_where_windows_overlap():
 def test_equal_values_are_not_changed(rng):
     fields = rng.normal(size=(40, 3, 4, 2)).astype(np.float32)
     pairs = [get_window_pairs(f".{n + 1}_of_3", 40) for n in range(3)]
-    joined = list(blend_windows([fields[its.start : its.stop] for its in pairs], pairs))
+    joined = list(blend_windows([fields[span.start : span.stop] for span in pairs], pairs))
     np.testing.assert_array_equal(joined, fields)

@@ -17,7 +17,7 @@ from flowpose.errors import FlowposeError
 
 @pytest.fixture
 def two_gpus(monkeypatch):
-    """Two GPUs, as far as PyTorch is asked."""
+    """Make PyTorch report two GPUs."""
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "set_device", lambda index: None)
@@ -101,7 +101,7 @@ def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 
 
-def test_rounding_is_allowed_only_where_it_may_be_fast():
+def test_tf32_is_allowed_only_in_fast_mode():
     for fast in (True, False):
         configure_torch(torch.get_num_threads(), fast=fast)
         assert torch.backends.cuda.matmul.allow_tf32 == fast
@@ -119,9 +119,9 @@ def test_rounding_is_allowed_only_where_it_may_be_fast():
         ("cuda", (8, 0), "fast"),
     ],
 )
-def test_a_device_that_can_be_fast_is(monkeypatch, device, capability, expected):
+def test_auto_precision_is_fast_on_devices_with_bfloat16(monkeypatch, device, capability, expected):
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
     monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: capability)
     assert resolve_precision(torch.device(device), "auto") == expected
-    for wanted in ("exact", "fast"):
-        assert resolve_precision(torch.device(device), wanted) == wanted
+    for requested in ("exact", "fast"):
+        assert resolve_precision(torch.device(device), requested) == requested
