@@ -74,7 +74,7 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
 )
 def test_a_killed_job_is_named(project, signal, message):
     project.edit(
-        "workflow/scripts/flowpose/io/truth_file.py",
+        "workflow/scripts/flowpose/pose/ground_truth.py",
         "def assemble_truth(",
         f"def assemble_truth(*_):\n    import os\n    os.kill(os.getpid(), {signal})\n\n\n"
         "def _unused(",
@@ -113,7 +113,7 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
 
 def test_an_error_that_nobody_expected_is_named_and_explained_in_the_log(project):
     project.edit(
-        "workflow/scripts/flowpose/io/truth_file.py",
+        "workflow/scripts/flowpose/pose/ground_truth.py",
         "def assemble_truth(",
         "def assemble_truth(*_):\n    raise OSError(5, 'Input/output error', 'frames.h5')\n\n\n"
         "def _unused(",
