@@ -1,4 +1,4 @@
-"""The perspective camera of a video, and how its focal length is known."""
+"""The pinhole camera of a video, and the sources of its focal length."""
 
 import h5py
 import numpy as np
@@ -26,7 +26,7 @@ from flowpose.types.pose import Keypoints, Pose
 SIZE = (1920, 1080)
 
 
-def header(video, view, n=3):
+def make_header(video, view, n=3):
     return FramesHeader(np.arange(n), np.arange(n) / 30, video, view)
 
 
@@ -42,7 +42,7 @@ def header(video, view, n=3):
         (None, 1632),
     ],
 )
-def test_focal_lengths_are_in_px_or_as_on_film_or_usual(size, focal_length, px):
+def test_focal_lengths_are_in_px_or_35_mm_equivalents_or_the_default(size, focal_length, px):
     video = VideoInfo(size, 30, 9, focal_length=focal_length)
     np.testing.assert_allclose(get_focal_length(video), px, rtol=1e-6)
 
@@ -58,33 +58,37 @@ def test_focal_lengths_are_in_px_or_as_on_film_or_usual(size, focal_length, px):
     ],
     ids=["whole", "cropped and scaled", "follows a person"],
 )
-def test_frames_show_what_the_video_shows(view, rng):
+def test_projection_into_frames_agrees_with_projection_into_the_video(view, rng):
     points = rng.uniform([-1, -1, 2], [1, 1, 9], (3, 14, 3))
     in_video = 1500 * points[..., :2] / points[..., 2:] + [959.5, 539.5]
-    camera = PinholeCamera.from_header(header(VideoInfo(SIZE, 30, 9, focal_length="1500 px"), view))
+    camera = PinholeCamera.from_header(
+        make_header(VideoInfo(SIZE, 30, 9, focal_length="1500 px"), view)
+    )
     for t in range(3):
         x, y, width, _ = view.at(t).crop
         expected = (in_video[t] - [x, y] + 0.5) * view.size[0] / width - 0.5
         np.testing.assert_allclose(camera.project(points)[t], expected)
-        alone = camera.select_frames(slice(t, t + 1)).project(points[t : t + 1])
-        np.testing.assert_allclose(alone[0], expected)
+        single_frame = camera.select_frames(slice(t, t + 1)).project(points[t : t + 1])
+        np.testing.assert_allclose(single_frame[0], expected)
 
 
-@pytest.mark.parametrize(("aspect", "shown"), [(64 / 45, (1024, 576)), (0.5, (720, 1152))])
-def test_pixels_that_are_not_square_become_so_in_the_frames(aspect, shown):
-    """Of a video of 720 x 576 px. The longer side of the image as it is shown is 36 mm on film."""
+@pytest.mark.parametrize(("aspect", "display_size"), [(64 / 45, (1024, 576)), (0.5, (720, 1152))])
+def test_pixels_that_are_not_square_become_so_in_the_frames(aspect, display_size):
+    """The video has 720 x 576 px. The longer side of the displayed image is 36 mm on film."""
     video = VideoInfo((720, 576), 25, 9, aspect, focal_length="18 mm")
     view = CropTransform.from_video_size(video.size, None, None, aspect=aspect)
-    assert view.size == shown
-    camera = PinholeCamera.from_header(header(video, view))
-    np.testing.assert_allclose(camera.focal, max(shown) / 2)
-    np.testing.assert_allclose(camera.centre, np.tile(np.array(shown) / 2 - 0.5, (3, 1)))
+    assert view.size == display_size
+    camera = PinholeCamera.from_header(make_header(video, view))
+    np.testing.assert_allclose(camera.focal, max(display_size) / 2)
+    np.testing.assert_allclose(camera.centre, np.tile(np.array(display_size) / 2 - 0.5, (3, 1)))
 
 
-def test_intrinsics_are_stored_and_take_the_place_of_the_focal_length(tmp_path):
+def test_intrinsics_are_stored_and_override_the_focal_length(tmp_path):
     video = set_intrinsics(VideoInfo(SIZE, 30, 9, focal_length="26 mm"), [1500, 1400, 900, 600])
     with h5py.File(tmp_path / "header.h5", "w") as h5:
-        add_header(h5, header(video, CropTransform.from_video_size(SIZE, (400, 100, 800, 800), 200)))
+        add_header(
+            h5, make_header(video, CropTransform.from_video_size(SIZE, (400, 100, 800, 800), 200))
+        )
     camera = PinholeCamera.from_header(read_header(tmp_path / "header.h5"))
     # The point is at (1200, 460) in the video. The frames are a quarter of the crop's size.
     pixels = camera.project(np.tile([1.0, -0.5, 5.0], (3, 1, 1)))
@@ -99,22 +103,26 @@ def test_intrinsics_for_a_larger_image_are_refused():
 def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
     """Keypoints, flow and estimate are exact, so all errors come from the camera."""
     scene, (size, intrinsics) = walker(), INTRINSICS["60457274"]
-    n, video, view = len(scene.time), VideoInfo(size, 50, 999), CropTransform.from_video_size(size, None, 200)
+    n, video, view = (
+        len(scene.time),
+        VideoInfo(size, 50, 999),
+        CropTransform.from_video_size(size, None, 200),
+    )
     relative = root_relative(scene.joints)
     root, confidence = (scene.joints - relative)[:, 0], np.ones((n, 14))
     in_video = intrinsics[:2] * scene.joints[..., :2] / scene.joints[..., 2:] + intrinsics[2:]
     pixels, joints = view.to_frame(in_video), relative @ look_at_rotation(root).mT
 
     def measure_errors_mm(video):
-        camera = PinholeCamera.from_header(header(video, view, n))
-        start = Pose(
+        camera = PinholeCamera.from_header(make_header(video, view, n))
+        estimate = Pose(
             joints,
             solve_translation(joints, pixels, confidence, camera),
             pixels,
             in_crop_camera=True,
         )
         flow = JointFlow(pixels, view.size[::-1])
-        pose = refine_pose(start, Keypoints(pixels, confidence), flow, camera, scene.time).pose
+        pose = refine_pose(estimate, Keypoints(pixels, confidence), flow, camera, scene.time).pose
         errors = root_relative(pose.joints_3d) - relative, pose.root_translation - root
         return [1000 * np.linalg.norm(error, axis=-1).mean() for error in errors]
 
@@ -124,7 +132,7 @@ def test_the_intrinsics_of_human36m_remove_the_errors_of_a_guessed_camera():
     assert mpjpe > 7 and root_error > 1000
 
 
-def test_rays_lead_back_to_the_points(rng):
+def test_unproject_inverts_project(rng):
     camera = PinholeCamera(rng.uniform(300, 900, (3, 2)), rng.uniform(0, 900, (3, 2)))
     points = rng.uniform([-3, -3, 0.3], [3, 3, 9], (3, 14, 3))
     expected = points[..., :2] / points[..., 2:]
@@ -138,28 +146,28 @@ def test_points_beside_and_behind_the_camera_stay_on_their_side():
 
 
 @pytest.mark.parametrize(
-    ("said", "focal_length"),
+    ("tag_value", "focal_length"),
     [("26", "26 mm"), ("50.00mm", "50.00 mm"), ("wide", None), (None, None)],
 )
-def test_phones_write_the_focal_length_into_videos(tmp_path, said, focal_length):
+def test_phones_write_the_focal_length_into_videos(tmp_path, tag_value, focal_length):
     tag = "com.apple.quicktime.camera.focal_length.35mm_equivalent"
     path = write_video(
         tmp_path / "phone.mp4",
         np.zeros((3, 32, 64, 3), np.uint8),
         "libx264",
         container={"movflags": "use_metadata_tags"},
-        tags={tag: said} if said else {},
+        tags={tag: tag_value} if tag_value else {},
     )
     with open_video(path) as video:
         assert video.focal_length == focal_length
 
 
-@pytest.mark.parametrize(("said", "focal_length"), [(28, "28 mm"), (0, None), (None, None)])
-def test_cameras_write_the_focal_length_into_images(tmp_path, said, focal_length):
-    """0 stands for an unknown one."""
+@pytest.mark.parametrize(("tag_value", "focal_length"), [(28, "28 mm"), (0, None), (None, None)])
+def test_cameras_write_the_focal_length_into_images(tmp_path, tag_value, focal_length):
+    """In EXIF, 0 means unknown."""
     exif = Image.Exif()
-    if said is not None:
-        exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.FocalLengthIn35mmFilm] = said
+    if tag_value is not None:
+        exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.FocalLengthIn35mmFilm] = tag_value
     Image.new("RGB", (64, 32)).save(tmp_path / "1.jpg", exif=exif)
     with open_video(tmp_path, fps=30) as images:
         assert images.focal_length == focal_length

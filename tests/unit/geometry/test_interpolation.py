@@ -1,4 +1,4 @@
-"""Gaps in estimates are interpolated and marked."""
+"""Gaps in estimates are interpolated and flagged."""
 
 from dataclasses import replace
 
@@ -16,20 +16,23 @@ from flowpose.pose.assembly import assemble_estimates
 from flowpose.types.estimates import Detections, Joints
 from flowpose.types.pose import RefinedPose
 
-SIZE, FPS = (640, 480), 50
-# Where the person is in front of the camera, m; at this distance, a metre is 150 px.
-ORIGIN, FOCAL = np.array([0.1, 0, 4]), 600
-PX_PER_M, MIDDLE = 150, np.array([334.5, 239.5])
+SIZE = (640, 480)
+FPS = 50
+# The root in camera coordinates, m. At this distance, a metre is 150 px.
+ROOT_TRANSLATION = np.array([0.1, 0, 4])
+FOCAL = 600
+PX_PER_M = 150
+ROOT_PX = np.array([334.5, 239.5])
 N_VIDEO = 301
 
 
-def header(first=0, step=5, count=None):
+def make_header(first=0, step=5, count=None):
     index = np.arange(first, N_VIDEO, step)[:count]
     info = VideoInfo(SIZE, FPS, N_VIDEO, focal_length=f"{FOCAL} px")
     return FramesHeader(index, index / FPS, info, CropTransform.from_video_size(SIZE, None, None))
 
 
-def assembled(joints, detections, header):
+def assemble(joints, detections, header):
     return assemble_estimates(joints, detections, header, PinholeCamera.from_header(header))
 
 
@@ -42,11 +45,11 @@ def world(body, rng):
 
 @pytest.fixture
 def detections(world):
-    places = world + ORIGIN
+    joints_camera = world + ROOT_TRANSLATION
     return Detections(
         source="d.json",
         frames=np.arange(N_VIDEO),
-        points=FOCAL * places[..., :2] / places[..., 2:] + [319.5, 239.5],
+        points=FOCAL * joints_camera[..., :2] / joints_camera[..., 2:] + [319.5, 239.5],
         confidence=np.ones((N_VIDEO, 14)),
         skeleton=METRO_14,
     )
@@ -56,32 +59,32 @@ def detections(world):
 def estimates(world, detections):
     """The pose and keypoints that lack frames: as MediaPipe gives them, or METRO and DCPose."""
 
-    def lacking(like, header, pose=(), keypoints=()):
-        """`pose`, `keypoints`: lacking places among the frames used."""
+    def make_estimates(estimator, header, pose=(), keypoints=()):
+        """`pose`, `keypoints`: the indices of the missing frames among those used."""
         index = header.index
-        there = np.setdiff1d(np.arange(len(index)), pose)
+        estimated = np.setdiff1d(np.arange(len(index)), pose)
         joints = Joints(
             source="p.npz",
-            frames=index[there],
-            points=world[index[there]],
+            frames=index[estimated],
+            points=world[index[estimated]],
             skeleton=METRO_14,
             n_frames=N_VIDEO,
         )
-        if like == "metro":
-            n = len(there)
-            crop = Crop(np.full(n, 1.0), np.tile(MIDDLE, (n, 1)).astype(float))
+        if estimator == "metro":
+            n = len(estimated)
+            crop = Crop(np.full(n, 1.0), np.tile(ROOT_PX, (n, 1)).astype(float))
             camera = WeakCamera(np.tile([PX_PER_M / 112, 0, 0], (n, 1)), crop)
             joints = replace(
-                joints, frames=there, numbering="used", n_frames=len(index), camera=camera
+                joints, frames=estimated, numbering="used", n_frames=len(index), camera=camera
             )
-        seen = np.setdiff1d(np.arange(N_VIDEO), index[list(keypoints)])
-        found = {"frames": seen, "points": detections.points[seen]}
-        return joints, replace(detections, **found, confidence=np.ones((len(seen), 14))), header
+        detected = np.setdiff1d(np.arange(N_VIDEO), index[list(keypoints)])
+        rows = {"frames": detected, "points": detections.points[detected]}
+        return joints, replace(detections, **rows, confidence=np.ones((len(detected), 14))), header
 
-    return lacking
+    return make_estimates
 
 
-like_both = pytest.mark.parametrize("like", ["mediapipe", "metro"])
+both_estimators = pytest.mark.parametrize("estimator", ["mediapipe", "metro"])
 
 
 def test_values_are_linear_in_time_and_held_at_the_ends():
@@ -93,30 +96,32 @@ def test_values_are_linear_in_time_and_held_at_the_ends():
     np.testing.assert_allclose(values, expected, atol=1e-12)
 
 
-@like_both
-@pytest.mark.parametrize("lacking", [[0, 1], [*range(25, 45), 60]])
-def test_gaps_are_interpolated_and_said(estimates, like, lacking, caplog, tmp_path, provenance):
-    used = header()
-    pose, _ = assembled(*estimates(like, used, pose=lacking))
-    assert pose.missing == tuple(lacking)
+@both_estimators
+@pytest.mark.parametrize("missing", [[0, 1], [*range(25, 45), 60]])
+def test_gaps_are_interpolated_and_logged(
+    estimates, estimator, missing, caplog, tmp_path, provenance
+):
+    header = make_header()
+    pose, _ = assemble(*estimates(estimator, header, pose=missing))
+    assert pose.missing == tuple(missing)
     message = (
-        f"p.npz: no estimate in {len(lacking)} of 61 frames, which are interpolated and not scored"
+        f"p.npz: no estimate in {len(missing)} of 61 frames, which are interpolated and not scored"
     )
     assert message in caplog.text
     write_pose(tmp_path / "pose_0.h5", RefinedPose(pose), provenance)
-    assert read_pose(tmp_path / "pose_0.h5").missing == tuple(lacking)
+    assert read_pose(tmp_path / "pose_0.h5").missing == tuple(missing)
     with hdf5.open_file(tmp_path / "pose_0.h5") as h5:
-        assert np.flatnonzero(~h5["estimated"][:]).tolist() == lacking
+        assert np.flatnonzero(~h5["estimated"][:]).tolist() == missing
 
 
-def test_keypoints_may_be_lacking_for_long_if_the_pose_has_a_camera(estimates):
+def test_keypoints_may_be_missing_for_long_if_the_pose_has_a_camera(estimates):
     gap = range(20, 40)
-    pose, keypoints = assembled(*estimates("metro", header(), keypoints=gap))
+    pose, keypoints = assemble(*estimates("metro", make_header(), keypoints=gap))
     assert np.flatnonzero(~keypoints.confidence.any(1)).tolist() == list(gap)
     assert pose.missing == ()
 
 
-def test_the_place_is_interpolated_where_keypoints_are_lacking(estimates):
-    """A person who stays where he is."""
-    pose, _ = assembled(*estimates("mediapipe", header(), keypoints=range(20, 40)))
-    np.testing.assert_allclose(pose.root_translation, np.tile(ORIGIN, (61, 1)), atol=1e-9)
+def test_the_root_is_interpolated_where_keypoints_are_missing(estimates):
+    """The person does not move."""
+    pose, _ = assemble(*estimates("mediapipe", make_header(), keypoints=range(20, 40)))
+    np.testing.assert_allclose(pose.root_translation, np.tile(ROOT_TRANSLATION, (61, 1)), atol=1e-9)

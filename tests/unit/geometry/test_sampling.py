@@ -9,12 +9,15 @@ from flowpose.errors import InputError
 from flowpose.geometry.sampling import sample_flow, sample_flow_at_joints
 from flowpose.paper.sampling import FlowSampler
 
-WIDTH, HEIGHT = 7, 5
+WIDTH = 7
+HEIGHT = 5
 NAN = float("nan")
-N, N_ROWS, N_COLUMNS = 3, 30, 40
+N = 3
+N_ROWS = 30
+N_COLUMNS = 40
 FLOWS = np.random.default_rng(0).normal(0, 3, (N, N_ROWS, N_COLUMNS, 2)).astype(np.float32)
-# The first also tells the size.
-ONCE = [0, 0, 1, 2]
+# The first field is read once more, for the image size.
+INITIAL_READS = [0, 0, 1, 2]
 
 
 def bilinear_field(x, y):
@@ -30,7 +33,7 @@ def points(*xy):
     return np.array([xy], float)
 
 
-def sampled_as_paper(points, fields=FIELD):
+def sample_as_paper(points, fields=FIELD):
     return FlowSampler(fields, points.shape[1])(points)
 
 
@@ -41,26 +44,26 @@ def test_sampling_is_exact_on_bilinear_fields(x, y):
     )
 
 
-@pytest.mark.parametrize("other", [(6.5, 1.5), (2.5, 4.1), (99, -99), (NAN, 2), (2, np.inf)])
-def test_points_off_the_image_have_no_flow_and_harm_no_others(other):
+@pytest.mark.parametrize("invalid", [(6.5, 1.5), (2.5, 4.1), (99, -99), (NAN, 2), (2, np.inf)])
+def test_points_outside_the_image_have_no_flow_and_harm_no_others(invalid):
     np.testing.assert_allclose(
-        sample_flow(FIELD[0], points(other, (6, 4)))[0], [[NAN, NAN], FIELD[0, 4, 6]]
+        sample_flow(FIELD[0], points(invalid, (6, 4)))[0], [[NAN, NAN], FIELD[0, 4, 6]]
     )
 
 
 def test_each_frame_reads_its_own_field():
     fields = np.concatenate([FIELD, 10 * FIELD, -FIELD])
-    here = np.tile(points((2.5, 1.5)), (3, 1, 1))
+    joints = np.tile(points((2.5, 1.5)), (3, 1, 1))
     for value in (
-        sample_flow_at_joints(here[[0, 1, 2, 2]], fields),
-        sampled_as_paper(here, fields),
+        sample_flow_at_joints(joints[[0, 1, 2, 2]], fields),
+        sample_as_paper(joints, fields),
     ):
         np.testing.assert_allclose(value[:, 0], [[1], [10], [-1]] * value[0])
 
 
 @given(st.floats(0, WIDTH - 1, exclude_max=True), st.floats(0, HEIGHT - 1, exclude_max=True))
 def test_paper_lookup_agrees_inside_the_last_row_and_column(x, y):
-    value = sampled_as_paper(points((x, y)))
+    value = sample_as_paper(points((x, y)))
     np.testing.assert_allclose(value, sample_flow(FIELD[0], points((x, y))), atol=1e-12)
 
 
@@ -75,7 +78,7 @@ def test_paper_lookup_agrees_inside_the_last_row_and_column(x, y):
     ],
 )
 def test_paper_lookup_is_zero_on_the_last_row_and_column_and_outside(point):
-    assert np.abs(sampled_as_paper(points(point))).max() < 1e-12
+    assert np.abs(sample_as_paper(points(point))).max() < 1e-12
 
 
 @pytest.mark.parametrize(
@@ -84,13 +87,13 @@ def test_paper_lookup_is_zero_on_the_last_row_and_column_and_outside(point):
 )
 def test_paper_lookup_of_whole_numbers_reads_the_pixel_and_wraps(point, pixel):
     x, y = pixel
-    np.testing.assert_allclose(sampled_as_paper(points(point))[0, 0], FIELD[0, y, x])
+    np.testing.assert_allclose(sample_as_paper(points(point))[0, 0], FIELD[0, y, x])
 
 
 @pytest.mark.parametrize("point", [(-8, 0), (0, -6)])
 def test_paper_lookup_beyond_the_wrap_is_refused(point):
     with pytest.raises(InputError, match="pose: a joint is too far outside the image"):
-        sampled_as_paper(points(point))
+        sample_as_paper(points(point))
 
 
 class CountingFlows:
@@ -113,7 +116,7 @@ def test_fields_are_read_once_while_points_stay_near():
     patches(points)
     for shift in (0, 3.9, -3.9):
         patches(points + shift)
-    assert flows.reads == ONCE
+    assert flows.reads == INITIAL_READS
 
 
 def test_only_the_field_that_a_point_leaves_is_read_again():
@@ -123,9 +126,9 @@ def test_only_the_field_that_a_point_leaves_is_read_again():
     points[1, 0, 0] += 12
     value = patches(points)
     np.testing.assert_array_equal(value[1, 0], FLOWS[1, 15, 27])
-    assert flows.reads == [*ONCE, 1]
+    assert flows.reads == [*INITIAL_READS, 1]
     patches(points)
-    assert len(flows.reads) == len(ONCE) + 1
+    assert len(flows.reads) == len(INITIAL_READS) + 1
 
 
 def test_fields_and_points_must_be_as_many():

@@ -31,7 +31,7 @@ def test_metro_joints_come_from_the_published_indices(source, joints):
     assert find_sources(source, METRO_14) == expected
 
 
-def test_convert_takes_joints_by_name_and_middles(rng):
+def test_convert_takes_joints_by_name_and_midpoints(rng):
     points = rng.normal(size=(4, 33, 3))
     converted = convert_joints(points, MEDIAPIPE_33, METRO_14)
     assert converted.shape == (4, 14, 3)
@@ -44,12 +44,12 @@ def test_convert_gives_nan_for_joints_that_the_source_lacks(rng):
     assert np.flatnonzero(np.isnan(converted).any(-1)).tolist() == [2, 3, 12, 13]
 
 
-def test_a_middle_has_the_lower_confidence_of_its_ends():
+def test_a_midpoint_has_the_lower_confidence_of_its_ends():
     confidence = np.linspace(0.1, 0.9, 33)
     assert convert_confidence(confidence, MEDIAPIPE_33, METRO_14)[12] == confidence[11]
     assert convert_confidence(confidence[::-1], MEDIAPIPE_33, METRO_14)[12] == confidence[::-1][12]
-    ours = convert_confidence(confidence[:17], DCPOSE_17, METRO_14)
-    assert ours[[2, 3, 12, 13]].tolist() == [0] * 4
+    converted = convert_confidence(confidence[:17], DCPOSE_17, METRO_14)
+    assert converted[[2, 3, 12, 13]].tolist() == [0] * 4
 
 
 def test_mirrored_joints_are_those_of_the_other_side():

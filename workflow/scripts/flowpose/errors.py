@@ -14,11 +14,21 @@ class InputError(FlowposeError):
 
 
 class NobodyFoundError(InputError):
-    """A video in which no person was found."""
+    """A video in which no person was detected."""
 
 
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
-    """Raise an InputError unless a condition is true; `where` is the file and the field in it."""
+    """Validate an input.
+
+    Args:
+        condition: What must be true.
+        where: The file and the field in it, or the config key. The message begins with it.
+        problem: What is wrong if the condition is false.
+        remedy: What the user can do about it.
+
+    Raises:
+        InputError: The condition is false. The message is "where: problem (remedy)".
+    """
     if not condition:
         raise InputError(f"{where}: {problem}" + (f" ({remedy})" if remedy else ""))
 
@@ -27,7 +37,23 @@ def check(condition: object, where: object, problem: str, remedy: str = "") -> N
 def wrap_parse_errors(
     path: Path | str, expected: str, remedy: str = "", name: str = ""
 ) -> Iterator[None]:
-    """Raise an InputError for the many types of errors of a wrong file, with its `name` or path."""
+    """Turn any exception from parsing a file into an InputError.
+
+    Parsers raise many types of exceptions if they get the wrong file.
+
+    Args:
+        path: The file that the `with` block reads.
+        expected: What the file should be, such as "a JSON file".
+        remedy: What the user can do about an error.
+        name: What to call the file in the message. The default is its path.
+
+    Yields:
+        Nothing.
+
+    Raises:
+        FlowposeError: An InputError if the file is missing or cannot be parsed. Other
+            FlowposeErrors pass through unchanged.
+    """
     check(Path(path).is_file(), path, "no such file", remedy)
     try:
         yield

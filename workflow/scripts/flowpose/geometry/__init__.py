@@ -1,1 +1,1 @@
-"""Cameras, skeletons, crops, vectors and warping. This package knows no files."""
+"""Cameras, skeletons, crops, vectors, interpolation and warping. This package does no I/O."""

@@ -1,4 +1,4 @@
-"""The perspective camera of a video, without lens distortion, and placing a pose before it."""
+"""The pinhole camera of a video, and the translation of a pose in front of it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -11,57 +11,107 @@ from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.vectors import is_finite, mask_points, normalize
 
-# Focal length if nothing tells it, in longer sides of the image. Phones that film have 0.7 to 0.9.
-USUAL_FOCAL = 0.85
-# The longer side of the 35 mm film that focal lengths in mm refer to.
-_FILM_MM = 36.0
-# Joints nearer to the camera than this, m, are treated as if they were this far away.
+# The near plane. The depth of nearer points is clamped, so that their projection stays finite.
 MIN_DEPTH_M = 0.2
-# The smallest eigenvalue of the equations, relative to the largest, at which they have a solution.
-_SINGULAR = 1e-12
+# The default focal length divided by the longer side of the image. Phone videos have 0.7 to 0.9.
+_DEFAULT_FOCAL_RATIO = 0.85
+# The width of 35 mm film, to which focal lengths in mm refer.
+_FILM_WIDTH_MM = 36.0
+# Normal equations are singular if their smallest eigenvalue is below this fraction of the largest.
+_RANK_RTOL = 1e-12
 
 
 @dataclass(frozen=True)
 class PinholeCamera:
-    """A camera that looks along z, with x right and y down, as it shows the frames that are used.
+    """A pinhole camera without lens distortion. It looks along z, with x right and y down.
 
-    The frames may follow a person, so its values can differ from frame to frame.
+    The intrinsics are given for each frame, because the crop may follow a person.
+
+    Attributes:
+        focal: The focal lengths fx, fy in px of the frames, shape (T, 2).
+        centre: The principal point cx, cy in px of the frames, shape (T, 2).
     """
 
-    focal: Float[np.ndarray, "T 2"]  # focal length in x and y, px of the frames
-    centre: Float[np.ndarray, "T 2"]  # where the optical axis meets the frames, px
+    focal: Float[np.ndarray, "T 2"]
+    centre: Float[np.ndarray, "T 2"]
 
     @classmethod
     def from_header(cls, header: FramesHeader) -> "PinholeCamera":
-        """The camera of a video, for the crop and scale of its frames."""
-        video, n = header.video, len(header.index)
-        centre = np.tile(get_principal_point(video), (n, 1, 1))
-        focal = np.broadcast_to(get_focal_length(video) * np.array(header.view.scale), (n, 2))
-        return cls(focal, header.view.to_frame(centre)[:, 0])
+        """Create the camera of the cropped and scaled frames of a video.
+
+        Args:
+            header: The video and the crop of its frames.
+
+        Returns:
+            The camera, with a default focal length if the video has none.
+        """
+        n_frames = len(header.index)
+        principal_point = np.tile(get_principal_point(header.video), (n_frames, 1, 1))
+        focal = get_focal_length(header.video) * np.array(header.view.scale)
+        return cls(
+            focal=np.broadcast_to(focal, (n_frames, 2)),
+            centre=header.view.to_frame(principal_point)[:, 0],
+        )
 
     def select_frames(self, frames: slice | Indices) -> "PinholeCamera":
-        """The camera of some of the frames."""
+        """Select some of the frames.
+
+        Args:
+            frames: Their indices.
+
+        Returns:
+            The camera of these frames.
+        """
         return PinholeCamera(self.focal[frames], self.centre[frames])
 
     def project(self, points: Points3D) -> Points2D:
-        """Points in front of the camera, m, in px of the frames."""
+        """Project 3D points into the frames.
+
+        Args:
+            points: Camera coordinates in m, shape (T, J, 3). The depth is clamped to MIN_DEPTH_M.
+
+        Returns:
+            Positions in px, shape (T, J, 2).
+        """
         depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
         return self.focal[:, None] * points[..., :2] / depth + self.centre[:, None]
 
     def jacobian(self, points: Points3D) -> Float[np.ndarray, "T J 2 3"]:
-        """The derivatives of `project` by the points, px per m."""
+        """Differentiate `project` with respect to the points.
+
+        Args:
+            points: Camera coordinates in m, shape (T, J, 3).
+
+        Returns:
+            The Jacobian at each point in px/m, shape (T, J, 2, 3).
+        """
         depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
-        slopes = points[..., :2] / depth * (depth == points[..., 2:])
-        per_m = (self.focal[:, None] / depth)[..., None]
-        return per_m * (np.eye(2, 3) - slopes[..., None] * [0, 0, 1])
+        # Where the depth is clamped, the projection does not depend on z.
+        rays = np.where(points[..., 2:] < MIN_DEPTH_M, 0, points[..., :2] / depth)
+        px_per_m = (self.focal[:, None] / depth)[..., None]
+        return px_per_m * (np.eye(2, 3) - rays[..., None] * [0, 0, 1])
 
     def unproject(self, pixels: Points2D) -> Points2D:
-        """The directions in which px of the frames see: x / z and y / z."""
+        """Convert pixel coordinates to normalized image coordinates.
+
+        Args:
+            pixels: Positions in px of the frames, shape (T, J, 2).
+
+        Returns:
+            x / z and y / z of the ray through each position, shape (T, J, 2).
+        """
         return (pixels - self.centre[:, None]) / self.focal[:, None]
 
 
 def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
-    """The focal length in x and y, px of the video. Without a known one, it is `USUAL_FOCAL`.
+    """Get the focal length of a video.
+
+    Args:
+        video: The video. Its `intrinsics` take precedence over its `focal_length`. Without either,
+            the focal length is that of a typical phone.
+
+    Returns:
+        fx and fy in px of the video. They differ if its pixels are not square.
 
     Example:
         >>> get_focal_length(VideoInfo((1920, 1080), 30, 100, focal_length="27 mm")).tolist()
@@ -69,23 +119,24 @@ def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
     """
     if video.intrinsics:
         return np.array(video.intrinsics[:2])
-    # Px of a video need not be square. As in its frames, the shorter side of a px is stretched.
-    stretched = np.array([max(1.0, video.aspect), max(1.0, 1 / video.aspect)])
-    longer = float((np.array(video.size) * stretched).max())
+    # As in the frames, the image is stretched until its pixels are square.
+    stretch = np.array([max(1.0, video.aspect), max(1.0, 1 / video.aspect)])
+    longer_side = float((np.array(video.size) * stretch).max())
     if video.focal_length is None:
-        return USUAL_FOCAL * longer / stretched
-    length, normalize = video.focal_length[:-2], video.focal_length[-2:]
-    return float(length) * (1.0 if normalize == "px" else longer / _FILM_MM) / stretched
+        return _DEFAULT_FOCAL_RATIO * longer_side / stretch
+    value, unit = video.focal_length[:-2], video.focal_length[-2:]
+    px_per_unit = 1.0 if unit == "px" else longer_side / _FILM_WIDTH_MM
+    return float(value) * px_per_unit / stretch
 
 
 def get_principal_point(video: VideoInfo) -> Float[np.ndarray, "2"]:
-    """Get the point where the optical axis meets the images of a video.
+    """Get the principal point of a video.
 
     Args:
-        video: the video, with or without intrinsics.
+        video: The video, with or without intrinsics.
 
     Returns:
-        x and y in px of the video. Without intrinsics, this is the middle of the image.
+        cx and cy in px of the video. Without intrinsics, this is the centre of the image.
     """
     return np.array(video.intrinsics[2:]) if video.intrinsics else (np.array(video.size) - 1) / 2
 
@@ -94,14 +145,14 @@ def set_intrinsics(video: VideoInfo, intrinsics: Sequence[float]) -> VideoInfo:
     """Give a video the intrinsics of its calibrated camera.
 
     Args:
-        video: the video as it was decoded.
+        video: The video as it was decoded.
         intrinsics: fx, fy, cx, cy in px of the video. The centre of the first pixel is (0, 0).
 
     Returns:
         A copy of `video` with these intrinsics.
 
     Raises:
-        InputError: the principal point is outside the image.
+        InputError: The principal point is outside the image.
     """
     fx, fy, cx, cy = map(float, intrinsics)
     width, height = video.size
@@ -117,36 +168,70 @@ def set_intrinsics(video: VideoInfo, intrinsics: Sequence[float]) -> VideoInfo:
 def solve_translation(
     joints: Points3D, pixels: Points2D, weights: Shaped[np.ndarray, "T J"], camera: PinholeCamera
 ) -> Vectors:
-    """Where the origin of the joints is in front of the camera, by weighted least squares.
+    """Estimate the root translation from 2D-3D correspondences, by weighted least squares.
 
-    A joint at x, y, z with the origin at X, Y, Z is seen in the direction r if x + X = r (z + Z).
-    The result is NaN if too few joints are known, or if they would be behind the camera.
+    With the translation (X, Y, Z), a joint (x, y, z) lies on the ray (u, v) if x + X = u (z + Z)
+    and y + Y = v (z + Z). These equations are linear in the translation.
+
+    Args:
+        joints: Positions relative to the root in m, shape (T, J, 3); NaN if missing.
+        pixels: Their positions in px of the frames, shape (T, J, 2); NaN if missing.
+        weights: The weight of each joint, shape (T, J).
+        camera: The camera of the frames.
+
+    Returns:
+        The root in camera coordinates in m, shape (T, 3). It is NaN in frames with too few valid
+        joints, and where the person would be behind the camera.
     """
-    known = is_finite(pixels) & is_finite(joints)
-    rays, joints = (np.where(known[..., None], of, 0) for of in (camera.unproject(pixels), joints))
-    # The normal equations of the rows (1, 0, -r_x) and (0, 1, -r_y) of all joints.
-    rows = (np.eye(2, 3) - rays[..., None] * [0, 0, 1]).reshape(len(rays), -1, 3)
-    off = (rays * joints[..., 2:] - joints[..., :2]).reshape(len(rays), -1, 1)
-    weighted = rows.mT * np.where(known, weights, 0).repeat(2, axis=1)[:, None]
-    matrix, right = weighted @ rows, weighted @ off
-    solvable = np.linalg.matrix_rank(matrix, hermitian=True, rtol=_SINGULAR) == 3
-    origin = np.full((len(joints), 3), np.nan)
-    origin[solvable] = np.linalg.solve(matrix[solvable], right[solvable])[..., 0]
-    depth = joints[..., 2].sum(1) / np.maximum(known.sum(1), 1) + origin[:, 2]
-    return mask_points(origin, depth >= MIN_DEPTH_M)
+    n_frames = len(joints)
+    valid = is_finite(pixels) & is_finite(joints)
+    rays = np.where(valid[..., None], camera.unproject(pixels), 0)
+    joints = np.where(valid[..., None], joints, 0)
+
+    # Each joint adds the rows (1, 0, -u) and (0, 1, -v) to the system A t = b.
+    A = (np.eye(2, 3) - rays[..., None] * [0, 0, 1]).reshape(n_frames, -1, 3)
+    b = (rays * joints[..., 2:] - joints[..., :2]).reshape(n_frames, -1, 1)
+    AtW = A.mT * np.where(valid, weights, 0).repeat(2, axis=1)[:, None]
+    AtWA = AtW @ A
+    AtWb = AtW @ b
+    solvable = np.linalg.matrix_rank(AtWA, hermitian=True, rtol=_RANK_RTOL) == 3
+    translation = np.full((n_frames, 3), np.nan)
+    translation[solvable] = np.linalg.solve(AtWA[solvable], AtWb[solvable])[..., 0]
+
+    mean_depth = joints[..., 2].sum(1) / np.maximum(valid.sum(1), 1) + translation[:, 2]
+    return mask_points(translation, mean_depth >= MIN_DEPTH_M)
 
 
-def rotate_from_crop_camera(joints: Points3D, origin: Vectors) -> Points3D:
-    """Joints in the camera's axes, from those of a camera that points at their origin.
+def rotate_from_crop_camera(joints: Points3D, root_translation: Vectors) -> Points3D:
+    """Rotate joints from the axes of the virtual crop camera to those of the real camera.
 
-    Networks that see only a crop around the person estimate the latter.
+    A network that sees only a crop around the person estimates the pose for a virtual camera that
+    looks straight at the person.
+
+    Args:
+        joints: Positions relative to the root in the axes of the crop camera, shape (T, J, 3).
+        root_translation: The root in camera coordinates, shape (T, 3).
+
+    Returns:
+        Positions relative to the root in the axes of the real camera, shape (T, J, 3).
     """
-    return joints @ look_at_rotation(origin)
+    return joints @ look_at_rotation(root_translation)
 
 
 def look_at_rotation(points: Float[np.ndarray, "*n 3"]) -> Float[np.ndarray, "*n 3 3"]:
-    """The axes of a camera, as rows, after the smallest rotation toward a point."""
+    """Compute the smallest rotation that makes the camera look at a point.
+
+    Args:
+        points: The targets in camera coordinates, shape (..., 3).
+
+    Returns:
+        Matrices whose rows are the axes of the rotated camera, shape (..., 3, 3).
+    """
     x, y, z = np.moveaxis(normalize(points), -1, 0)
     k = 1 / (1 + z)
-    rows = [1 - x * x * k, -x * y * k, -x], [-x * y * k, 1 - y * y * k, -y], [x, y, z]
+    rows = (
+        [1 - x * x * k, -x * y * k, -x],
+        [-x * y * k, 1 - y * y * k, -y],
+        [x, y, z],
+    )
     return np.stack([np.stack(row, -1) for row in rows], -2)

@@ -1,4 +1,7 @@
-"""The geometry of frames: their crop, scale and time in the video."""
+"""How frames relate to their video: their crop, scale and time.
+
+Pixel centres are at integer coordinates, both in the video and in the frames.
+"""
 
 from dataclasses import dataclass
 
@@ -11,25 +14,38 @@ from flowpose.arrays import Box, Frame, Pixels, RgbImage, Size, Times, VideoTime
 
 @dataclass(frozen=True)
 class VideoInfo:
-    """Properties of a decoded video."""
+    """The properties of a decoded video.
 
-    size: Size  # width and height of its frames, px
-    fps: float  # mean frame rate, Hz
-    n_frames: int  # number of frames that can be decoded
-    aspect: float = 1.0  # pixel aspect ratio, width by height; 1: square
-    filenames: tuple[str, ...] = ()  # file names without suffix, if the video is a folder of images
-    # Of the camera, such as "1500 px", or "26 mm" as on 35 mm film; None: unknown.
+    Attributes:
+        size: Width and height of its images in px.
+        fps: The mean frame rate in Hz.
+        n_frames: The number of frames that can be decoded.
+        aspect: The pixel aspect ratio, width divided by height.
+        filenames: The file names without suffix, if the video is a folder of images.
+        focal_length: Such as "1500 px", or "26 mm" as the 35 mm equivalent. None if unknown.
+        intrinsics: fx, fy, cx, cy of a calibrated camera in px. They override `focal_length`.
+    """
+
+    size: Size
+    fps: float
+    n_frames: int
+    aspect: float = 1.0
+    filenames: tuple[str, ...] = ()
     focal_length: str | None = None
-    # Of a calibrated camera: fx, fy, cx, cy in px. They take the place of `focal_length`.
     intrinsics: tuple[float, ...] | None = None
 
 
 @dataclass(frozen=True)
 class CropTransform:
-    """The crop and scale that turn images of a video into frames."""
+    """A fixed crop and scale that turn the images of a video into frames.
 
-    crop: Box  # x, y, width, height of the part, video px
-    scale: tuple[float, float] = (1.0, 1.0)  # frame px per video px, in x and y
+    Attributes:
+        crop: x, y, width and height of the crop in px of the video.
+        scale: Frame px per video px, in x and y.
+    """
+
+    crop: Box
+    scale: tuple[float, float] = (1.0, 1.0)
 
     @classmethod
     def from_video_size(
@@ -40,68 +56,130 @@ class CropTransform:
         max_side: int | None = None,
         aspect: float = 1.0,
     ) -> "CropTransform":
-        """The view of a video, cropped and then scaled to a width.
+        """Create the transform that crops a video and then scales it.
 
-        Without a width, crops with a longer side than `max_side` are scaled down to that. Frames
-        have square px: a video with another pixel aspect ratio is stretched along the shorter side
-        of its px. Sides are rounded to whole px, so both scales may differ slightly.
+        Args:
+            video_size: Width and height of the video in px.
+            crop: x, y, width and height in px of the video. None is the whole image.
+            width: The width of the frames in px. None keeps the size, up to `max_side`.
+            max_side: The limit for the longer side of the frames in px, if `width` is None.
+            aspect: The pixel aspect ratio of the video. It is stretched until pixels are square.
+
+        Returns:
+            The transform. Sides are rounded to whole px, so its two scales may differ slightly.
         """
         crop = crop or (0, 0, *video_size)
-        shown = (crop[2] * max(1, aspect), crop[3] * max(1, 1 / aspect))
-        old = max(shown) if width is None else shown[0]
-        new = min(old, max_side or old) if width is None else width
-        sides = [round(side * new / old) for side in shown]
-        return cls(crop, (sides[0] / crop[2], sides[1] / crop[3]))
+        _, _, crop_width, crop_height = crop
+        display_size = (crop_width * max(1, aspect), crop_height * max(1, 1 / aspect))
+        if width is None:
+            old_side = max(display_size)
+            new_side = min(old_side, max_side or old_side)
+        else:
+            old_side = display_size[0]
+            new_side = width
+        frame_width, frame_height = (round(side * new_side / old_side) for side in display_size)
+        return cls(crop, (frame_width / crop_width, frame_height / crop_height))
 
     @property
     def size(self) -> Size:
-        """Width and height of a frame, px."""
+        """Width and height of a frame in px."""
         return round(self.crop[2] * self.scale[0]), round(self.crop[3] * self.scale[1])
 
     def at(self, t: int) -> "CropTransform":
-        """The view of a frame."""
+        """Get the transform of one frame, as `TrackingCrop.at` does.
+
+        Args:
+            t: The index of the frame.
+
+        Returns:
+            This transform, which all frames share.
+        """
         return self
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
-        """Where the next frame shows the same places, px: at the same ones."""
+        """Map points to the coordinates of the next frame, as `TrackingCrop.to_next_frame` does.
+
+        Args:
+            t: The index of the frame.
+            points: Positions in px of this frame, shape (..., 2).
+
+        Returns:
+            `points` unchanged, because the crop does not move.
+        """
         return points
 
     def to_frame(self, points: Pixels) -> Pixels:
-        """Video px as frame px; in both, pixel centres are at whole numbers."""
+        """Map points from the video to the frame.
+
+        Args:
+            points: Positions in px of the video, shape (..., 2).
+
+        Returns:
+            Positions in px of the frame.
+        """
         return (points - np.array(self.crop[:2]) + 0.5) * np.array(self.scale) - 0.5
 
     def to_video(self, points: Pixels) -> Pixels:
-        """Frame px as video px, the inverse of `to_frame`."""
+        """Map points from the frame to the video.
+
+        Args:
+            points: Positions in px of the frame, shape (..., 2).
+
+        Returns:
+            Positions in px of the video.
+        """
         return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.crop[:2])
 
-    def apply(self, picture: RgbImage) -> Frame:
-        """Crop and scale an image."""
-        x, y, width, height = self.crop
-        part = picture[y : y + height, x : x + width]
-        # If px are not square, one side may shrink while the other one grows.
-        smaller = (min(width, self.size[0]), min(height, self.size[1]))
-        for size, way in ((smaller, cv2.INTER_AREA), (self.size, cv2.INTER_CUBIC)):
-            if size != part.shape[1::-1]:
-                part = cv2.resize(part, size, interpolation=way)
-        return part
+    def apply(self, image: RgbImage) -> Frame:
+        """Crop and scale an image.
 
-    def apply_to_resized(self, picture: RgbImage, video_size: Size) -> Frame:
-        """The same from a copy of the image in another size."""
-        small = np.divide(picture.shape[1::-1], video_size)
-        # Interpolating alone would skip px. So the frame is the mean of a finer one.
-        fine = max(1, round((small / self.scale).max()))
-        step = small / self.scale / fine
-        to_copy = np.column_stack([np.diag(step), small * self.crop[:2] + step / 2 - 0.5])
-        part = warp_affine(picture, to_copy, (fine * self.size[0], fine * self.size[1]))
-        return cv2.resize(part, self.size, interpolation=cv2.INTER_AREA)
+        Args:
+            image: An image of the video, at its full size.
+
+        Returns:
+            The frame.
+        """
+        x, y, width, height = self.crop
+        frame = image[y : y + height, x : x + width]
+        # If pixels are not square, one side may shrink while the other one grows.
+        shrunk_size = (min(width, self.size[0]), min(height, self.size[1]))
+        for size, interpolation in ((shrunk_size, cv2.INTER_AREA), (self.size, cv2.INTER_CUBIC)):
+            if size != frame.shape[1::-1]:
+                frame = cv2.resize(frame, size, interpolation=interpolation)
+        return frame
+
+    def apply_to_resized(self, image: RgbImage, video_size: Size) -> Frame:
+        """Crop and scale an image that was already resized.
+
+        Args:
+            image: A whole image of the video, at any size.
+            video_size: The original width and height of the video in px.
+
+        Returns:
+            The frame that `apply` would make of the original image, apart from resampling errors.
+        """
+        image_scale = np.divide(image.shape[1::-1], video_size)
+        # Bilinear interpolation alone would alias, so the frame is supersampled and then averaged.
+        supersampling = max(1, round((image_scale / self.scale).max()))
+        step = image_scale / self.scale / supersampling
+        offset = image_scale * self.crop[:2] + step / 2 - 0.5
+        to_image = np.column_stack([np.diag(step), offset])
+        width, height = self.size
+        supersampled = warp_affine(image, to_image, (supersampling * width, supersampling * height))
+        return cv2.resize(supersampled, self.size, interpolation=cv2.INTER_AREA)
 
 
 @dataclass(frozen=True, eq=False)
 class TrackingCrop:
-    """A view that follows a person, like a camera that pans and zooms. Its frames have one size."""
+    """A crop that follows a person, like a camera that pans and zooms.
 
-    crops: Int[np.ndarray, "T 4"]  # x, y, width, height of the part that each frame shows, video px
-    size: Size  # width and height of a frame, px
+    Attributes:
+        crops: x, y, width and height of each frame's crop in px of the video, shape (T, 4).
+        size: Width and height in px to which every crop is scaled.
+    """
+
+    crops: Int[np.ndarray, "T 4"]
+    size: Size
 
     @property
     def scale(self) -> Float[np.ndarray, "T 2"]:
@@ -109,50 +187,110 @@ class TrackingCrop:
         return np.array(self.size) / self.crops[:, 2:]
 
     def at(self, t: int) -> CropTransform:
-        """The view of a frame."""
+        """Get the transform of one frame.
+
+        Args:
+            t: The index of the frame.
+
+        Returns:
+            Its crop and scale.
+        """
         x, y, width, height = self.crops[t].tolist()
         return CropTransform((x, y, width, height), (self.size[0] / width, self.size[1] / height))
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
-        """Where the next frame shows the same places of the video, px."""
+        """Map points that are static in the video to the coordinates of the next frame.
+
+        Args:
+            t: The index of the frame.
+            points: Positions in px of this frame, shape (..., 2).
+
+        Returns:
+            Positions in px of frame t + 1.
+        """
         return self.at(t + 1).to_frame(self.at(t).to_video(points))
 
     def to_frame(self, points: Float[np.ndarray, "T *n 2"]) -> Float[np.ndarray, "T *n 2"]:
-        """Video px as px of the frame, for points in each frame. See `View.to_frame`."""
+        """Map the points of each frame from the video to that frame.
+
+        Args:
+            points: Positions in px of the video, shape (T, ..., 2).
+
+        Returns:
+            Positions in px of the frames.
+        """
         return np.stack([self.at(t).to_frame(row) for t, row in enumerate(points)])
 
     def to_video(self, points: Float[np.ndarray, "T *n 2"]) -> Float[np.ndarray, "T *n 2"]:
-        """Px of the frame as video px, the inverse of `to_frame`."""
+        """Map the points of each frame to the video.
+
+        Args:
+            points: Positions in px of the frames, shape (T, ..., 2).
+
+        Returns:
+            Positions in px of the video.
+        """
         return np.stack([self.at(t).to_video(row) for t, row in enumerate(points)])
 
 
 @dataclass(frozen=True)
 class FramesHeader:
-    """The data of frames.h5 without the images."""
+    """The metadata of the T frames that are used.
 
-    index: Int[np.ndarray, "T"]  # number of each frame in the video, from 0
-    time: Times  # time of each frame, s after the first of the video
+    Attributes:
+        index: The number of each frame in the video, from 0, shape (T,).
+        time: The time of each frame, in s after the first frame of the video, shape (T,).
+        video: The video that the frames come from.
+        view: How its images are cropped and scaled.
+    """
+
+    index: Int[np.ndarray, "T"]
+    time: Times
     video: VideoInfo
     view: CropTransform | TrackingCrop
 
     @property
     def fps(self) -> float:
-        """Mean rate of the frames that are used, Hz."""
+        """The mean rate of the frames that are used, in Hz."""
         return frame_rate(self.time)
 
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
-        """That of all frames of a video, neither cropped nor scaled."""
+        """Create the header of a whole video.
+
+        Args:
+            video: The video.
+            times: The time of each of its frames in s, shape (F,).
+
+        Returns:
+            The header of all frames, neither cropped nor scaled.
+        """
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
 
 
 def frame_rate(times: Times) -> float:
-    """The mean number of frames per second; 0 if they take no time."""
-    span = float(times[-1] - times[0]) if len(times) else 0
-    return (len(times) - 1) / span if span else 0.0
+    """Compute the mean frame rate.
+
+    Args:
+        times: The time of each frame in s, shape (T,).
+
+    Returns:
+        The rate in Hz, or 0 if the frames span no time.
+    """
+    duration = float(times[-1] - times[0]) if len(times) else 0
+    return (len(times) - 1) / duration if duration else 0.0
 
 
-def warp_affine(picture: RgbImage, to_picture: Float[np.ndarray, "2 3"], size: Size) -> Frame:
-    """The image whose px an affine map leads to those of a picture. The border is repeated."""
+def warp_affine(image: RgbImage, to_image: Float[np.ndarray, "2 3"], size: Size) -> Frame:
+    """Resample an image by an affine transform.
+
+    Args:
+        image: The input. Its border is replicated.
+        to_image: The matrix that maps px of the output to px of `image`, shape (2, 3).
+        size: Width and height of the output in px.
+
+    Returns:
+        The bilinearly interpolated image.
+    """
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    return cv2.warpAffine(picture, to_picture, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.warpAffine(image, to_image, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)

@@ -1,66 +1,118 @@
-"""Values over time: interpolating over gaps and to other times, and removing noise."""
+"""Time series: filling gaps, resampling, low-pass filtering and finding runs."""
 
 import numpy as np
-import scipy  # It loads its parts at their first use, and few jobs need them.
+import scipy  # Its submodules load lazily, and few jobs need them.
 from jaxtyping import Float
 
 from flowpose.arrays import FrameMask, Times, Values
 from flowpose.geometry.vectors import is_finite
 
-# Values of any shape: at some times, and in all frames.
-Samples = Float[np.ndarray, "n *shape"]
-Series = Float[np.ndarray, "T *shape"]
+Samples = Float[np.ndarray, "n *shape"]  # values of any shape at n times
+Series = Float[np.ndarray, "T *shape"]  # values of any shape in every frame
 
 
 def fill_gaps(points: Float[np.ndarray, "T J d"], time: Times) -> Float[np.ndarray, "T J d"]:
-    """Fill the gaps of each joint linearly. Its first and its last value are repeated."""
+    """Fill the gaps in each joint's trajectory by linear interpolation.
+
+    Args:
+        points: Positions, shape (T, J, d); NaN where missing.
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        The filled positions. The first and last valid positions are held toward the ends. A joint
+        without any valid position stays NaN.
+    """
     points = points.copy()
-    for path in points.swapaxes(0, 1):
-        if (known := is_finite(path)).any():
-            path[:] = resample_linear(path[known], time[known], time)
+    for trajectory in points.swapaxes(0, 1):
+        valid = is_finite(trajectory)
+        if valid.any():
+            trajectory[:] = resample_linear(trajectory[valid], time[valid], time)
     return points
 
 
 def resample_linear(
     values: Samples, sample_times: Values, query_times: Times, fill_value: float | None = None
 ) -> Series:
-    """Interpolate linearly to other times; outside the known ones, use `fill_value` or the nearest."""
+    """Resample values by linear interpolation.
+
+    Args:
+        values: The samples, shape (n, ...).
+        sample_times: Their increasing times, shape (n,).
+        query_times: The times at which to interpolate, shape (T,).
+        fill_value: The result outside the range of `sample_times`. None holds the nearest sample.
+
+    Returns:
+        The values at `query_times`, shape (T, ...). They are NaN if there are no samples.
+    """
+    shape = (len(query_times), *values.shape[1:])
     if not len(sample_times):
-        return np.full((len(query_times), *values.shape[1:]), np.nan)
-    columns = values.reshape(len(values), -1).T
-    found = [np.interp(query_times, sample_times, column, left=fill_value, right=fill_value) for column in columns]
-    return np.stack(found, -1).astype(values.dtype).reshape(len(query_times), *values.shape[1:])
+        return np.full(shape, np.nan)
+    channels = values.reshape(len(values), -1).T
+    resampled = [
+        np.interp(query_times, sample_times, channel, left=fill_value, right=fill_value)
+        for channel in channels
+    ]
+    return np.stack(resampled, -1).astype(values.dtype).reshape(shape)
 
 
 def resample_cubic(values: Samples, sample_times: Values, query_times: Times) -> Series:
-    """Like `resample_linear`, but by a cubic spline. A value is NaN if that at the nearest time is."""
-    columns = values.reshape(len(values), -1).T
-    found = np.zeros((len(columns), len(query_times)))
-    for column, result in zip(columns, found, strict=True):
-        if (there := np.isfinite(column)).sum() > 1:
-            spline = scipy.interpolate.CubicSpline(sample_times[there], column[there], bc_type="natural")
-            result[:] = spline(query_times)
-        result[(there.sum() < 2) | (np.interp(query_times, sample_times, there) < 0.5)] = np.nan
-    return found.T.reshape(len(query_times), *values.shape[1:])
+    """Resample values by a natural cubic spline.
 
+    Args:
+        values: The samples, shape (n, ...); NaN where missing.
+        sample_times: Their increasing times, shape (n,).
+        query_times: The times at which to interpolate, shape (T,).
 
-def low_pass(values: Series, width: float, time: Values) -> Series:
-    """Smooth values by a Gaussian of a standard deviation `width`, s, but keep their peaks better.
-
-    What the Gaussian removes is smoothed, too, and added back ("twicing", Tukey 1977). A wave with
-    a period of four widths keeps half of its size, one of eight widths 93 %.
+    Returns:
+        The values at `query_times`, shape (T, ...). A value is NaN if the nearest sample is, or if
+        there are fewer than two valid samples.
     """
-    width = width / float(np.median(np.diff(time)))
-    once = scipy.ndimage.gaussian_filter1d(values, width, axis=0)
-    return once + scipy.ndimage.gaussian_filter1d(values - once, width, axis=0)
+    channels = values.reshape(len(values), -1).T
+    resampled = np.full((len(channels), len(query_times)), np.nan)
+    for channel, result in zip(channels, resampled, strict=True):
+        valid = np.isfinite(channel)
+        if valid.sum() < 2:
+            continue
+        spline = scipy.interpolate.CubicSpline(
+            sample_times[valid], channel[valid], bc_type="natural"
+        )
+        result[:] = spline(query_times)
+        nearest_is_missing = np.interp(query_times, sample_times, valid) < 0.5
+        result[nearest_is_missing] = np.nan
+    return resampled.T.reshape(len(query_times), *values.shape[1:])
 
 
-def find_runs(marked: FrameMask) -> list[slice]:
-    """The stretches of frames that are marked without a gap.
+def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
+    """Smooth a time series with a Gaussian filter that preserves peaks.
+
+    The residual of the Gaussian is smoothed, too, and added back ("twicing", Tukey 1977). The gain
+    is 0.5 at a period of 4 sigma, and 0.93 at 8 sigma.
+
+    Args:
+        values: The series, shape (T, ...).
+        sigma_s: The standard deviation of the Gaussian in s.
+        time: The sample times in s. Only their median interval is used.
+
+    Returns:
+        The smoothed series, shape (T, ...).
+    """
+    sigma_frames = sigma_s / float(np.median(np.diff(time)))
+    smoothed = scipy.ndimage.gaussian_filter1d(values, sigma_frames, axis=0)
+    return smoothed + scipy.ndimage.gaussian_filter1d(values - smoothed, sigma_frames, axis=0)
+
+
+def find_runs(mask: FrameMask) -> list[slice]:
+    """Find the runs of consecutive true values.
+
+    Args:
+        mask: One flag for each frame, shape (T,).
+
+    Returns:
+        One slice for each run, in order.
 
     Example:
         >>> find_runs(np.array([True, True, False, True]))
         [slice(0, 2, None), slice(3, 4, None)]
     """
-    edges = np.flatnonzero(np.diff(marked, prepend=False, append=False))
-    return [slice(*ends) for ends in edges.reshape(-1, 2).tolist()]
+    edges = np.flatnonzero(np.diff(mask, prepend=False, append=False))
+    return [slice(start, stop) for start, stop in edges.reshape(-1, 2).tolist()]

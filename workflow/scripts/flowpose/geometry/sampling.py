@@ -1,4 +1,4 @@
-"""Sampling flow fields at points, and removing the motion of the view."""
+"""Sampling flow fields at points, and compensating the motion of a tracking crop."""
 
 import numpy as np
 from jaxtyping import Float
@@ -10,22 +10,55 @@ from flowpose.geometry.frames import CropTransform, TrackingCrop
 
 
 def compensate_crop_motion(flow: Flow, view: CropTransform | TrackingCrop, t: int) -> Flow:
-    """The flow of pair `t` without the motion of the view, px."""
+    """Subtract the flow that is caused by the motion of the crop.
+
+    Args:
+        flow: The flow from frame t to frame t + 1 in px, shape (H, W, 2).
+        view: The crop of the frames.
+        t: The index of the first frame.
+
+    Returns:
+        The flow in px of the frames. It is zero for what is static in the video.
+    """
     if isinstance(view, CropTransform):
         return flow
     rows, columns = np.indices(flow.shape[:2], np.float32)
-    places = np.stack([columns, rows], -1)
-    return flow - (view.to_next_frame(t, places) - places).astype(flow.dtype)
+    grid = np.stack([columns, rows], -1)
+    crop_flow = view.to_next_frame(t, grid) - grid
+    return flow - crop_flow.astype(flow.dtype)
 
 
 def sample_flow(flow: Flow, points: Pixels) -> Pixels:
-    """The bilinear flow at points; NaN outside the outermost pixel centres."""
-    at = np.where(np.isfinite(points), points, -1).T[::-1]
-    parts = [map_coordinates(flow[..., i], at, float, order=1, cval=np.nan) for i in (0, 1)]
-    return np.array(parts).T
+    """Sample a flow field bilinearly.
+
+    Args:
+        flow: The field in px, shape (H, W, 2).
+        points: Positions in px, shape (..., 2).
+
+    Returns:
+        The flow at the points, shape (..., 2). It is NaN for points that are not finite, or are
+        beyond the outermost pixel centres.
+    """
+    coordinates = np.where(np.isfinite(points), points, -1).T[::-1]
+    components = [
+        map_coordinates(flow[..., axis], coordinates, float, order=1, cval=np.nan)
+        for axis in (0, 1)
+    ]
+    return np.array(components).T
 
 
 def sample_flow_at_joints(joints: Points2D, flows: Flows) -> Float[np.ndarray, "T-1 J 2"]:
-    """The same at the joints of each frame but the last."""
+    """Sample the flow at the joints of every frame but the last.
+
+    Args:
+        joints: Positions in px, shape (T, J, 2).
+        flows: The T-1 fields from each frame to the next.
+
+    Returns:
+        The flow at the joints in px, shape (T-1, J, 2); NaN as in `sample_flow`.
+
+    Raises:
+        InputError: The number of fields is not T-1.
+    """
     check(len(flows) == len(joints) - 1, "flow", f"{len(flows)} fields for {len(joints)} frames")
-    return np.stack([sample_flow(flows[t], places) for t, places in enumerate(joints[:-1])])
+    return np.stack([sample_flow(flows[t], points) for t, points in enumerate(joints[:-1])])

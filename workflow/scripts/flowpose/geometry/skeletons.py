@@ -1,4 +1,4 @@
-"""Skeletons, and the conversion between them."""
+"""Skeleton definitions, and the conversion of joints between them."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -11,152 +11,261 @@ from jaxtyping import Bool, Float, Int
 
 from flowpose.errors import check
 
+# Splits a joint name into words: "LeftHip" into "Left" and "Hip", "LHip2" into "L", "Hip" and "2".
+_WORD_PATTERN = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
+_SIDE_WORDS = ("l", "left", "r", "right")
+# The joints that many skeletons lack, and the pairs whose midpoints replace them.
+_MIDPOINTS = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
+
 
 @dataclass(frozen=True)
 class Skeleton:
-    """An ordered list of joints. Joints with the same name are the same point of the body."""
+    """An ordered list of joints. In all skeletons, a name means the same point of the body.
+
+    Attributes:
+        joints: The names of the joints, such as "l_hip".
+        midpoints: Virtual joints, each with the two joints whose midpoint it is.
+    """
 
     joints: tuple[str, ...]
-    # Further joints that are half way between two of these.
     midpoints: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
 
     @classmethod
-    def from_names(cls, joints: str, **middles: tuple[str, str]) -> "Skeleton":
-        """A skeleton from a text of names with blanks between them."""
-        return cls(tuple(joints.split()), middles)
+    def from_names(cls, joints: str, **midpoints: tuple[str, str]) -> "Skeleton":
+        """Create a skeleton from a string of names.
+
+        Args:
+            joints: The names, separated by spaces.
+            **midpoints: Virtual joints, each with the two joints whose midpoint it is.
+
+        Returns:
+            The skeleton.
+        """
+        return cls(tuple(joints.split()), midpoints)
 
     @classmethod
     def with_midpoints(cls, joints: tuple[str, ...]) -> "Skeleton":
-        """A skeleton that gets neck and head from shoulders and ears if it lacks them."""
-        possible = {middle: ends for middle, ends in _MIDDLES.items() if set(ends) <= set(joints)}
-        return cls(joints, {of: ends for of, ends in possible.items() if of not in joints})
+        """Create a skeleton that derives a missing neck and head from the shoulders and ears.
+
+        Args:
+            joints: The names of the joints.
+
+        Returns:
+            The skeleton, with those of the two midpoints that are needed and possible.
+        """
+        midpoints = {
+            name: ends
+            for name, ends in _MIDPOINTS.items()
+            if name not in joints and set(ends) <= set(joints)
+        }
+        return cls(joints, midpoints)
 
     @cached_property
     def index(self) -> dict[str, int]:
-        """Position of each joint."""
+        """The index of each joint by its name."""
         return {joint: i for i, joint in enumerate(self.joints)}
 
     def __len__(self) -> int:
         return len(self.joints)
 
     def mirror_permutation(self) -> list[int]:
-        """The order of joints that exchanges left and right."""
-        other, names = {"l": "r", "r": "l"}, [joint.split("_") for joint in self.joints]
-        return [names.index([other.get(word, word) for word in name]) for name in names]
+        """Compute the permutation that swaps left and right.
+
+        Returns:
+            For each joint, the index of its counterpart on the other side, or else its own.
+        """
+        opposite = {"l": "r", "r": "l"}
+        names = [joint.split("_") for joint in self.joints]
+        return [names.index([opposite.get(word, word) for word in name]) for name in names]
 
     def sides(self, joint: str) -> list[int]:
-        """The indices of a right and a left joint, such as "knee"."""
+        """Look up a joint on both sides of the body.
+
+        Args:
+            joint: Its name without the side, such as "knee".
+
+        Returns:
+            The indices of the right and the left joint.
+        """
         return [self.index[f"r_{joint}"], self.index[f"l_{joint}"]]
 
     def bones(self, *chains: str) -> tuple[tuple[int, int], ...]:
-        """The bones along chains such as "r_hip r_knee r_ankle", as indices of their joints."""
+        """Look up the bones of kinematic chains.
+
+        Args:
+            *chains: Joint names separated by spaces, such as "r_hip r_knee r_ankle".
+
+        Returns:
+            The indices of the two joints of each bone.
+        """
         bones = (bone for chain in chains for bone in pairwise(chain.split()))
-        return tuple((self.index[a], self.index[b]) for a, b in bones)
+        return tuple((self.index[start], self.index[end]) for start, end in bones)
 
 
-# "Left", "hip" and "L" of "LHip", or digits.
-_WORD = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
-_SIDES = ("l", "left", "r", "right")
-_MIDDLES = {"neck": ("l_shoulder", "r_shoulder"), "head": ("l_ear", "r_ear")}
+# The joints that METRO estimates (Lin et al., CVPR 2021). flowpose works with these.
 METRO_14 = Skeleton.from_names(
     "r_ankle r_knee r_hip l_hip l_knee l_ankle r_wrist r_elbow r_shoulder "
     "l_shoulder l_elbow l_wrist neck head"
 )
 FEET = ("r_heel", "r_toe", "l_heel", "l_toe")
 WITH_FEET = Skeleton((*METRO_14.joints, *FEET))
-# The ankle of each of FEET.
-ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
 METRO_AND_NOSE = Skeleton((*METRO_14.joints, "nose"))
 COCO_17 = Skeleton.from_names(
     "nose l_eye r_eye l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist "
     "l_hip r_hip l_knee r_knee l_ankle r_ankle",
-    **_MIDDLES,
+    **_MIDPOINTS,
 )
 MEDIAPIPE_33 = Skeleton.from_names(
     "nose l_eye_inner l_eye l_eye_outer r_eye_inner r_eye r_eye_outer l_ear r_ear mouth_l mouth_r "
     "l_shoulder r_shoulder l_elbow r_elbow l_wrist r_wrist l_pinky r_pinky l_index r_index "
     "l_thumb r_thumb l_hip r_hip l_knee r_knee l_ankle r_ankle l_heel r_heel l_foot_index "
     "r_foot_index",
-    **_MIDDLES,
+    **_MIDPOINTS,
 )
-# The 13 bones along which the flow target is drawn, in drawing order (the last drawn wins).
+
+# Indices into METRO_14 and WITH_FEET. Pairs have the right joint first.
+HIPS = METRO_14.sides("hip")
+KNEES = METRO_14.sides("knee")
+ANKLES = METRO_14.sides("ankle")
+SHOULDERS = METRO_14.sides("shoulder")
+_ELBOWS = METRO_14.sides("elbow")
+_WRISTS = METRO_14.sides("wrist")
+NECK = METRO_14.index["neck"]
+HEAD = METRO_14.index["head"]
+# The ankle of each of the FEET.
+ANKLE_OF = [METRO_14.index[f"{joint[0]}_ankle"] for joint in FEET]
+# Shape (2, 3, 2): legs and arms; their joints from proximal to distal; right and left.
+LIMBS = np.array([[HIPS, KNEES, ANKLES], [SHOULDERS, _ELBOWS, _WRISTS]])
+# The groups of joints in which an estimator may swap left and right independently.
+LIMB_GROUPS = {"hips": HIPS, "legs": KNEES + ANKLES, "arms": SHOULDERS + _ELBOWS + _WRISTS}
+MIRRORED = METRO_14.mirror_permutation()
+
+# The 13 bones along which the flow target is drawn. Later ones are drawn over earlier ones.
 FLOW_BONES = METRO_14.bones(
-    *("r_ankle r_knee r_hip r_shoulder", "l_ankle l_knee l_hip l_shoulder", "neck r_shoulder"),
-    *("neck l_shoulder l_elbow l_wrist", "r_shoulder r_elbow r_wrist", "neck head"),
+    "r_ankle r_knee r_hip r_shoulder",
+    "l_ankle l_knee l_hip l_shoulder",
+    "neck r_shoulder",
+    "neck l_shoulder l_elbow l_wrist",
+    "r_shoulder r_elbow r_wrist",
+    "neck head",
 )
 # The 15 segments whose lengths the pose refinement keeps constant over time.
-_PELVIS, _CHEST = METRO_14.bones("r_hip l_hip", "l_shoulder r_shoulder")
-LENGTH_BONES = (*FLOW_BONES[:3], _PELVIS, *FLOW_BONES[3:], _CHEST)
-MIRRORED = METRO_14.mirror_permutation()
-# Joints of METRO_14 and WITH_FEET, the right one first. The root is the middle of the hips.
-HIPS, KNEES, ANKLES, SHOULDERS = map(METRO_14.sides, ("hip", "knee", "ankle", "shoulder"))
-# (2, 3, 2): legs and arms; their joints from the trunk outward; right and left.
-LIMBS = np.array([[HIPS, KNEES, ANKLES], [SHOULDERS, *map(METRO_14.sides, ("elbow", "wrist"))]])
-# The parts of the body in which left and right may be exchanged, and their joints.
-LIMB_GROUPS = {"hips": HIPS, "legs": KNEES + ANKLES, "arms": LIMBS[1].ravel().tolist()}
-NECK, HEAD = METRO_14.index["neck"], METRO_14.index["head"]
-# The middle of the ears is about this far above the neck, in lengths of the trunk.
+LENGTH_BONES = (
+    *FLOW_BONES[:3],
+    *METRO_14.bones("r_hip l_hip"),
+    *FLOW_BONES[3:],
+    *METRO_14.bones("l_shoulder r_shoulder"),
+)
+
+# The midpoint of the ears is about this many trunk lengths above the neck.
 HEAD_ABOVE_NECK = 0.4
-# Height of a person's joints, from the ankles to the head, m.
+# The typical distance from the ankles to the head joint of a standing person.
 HEIGHT_M = 1.6
 
 
 def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
-    """The source joints for each target joint: one, two (it is in their middle) or none."""
+    """Find the joints of one skeleton from which those of another are computed.
 
-    def of(joint: str) -> tuple[int, ...]:
+    Args:
+        source: The skeleton to convert from.
+        target: The skeleton to convert to.
+
+    Returns:
+        For each target joint, indices into `source`: one for the same joint, two for a midpoint,
+        or none if the source lacks the joint.
+    """
+
+    def find_indices(joint: str) -> tuple[int, ...]:
         # OpenPose and MediaPipe have their own names for the toe.
-        for name in (joint, *(joint.replace("_toe", toe) for toe in ("_big_toe", "_foot_index"))):
+        aliases = (joint, joint.replace("_toe", "_big_toe"), joint.replace("_toe", "_foot_index"))
+        for name in aliases:
             if name in source.index:
                 return (source.index[name],)
-        return tuple(source.index[part] for part in source.midpoints.get(joint, ()))
+        return tuple(source.index[end] for end in source.midpoints.get(joint, ()))
 
-    return tuple(of(joint) for joint in target.joints)
+    return tuple(find_indices(joint) for joint in target.joints)
 
 
 def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
-    """The skeleton of names such as "l_hip" or "LeftHip"; or an InputError if they make none."""
-    joints = tuple(map(_our_name, names))
+    """Create a skeleton from the joint names of any tool.
+
+    Args:
+        names: The names in any common style, such as "l_hip", "LeftHip" or "hip-left".
+        where: The file and the field in it, for messages.
+
+    Returns:
+        The skeleton with normalized names, and with midpoints for a missing neck and head.
+
+    Raises:
+        InputError: A joint occurs twice, or none of the joints is in METRO_14.
+    """
+    joints = tuple(map(_normalize_name, names))
     check(len(set(joints)) == len(joints), where, f"a name exists twice: {', '.join(names)}")
     skeleton = Skeleton.with_midpoints(joints)
-    wanted = ", ".join(METRO_14.joints)
-    check(
-        any(find_sources(skeleton, METRO_14)),
-        where,
-        f"none of {wanted} is among {', '.join(names)}",
-    )
+    problem = f"none of {', '.join(METRO_14.joints)} is among {', '.join(names)}"
+    check(any(find_sources(skeleton, METRO_14)), where, problem)
     return skeleton
 
 
-def _our_name(name: str) -> str:
-    """A joint's name with its side first: `l_hip` for "left_hip", "LHip" and "hip-left"."""
-    words = [word.lower() for word in _WORD.findall(name)]
-    sides = [word[0] for word in words if word in _SIDES]
-    return "_".join([*sides, *(word for word in words if word not in _SIDES)])
+def _normalize_name(name: str) -> str:
+    """Return a joint name with its side first: "l_hip" for "left_hip", "LHip" or "hip-left"."""
+    words = [word.lower() for word in _WORD_PATTERN.findall(name)]
+    sides = [word[0] for word in words if word in _SIDE_WORDS]
+    return "_".join([*sides, *(word for word in words if word not in _SIDE_WORDS)])
 
 
 def convert_joints(
     points: Float[np.ndarray, "*batch joints_in dim"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out dim"]:
-    """Points of one skeleton as points of another; NaN where the source has no such joint."""
-    out = np.full((*points.shape[:-2], len(target), points.shape[-1]), np.nan, points.dtype)
-    for joint, parts in enumerate(find_sources(source, target)):
-        if parts:
-            out[..., joint, :] = points[..., list(parts), :].mean(-2)
-    return out
+    """Convert joint positions from one skeleton to another.
+
+    Args:
+        points: 2D or 3D positions, shape (..., len(source), d).
+        source: Their skeleton.
+        target: The skeleton to convert to.
+
+    Returns:
+        Positions of shape (..., len(target), d). Joints that the source lacks are NaN.
+    """
+    converted = np.full((*points.shape[:-2], len(target), points.shape[-1]), np.nan, points.dtype)
+    for joint, sources in enumerate(find_sources(source, target)):
+        if sources:
+            converted[..., joint, :] = points[..., list(sources), :].mean(-2)
+    return converted
 
 
 def convert_confidence(
     confidence: Float[np.ndarray, "*batch joints_in"], source: Skeleton, target: Skeleton
 ) -> Float[np.ndarray, "*batch joints_out"]:
-    """Convert confidences; a middle has the lower one of both ends, and a missing joint 0."""
-    none, each = np.zeros_like(confidence[..., 0]), find_sources(source, target)
-    return np.stack([confidence[..., list(of)].min(-1) if of else none for of in each], -1)
+    """Convert joint confidences from one skeleton to another.
+
+    Args:
+        confidence: From 0 to 1, shape (..., len(source)).
+        source: Its skeleton.
+        target: The skeleton to convert to.
+
+    Returns:
+        Confidences of shape (..., len(target)). A midpoint has the lower confidence of its two
+        ends. Joints that the source lacks have 0.
+    """
+    zeros = np.zeros_like(confidence[..., 0])
+    converted = [
+        confidence[..., list(sources)].min(-1) if sources else zeros
+        for sources in find_sources(source, target)
+    ]
+    return np.stack(converted, -1)
 
 
-def swap_permutations(exchanged: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 14"]:
-    """The order of joints that exchanges left and right in some of PARTS."""
-    swapped = np.zeros((*exchanged.shape[:-1], len(METRO_14)), bool)
-    for part, joints in enumerate(LIMB_GROUPS.values()):
-        swapped[..., joints] = exchanged[..., part, None]
-    return np.where(swapped, MIRRORED, np.arange(len(METRO_14)))
+def swap_permutations(swapped: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 14"]:
+    """Compute the permutations of METRO_14 that swap left and right in some limb groups.
+
+    Args:
+        swapped: Which of the LIMB_GROUPS to swap, shape (..., 3).
+
+    Returns:
+        Joint indices, shape (..., 14). Each permutation is its own inverse.
+    """
+    joint_is_swapped = np.zeros((*swapped.shape[:-1], len(METRO_14)), bool)
+    for group, joints in enumerate(LIMB_GROUPS.values()):
+        joint_is_swapped[..., joints] = swapped[..., group, None]
+    return np.where(joint_is_swapped, MIRRORED, np.arange(len(METRO_14)))

@@ -1,4 +1,4 @@
-"""Lengths, directions and axes in a pose."""
+"""Lengths, directions and axes of joints. Missing points are NaN."""
 
 from collections.abc import Sequence
 
@@ -10,69 +10,156 @@ from flowpose.geometry.skeletons import HIPS, LENGTH_BONES
 
 
 def norm(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n"]:
-    """The lengths of vectors."""
+    """Compute the Euclidean norm along the last axis.
+
+    Args:
+        vectors: Shape (..., d).
+
+    Returns:
+        Their lengths, shape (...).
+    """
     return np.asarray(np.linalg.norm(vectors, axis=-1))
 
 
 def normalize(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n d"]:
-    """Vectors of length 1; NaN where they have no length."""
+    """Scale vectors to unit length.
+
+    Args:
+        vectors: Shape (..., d).
+
+    Returns:
+        The unit vectors. Zero vectors become NaN.
+    """
     length = norm(vectors)[..., None]
     return vectors / np.where(length > 0, length, np.nan)
 
 
 def is_finite(points: Float[np.ndarray, "*n d"]) -> Bool[np.ndarray, "*n"]:
-    """Which points are finite."""
+    """Test which points are valid.
+
+    Args:
+        points: Shape (..., d).
+
+    Returns:
+        True where all d coordinates are finite, shape (...).
+    """
     return np.asarray(np.isfinite(points).all(-1))
 
 
 def mask_points(
-    points: Float[np.ndarray, "*n d"], kept: Bool[np.ndarray, "*#n"]
+    points: Float[np.ndarray, "*n d"], keep: Bool[np.ndarray, "*#n"]
 ) -> Float[np.ndarray, "*n d"]:
-    """Some points, with NaN in place of the others."""
-    return np.where(kept[..., None], points, np.nan)
+    """Replace points by NaN.
+
+    Args:
+        points: Shape (..., d).
+        keep: Which points to keep. It is broadcast to the shape (...).
+
+    Returns:
+        A copy of `points` with NaN where `keep` is false.
+    """
+    return np.where(keep[..., None], points, np.nan)
 
 
 def bone_lengths(
     joints: Float[np.ndarray, "*n J 3"], bones: Sequence = LENGTH_BONES
 ) -> Float[np.ndarray, "*n bone"]:
-    """The distances between pairs of joints."""
+    """Compute the lengths of bones.
+
+    Args:
+        joints: Positions, shape (..., J, 3).
+        bones: The indices of the two joints of each bone.
+
+    Returns:
+        The lengths in the unit of `joints`, shape (..., len(bones)).
+    """
     starts, ends = np.array(bones).T
     return norm(joints[..., starts, :] - joints[..., ends, :])
 
 
 def left_to_right(joints: Points3D, pair: Sequence[int]) -> Vectors:
-    """The line from the left joint of a pair, such as HIPS, to the right one."""
+    """Compute the vector from the left joint of a pair to the right one.
+
+    Args:
+        joints: Positions, shape (T, J, 3).
+        pair: The indices of the right and the left joint, such as HIPS.
+
+    Returns:
+        The vectors, not normalized, shape (T, 3).
+    """
     return joints[:, pair[0]] - joints[:, pair[1]]
 
 
 def orthonormal_axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
-    """Right-handed axes as rows: along the first vector, toward the second, and across both."""
-    along, across = normalize(first), normalize(np.cross(first, second))
-    return np.stack([along, np.cross(across, along), across], axis=1)
+    """Build a right-handed orthonormal basis from two vectors.
+
+    Args:
+        first: The direction of the x axis, shape (T, 3).
+        second: A vector in the xy plane, on the side of positive y, shape (T, 3).
+
+    Returns:
+        Matrices whose rows are the x, y and z axes, shape (T, 3, 3). Undefined axes are NaN.
+    """
+    x_axis = normalize(first)
+    z_axis = normalize(np.cross(first, second))
+    return np.stack([x_axis, np.cross(z_axis, x_axis), z_axis], axis=1)
 
 
 def body_axes(up: Vectors, right: Vectors) -> Float[np.ndarray, "T 3 3"]:
-    """ISB's axes of a part of the body, as rows: forward, exactly along `up`, and to the right."""
+    """Build the axes of a body segment in the convention of the ISB (Wu et al. 2002).
+
+    Args:
+        up: The exact direction of the y axis, shape (T, 3).
+        right: The approximate direction of the z axis, shape (T, 3).
+
+    Returns:
+        Matrices whose rows point forward, up and to the right, shape (T, 3, 3).
+    """
     return np.roll(orthonormal_axes(up, right), 1, axis=1)
 
 
 def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
-    """METRO_14 joints relative to the middle of the hips."""
+    """Centre poses on the midpoint of the hips.
+
+    Args:
+        joints: Positions of METRO_14 or WITH_FEET, shape (..., J, 3).
+
+    Returns:
+        The root-relative positions.
+    """
     return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
 
 
 def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
-    """The height of a person, px: the median over frames of the longer side of the joints' box.
+    """Estimate the height of a person in the image.
 
-    With the median, a person who sometimes stoops has the height of one who stands. Unknown joints
-    (NaN) are ignored. The result is NaN if no joint is known, or all are at one point.
+    This is the median over the frames of the longer side of the joints' bounding box. So a person
+    who sometimes stoops has their standing height.
+
+    Args:
+        joints: Positions in px, shape (T, K, 2). Missing joints are ignored.
+
+    Returns:
+        The height in px. It is NaN if no joint is valid, or if all are at one point.
     """
-    sides = [np.ptp(of[is_finite(of)], axis=0).max() for of in joints if is_finite(of).any()]
-    height = float(np.median(sides)) if sides else 0.0
+    longer_sides = [
+        np.ptp(points[valid], axis=0).max()
+        for points, valid in zip(joints, is_finite(joints), strict=True)
+        if valid.any()
+    ]
+    height = float(np.median(longer_sides)) if longer_sides else 0.0
     return height if height > 0 else float("nan")
 
 
 def subtract_mean(values: Float[np.ndarray, "*n"], axis: int) -> Float[np.ndarray, "*n"]:
-    """Values minus the mean of the known ones along an axis."""
-    count = np.isfinite(values).sum(axis, keepdims=True)
-    return values - np.nansum(values, axis, keepdims=True) / np.maximum(count, 1)
+    """Centre values on their mean, ignoring NaN.
+
+    Args:
+        values: An array of any shape.
+        axis: The axis along which to average.
+
+    Returns:
+        The centred values.
+    """
+    n_valid = np.isfinite(values).sum(axis, keepdims=True)
+    return values - np.nansum(values, axis, keepdims=True) / np.maximum(n_valid, 1)

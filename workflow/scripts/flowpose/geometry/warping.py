@@ -1,4 +1,4 @@
-"""Warping images by a flow, and the two errors that need no ground truth."""
+"""Backward warping, and the two flow errors that need no ground truth."""
 
 from functools import lru_cache
 
@@ -30,7 +30,7 @@ def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, 
     """Sample the second image of a pair where the flow leads (backward warping).
 
     Args:
-        image: Its border is repeated outside.
+        image: The second image. Its border is replicated.
         flow: From the first image to this one, px.
 
     Returns:
@@ -41,7 +41,7 @@ def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, 
 
 
 def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
-    """Compute how badly a flow explains two images.
+    """Compute the photometric error of a flow between two images.
 
     Args:
         image: The first image, RGB from 0 to 255.

@@ -11,16 +11,23 @@ from jaxtyping import Float
 
 from flowpose.arrays import Points2D, Points3D
 
+# The side of METRO's input in px.
 CROP_SIZE = 224
 
 
 @dataclass(frozen=True)
 class Crop:
-    """The person crop of each frame."""
+    """The square crop around the person in each frame.
 
-    scale: Float[np.ndarray, "T"]  # crop px per image px
-    start: Float[np.ndarray, "T 2"]  # x, y of the crop's middle in the scaled image, px
-    size: int = CROP_SIZE  # side of the crop that `start` refers to, px (METRO: 224)
+    Attributes:
+        scale: Crop px per image px, shape (T,).
+        start: x and y of the crop's centre in px of the scaled image, shape (T, 2).
+        size: The side of the crop that `start` refers to, in px.
+    """
+
+    scale: Float[np.ndarray, "T"]
+    start: Float[np.ndarray, "T 2"]
+    size: int = CROP_SIZE
 
     @property
     def inverse_scale(self) -> Float[np.ndarray, "T 1 1"]:
@@ -28,19 +35,41 @@ class Crop:
         return (1 / self.scale.astype(float)).astype(np.float32)[:, None, None]
 
     def project(self, joints: Points3D, camera: Float[np.ndarray, "T 3"]) -> Points2D:
-        """Image px of joints, in the reference's order of operations (docs/paper.md, 4)."""
-        unit = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
-        shifted = (unit + 1) * 0.5 * CROP_SIZE + self.start.astype(np.float32)[:, None]
+        """Project joints into the image.
+
+        The order of operations is that of the paper's code (docs/paper.md, 4).
+
+        Args:
+            joints: Positions in m, shape (T, J, 3).
+            camera: s, tx and ty of each frame, shape (T, 3).
+
+        Returns:
+            Positions in px of the image, shape (T, J, 2).
+        """
+        normalized = camera[:, None, :1] * (joints[..., :2] + camera[:, None, 1:])
+        shifted = (normalized + 1) * 0.5 * CROP_SIZE + self.start.astype(np.float32)[:, None]
         return (shifted - self.size // 2) * self.inverse_scale
 
 
 @dataclass(frozen=True)
 class WeakCamera:
-    """The parameters s, tx, ty of each frame, and the crops that they refer to."""
+    """A weak-perspective camera for each frame.
+
+    Attributes:
+        parameters: s, tx and ty of each frame, shape (T, 3).
+        crop: The crops that they refer to.
+    """
 
     parameters: Float[np.ndarray, "T 3"]
     crop: Crop
 
     def project(self, joints: Points3D) -> Points2D:
-        """Image pixels of joints, m, computed in float32."""
+        """Project joints into the image, in float32.
+
+        Args:
+            joints: Positions in m, shape (T, J, 3).
+
+        Returns:
+            Positions in px of the image, shape (T, J, 2).
+        """
         return self.crop.project(joints.astype(np.float32), self.parameters.astype(np.float32))

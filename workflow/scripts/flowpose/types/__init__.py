@@ -1,1 +1,1 @@
-"""The data that pass between the steps. This package knows no files."""
+"""The data types that pass between the steps. This package does no I/O."""

@@ -1,4 +1,4 @@
-"""The estimates that readers return, and which frames of the video their rows are of."""
+"""The raw output of pose estimators, and its alignment with the frames of a video."""
 
 import re
 from collections.abc import Sequence
@@ -15,173 +15,275 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm
 from flowpose.geometry.weak_perspective import WeakCamera
 
-# Decoders differ in the number of frames at the end of a video, by up to this.
+# Decoders disagree about the number of frames at the end of a video by up to this many.
 FRAME_COUNT_TOLERANCE = 2
-# If the middle of the hips is within this distance of the origin, m, it counts as the origin. This
-# is half the width of a child's hips.
-_HIPS_OFF_M = 0.03
+# A pose is centred on the hips if their middle is this near to the origin. This is half the width
+# of a child's hips.
+_MAX_HIP_OFFSET_M = 0.03
 
 
 @dataclass(frozen=True)
 class Estimates:
-    """Common attributes of all estimates. Each row has one person in one frame."""
+    """What 2D and 3D estimates have in common. Each row is one person in one frame.
 
-    source: str  # the file, and the field in it, for messages
-    frames: Indices  # frame number of each row
+    Attributes:
+        source: The file and the field in it, for messages.
+        frames: The frame number of each row, shape (n,).
+        skeleton: The joints of each row.
+        numbering: Whether `frames` counts all frames of the "video", or only the "used" ones.
+        files: File names without suffix, from tools that write one file per frame. `frames` then
+            indexes this list, until `align_to_video` resolves it.
+        first_file: The number in the file name of the video's first frame, for tools that skip
+            frames without people. None if there is a file for every frame.
+        n_frames: The number of frames that the estimator has processed, if known.
+        image_size: Width and height of the estimator's input in px, if known.
+    """
+
+    source: str
+    frames: Indices
     skeleton: Skeleton
     _: KW_ONLY
-    # Whether `frames` count the frames of the video, or only those that are used.
     numbering: Literal["video", "used"] = "video"
-    # File names without suffix, if they say which frames the estimates are of. `frames` are then
-    # positions in this list (`align_to_video`).
     files: tuple[str, ...] = ()
-    # The number in the name of the first frame's file, from tools that write no file for frames
-    # without people; None: there is a file for every frame.
     first_file: int | None = None
-    n_frames: int | None = None  # number of frames that the estimator processed; None: not known
-    image_size: Size | None = None  # width and height of its video, px; None: not known
+    n_frames: int | None = None
+    image_size: Size | None = None
 
     @property
     def length(self) -> int:
-        """`n_frames`, or else the number of frames up to the last row."""
+        """`n_frames` if it is known, or else the number of frames up to the last row."""
         return int(self.frames.max(initial=-1)) + 1 if self.n_frames is None else self.n_frames
 
 
 @dataclass(frozen=True)
 class Detections(Estimates):
-    """2D joints: one row for each person in each frame, in any order."""
+    """2D keypoints, with one row for each person in each frame, in any order.
 
-    points: Float[np.ndarray, "n K 2"]  # video px
-    confidence: Float[np.ndarray, "n K"]  # 0 to 1; ignored for joints that were not `found`
-    # Whether `points` are fractions of the image's size instead (`align_to_video`).
+    Attributes:
+        points: Positions in px of the video, shape (n, K, 2).
+        confidence: From 0 to 1, shape (n, K). It is ignored for keypoints that are not `detected`.
+        normalized: Whether `points` are fractions of the image size instead of px.
+            `align_to_video` converts them.
+        frame_range: The frames of the video in which the person is present, if known.
+    """
+
+    points: Float[np.ndarray, "n K 2"]
+    confidence: Float[np.ndarray, "n K"]
     normalized: bool = False
-    frame_range: range | None = None  # the part of the video in which the person is there, if it is known
+    frame_range: range | None = None
 
     @property
     def detected(self) -> Bool[np.ndarray, "n K"]:
-        """Which joints were found."""
+        """The mask of the keypoints with a valid position and a positive confidence."""
         return is_detected(self.points) & (self.confidence > 0)
 
     @property
     def crowded_frames(self) -> Int[np.ndarray, "m"]:
-        """The frames in which several people were found."""
-        frames, people = np.unique(self.frames[self.detected.any(1)], return_counts=True)
-        return frames[people > 1]
+        """The numbers of the frames in which several people were detected."""
+        frames, n_people = np.unique(self.frames[self.detected.any(1)], return_counts=True)
+        return frames[n_people > 1]
 
     def select_rows(self, rows: np.ndarray) -> "Detections":
-        """Some of the rows."""
-        names = "frames", "points", "confidence"
-        return replace(self, **{name: getattr(self, name)[rows] for name in names})
+        """Select some of the rows.
+
+        Args:
+            rows: Their indices, or a boolean mask of shape (n,).
+
+        Returns:
+            A copy with only these rows.
+        """
+        return replace(
+            self,
+            frames=self.frames[rows],
+            points=self.points[rows],
+            confidence=self.confidence[rows],
+        )
 
 
 @dataclass(frozen=True)
 class Joints(Estimates):
-    """3D joints of one person: one row for each frame, in order. Frames may be missing."""
+    """The 3D joints of one person, with one row for each frame, in order. Frames may be missing.
+
+    Attributes:
+        points: The 3D positions, shape (n, J, 3).
+        joints_2d: The joints in px of the video, shape (n, J, 2), if there is no `camera`.
+        camera: The estimator's weak-perspective camera, if it has one.
+        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
+            person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
+        needs_lifting: Whether the joints are MediaPipe's, whose depth the lifting network corrects.
+        is_external: False if flowpose made the joints, so that their units and axes are certain.
+    """
 
     points: Float[np.ndarray, "n J 3"]
-    joints_2d: Float[np.ndarray, "n J 2"] | None = None  # the same in video px, if there is no camera
+    joints_2d: Float[np.ndarray, "n J 2"] | None = None
     camera: WeakCamera | None = None
-    in_crop_camera: bool = False  # whether the estimator has seen only a crop (`turned_toward`)
-    needs_lifting: bool = False  # whether they are MediaPipe's, whose depth a network corrects
-    is_external: bool = True  # false if flowpose made them, so that units and axes are known
+    in_crop_camera: bool = False
+    needs_lifting: bool = False
+    is_external: bool = True
 
 
-_Found = TypeVar("_Found", bound=Estimates)
+_EstimatesT = TypeVar("_EstimatesT", bound=Estimates)
 
 
-def align_to_video(estimates: _Found, video: VideoInfo) -> _Found:
-    """Estimates in px of a video, and with the numbers of its frames instead of `files`.
+def align_to_video(estimates: _EstimatesT, video: VideoInfo) -> _EstimatesT:
+    """Convert estimates to the pixel coordinates and frame numbers of a video.
 
-    Estimates with the `numbering` "used" keep their numbers.
-    Raises an InputError if they are of another video, or file names do not tell the frame.
+    Args:
+        estimates: Detections or joints, as a reader returns them.
+        video: The video from which they were estimated.
+
+    Returns:
+        The estimates in px, with frame numbers instead of `files`. Estimates with the `numbering`
+        "used" keep their numbers. Rows whose file has no image get the frame number -1.
+
+    Raises:
+        InputError: The estimates are of another video, or their file names do not identify frames.
     """
-    source, files, size = estimates.source, estimates.files, estimates.image_size or video.size
+    source = estimates.source
+    size = estimates.image_size or video.size
     problem = "estimates of a video of {} x {} px, but this one has {} x {} px"
     remedy = "are they of another video?"
     check(size == video.size, source, problem.format(*size, *video.size), remedy)
-    found, n = estimates, video.n_frames
+
+    aligned = estimates
     if isinstance(estimates, Detections) and estimates.normalized:
-        found = cast(_Found, replace(estimates, points=estimates.points * size, normalized=False))
-    if set(video.filenames) & set(files):
-        frames = _by_name(files, video.filenames, source)
-    elif files:
-        frames = _by_number(files, n, source, found.first_file)
-        # Only tools with a `first_file` leave out frames. For the others, the last file is the end.
-        n = int(frames.max()) + 1 if found.first_file is None else n
-    elif found.numbering == "video":
-        check_row_count(source, found.length, n, may_end_early=found.n_frames is None)
-    return replace(found, frames=frames[found.frames], files=(), n_frames=n) if files else found
+        in_px = replace(estimates, points=estimates.points * size, normalized=False)
+        aligned = cast(_EstimatesT, in_px)
+
+    n_frames = video.n_frames
+    if not aligned.files:
+        if aligned.numbering == "video":
+            may_end_early = aligned.n_frames is None
+            check_row_count(source, aligned.length, n_frames, may_end_early=may_end_early)
+        return aligned
+
+    if set(video.filenames) & set(aligned.files):
+        file_frames = _match_files_by_name(aligned.files, video.filenames, source)
+    else:
+        file_frames = _match_files_by_number(aligned.files, n_frames, source, aligned.first_file)
+        # Only tools with a `first_file` skip frames. For the others, the last file is the end.
+        if aligned.first_file is None:
+            n_frames = int(file_frames.max()) + 1
+    return replace(aligned, frames=file_frames[aligned.frames], files=(), n_frames=n_frames)
 
 
 def joints_from_detections(
     detections: Detections, points: Float[np.ndarray, "n J 3"], source: str, mediapipe: bool = False
 ) -> Joints:
-    """The 3D joints that belong to detections, in frames in which both have a joint of METRO_14."""
-    skeleton, seen, zero = detections.skeleton, detections.detected, (points == 0).all(-1)
-    # Zeros mean "not estimated", unless a single joint is the origin: it is zero in every frame
-    # with a person, while the other joints and the middle of the hips are not.
-    person = (is_finite(points) & ~zero).any(1)
-    origin, hips = (
-        zero[person].all(0),
-        convert_joints(points[person], skeleton, METRO_14)[:, HIPS].mean(1),
-    )
-    if origin.sum() == 1 and np.mean(norm(hips) > _HIPS_OFF_M) > 0.5:
-        zero &= ~origin
-    points, used = mask_points(points, ~zero), sum(find_sources(skeleton, METRO_14), ())
-    known = is_finite(points[:, used]).any(1) & seen[:, used].any(1)
-    rows = (
-        detections.frames[known],
+    """Combine the 2D and 3D output of an estimator.
+
+    Args:
+        detections: The 2D keypoints of one person.
+        points: The 3D joints of the same rows and skeleton, shape (n, J, 3). Missing joints are
+            NaN or (0, 0, 0).
+        source: The file and the field in it, for messages.
+        mediapipe: Whether the joints are MediaPipe's, which need lifting and are in a crop camera.
+
+    Returns:
+        The rows that have a joint of METRO_14 both in 2D and in 3D. Missing joints are NaN.
+    """
+    skeleton = detections.skeleton
+    detected = detections.detected
+    points = mask_points(points, ~_find_zero_placeholders(points, skeleton))
+    metro_joints = [joint for sources in find_sources(skeleton, METRO_14) for joint in sources]
+    valid = is_finite(points[:, metro_joints]).any(1) & detected[:, metro_joints].any(1)
+    return Joints(
+        source,
+        detections.frames[valid],
         skeleton,
-        points[known],
-        mask_points(detections.points, seen)[known],
+        points[valid],
+        joints_2d=mask_points(detections.points, detected)[valid],
+        in_crop_camera=mediapipe,
+        needs_lifting=mediapipe,
+        n_frames=detections.n_frames,
+        image_size=detections.image_size,
     )
-    joints = Joints(source, *rows, in_crop_camera=mediapipe, needs_lifting=mediapipe)
-    return replace(joints, n_frames=detections.n_frames, image_size=detections.image_size)
 
 
-def check_row_count(source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False) -> None:
-    """Raise an InputError unless a file has one row for every frame of the video."""
-    fewest = 0 if may_end_early else n_frames - FRAME_COUNT_TOLERANCE
+def check_row_count(
+    source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False
+) -> None:
+    """Check that there is one row for every frame of a video.
+
+    Args:
+        source: The file and the field in it, for the message.
+        n_rows: The number of rows.
+        n_frames: The number of frames of the video.
+        may_end_early: Whether to accept fewer rows.
+
+    Raises:
+        InputError: The numbers differ by more than FRAME_COUNT_TOLERANCE.
+    """
+    min_rows = 0 if may_end_early else n_frames - FRAME_COUNT_TOLERANCE
     problem = f"{n_rows} rows, but the video has {n_frames} frames"
     remedy = "is it of another video or frame rate? Give a row for every frame, NaN if unknown"
-    check(fewest <= n_rows <= n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
+    check(min_rows <= n_rows <= n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
 
 
 def is_detected(points: Pixels) -> Bool[np.ndarray, "*n"]:
-    """Which joints were found. Tools write others as NaN, (0, 0) or (-1, -1)."""
-    nowhere = (points == 0).all(-1) | (points == -1).all(-1)
-    return np.asarray(is_finite(points) & ~nowhere)
+    """Tell keypoints from the placeholders that tools write: NaN, (0, 0) or (-1, -1).
 
+    Args:
+        points: Positions, shape (..., 2).
 
-def _by_name(files: Sequence[str], pictures: Sequence[str], source: str) -> Indices:
-    """The frame of each file is the image of the same name; -1: there is none."""
-    # Either may be a subset of the other. If neither is, the numbering may differ.
-    extra, lacking = sorted(set(files) - set(pictures)), sorted(set(pictures) - set(files))
-    problem = f"the file for {extra[:1]} has no image, and the image {lacking[:1]} has no file"
-    check(not (extra and lacking), source, problem, "give the files made from these images")
-    index = {name: frame for frame, name in enumerate(pictures)}
-    return np.array([index.get(name, -1) for name in files])
-
-
-def _by_number(files: Sequence[str], n_frames: int, source: str, first_file: int | None) -> Indices:
-    """The frame of each file by the number at the end of its name.
-
-    Tools that read a video count from 0. Pictures extracted from it often start at 1 or 1001. Files
-    numbered from 0 without gaps that end early may be of any part of the video.
+    Returns:
+        The mask of the real keypoints, shape (...).
     """
-    ends = [re.search(r"\d+$", name) for name in files]
-    numbers = np.array([int(end[0]) for end in ends if end])
+    is_placeholder = (points == 0).all(-1) | (points == -1).all(-1)
+    return np.asarray(is_finite(points) & ~is_placeholder)
+
+
+def _find_zero_placeholders(
+    points: Float[np.ndarray, "n J 3"], skeleton: Skeleton
+) -> Bool[np.ndarray, "n J"]:
+    """Return the joints that are (0, 0, 0) because they were not estimated.
+
+    A root joint is (0, 0, 0), too. It is the only joint that is zero in every frame with a person,
+    and then the pose is not centred on the hips.
+    """
+    is_zero = (points == 0).all(-1)
+    has_person = (is_finite(points) & ~is_zero).any(1)
+    always_zero = is_zero[has_person].all(0)
+    mid_hips = convert_joints(points[has_person], skeleton, METRO_14)[:, HIPS].mean(1)
+    if always_zero.sum() == 1 and np.mean(norm(mid_hips) > _MAX_HIP_OFFSET_M) > 0.5:
+        is_zero &= ~always_zero
+    return is_zero
+
+
+def _match_files_by_name(files: Sequence[str], images: Sequence[str], source: str) -> Indices:
+    """Return the frame of each file as the image of the same name, or -1 if there is none."""
+    # Either may be a subset of the other. If neither is, they may be numbered differently.
+    extra = sorted(set(files) - set(images))
+    missing = sorted(set(images) - set(files))
+    problem = f"the file for {extra[:1]} has no image, and the image {missing[:1]} has no file"
+    check(not (extra and missing), source, problem, "give the files made from these images")
+    frame_by_name = {name: frame for frame, name in enumerate(images)}
+    return np.array([frame_by_name.get(name, -1) for name in files])
+
+
+def _match_files_by_number(
+    files: Sequence[str], n_frames: int, source: str, first_file: int | None
+) -> Indices:
+    """Return the frame of each file from the number at the end of its name.
+
+    Tools that read a video count from 0. Images extracted from it often start at 1 or 1001. Files
+    that are numbered from 0 without gaps, but end early, may be of any part of the video.
+    """
+    matches = [re.search(r"\d+$", name) for name in files]
+    numbers = np.array([int(match[0]) for match in matches if match])
     problem = f"file names must end in the number of a frame, found {files[0]}"
     remedy = "or be those of the images, if the video is a folder of images"
     check(len(numbers) == len(files), source, problem, remedy)
-    distinct = len(set(numbers)) == len(files)
-    check(distinct, source, "several files for one frame", "of several videos?")
+    are_unique = len(set(numbers)) == len(files)
+    check(are_unique, source, "several files for one frame", "of several videos?")
+
     first, last = int(numbers.min()), int(numbers.max())
     if first_file is not None:
-        numbers, last = numbers - first_file, last - first_file
+        offset = first_file
     elif last - first + 1 >= n_frames:
-        numbers, last = numbers - first, last - first
+        offset = first
     else:
+        offset = 0
         check(
             # OpenPose counts the frames of a video from 0, with 12 digits.
             first == 0 or all(re.fullmatch(r".*_\d{12}", name) for name in files),
@@ -190,14 +292,18 @@ def _by_number(files: Sequence[str], n_frames: int, source: str, first_file: int
             "first frame number 0 or 1?",
             "number the files from 0, and add one for frame 0, which may have no people in it",
         )
-    problem = f"files of {last + 1} frames, but the video has {n_frames} frames"
+
+    last_frame = last - offset
+    problem = f"files of {last_frame + 1} frames, but the video has {n_frames} frames"
     remedy = "were they made from another video, or at another frame rate?"
-    check(last < n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
+    check(last_frame < n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
+    skips_frames = first_file is not None or len(numbers) <= last_frame
+    reaches_end = last_frame + FRAME_COUNT_TOLERANCE >= n_frames - 1
     check(
-        first_file is not None or len(numbers) <= last or last + FRAME_COUNT_TOLERANCE >= n_frames - 1,
+        skips_frames or reaches_end,
         source,
-        f"files of frames 0 to {last}, but the video has {n_frames} frames",
+        f"files of frames 0 to {last_frame}, but the video has {n_frames} frames",
         "were they made from a part of the video? Then number them like its frames. If they "
         f"are its first frames, add a file for frame {n_frames - 1} with no people in it",
     )
-    return numbers
+    return numbers - offset

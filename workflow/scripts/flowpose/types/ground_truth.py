@@ -11,39 +11,67 @@ from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
 
 @dataclass(frozen=True)
 class Labels:
-    """True positions of joints in every frame of a video, or at other times; NaN where unknown."""
+    """The true joints of a whole video, as a data set provides them. Missing joints are NaN.
 
-    source: str  # the file, for messages
-    joints_3d: Float[np.ndarray, "F J 3"]  # m, the camera's frame
+    Attributes:
+        source: Where the labels come from, for messages.
+        joints_3d: Camera coordinates in m, shape (F, J, 3).
+        skeleton_3d: The J joints.
+        joints_2d: Positions in px of the video, shape (F, K, 2). (0, 0) also means missing.
+        skeleton_2d: The K joints.
+        video_size: Width and height of the labelled video in px, if known.
+        may_end_early: Whether the last frames of the video may have no labels.
+        remarks: Messages for the log.
+        time: The increasing time of each row, in s after the first frame of the video. None if
+            there is one row for every frame.
+    """
+
+    source: str
+    joints_3d: Float[np.ndarray, "F J 3"]
     skeleton_3d: Skeleton
-    joints_2d: Float[np.ndarray, "F K 2"]  # px of the video; (0, 0) also means unknown
+    joints_2d: Float[np.ndarray, "F K 2"]
     skeleton_2d: Skeleton
-    video_size: Size | None = None  # width and height of the labelled video, px; None: not known
-    may_end_early: bool = False  # whether the last frames of the video may have no labels
-    remarks: tuple[str, ...] = ()  # remarks for the log
-    # Increasing, s after the first frame of the video; None: one row for every frame.
+    video_size: Size | None = None
+    may_end_early: bool = False
+    remarks: tuple[str, ...] = ()
     time: VideoTimes | None = None
 
 
 @dataclass(frozen=True)
 class GroundTruth:
-    """True positions of the joints; NaN where unknown."""
+    """The true joints in the frames that are used. Missing joints are NaN.
 
-    joints_3d: Joints3D  # METRO_14 joints, m, camera frame
-    joints_2d: Float[np.ndarray, "T K 2"]  # joints of any skeleton, px of the frames
-    names_2d: tuple[str, ...]  # names of these K joints
-    time: Times  # time of each frame, s after the first of the video
+    Attributes:
+        joints_3d: The METRO_14 joints in camera coordinates, in m, shape (T, 14, 3).
+        joints_2d: The joints of any skeleton in px of the frames, shape (T, K, 2).
+        names_2d: The names of these K joints.
+        time: The time of each frame, in s after the first frame of the video.
+    """
+
+    joints_3d: Joints3D
+    joints_2d: Float[np.ndarray, "T K 2"]
+    names_2d: tuple[str, ...]
+    time: Times
 
     def metro_joints_2d(self) -> Joints2D:
-        """The 2D joints in the order of METRO_14, px; NaN where there is no such joint."""
+        """Convert the 2D joints to METRO_14.
+
+        Returns:
+            Positions in px, shape (T, 14, 2). Joints that the labels lack are NaN.
+        """
         return convert_joints(self.joints_2d.astype(float), Skeleton(self.names_2d), METRO_14)
 
 
 @dataclass(frozen=True)
 class GroundTruthFlow:
-    """The true flow of a pair of frames."""
+    """The true flow between two frames.
 
-    flow: Flow  # px of the frames; NaN where it is not known
-    person: Mask | None = None  # mask of the person; None: not known
-    # Mask of the pixels that the second frame does not show; None: not known.
+    Attributes:
+        flow: The flow in px of the frames, shape (H, W, 2). Invalid pixels are NaN.
+        person: The mask of the person, if known.
+        occluded: The mask of the pixels that the second frame does not show, if known.
+    """
+
+    flow: Flow
+    person: Mask | None = None
     occluded: Mask | None = None

@@ -1,4 +1,4 @@
-"""The pose and the keypoints of a person in a sequence."""
+"""The 3D pose and the 2D keypoints of one person in a sequence."""
 
 from dataclasses import dataclass, replace
 
@@ -6,120 +6,201 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Values, Vectors, Weights
-from flowpose.geometry import skeletons
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14
+from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean
 from flowpose.geometry.weak_perspective import WeakCamera
+
+_LEGS = list(LIMB_GROUPS).index("legs")
 
 
 @dataclass(frozen=True)
 class Pose:
-    """The pose of a person in a sequence."""
+    """The 3D pose of one person in T frames.
 
-    joints_3d: Joints3D  # relative to `origin`; NaN for joints that are never known
-    root_translation: Vectors  # a point near the hips, in front of the camera
-    joints_2d: Joints2D  # the same joints in the image
-    missing: tuple[int, ...] = ()  # frames without an estimate: interpolated, and not scored
-    fused_2d: Joints2D | None = None  # see `with_detections`
-    in_crop_camera: bool = False  # whether the estimator has seen only a crop (`turned_toward`)
-    needs_lifting: bool = False  # whether the joints are MediaPipe's, or were detected only in 2D
-    weak_camera: WeakCamera | None = None  # METRO's, which `mode: paper` refines
-    # What it refines without a 3D pose: x, y and score of METRO_AND_NOSE; 0 where not detected.
+    Attributes:
+        joints_3d: The METRO_14 joints relative to the root in m, shape (T, 14, 3). Joints that
+            were never estimated are NaN.
+        root_translation: The root, a point near the hips, in camera coordinates, shape (T, 3).
+        joints_2d: The projected joints in px of the frames, shape (T, 14, 2).
+        missing: The frames without an estimate. They are interpolated, and metrics ignore them.
+        fused_2d: `joints_2d` blended with the detected keypoints; see `with_detections`.
+        in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
+            person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
+        needs_lifting: Whether the lifting network must supply the depth. This is so for
+            MediaPipe's joints, and for joints that were detected only in 2D.
+        weak_camera: METRO's weak-perspective camera, which `mode: paper` refines.
+        keypoints_with_confidence: What `mode: paper` refines if there is no 3D pose: x, y and
+            confidence of METRO_AND_NOSE, shape (T, 15, 3). Undetected keypoints are 0.
+        feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).
+        confidence: The detector's confidence in the joints and feet, from 0 to 1, shape (T, J).
+            It is NaN for joints that the detector does not have.
+    """
+
+    joints_3d: Joints3D
+    root_translation: Vectors
+    joints_2d: Joints2D
+    missing: tuple[int, ...] = ()
+    fused_2d: Joints2D | None = None
+    in_crop_camera: bool = False
+    needs_lifting: bool = False
+    weak_camera: WeakCamera | None = None
     keypoints_with_confidence: Float[np.ndarray, "T 15 3"] | None = None
-    feet: Float[np.ndarray, "T 4 3"] | None = None  # FEET, each relative to its ankle
-    # Of the detected joints and feet, 0 to 1; NaN for those that the detector does not have.
+    feet: Float[np.ndarray, "T 4 3"] | None = None
     confidence: Float[np.ndarray, "T J"] | None = None
 
     @property
     def joints_camera(self) -> Joints3D:
-        """The joints in front of the camera."""
+        """The joints in camera coordinates in m, shape (T, 14, 3)."""
         return self.joints_3d + self.root_translation[:, None]
 
     @property
     def estimated(self) -> FrameMask:
-        """Which frames have an estimate."""
+        """The mask of the frames that have an estimate."""
         return ~np.isin(np.arange(len(self.joints_3d)), self.missing)
 
     @property
     def px_per_m(self) -> Float[np.ndarray, "T"]:
-        """The scale of the person in each frame."""
-        across, seen = subtract_mean(self.joints_3d[..., :2], 1), subtract_mean(self.joints_2d, 1)
-        return np.nansum(across * seen, axis=(1, 2)) / np.nansum(across**2, axis=(1, 2))
+        """The scale of the person in each frame: the least-squares fit of 3D to 2D joints."""
+        centred_m = subtract_mean(self.joints_3d[..., :2], axis=1)
+        centred_px = subtract_mean(self.joints_2d, axis=1)
+        return np.nansum(centred_m * centred_px, axis=(1, 2)) / np.nansum(centred_m**2, axis=(1, 2))
 
     def with_detections(self, detections: Joints2D, confidence: Weights) -> "Pose":
-        """The same pose with `fused_2d`: from its joints at confidence 0 to the detections at 1."""
-        away = np.nan_to_num(confidence[..., None] * (detections - self.joints_2d))
-        return replace(self, fused_2d=self.joints_2d + away)
+        """Blend the projected joints with detected keypoints.
 
-    def with_joints(self, joints: Joints3D, origin: Vectors, camera: PinholeCamera) -> "Pose":
-        """The pose with other joints. Those that were never detected stay unknown."""
+        Args:
+            detections: The keypoints in px of the frames, shape (T, 14, 2); NaN if undetected.
+            confidence: Their weights, shape (T, 14). 0 gives the projected joint, 1 the keypoint.
+
+        Returns:
+            A copy with the result in `fused_2d`.
+        """
+        offset = np.nan_to_num(confidence[..., None] * (detections - self.joints_2d))
+        return replace(self, fused_2d=self.joints_2d + offset)
+
+    def with_joints(
+        self, joints: Joints3D, root_translation: Vectors, camera: PinholeCamera
+    ) -> "Pose":
+        """Replace the 3D joints, and project them.
+
+        Args:
+            joints: The new joints relative to the root in m, shape (T, 14, 3).
+            root_translation: The new root in camera coordinates in m, shape (T, 3).
+            camera: The camera of the frames.
+
+        Returns:
+            A copy with the new joints in 3D and 2D. Joints that were NaN stay NaN.
+        """
         joints = mask_points(joints, is_finite(self.joints_3d))
-        pixels = camera.project(joints + origin[:, None])
-        return replace(self, joints_3d=joints, root_translation=origin, joints_2d=pixels)
+        joints_2d = camera.project(joints + root_translation[:, None])
+        return replace(
+            self, joints_3d=joints, root_translation=root_translation, joints_2d=joints_2d
+        )
 
 
 @dataclass(frozen=True)
 class Repairs:
-    """The errors that were found: in which PARTS left and right were exchanged, and jumps."""
+    """The left/right swaps and outliers that the refinement has detected.
+
+    Attributes:
+        keypoints_swapped: In which LIMB_GROUPS the keypoints are swapped, shape (T, 3).
+        pose_swapped: In which LIMB_GROUPS the 3D estimate is swapped, shape (T, 3).
+        outliers: Which keypoints are outliers, shape (T, 14). The joints are in their order after
+            the swaps are undone.
+    """
 
     keypoints_swapped: Bool[np.ndarray, "T 3"]
     pose_swapped: Bool[np.ndarray, "T 3"]
-    outliers: Bool[np.ndarray, "T 14"]  # detections that jumped; joints as after the exchange
+    outliers: Bool[np.ndarray, "T 14"]
 
     @property
     def repaired(self) -> FrameMask:
-        """Frames in which sides of the detections or of the pose were exchanged."""
+        """The mask of the frames with a left/right swap in the keypoints or in the pose."""
         return (self.keypoints_swapped | self.pose_swapped).any(1)
 
     def summary(self) -> list[str]:
-        """A line for each kind of error, with its frames."""
+        """Describe the repairs for the log.
+
+        Returns:
+            One line for each swapped limb group and each joint with outliers, with its frames.
+        """
         lines = []
-        exchanges = {"detections": self.keypoints_swapped, "pose": self.pose_swapped}
-        for what, exchanged in exchanges.items():
-            for part, column in zip(LIMB_GROUPS, exchanged.T, strict=True):
-                if frames := np.flatnonzero(column).tolist():
-                    lines.append(f"{what}: left and right {part} exchanged in frames {frames}")
-        for joint, column in zip(METRO_14.joints, self.outliers.T, strict=True):
-            if frames := np.flatnonzero(column).tolist():
+        swaps = {"detections": self.keypoints_swapped, "pose": self.pose_swapped}
+        for source, swapped in swaps.items():
+            for group, mask in zip(LIMB_GROUPS, swapped.T, strict=True):
+                if frames := np.flatnonzero(mask).tolist():
+                    lines.append(f"{source}: left and right {group} exchanged in frames {frames}")
+        for joint, mask in zip(METRO_14.joints, self.outliers.T, strict=True):
+            if frames := np.flatnonzero(mask).tolist():
                 lines.append(f"detections: {joint} jumps in frames {frames}, and is ignored there")
         return lines
 
 
 @dataclass(frozen=True)
 class Keypoints:
-    """METRO_14 joints detected in the image."""
+    """The METRO_14 joints of one person, as a 2D detector has found them in T frames.
 
-    joints_2d: Joints2D  # px of the frames; NaN where the detector has no such joint
-    confidence: Weights  # 0 to 1; 0 where nothing was detected
-    # x, y and confidence of FEET; None: the detector has found none.
+    Attributes:
+        joints_2d: Positions in px of the frames, shape (T, 14, 2). Joints that the detector does
+            not have are NaN.
+        confidence: From 0 to 1, shape (T, 14). It is 0 where nothing was detected.
+        feet: x, y and confidence of the FEET, shape (T, 4, 3). None if none were detected.
+    """
+
+    joints_2d: Joints2D
+    confidence: Weights
     feet: Float[np.ndarray, "T 4 3"] | None = None
 
     def detected_joints(self) -> Joints2D:
-        """The joints that were detected, px; NaN for the others."""
+        """Mask the keypoints that were not detected.
+
+        Returns:
+            `joints_2d`, with NaN where the confidence is 0.
+        """
         return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
 
     def weights(self) -> Float[np.ndarray, "T 14"]:
-        """1 for joints that were detected, else 0."""
+        """Compute binary weights.
+
+        Returns:
+            1 for detected keypoints and 0 for the others, shape (T, 14).
+        """
         return is_finite(self.detected_joints()).astype(np.float64)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
-        """With left and right exchanged back, and without the detections that jump."""
+        """Undo left/right swaps, and remove outliers.
+
+        Args:
+            repairs: The errors in these keypoints. None changes nothing.
+
+        Returns:
+            The corrected keypoints. Outliers have the confidence 0.
+        """
         if repairs is None:
             return self
-        exchanged, feet = repairs.keypoints_swapped, self.feet
+        swapped = repairs.keypoints_swapped
+        feet = self.feet
         if feet is not None:
-            # A foot goes with its ankle.
-            feet = np.where(exchanged[:, 1, None, None], np.roll(feet, 2, axis=1), feet)
+            # A foot is swapped or removed together with its ankle.
+            feet = np.where(swapped[:, _LEGS, None, None], np.roll(feet, 2, axis=1), feet)
             feet[repairs.outliers[:, ANKLE_OF], 2] = 0
-        at = np.arange(len(exchanged))[:, None], skeletons.swap_permutations(exchanged)
-        return Keypoints(self.joints_2d[at], self.confidence[at] * ~repairs.outliers, feet)
+        frames = np.arange(len(swapped))[:, None]
+        order = swap_permutations(swapped)
+        confidence = np.where(repairs.outliers, 0, self.confidence[frames, order])
+        return Keypoints(self.joints_2d[frames, order], confidence, feet)
 
 
 @dataclass(frozen=True)
 class RefinedPose:
-    """A refined pose, or the first estimate."""
+    """The result of a refinement, or the initial estimate.
+
+    Attributes:
+        pose: The pose.
+        repairs: The swaps and outliers in the inputs. None if they were not searched for.
+        loss: The energy at the start and after each iteration. None for the initial estimate.
+    """
 
     pose: Pose
-    repairs: Repairs | None = None  # None: errors were not looked for
-    loss: Values | None = None  # the energy at the start and after each step
+    repairs: Repairs | None = None
+    loss: Values | None = None
