@@ -1,13 +1,16 @@
-"""Poses on the ground, for formats with y up."""
+"""Aligning poses with the ground plane, for formats with y up."""
 
 import numpy as np
 import pytest
 
 from flowpose.geometry.skeletons import HIPS, METRO_14
-from flowpose.kinematics.comparison import align_to_ground
+from flowpose.kinematics.ground import align_to_ground
 
 ANKLES = [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]]
-ANKLE_M, STEP_M, STEP_S, N_STEPS = 0.08, 0.6, 0.5, 5
+ANKLE_M = 0.08
+STEP_M = 0.6
+STEP_S = 0.5
+N_STEPS = 5
 
 
 @pytest.fixture
@@ -20,7 +23,7 @@ def standing(body):
     return joints
 
 
-def seen(joints, pitch=0.0):
+def to_camera(joints, pitch=0.0):
     """Joints in the axes of a camera that is 1.5 m high, 7 m away and pitched down, degrees."""
     x, y, z = np.moveaxis(np.array([0, 1.5, 7]) - joints, -1, 0)
     sin, cos = np.sin(np.radians(pitch)), np.cos(np.radians(pitch))
@@ -29,7 +32,7 @@ def seen(joints, pitch=0.0):
 
 @pytest.mark.parametrize("fps", [10, 30, 60])
 @pytest.mark.parametrize("pitch", [0, 8])
-def test_who_walks_toward_a_camera_stays_on_the_ground(standing, fps, pitch):
+def test_a_person_who_walks_toward_a_camera_stays_on_the_ground(standing, fps, pitch):
     """By 3 m, in five steps."""
     time = np.arange(round(N_STEPS * STEP_S * fps) + 1) / fps
     steps = time / STEP_S
@@ -40,32 +43,34 @@ def test_who_walks_toward_a_camera_stays_on_the_ground(standing, fps, pitch):
         forward = (swing**2 * (3 - 2 * swing)).sum(1)
         joints[:, ankle, 1] = ANKLE_M + 0.1 * np.sin(np.pi * swing).sum(1)
         joints[:, ankle, 2] = STEP_M * (foot - 0.5 + 2 * forward)
-    found = align_to_ground(seen(joints, pitch), time)
-    np.testing.assert_allclose(found, joints, atol=0.02)
-    assert np.ptp(found[:, HIPS, 2].mean(1)) == pytest.approx(3, abs=1e-3)
+    aligned = align_to_ground(to_camera(joints, pitch), time)
+    np.testing.assert_allclose(aligned, joints, atol=0.02)
+    assert np.ptp(aligned[:, HIPS, 2].mean(1)) == pytest.approx(3, abs=1e-3)
 
 
-@pytest.mark.parametrize(("pitch", "off"), [(0, 1e-3), (25, 0.025)])
-def test_who_jumps_leaves_the_ground(standing, pitch, off):
+@pytest.mark.parametrize(("pitch", "tolerance"), [(0, 1e-3), (25, 0.025)])
+def test_a_person_who_jumps_leaves_the_ground(standing, pitch, tolerance):
     """0.4 m high, twice in 2 s. Only the upright body shows how the camera is tilted."""
     time = np.arange(61) / 30
     height = np.maximum(0, 0.4 - 4.9 * ((time % 1) - 0.5) ** 2)
     joints = standing + height[:, None, None] * [0, 1, 0]
-    np.testing.assert_allclose(align_to_ground(seen(joints, pitch), time), joints, atol=off)
+    np.testing.assert_allclose(
+        align_to_ground(to_camera(joints, pitch), time), joints, atol=tolerance
+    )
 
 
-def test_who_lies_is_on_the_ground(standing):
+def test_a_person_who_lies_is_on_the_ground(standing):
     """On the back, with the head away from the camera."""
     lying = standing[:, [0, 2, 1]] * [1, 1, -1]
     lying += [0, ANKLE_M - lying[ANKLES, 1].mean(), standing[HIPS, 1].mean()]
     joints = np.tile(lying, (30, 1, 1))
-    found = align_to_ground(seen(joints), np.arange(30) / 30)
-    np.testing.assert_allclose(found, joints, atol=5e-3)
+    aligned = align_to_ground(to_camera(joints), np.arange(30) / 30)
+    np.testing.assert_allclose(aligned, joints, atol=5e-3)
 
 
-def test_who_stands_with_one_heel_up_is_not_tilted(standing):
+def test_a_person_who_stands_with_one_heel_up_is_not_tilted(standing):
     """For 10 s, with one ankle 6 cm above the other."""
     standing[ANKLES, 1] += [0.03, -0.03]
     joints = np.tile(standing, (300, 1, 1))
-    found = align_to_ground(seen(joints), np.arange(300) / 30)
-    np.testing.assert_allclose(found, joints, atol=0.02)
+    aligned = align_to_ground(to_camera(joints), np.arange(300) / 30)
+    np.testing.assert_allclose(aligned, joints, atol=0.02)

@@ -7,9 +7,9 @@ from scipy.spatial.transform import Rotation
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.kinematics.joint_angles import ANGLES, angle_differences, joint_angles
 
-# ISB's axes (forward, up, right) of somebody who faces the camera, in its frame.
+# ISB's axes (forward, up, right) of somebody who faces the camera, in camera coordinates.
 ISB = np.array([[0, 0, -1], [0, -1, 0], [-1, 0, 0]])
-# Who stands upright with straight limbs, m from the middle of the hips, in ISB's axes.
+# A person who stands upright with straight limbs, m from the middle of the hips, in ISB's axes.
 STANDING = {
     "neck": (0, 0.5, 0),
     "head": (0, 0.75, 0),
@@ -35,25 +35,25 @@ LIMBS = {
 seeds = st.integers(0, 10**6)
 
 
-def posed(**rotations):
-    """The angles of who stands, with rotations at joints (in ISB's axes), by joint."""
-    joints = {joint: np.array(place, float) for joint, place in STANDING.items()}
+def angles_after_rotating(**rotations):
+    """The angles of each joint after rotating joints of a standing person, in ISB's axes."""
+    joints = {joint: np.array(position, float) for joint, position in STANDING.items()}
     for joint, rotation in rotations.items():
-        side, _, part = joint.partition("_")
-        for moved in (f"{side}_{below}" for below in LIMBS[part]):
-            joints[moved] = joints[joint] + rotation.apply(joints[moved] - joints[joint])
-    return angles_of(np.array([joints[joint] for joint in METRO_14.joints]) @ ISB)
+        side, _, name = joint.partition("_")
+        for distal in (f"{side}_{child}" for child in LIMBS[name]):
+            joints[distal] = joints[joint] + rotation.apply(joints[distal] - joints[joint])
+    return angles_by_joint(np.array([joints[joint] for joint in METRO_14.joints]) @ ISB)
 
 
-def angles_of(pose):
-    found = joint_angles(pose[None])
+def angles_by_joint(pose):
+    angles = joint_angles(pose[None])
     return {
-        joint: {name: found[name][0, i] for name in ANGLES if np.isfinite(found[name][0, i])}
+        joint: {name: angles[name][0, i] for name in ANGLES if np.isfinite(angles[name][0, i])}
         for joint, i in METRO_14.index.items()
     }
 
 
-def turned(axis, degrees):
+def rotation_about(axis, degrees):
     return Rotation.from_euler(axis, degrees, degrees=True)
 
 
@@ -69,40 +69,40 @@ def test_a_person_who_stands_upright_has_angles_of_0():
         "elbow": {"flexion": 0},
         "wrist": {},
     }
-    for joint, angles in posed().items():
+    for joint, angles in angles_after_rotating().items():
         assert angles == pytest.approx(expected[joint.rpartition("_")[2]], abs=1e-9), joint
 
 
 def test_sitting_with_the_arms_out_has_right_angles():
     """Thighs forward, shanks down, arms abducted by 90 degrees, the left forearm forward."""
-    sitting = {f"{side}_hip": turned("Z", 90) for side in "rl"}
-    sitting |= {f"{side}_knee": turned("Z", -90) for side in "rl"}
+    sitting = {f"{side}_hip": rotation_about("Z", 90) for side in "rl"}
+    sitting |= {f"{side}_knee": rotation_about("Z", -90) for side in "rl"}
     arms = {
-        "r_shoulder": turned("X", -90),
-        "l_shoulder": turned("X", 90),
-        "l_elbow": turned("Y", -90),
+        "r_shoulder": rotation_about("X", -90),
+        "l_shoulder": rotation_about("X", 90),
+        "l_elbow": rotation_about("Y", -90),
     }
-    found = posed(**sitting, **arms)
+    angles = angles_after_rotating(**sitting, **arms)
     for side in "rl":
-        assert found[f"{side}_hip"] == pytest.approx({"flexion": 90, "adduction": 0}, abs=1e-9)
-        assert found[f"{side}_knee"] == pytest.approx({"flexion": 90})
-        assert found[f"{side}_ankle"] == pytest.approx(
+        assert angles[f"{side}_hip"] == pytest.approx({"flexion": 90, "adduction": 0}, abs=1e-9)
+        assert angles[f"{side}_knee"] == pytest.approx({"flexion": 90})
+        assert angles[f"{side}_ankle"] == pytest.approx(
             {"lean_forward": 0, "lean_right": 0}, abs=1e-9
         )
-        assert found[f"{side}_shoulder"] == pytest.approx(
+        assert angles[f"{side}_shoulder"] == pytest.approx(
             {"elevation": 90, "elevation_plane": 0}, abs=1e-9
         )
-    assert found["r_elbow"]["flexion"] == pytest.approx(0, abs=1e-9)
-    assert found["l_elbow"]["flexion"] == pytest.approx(90)
+    assert angles["r_elbow"]["flexion"] == pytest.approx(0, abs=1e-9)
+    assert angles["l_elbow"]["flexion"] == pytest.approx(90)
 
 
 @given(st.floats(-60, 130), st.floats(-60, 40), st.floats(-90, 90))
 def test_a_hip_has_the_angles_by_which_it_was_rotated(flexion, adduction, axial):
-    """ISB: flexion about Z, then adduction about X, then axial rotation, which is not seen."""
+    """ISB: flexion about Z, then adduction about X, then axial rotation, which is unobservable."""
     for side, sign in (("r", 1), ("l", -1)):
         rotation = Rotation.from_euler("ZXY", [flexion, sign * adduction, axial], degrees=True)
         expected = {"flexion": flexion, "adduction": adduction}
-        assert posed(**{f"{side}_hip": rotation})[f"{side}_hip"] == pytest.approx(
+        assert angles_after_rotating(**{f"{side}_hip": rotation})[f"{side}_hip"] == pytest.approx(
             expected, abs=1e-6
         )
 
@@ -110,21 +110,21 @@ def test_a_hip_has_the_angles_by_which_it_was_rotated(flexion, adduction, axial)
 def test_a_leg_that_is_lifted_to_the_side_has_no_flexion_and_no_jumps():
     """At 90 degrees, flexion is not defined."""
     for side, sign in (("r", 1), ("l", -1)):
-        for lifted in range(2, 140, 5):
-            rotation = Rotation.from_euler("ZX", [3, -sign * lifted], degrees=True)
-            expected = {"adduction": -lifted}
-            if abs(lifted - 90) >= 20:
+        for abduction in range(2, 140, 5):
+            rotation = Rotation.from_euler("ZX", [3, -sign * abduction], degrees=True)
+            expected = {"adduction": -abduction}
+            if abs(abduction - 90) >= 20:
                 expected["flexion"] = 3
-            found = posed(**{f"{side}_hip": rotation})[f"{side}_hip"]
-            assert found == pytest.approx(expected, abs=1e-6), lifted
+            angles = angles_after_rotating(**{f"{side}_hip": rotation})[f"{side}_hip"]
+            assert angles == pytest.approx(expected, abs=1e-6), abduction
 
 
-def test_who_lies_on_the_side_leans_neither_forward_nor_to_the_right():
+def test_a_person_who_lies_on_the_side_leans_neither_forward_nor_to_the_right():
     """The hips are above one another, and do not show which way is forward."""
     pose = np.array([STANDING[joint] for joint in METRO_14.joints])
     for angle in range(2, 110, 5):
         leans = {"lean_forward": 0, "lean_right": angle} if angle < 70 else {}
-        lying = angles_of(turned("X", angle).apply(pose) @ ISB)["neck"]
+        lying = angles_by_joint(rotation_about("X", angle).apply(pose) @ ISB)["neck"]
         assert lying == pytest.approx(leans, abs=1e-6), angle
 
 
@@ -136,53 +136,53 @@ def test_a_shoulder_has_the_angles_by_which_it_was_rotated(plane, elevation, axi
             "YXY", [sign * plane, -sign * elevation, axial], degrees=True
         )
         expected = {"elevation": elevation, "elevation_plane": plane}
-        found = posed(**{f"{side}_shoulder": rotation})[f"{side}_shoulder"]
-        assert found == pytest.approx(expected, abs=1e-6)
+        angles = angles_after_rotating(**{f"{side}_shoulder": rotation})[f"{side}_shoulder"]
+        assert angles == pytest.approx(expected, abs=1e-6)
 
 
 def test_a_trunk_that_bends_forward_leans_and_flexes_the_hips(body):
     pose = np.array([STANDING[joint] for joint in METRO_14.joints])
     legs = [i for i, joint in enumerate(METRO_14.joints) if joint[2:] in ("hip", "knee", "ankle")]
-    bent = turned("Z", -30).apply(pose)
-    bent[legs] = pose[legs]
-    found = angles_of(bent @ ISB)
-    assert found["neck"] == pytest.approx({"lean_forward": 30, "lean_right": 0}, abs=1e-9)
-    assert found["l_hip"] == pytest.approx({"flexion": 30, "adduction": 0}, abs=1e-9)
-    to_the_right = angles_of(turned("X", 10).apply(pose) @ ISB)
+    leaning = rotation_about("Z", -30).apply(pose)
+    leaning[legs] = pose[legs]
+    angles = angles_by_joint(leaning @ ISB)
+    assert angles["neck"] == pytest.approx({"lean_forward": 30, "lean_right": 0}, abs=1e-9)
+    assert angles["l_hip"] == pytest.approx({"flexion": 30, "adduction": 0}, abs=1e-9)
+    to_the_right = angles_by_joint(rotation_about("X", 10).apply(pose) @ ISB)
     for joint in ("neck", "r_ankle"):
         assert to_the_right[joint] == pytest.approx({"lean_forward": 0, "lean_right": 10}, abs=1e-9)
 
 
 @given(seeds)
-def test_a_mirrored_pose_has_left_and_right_exchanged(seed):
+def test_a_mirrored_pose_has_left_and_right_swapped(seed):
     pose = np.random.default_rng(seed).normal(size=(1, 14, 3))
-    found, mirrored = joint_angles(pose), joint_angles((pose * [-1, 1, 1])[:, MIRRORED])
+    angles, mirrored = joint_angles(pose), joint_angles((pose * [-1, 1, 1])[:, MIRRORED])
     for name in ANGLES:
         sign = -1 if name == "lean_right" else 1
-        np.testing.assert_allclose(mirrored[name][:, MIRRORED], sign * found[name], atol=1e-6)
+        np.testing.assert_allclose(mirrored[name][:, MIRRORED], sign * angles[name], atol=1e-6)
 
 
 @given(seeds)
 def test_only_the_vertical_matters_and_that_only_to_what_leans(seed):
     rng = np.random.default_rng(seed)
     pose = rng.normal(size=(1, 14, 3))
-    found = joint_angles(pose)
+    angles = joint_angles(pose)
     about_vertical = Rotation.from_euler("y", rng.uniform(0, 360), degrees=True)
     for rotation in (about_vertical, Rotation.random(rng=rng)):
-        moved = joint_angles(3 * pose @ rotation.as_matrix().T + rng.normal(size=3))
+        transformed = joint_angles(3 * pose @ rotation.as_matrix().T + rng.normal(size=3))
         for name in ANGLES:
             if rotation is about_vertical or not name.startswith("lean"):
-                np.testing.assert_allclose(moved[name], found[name], atol=1e-6)
+                np.testing.assert_allclose(transformed[name], angles[name], atol=1e-6)
 
 
-def test_angles_of_joints_that_are_not_known_are_not_known(walk):
-    partly = walk.copy()
-    partly[2, METRO_14.index["l_ankle"]] = np.nan
-    found, complete = joint_angles(partly), joint_angles(walk)
+def test_angles_that_need_a_missing_joint_are_nan(walk):
+    incomplete = walk.copy()
+    incomplete[2, METRO_14.index["l_ankle"]] = np.nan
+    angles, complete = joint_angles(incomplete), joint_angles(walk)
     lost = {
         (name, METRO_14.joints[joint])
         for name in ANGLES
-        for frame, joint in np.argwhere(np.isnan(found[name]) & ~np.isnan(complete[name]))
+        for frame, joint in np.argwhere(np.isnan(angles[name]) & ~np.isnan(complete[name]))
         if frame == 2
     }
     assert lost == {("flexion", "l_knee"), ("lean_forward", "l_ankle"), ("lean_right", "l_ankle")}

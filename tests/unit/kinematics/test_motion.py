@@ -14,7 +14,7 @@ from flowpose.kinematics.measures import describe_motion, measure_motion
 from flowpose.kinematics.repetitions import find_repetitions
 
 
-def walks(joints, time):
+def find_all_walks(joints, time):
     return find_walks(joints, time, np.ones(len(time), bool))
 
 
@@ -23,11 +23,11 @@ def striding(fps=30, speed=1.2, stride=1.1, seconds=4.4):
     time = np.arange(round(seconds * fps)) / fps
     phase = ((time[:, None] - 0.3) / stride + [0, 0.5]) % 1
     reach = 0.3 * stride * speed
-    ahead = np.interp(phase, [0, 0.6, 1], [reach, -reach, reach])
-    below = 0.73 - 0.04 * np.sin(np.pi * np.maximum(phase - 0.6, 0) / 0.4)
-    half = np.degrees(np.arccos(np.hypot(ahead, below) / (2 * BONE_M)))
-    hip = np.degrees(np.arctan2(ahead, below)) + half
-    return puppet(hip, 2 * half, 2 * half - hip), time
+    forward_offset = np.interp(phase, [0, 0.6, 1], [reach, -reach, reach])
+    drop = 0.73 - 0.04 * np.sin(np.pi * np.maximum(phase - 0.6, 0) / 0.4)
+    half_flexion = np.degrees(np.arccos(np.hypot(forward_offset, drop) / (2 * BONE_M)))
+    hip = np.degrees(np.arctan2(forward_offset, drop)) + half_flexion
+    return puppet(hip, 2 * half_flexion, 2 * half_flexion - hip), time
 
 
 @pytest.mark.parametrize("fps", [25, 60])
@@ -35,7 +35,7 @@ def striding(fps=30, speed=1.2, stride=1.1, seconds=4.4):
 def test_steps_have_their_times_and_lengths(fps, treadmill):
     joints, time = striding(fps)
     joints[..., 0] += 0 if treadmill else 1.2 * time[:, None]
-    (walk,) = walks(joints * [1, -1, -1], time)
+    (walk,) = find_all_walks(joints * [1, -1, -1], time)
     assert (walk.running, walk.ground_moves) == (False, treadmill)
     assert (walk.cadence, walk.speed) == pytest.approx((120 / 1.1, 1.2), rel=0.005)
     steps = pd.DataFrame(walk.steps)
@@ -49,7 +49,7 @@ def test_a_path_that_is_too_long_for_the_steps_does_not_change_the_speed():
     """This happens if the focal length is wrong."""
     joints, time = striding()
     joints[..., 0] += 1.1 * 1.2 * time[:, None]
-    (walk,) = walks(joints * [1, -1, -1], time)
+    (walk,) = find_all_walks(joints * [1, -1, -1], time)
     assert walk.speed == pytest.approx(1.2, rel=0.005) and not walk.ground_moves
 
 
@@ -57,11 +57,13 @@ def test_a_path_that_is_too_long_for_the_steps_does_not_change_the_speed():
 def test_real_walks_and_runs_have_the_speed_of_their_hips_on_a_treadmill_too(clip):
     joints, time = captured(clip)
     velocity = np.polyfit(time, joints[:, 2:4].mean(1), 1)[0] * [1, 0, 1]
-    (walk,), (mill,) = (walks(joints - n * time[:, None, None] * velocity, time) for n in (0, 1))
+    (walk,), (on_treadmill,) = (
+        find_all_walks(joints - n * time[:, None, None] * velocity, time) for n in (0, 1)
+    )
     assert walk.running == clip.startswith("09")
     assert walk.speed == pytest.approx(np.linalg.norm(velocity), rel=0.04)
     # These clips have no toes, and a runner's ankle hardly rests.
-    assert mill.speed == pytest.approx(walk.speed, rel=0.1 if walk.running else 0.05)
+    assert on_treadmill.speed == pytest.approx(walk.speed, rel=0.1 if walk.running else 0.05)
     # Only runners leave the ground.
     assert (walk.steps[0].contact < 60 / walk.cadence) == walk.running
 
@@ -72,7 +74,9 @@ def test_steps_are_no_repetitions_and_pedalling_is_no_walk():
     assert (len(motion.walks), motion.repetitions) == (1, [])
     assert not measure_motion(filmed(joints[::-1], time)).walks
     crank = 2 * np.pi * time[:, None] / 1.1 + [0, np.pi]
-    motion = measure_motion(filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time))
+    motion = measure_motion(
+        filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time)
+    )
     assert (motion.walks, len(motion.repetitions)) == ([], 4)
 
 
@@ -84,7 +88,7 @@ def exercise(*postures):
 
 
 @pytest.mark.parametrize(
-    ("postures", "turns"),
+    ("postures", "peak_times"),
     [
         ([0, 90, 0, 90, 0, 90, 0], [1, 3, 5]),
         ([90, 0, 90, 90, 90, 90, 0, 90], [1, 6]),
@@ -110,10 +114,12 @@ def exercise(*postures):
         "swaying",
     ],
 )
-def test_repetitions_are_counted(postures, turns):
+def test_repetitions_are_counted(postures, peak_times):
     angle, time = exercise(*postures)
-    found = find_repetitions({"knee": angle, "elbow": np.full_like(angle, np.nan)}, time)
-    assert [round(time[of.peak_frame]) for of in found.get("knee", [])] == turns
+    repetitions = find_repetitions({"knee": angle, "elbow": np.full_like(angle, np.nan)}, time)
+    assert [
+        round(time[repetition.peak_frame]) for repetition in repetitions.get("knee", [])
+    ] == peak_times
 
 
 def test_different_motions_are_no_repetitions():
@@ -124,11 +130,11 @@ def test_different_motions_are_no_repetitions():
 def test_picking_up_a_weight_is_not_counted_and_does_not_hide_the_exercise():
     knee, time = exercise(0, 60, *[0, 55] * 8, 0, 60, 0)
     hip, _ = exercise(0, 130, *[0] * 17, 130, 0)
-    name, found = next(iter(find_repetitions({"hip": hip, "knee": knee}, time).items()))
-    assert (name, len(found)) == ("knee", 8)
+    name, repetitions = next(iter(find_repetitions({"hip": hip, "knee": knee}, time).items()))
+    assert (name, len(repetitions)) == ("knee", 8)
 
 
-def test_sides_that_take_turns_are_counted_each():
+def test_sides_that_alternate_are_counted_each():
     (right, time), (left, _) = exercise(*[0, 80, 0, 0] * 3, 0), exercise(*[0, 0, 0, 80] * 3, 0)
     motion = measure_motion(filmed(puppet(0, np.column_stack([right, left])), time))
     assert (len(motion.repetitions), motion.other_side_count) == (3, 3)
@@ -137,9 +143,13 @@ def test_sides_that_take_turns_are_counted_each():
 
 def test_the_tables_of_three_squats(tmp_path):
     write_motion(tmp_path / "csv", tmp_path / "md", measure_motion(filmed(*squats(3))), "squats")
-    table = pd.read_csv(tmp_path / "csv").set_index(["of", "quantity"])["value"]
-    assert [table["all", of] for of in ("repetitions", "steps", "period")] == [3, 0, 2]
-    assert [table["left hip flexion", of] for of in ("smallest", "largest", "range")] == [0, 65, 65]
+    table = pd.read_csv(tmp_path / "csv").set_index(["item", "quantity"])["value"]
+    header = (tmp_path / "csv").read_text().splitlines()[0]
+    assert header == "section,item,quantity,unit,value"
+    assert [table["all", quantity] for quantity in ("repetitions", "steps", "period")] == [3, 0, 2]
+    assert [
+        table["left hip flexion", quantity] for quantity in ("smallest", "largest", "range")
+    ] == [0, 65, 65]
     assert table["left hip flexion", "largest at"] in (1, 3, 5)
     assert (table["2", "turn"], table["2", "left knee flexion range"]) == (3, 90)
     # The angle is above a tenth of its range from 0.205 s to 1.795 s.

@@ -1,1 +1,1 @@
-"""Joint angles, the ground, steps and repetitions."""
+"""Joint angles, the ground plane, gait and repetitions."""

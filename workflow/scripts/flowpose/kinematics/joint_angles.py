@@ -1,4 +1,4 @@
-"""Joint angles of a pose, and how far its trunk and shanks lean. docs/exports.md has a table.
+"""The joint angles of a pose, and the lean of its trunk and shanks. docs/exports.md lists them.
 
 They follow the recommendations of the International Society of Biomechanics (ISB) as far as joint
 centres allow: Wu et al., J. Biomech. 2002 (hip, spine) and 2005 (shoulder, elbow).
@@ -13,90 +13,127 @@ from flowpose.geometry.skeletons import HIPS, LIMBS, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import body_axes, left_to_right, mask_points, norm, root_relative
 
 ANGLES = ("flexion", "adduction", "elevation", "elevation_plane", "lean_forward", "lean_right")
-# Up in the image, in the camera's frame.
+# Up in the image, in camera coordinates.
 _UP = np.array([0.0, -1.0, 0.0])
-# Nearer to the pole of a pair of angles than this, the first of them is not known: an error of the
-# limb's direction changes it by more than three times as much. The plane of an arm's elevation has
-# its poles at the axis of the trunk; flexion and leaning forward have theirs to the left and right.
-_FROM_POLE_DEG = 20
-# A limb that points up and to the side was lifted to the side, if it is so near to the frontal
-# plane, and so far from straight up.
-_FRONTAL_DEG, _FROM_TOP_DEG = 30, 30
+# Nearer than this to gimbal lock, the first of two Euler angles is undefined: an error in the
+# limb's direction changes it by more than three times as much. For the plane of an arm's elevation,
+# gimbal lock is along the trunk. For flexion and forward lean, it is to the left and to the right.
+_GIMBAL_MARGIN_DEG = 20
+# A limb that points up and sideways was abducted, not flexed, if it is this near the frontal plane,
+_MAX_FROM_FRONTAL_DEG = 30
+# and at least this far from straight up.
+_MIN_FROM_VERTICAL_DEG = 30
+
 Degrees = Float[np.ndarray, "*n"]
 
 
 def joint_angles(joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
-    """The `ANGLES` of METRO_14 or WITH_FEET joints, degrees; NaN for joints that do not have one.
+    """Compute the joint angles of a pose.
 
-    The trunk's lean is in the place of the neck, that of a shank in the place of the ankle.
     Joint centres do not show whether a knee or elbow is hyperextended, or how the pelvis tilts. So
-    their flexion is never negative, and that of a hip is relative to the trunk.
+    their flexion is never negative, and hip flexion is relative to the trunk.
+
+    Args:
+        joints: METRO_14 or WITH_FEET in the axes of the camera, shape (T, J, 3).
+
+    Returns:
+        Each of the `ANGLES` in degrees, shape (T, J). It is NaN for joints that do not have this
+        angle, and where it is undefined. The lean of the trunk is stored at the neck, and that of
+        a shank at its ankle.
     """
     joints = joints.astype(np.float64)
     angles = np.full((len(ANGLES), *joints.shape[:2]), np.nan)
-    flexion, adduction, elevation, plane, forward, right = angles
-    trunk, hips = root_relative(joints)[:, NECK], left_to_right(joints, HIPS)
-    # Of who lies on the side, the hips do not show which way is forward.
-    level = mask_points(hips, np.abs(_between(hips, _UP) - 90) < 90 - _FROM_POLE_DEG)
+    flexion, adduction, elevation, elevation_plane, lean_forward, lean_right = angles
+
+    trunk = root_relative(joints)[:, NECK]
+    hip_axis = left_to_right(joints, HIPS)
     # The axes of the pelvis follow the hips exactly, and the trunk as far as they can.
-    pelvis = body_axes(np.cross(hips, np.cross(trunk, hips)), hips)
-    thorax = body_axes(trunk, left_to_right(joints, SHOULDERS))
-    vertical = body_axes(np.broadcast_to(_UP, trunk.shape), level)
+    pelvis_axes = body_axes(np.cross(hip_axis, np.cross(trunk, hip_axis)), hip_axis)
+    thorax_axes = body_axes(trunk, left_to_right(joints, SHOULDERS))
+    # If a person lies on their side, the hips do not show which way is forward.
+    has_heading = np.abs(_angle_between(hip_axis, _UP) - 90) < 90 - _GIMBAL_MARGIN_DEG
+    upright_axes = body_axes(np.broadcast_to(_UP, trunk.shape), mask_points(hip_axis, has_heading))
+
     # The upper end of a segment leans in the opposite direction of its lower end.
-    forward[:, NECK], right[:, NECK] = np.negative(_swing(-trunk, vertical))
+    lean_forward[:, NECK], lean_right[:, NECK] = np.negative(_swing_angles(-trunk, upright_axes))
+
     segments = np.diff(joints.swapaxes(0, 1)[LIMBS], axis=1)
-    for side, outward in enumerate((1, -1)):
+    for side, lateral_sign in enumerate((1, -1)):
         (hip, knee, ankle), (shoulder, elbow, _) = LIMBS[..., side]
         (thigh, shank), (upper_arm, forearm) = segments[:, :, side]
-        flexion[:, hip], aside = _swing(thigh, pelvis)
-        adduction[:, hip] = -outward * aside
-        flexion[:, knee], flexion[:, elbow] = _between(thigh, shank), _between(upper_arm, forearm)
-        forward[:, ankle], right[:, ankle] = np.negative(_swing(shank, vertical))
-        x, y, z = np.einsum("tij,tj->it", thorax, upper_arm)
-        elevation[:, shoulder] = np.degrees(np.arctan2(np.hypot(x, z), -y))
-        clear = np.abs(elevation[:, shoulder] - 90) <= 90 - _FROM_POLE_DEG
-        plane[clear, shoulder] = np.degrees(np.arctan2(x, outward * z))[clear]
+
+        flexion[:, hip], thigh_to_right = _swing_angles(thigh, pelvis_axes)
+        adduction[:, hip] = -lateral_sign * thigh_to_right
+        flexion[:, knee] = _angle_between(thigh, shank)
+        shank_lean = np.negative(_swing_angles(shank, upright_axes))
+        lean_forward[:, ankle], lean_right[:, ankle] = shank_lean
         if joints.shape[1] == len(WITH_FEET):
-            heel, toe = (joints[:, WITH_FEET.sides(of)[side]] for of in ("heel", "toe"))
-            flexion[:, ankle] = _between(shank, toe - heel) - 90
+            heel = joints[:, WITH_FEET.sides("heel")[side]]
+            toe = joints[:, WITH_FEET.sides("toe")[side]]
+            flexion[:, ankle] = _angle_between(shank, toe - heel) - 90
+
+        x, y, z = np.einsum("tij,tj->it", thorax_axes, upper_arm)
+        elevation[:, shoulder] = np.degrees(np.arctan2(np.hypot(x, z), -y))
+        defined = np.abs(elevation[:, shoulder] - 90) <= 90 - _GIMBAL_MARGIN_DEG
+        elevation_plane[defined, shoulder] = np.degrees(np.arctan2(x, lateral_sign * z))[defined]
+        flexion[:, elbow] = _angle_between(upper_arm, forearm)
     return dict(zip(ANGLES, angles, strict=True))
 
 
 def unwrap_degrees(angle: Angle) -> Angle:
-    """An angle over time, degrees, that goes on beyond 180 instead of jumping to -180.
+    """Unwrap an angle over time, so that it continues beyond 180 degrees.
+
+    Args:
+        angle: The angle in degrees, shape (T,); NaN where missing.
+
+    Returns:
+        The unwrapped angle. Each run between gaps is shifted by whole turns toward the circular
+        mean of all values.
 
     Example:
         >>> unwrap_degrees(np.array([160, 170, -175, np.nan, -178])).tolist()
         [160.0, 170.0, 185.0, nan, 182.0]
     """
-    usual = np.angle(np.exp(1j * np.radians(angle[np.isfinite(angle)])).sum(), deg=True)
+    valid = np.isfinite(angle)
+    circular_mean = np.angle(np.exp(1j * np.radians(angle[valid])).sum(), deg=True)
     angle = angle.copy()
-    for run in find_runs(np.isfinite(angle)):
-        part = np.unwrap(angle[run], period=360)
-        angle[run] = part - 360 * np.round((np.median(part) - usual) / 360)
+    for run in find_runs(valid):
+        unwrapped = np.unwrap(angle[run], period=360)
+        angle[run] = unwrapped - 360 * np.round((np.median(unwrapped) - circular_mean) / 360)
     return angle
 
 
 def angle_differences(a: Degrees, b: Degrees) -> Degrees:
-    """How far angles are from each other, 0 to 180 degrees."""
+    """Compute the absolute differences between angles, the short way around the circle.
+
+    Args:
+        a: Angles in degrees.
+        b: Angles in degrees, of the same shape.
+
+    Returns:
+        The differences, from 0 to 180 degrees.
+    """
     return np.abs((a - b + 180) % 360 - 180)
 
 
-def _swing(segment: Vectors, axes: Float[np.ndarray, "T 3 3"]) -> tuple[Angle, Angle]:
-    """How far a segment points forward, and from there to the right, instead of down; degrees.
+def _swing_angles(segment: Vectors, axes: Float[np.ndarray, "T 3 3"]) -> tuple[Angle, Angle]:
+    """Return by how many degrees a segment swings from straight down: forward, then to the right.
 
-    These are the first two angles of ISB's joint coordinate system of the hip, about Z and X. The
-    first is NaN if the segment points to the side.
+    These are the first two angles of the ISB's joint coordinate system of the hip, about Z and X.
+    The first is NaN near gimbal lock, where the segment points sideways.
     """
     x, y, z = np.einsum("tij,tj->it", axes, segment)
-    forward, right = np.degrees(np.arctan2(x, -y)), np.degrees(np.arctan2(z, np.hypot(x, y)))
-    # Two pairs of angles lead to each direction. Past the horizontal, this one is the shorter way.
-    beyond = (np.abs(forward) > 180 - _FRONTAL_DEG) & (np.abs(right) > _FROM_TOP_DEG)
-    forward = np.where(beyond, forward - np.copysign(180, forward), forward)
-    right = np.where(beyond, np.copysign(180, right) - right, right)
-    return np.where(np.abs(np.abs(right) - 90) < _FROM_POLE_DEG, np.nan, forward), right
+    forward = np.degrees(np.arctan2(x, -y))
+    right = np.degrees(np.arctan2(z, np.hypot(x, y)))
+    # Two pairs of angles give each direction. For abduction past the horizontal, take the other.
+    near_frontal_plane = np.abs(forward) > 180 - _MAX_FROM_FRONTAL_DEG
+    abducted = near_frontal_plane & (np.abs(right) > _MIN_FROM_VERTICAL_DEG)
+    forward = np.where(abducted, forward - np.copysign(180, forward), forward)
+    right = np.where(abducted, np.copysign(180, right) - right, right)
+    gimbal_lock = np.abs(np.abs(right) - 90) < _GIMBAL_MARGIN_DEG
+    return np.where(gimbal_lock, np.nan, forward), right
 
 
-def _between(a: Vectors, b: Float[np.ndarray, "... 3"]) -> Angle:
-    """The angle between vectors. Unlike the arccosine, it is precise near 0, too."""
+def _angle_between(a: Vectors, b: Float[np.ndarray, "... 3"]) -> Angle:
+    """Return the angle between vectors in degrees. Unlike the arccosine, it is precise near 0."""
     return np.degrees(np.arctan2(norm(np.cross(a, b)), (a * b).sum(-1)))

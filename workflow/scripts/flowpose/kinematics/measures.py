@@ -1,4 +1,4 @@
-"""What is measured of a person's motion, as tables and sentences: see docs/motion.md."""
+"""Ranges of motion, repetitions and steps, as tables and sentences. See docs/motion.md."""
 
 from dataclasses import dataclass
 
@@ -9,186 +9,300 @@ from scipy.ndimage import maximum_filter1d
 from flowpose.arrays import Angle, Times
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
-from flowpose.kinematics.comparison import PoseComparison, align_to_ground
-from flowpose.kinematics.gait import Walk, find_walks
+from flowpose.kinematics.comparison import PoseComparison
+from flowpose.kinematics.gait import SIDES, Walk, find_walks
+from flowpose.kinematics.ground import align_to_ground
 from flowpose.kinematics.repetitions import Repetition, find_repetitions
 
-SIDES = ("right", "left")
-# The angles that people look for: their names, and their angle and joint in `joint_angles`.
-ANGLES = {
-    f"{side} {name}": (angle, f"{side[0]}_{name.split()[0]}")
-    for name, angle in (
-        ("knee flexion", "flexion"),
-        ("hip flexion", "flexion"),
-        ("ankle dorsiflexion", "flexion"),
-        ("hip adduction", "adduction"),
-        ("shoulder elevation", "elevation"),
-        ("elbow flexion", "flexion"),
+# The clinical name of each reported angle, with its angle and joint in `joint_angles`.
+_REPORTED_ANGLES = {
+    f"{side} {joint} {name}": (angle, f"{side[0]}_{joint}")
+    for joint, name, angle in (
+        ("knee", "flexion", "flexion"),
+        ("hip", "flexion", "flexion"),
+        ("ankle", "dorsiflexion", "flexion"),
+        ("hip", "adduction", "adduction"),
+        ("shoulder", "elevation", "elevation"),
+        ("elbow", "flexion", "flexion"),
     )
     for side in SIDES
 } | {"trunk lean forward": ("lean_forward", "neck"), "trunk lean right": ("lean_right", "neck")}
-# A limb is mentioned if it is not seen in this part of the frames. That part counts as all.
-_OFTEN, _ALWAYS = 0.2, 0.9
-# So long before and after a walk, s, a motion is a step, too, and not a repetition.
-_AROUND_WALK_S = 0.5
-# From the side, the far ankle is hidden in every step, but not for longer than this, s.
-_HIDDEN_S = 1.0
-# Decimals of each unit in tables for people.
-_DIGITS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
-# Nobody runs with fewer steps per minute.
-_SLOWEST_RUN = 110
-# Angles that move by this part of the counted one belong to a repetition, too.
-_TAKES_PART = 0.5
+# A limb is mentioned if it is invisible in at least this fraction of the frames.
+_OFTEN_INVISIBLE_FRACTION = 0.2
+# Above this fraction, it counts as always invisible.
+_ALWAYS_INVISIBLE_FRACTION = 0.9
+# This long before and after a walk, a motion is still a step, and not a repetition.
+_WALK_MARGIN_S = 0.5
+# From the side, the far ankle is occluded in every step, but not for longer than this.
+_MAX_OCCLUSION_S = 1.0
+# The number of decimals for each unit, in tables that people read.
+_DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
+# Nobody runs with a lower cadence, so the video must be in slow motion.
+_MIN_RUNNING_CADENCE_PER_MIN = 110
+# An angle takes part in a repetition if its range is at least this fraction of the counted angle's.
+_MIN_RANGE_FRACTION = 0.5
 
 
 @dataclass(frozen=True)
 class Motion:
-    """What a person does in a sequence."""
+    """The measured motion of a person in a sequence.
 
-    time: Times  # of each frame, s
-    angles: dict[str, Angle]  # ANGLES, degrees; NaN where their joints were not seen
+    Attributes:
+        time: The time of each frame in s, shape (T,).
+        angles: Each reported angle by its name, such as "left knee flexion", in degrees. It is NaN
+            where its joints are not visible.
+        walks: The bouts of walking or running.
+        counted_angle: The name of the angle by which the repetitions were counted, or "".
+        repetitions: The repetitions of this angle.
+        other_side_count: The number of repetitions of the other arm or leg, if it moves
+            alternately or afterwards. It is 0 if both sides move together.
+        visibility_note: A sentence about the limbs that are often invisible, or "".
+        guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
+    """
+
+    time: Times
+    angles: dict[str, Angle]
     walks: list[Walk]
-    counted_angle: str  # the angle by which the repetitions were counted
+    counted_angle: str
     repetitions: list[Repetition]
-    other_side_count: int  # how many more the other arm or leg makes, in turns or afterwards
-    visibility_note: str  # a sentence about the limbs that were not seen; empty if all were
-    guessed_settings: list[str]  # which of `height` and `focal_length` were not known
+    other_side_count: int
+    visibility_note: str
+    guessed_settings: list[str]
 
 
 def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
-    """Find the angles, steps and repetitions; `has_height`: the pose has the person's true size."""
-    time, index, every = pose.header.time, METRO_14.index, pose.angles(pose.after)
-    angles = {name: every[angle][:, index[joint]] for name, (angle, joint) in ANGLES.items()}
-    joints, walks = pose.after.joints_3d.astype(np.float64), []
-    legs, hidden = ANKLES + KNEES + HIPS, round(_HIDDEN_S * pose.header.fps)
-    if np.isfinite(joints[:, legs]).all():
-        lately = maximum_filter1d(pose.visible[:, ANKLES], hidden + 1, axis=0)
-        seen = np.all(lately, axis=1) & np.all(pose.in_image[:, legs], axis=1)
-        walks = find_walks(align_to_ground(joints, time), time, seen)
+    """Measure the joint angles, steps and repetitions of a refined pose.
+
+    Args:
+        pose: The pose of a sequence. Only its refined version is measured.
+        has_height: Whether the pose was scaled to the person's true height.
+
+    Returns:
+        The measurements.
+    """
+    time = pose.header.time
+    all_angles = pose.angles(pose.after)
+    angles = {
+        name: all_angles[angle][:, METRO_14.index[joint]]
+        for name, (angle, joint) in _REPORTED_ANGLES.items()
+    }
+
+    walks = _find_visible_walks(pose)
     walking = np.zeros(len(time), bool)
     for walk in walks:
         start, end = time[walk.frames][[0, -1]]
-        walking |= (time > start - _AROUND_WALK_S) & (time < end + _AROUND_WALK_S)
-    others = {name: np.where(walking, np.nan, angle) for name, angle in angles.items()}
+        walking |= (time > start - _WALK_MARGIN_S) & (time < end + _WALK_MARGIN_S)
+    exercise_angles = {name: np.where(walking, np.nan, angle) for name, angle in angles.items()}
+    counted_angle, repetitions, other_side_count = _count_repetitions(exercise_angles, time)
+
     video = pose.header.video
-    known = {"height": has_height, "focal_length": video.focal_length or video.intrinsics}
-    guessed = [key for key in known if not known[key]]
-    return Motion(time, angles, walks, *_repeated(others, time), _unseen(pose), guessed)
+    guessed_settings = []
+    if not has_height:
+        guessed_settings.append("height")
+    if not (video.focal_length or video.intrinsics):
+        guessed_settings.append("focal_length")
+
+    return Motion(
+        time=time,
+        angles=angles,
+        walks=walks,
+        counted_angle=counted_angle,
+        repetitions=repetitions,
+        other_side_count=other_side_count,
+        visibility_note=_describe_visibility(pose),
+        guessed_settings=guessed_settings,
+    )
 
 
-def _repeated(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetition], int]:
-    """`repeated`, `repetitions` and `other_side` of a `Motion`."""
-    found = find_repetitions(angles, time)
-    if not found:
+def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
+    """Return the walking bouts in the frames that show both legs, apart from brief occlusions."""
+    joints = pose.after.joints_3d.astype(np.float64)
+    legs = ANKLES + KNEES + HIPS
+    if not np.isfinite(joints[:, legs]).all():
+        return []
+    window = round(_MAX_OCCLUSION_S * pose.header.fps) + 1
+    ankles_visible = maximum_filter1d(pose.visible[:, ANKLES], window, axis=0)
+    visible = np.all(ankles_visible, axis=1) & np.all(pose.in_image[:, legs], axis=1)
+    time = pose.header.time
+    return find_walks(align_to_ground(joints, time), time, visible)
+
+
+def _count_repetitions(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetition], int]:
+    """Return `counted_angle`, `repetitions` and `other_side_count` of a `Motion`."""
+    by_angle = find_repetitions(angles, time)
+    if not by_angle:
         return "", [], 0
-    name, repetitions = next(iter(found.items()))
-    side, _, kind = name.partition(" ")
-    other = f"{SIDES[side == 'right']} {kind}"
-    if other not in found:
+    name, repetitions = next(iter(by_angle.items()))
+    side, _, movement = name.partition(" ")
+    other_name = f"left {movement}" if side == "right" else f"right {movement}"
+    if other_name not in by_angle:
         return name, repetitions, 0
-    both = np.array([angles[name], angles[other]])
+    both = np.array([angles[name], angles[other_name]])
     both = both[:, np.isfinite(both).all(0)]
-    together = both.shape[1] > 1 and np.cov(both)[0, 1] > both.std(1).prod() / 2
-    return name, repetitions, 0 if together else len(found[other])
+    # The sides move together if their correlation is above 0.5.
+    move_together = both.shape[1] > 1 and np.cov(both)[0, 1] > both.std(1).prod() / 2
+    return name, repetitions, 0 if move_together else len(by_angle[other_name])
 
 
-def _unseen(pose: PoseComparison) -> str:
-    """A sentence such as "The legs are not in the picture"."""
-    said = []
-    for limb, joints in zip(("leg", "arm"), LIMBS[:, 1:], strict=True):
-        right, left = (_why_unseen(pose, side) for side in joints.T.tolist())
-        whose = {f"right {limb} is": right, f"left {limb} is": left}
-        whose = {f"{limb}s are": right} if right == left else whose
-        said += [f"the {who} {why}" for who, why in whose.items() if why]
-    sentence = "; ".join(said).capitalize()
-    return sentence and f"{sentence}. Angles that were not seen are left out."
-
-
-def _why_unseen(pose: PoseComparison, joints: list[int]) -> str:
-    """Why, and how often, one of these joints is not seen; empty if this is rare."""
-    unseen, outside = (1 - of[:, joints].all(1).mean() for of in (pose.visible, pose.in_image))
-    if unseen < _OFTEN:
+def _describe_visibility(pose: PoseComparison) -> str:
+    """Return a sentence about the limbs that are often invisible, or "" if there are none."""
+    clauses = []
+    for limb, distal_joints in zip(("leg", "arm"), LIMBS[:, 1:], strict=True):
+        right, left = (_explain_invisibility(pose, joints) for joints in distal_joints.T.tolist())
+        if right == left:
+            reasons = {f"{limb}s are": right}
+        else:
+            reasons = {f"right {limb} is": right, f"left {limb} is": left}
+        clauses += [f"the {subject} {reason}" for subject, reason in reasons.items() if reason]
+    if not clauses:
         return ""
-    why = "not in the picture" if outside > unseen / 2 else "hidden"
-    return why if unseen > _ALWAYS else f"{why} {10 * round(10 * unseen)} % of the time"
+    return f"{'; '.join(clauses).capitalize()}. Angles that were not seen are left out."
+
+
+def _explain_invisibility(pose: PoseComparison, joints: list[int]) -> str:
+    """Return why and how often one of these joints is invisible, or "" if that is rare."""
+    invisible_fraction = 1 - pose.visible[:, joints].all(1).mean()
+    outside_fraction = 1 - pose.in_image[:, joints].all(1).mean()
+    if invisible_fraction < _OFTEN_INVISIBLE_FRACTION:
+        return ""
+    reason = "not in the picture" if outside_fraction > invisible_fraction / 2 else "hidden"
+    if invisible_fraction > _ALWAYS_INVISIBLE_FRACTION:
+        return reason
+    return f"{reason} {10 * round(10 * invisible_fraction)} % of the time"
 
 
 def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
-    """The tables that have rows. Their first column names a row; the others have "name (unit)"."""
-    steps = enumerate((step for walk in motion.walks for step in walk.steps), 1)
-    rows = [(f"{n} {of.side}", of.time, of.contact, of.duration, of.length) for n, of in steps]
-    columns = "step", "foot contact (s)", "contact time (s)", "step time (s)", "step length (m)"
-    found = {
-        "angles": pd.DataFrame(_extremes(name, motion) for name in motion.angles),
-        "repetitions": _repetitions(motion) if motion.repetitions else [],
-        "steps": pd.DataFrame(rows, columns=columns),
-    }
-    return {name: table for name, table in found.items() if len(table)}
+    """Tabulate a motion.
+
+    Args:
+        motion: The measurements.
+
+    Returns:
+        The tables "angles", "repetitions" and "steps", without those that would be empty. The first
+        column names the row. The others have headings of the form "quantity (unit)".
+    """
+    tables = {"angles": pd.DataFrame(_summarize_angle(name, motion) for name in motion.angles)}
+    if motion.repetitions:
+        tables["repetitions"] = _tabulate_repetitions(motion)
+    tables["steps"] = _tabulate_steps(motion.walks)
+    return {name: table for name, table in tables.items() if len(table)}
 
 
 def compute_totals(motion: Motion) -> dict[str, float]:
-    """The numbers of repetitions and steps, and their means if there are any."""
-    walks, found = motion.walks, build_tables(motion)
-    counts = [len(walk.steps) for walk in walks]
-    total: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(counts)}
+    """Count the repetitions and steps, and average their parameters.
+
+    Args:
+        motion: The measurements.
+
+    Returns:
+        The counts "repetitions" and "steps". If there are any, also their means, with keys of the
+        form "quantity (unit)".
+    """
+    tables = build_tables(motion)
+    walks = motion.walks
+    n_steps = [len(walk.steps) for walk in walks]
+    totals: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(n_steps)}
     if motion.repetitions:
-        total["repetition time (s)"] = found["repetitions"]["duration (s)"].mean()
-        periods = found["repetitions"]["turn (s)"].diff()
-        # Without the breaks between sets.
-        total["period (s)"] = periods[periods < 2 * periods.median()].mean()
-        total["repetitions of the other side"] = motion.other_side_count
+        totals["repetition time (s)"] = tables["repetitions"]["duration (s)"].mean()
+        periods = tables["repetitions"]["turn (s)"].diff()
+        # Longer periods are breaks between sets.
+        totals["period (s)"] = periods[periods < 2 * periods.median()].mean()
+        totals["repetitions of the other side"] = motion.other_side_count
     if walks:
-        total["cadence (1/min)"] = np.average([of.cadence for of in walks], weights=counts)
-        total["speed (m/s)"] = np.average([of.speed for of in walks], weights=counts)
-        total |= found["steps"][["step length (m)", "contact time (s)"]].mean().to_dict()
-    return total
+        totals["cadence (1/min)"] = np.average([walk.cadence for walk in walks], weights=n_steps)
+        totals["speed (m/s)"] = np.average([walk.speed for walk in walks], weights=n_steps)
+        totals |= tables["steps"][["step length (m)", "contact time (s)"]].mean().to_dict()
+    return totals
 
 
 def describe_motion(motion: Motion) -> list[str]:
-    """The main results, and what the reader has to know about them."""
-    total, said = compute_totals(motion), []
+    """Describe a motion in words.
+
+    Args:
+        motion: The measurements.
+
+    Returns:
+        Sentences with the main results, followed by caveats about them.
+    """
+    totals = compute_totals(motion)
+    sentences = []
     if motion.repetitions:
-        said.append(
-            f"{total['repetitions']} repetitions, counted by the {motion.counted_angle}: one every "
-            f"{total['period (s)']:.2f} s ({60 / total['period (s)']:.0f} per minute)."
-        )
-        if motion.other_side_count:
-            said.append(f"The other side makes {motion.other_side_count} repetitions of its own.")
-        during = slice(motion.repetitions[0].peak_frame, motion.repetitions[-1].peak_frame)
-        gaps = find_runs(np.isnan(motion.angles[motion.counted_angle][during]))
-        if any(np.ptp(motion.time[during][gap]) > total["period (s)"] / 2 for gap in gaps):
-            said.append("There may be more, because this angle was not seen for a while.")
+        sentences += _describe_repetitions(motion, totals["period (s)"])
     if motion.walks:
-        said.append(
-            f"{total['steps']} steps: {total['cadence (1/min)']:.0f} per minute, "
-            f"{total['step length (m)']:.2f} m long, at {total['speed (m/s)']:.2f} m/s."
+        sentences.append(
+            f"{totals['steps']} steps: {totals['cadence (1/min)']:.0f} per minute, "
+            f"{totals['step length (m)']:.2f} m long, at {totals['speed (m/s)']:.2f} m/s."
         )
-    said = said or ["No steps and no repetitions were found."]
+    if not sentences:
+        sentences.append("No steps and no repetitions were found.")
+
     largest = build_tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
     ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
     if ranges:
-        said.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
-        said.append("Ranges are often 5 degrees off, and sometimes 10 to 20.")
+        sentences.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
+        sentences.append("Ranges are often 5 degrees off, and sometimes 10 to 20.")
+
     if any(walk.ground_moves for walk in motion.walks):
-        said.append("The ground or the camera moves, so the speed is measured at the feet.")
-    if any(walk.running and walk.cadence < _SLOWEST_RUN for walk in motion.walks):
-        said.append("This looks like slow motion. If so, set fps to the rate of the recording.")
-    if motion.walks and (keys := " and ".join(motion.guessed_settings)):
-        said.append(f"Set {keys}, or lengths and speed may be wrong by 10 to 20 %.")
-    return said + [motion.visibility_note] * bool(motion.visibility_note)
+        sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
+    if any(walk.running and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN for walk in motion.walks):
+        sentences.append(
+            "This looks like slow motion. If so, set fps to the rate of the recording."
+        )
+    if motion.walks and motion.guessed_settings:
+        keys = " and ".join(motion.guessed_settings)
+        sentences.append(f"Set {keys}, or lengths and speed may be wrong by 10 to 20 %.")
+    if motion.visibility_note:
+        sentences.append(motion.visibility_note)
+    return sentences
+
+
+def _describe_repetitions(motion: Motion, period_s: float) -> list[str]:
+    """Return the sentences about the repetitions of a motion that has some."""
+    sentences = [
+        f"{len(motion.repetitions)} repetitions, counted by the {motion.counted_angle}: one every "
+        f"{period_s:.2f} s ({60 / period_s:.0f} per minute)."
+    ]
+    if motion.other_side_count:
+        sentences.append(f"The other side makes {motion.other_side_count} repetitions of its own.")
+    exercise = slice(motion.repetitions[0].peak_frame, motion.repetitions[-1].peak_frame)
+    gaps = find_runs(np.isnan(motion.angles[motion.counted_angle][exercise]))
+    if any(np.ptp(motion.time[exercise][gap]) > period_s / 2 for gap in gaps):
+        sentences.append("There may be more, because this angle was not seen for a while.")
+    return sentences
 
 
 def format_table(table: pd.DataFrame) -> pd.DataFrame:
-    """A table as text, with as many decimals as its units deserve; unknown values are empty."""
+    """Format the numbers of a table for reading.
+
+    Args:
+        table: A table in the form of `build_tables`.
+
+    Returns:
+        A table of strings, with the decimals that each unit deserves. Missing values are empty.
+    """
     table = table.copy()
-    for name in table.columns[1:]:
-        digits = _DIGITS.get(split_column(name)[1], 0)
-        table[name] = ["" if pd.isna(value) else f"{value:z.{digits}f}" for value in table[name]]
+    for column in table.columns[1:]:
+        _, unit = split_column(column)
+        spec = f"z.{_DECIMALS.get(unit, 0)}f"
+        table[column] = ["" if pd.isna(value) else format(value, spec) for value in table[column]]
     return table
 
 
-def _extremes(name: str, motion: Motion) -> dict[str, object]:
-    """The row of an angle."""
+def split_column(column: str) -> tuple[str, str]:
+    """Split a column heading into its quantity and its unit.
+
+    Args:
+        column: A heading such as "speed (m/s)".
+
+    Returns:
+        The quantity and the unit. The unit is "" if the heading has none.
+    """
+    quantity, _, unit = column.removesuffix(")").partition(" (")
+    return quantity, unit
+
+
+def _summarize_angle(name: str, motion: Motion) -> dict[str, object]:
+    """Return the table row with the range of motion and the extremes of one angle."""
     angle = pd.Series(motion.angles[name], motion.time).dropna()
     return {
         "angle": name,
@@ -201,17 +315,34 @@ def _extremes(name: str, motion: Motion) -> dict[str, object]:
     }
 
 
-def _repetitions(motion: Motion) -> pd.DataFrame:
-    """A row for each repetition, with the ranges of the angles that move most."""
-    angles, found, time = pd.DataFrame(motion.angles), motion.repetitions, motion.time
-    ranges = pd.DataFrame(angles[of.frames].max() - angles[of.frames].min() for of in found)
-    ranges = ranges.loc[:, ranges.mean() >= _TAKES_PART * ranges[motion.counted_angle].mean()]
-    rows = [(str(n), of.start, time[of.peak_frame], of.end - of.start) for n, of in enumerate(found, 1)]
-    table = pd.DataFrame(rows, columns=["repetition", "start (s)", "turn (s)", "duration (s)"])
-    return table.join(ranges.add_suffix(" range (deg)"))
+def _tabulate_repetitions(motion: Motion) -> pd.DataFrame:
+    """Return a row for each repetition, with the ranges of the angles that take part in it."""
+    angles = pd.DataFrame(motion.angles)
+    segments = (angles[repetition.frames] for repetition in motion.repetitions)
+    ranges = pd.DataFrame(segment.max() - segment.min() for segment in segments)
+    takes_part = ranges.mean() >= _MIN_RANGE_FRACTION * ranges[motion.counted_angle].mean()
+    table = pd.DataFrame(
+        {
+            "repetition": str(number),
+            "start (s)": repetition.start,
+            "turn (s)": motion.time[repetition.peak_frame],
+            "duration (s)": repetition.end - repetition.start,
+        }
+        for number, repetition in enumerate(motion.repetitions, 1)
+    )
+    return table.join(ranges.loc[:, takes_part].add_suffix(" range (deg)"))
 
 
-def split_column(column: str) -> tuple[str, str]:
-    """The name and the unit of a column."""
-    name, _, unit = column.removesuffix(")").partition(" (")
-    return name, unit
+def _tabulate_steps(walks: list[Walk]) -> pd.DataFrame:
+    """Return a row for each step of all walks."""
+    steps = [step for walk in walks for step in walk.steps]
+    return pd.DataFrame(
+        {
+            "step": f"{number} {step.side}",
+            "foot contact (s)": step.time,
+            "contact time (s)": step.contact,
+            "step time (s)": step.duration,
+            "step length (m)": step.length,
+        }
+        for number, step in enumerate(steps, 1)
+    )

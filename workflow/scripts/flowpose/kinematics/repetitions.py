@@ -11,110 +11,174 @@ from flowpose.arrays import Angle, Times, Values
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.vectors import normalize
 
-# In a repetition, an angle goes out and back by at least this, degrees, and by this part of its
-# usual swing.
-_LEAST_DEG, _LEAST_PART = 15, 0.45
-# Small motions must repeat more often: in total by at least this, degrees.
-_TOTAL_DEG = 100
-# A repetition begins and ends where the angle is this part of its range away from the rest.
-_AT_REST = 0.1
-# A posture is the rest if the person is nearer to it than to the other for this part of the time.
-_RESTS = 0.65
-# A last rise counts without the way back if it has this part of the usual size.
-_WHOLE = 0.85
-# In repetitions, all angles change alike: these are cosines between their changes in one motion and
-# the usual ones. A motion below the first is something else; most must be above the second.
-_OTHER, _ALIKE, _MOST = 0.6, 0.85, 0.65
-# Most also last about as long as usual, by this factor; and none is shorter than that, s.
-_LONGER, _SHORTEST_S = 1.6, 0.2
+# In a repetition, an angle moves away from its rest and back by at least this,
+_MIN_AMPLITUDE_DEG = 15
+# and by at least this fraction of its typical amplitude.
+_MIN_AMPLITUDE_FRACTION = 0.45
+# The amplitudes must add up to this, so small motions must repeat more often.
+_MIN_TOTAL_AMPLITUDE_DEG = 100
+# A repetition starts and ends where the angle is this fraction of its range away from the rest.
+_ONSET_FRACTION = 0.1
+# A posture is the rest if the person is nearer to it than to the other for this fraction of time.
+_MIN_REST_FRACTION = 0.65
+# A last rise counts without its return if it has this fraction of the median amplitude.
+_MIN_LAST_RISE_FRACTION = 0.85
+# Similarity is the cosine between the changes of all angles in one motion and in the other motions.
+# A motion with a lower similarity than this is no repetition.
+_MIN_SIMILARITY = 0.6
+# A motion is regular if it has this similarity,
+_REGULAR_SIMILARITY = 0.85
+# and its duration is within this factor of the median.
+_REGULAR_DURATION_RATIO = 1.6
+# In an exercise, at least this fraction of the motions is regular.
+_MIN_REGULAR_FRACTION = 0.65
+# A shorter motion is noise.
+_MIN_DURATION_S = 0.2
 
 
 @dataclass(frozen=True)
 class Repetition:
-    """A motion out and back."""
+    """One motion of an angle from its rest to a peak and back.
 
-    frames: slice  # from the rest before it to the rest after it
-    start: float  # when the angle leaves the rest, s
-    leaves: int  # the last frame before that
-    peak_frame: int  # the frame in which it is farthest from it
-    end: float  # when it is back, s; NaN if the video ends before
-    size: float  # how far it goes both out and back, degrees
+    Attributes:
+        frames: The frames from the rest before it to the rest after it.
+        start: The time in s at which the angle leaves the rest.
+        onset_frame: The last frame before `start`.
+        peak_frame: The frame in which the angle is farthest from the rest.
+        end: The time in s at which it is back. NaN if the video ends before.
+        amplitude: How far it moves in degrees: the smaller of the ways out and back.
+    """
+
+    frames: slice
+    start: float
+    onset_frame: int
+    peak_frame: int
+    end: float
+    amplitude: float
 
 
 def find_repetitions(angles: Mapping[str, Angle], time: Times) -> dict[str, list[Repetition]]:
-    """The repetitions of each angle that has two or more. The one that shows them best is first."""
-    every = np.column_stack(list(angles.values()))
-    found = {name: _alike(_of_angle(angle, time), every) for name, angle in angles.items()}
-    sizes = {name: [one.size for one in of] for name, of in found.items()}
-    names = [name for name, of in sizes.items() if len(of) > 1 and sum(of) >= _TOTAL_DEG]
-    names.sort(key=lambda name: -(len(sizes[name]) - 1) * np.median(sizes[name]) ** 2)
-    return {name: found[name] for name in names}
+    """Find the repetitions of an exercise in joint angles.
+
+    Args:
+        angles: Each angle by its name, in degrees, shape (T,); NaN where missing.
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        The repetitions of each angle that has at least two. The angle that shows them best, by
+        their number and amplitude, is first.
+    """
+    all_angles = np.column_stack(list(angles.values()))
+    repetitions = {}
+    salience = {}
+    for name, angle in angles.items():
+        candidates = _filter_irregular(_find_candidates(angle, time), all_angles)
+        amplitudes = [candidate.amplitude for candidate in candidates]
+        if len(candidates) > 1 and sum(amplitudes) >= _MIN_TOTAL_AMPLITUDE_DEG:
+            repetitions[name] = candidates
+            salience[name] = (len(candidates) - 1) * np.median(amplitudes) ** 2
+    ranked_names = sorted(repetitions, key=lambda name: -salience[name])
+    return {name: repetitions[name] for name in ranked_names}
 
 
-def _alike(found: list[Repetition], angles: Float[np.ndarray, "T n"]) -> list[Repetition]:
-    """The motions that repeat; none if most differ, as when arms keep the balance."""
-    if len(found) < 2:
+def _filter_irregular(
+    candidates: list[Repetition], angles: Float[np.ndarray, "T n"]
+) -> list[Repetition]:
+    """Return the motions that resemble the others; none if most differ, as in balancing arms."""
+    if len(candidates) < 2:
         return []
-    starts = [of.leaves for of in found]
-    changes = np.nan_to_num(
-        normalize(np.nan_to_num(angles[[of.peak_frame for of in found]] - angles[starts]))
-    )
-    cosines = (changes * normalize(changes.sum(0) - changes)).sum(1)
-    durations = np.array([of.end - of.start for of in found])
+    at_onsets = angles[[candidate.onset_frame for candidate in candidates]]
+    at_peaks = angles[[candidate.peak_frame for candidate in candidates]]
+    directions = np.nan_to_num(normalize(np.nan_to_num(at_peaks - at_onsets)))
+    similarity = (directions * normalize(directions.sum(0) - directions)).sum(1)
+
+    durations = np.array([candidate.end - candidate.start for candidate in candidates])
     durations = np.nan_to_num(durations, nan=np.nanmedian(durations))
-    regular = np.abs(np.log(durations / np.median(durations))) < np.log(_LONGER)
-    if np.mean(regular & (cosines > _ALIKE)) < _MOST:
+    log_ratios = np.abs(np.log(durations / np.median(durations)))
+    regular = (log_ratios < np.log(_REGULAR_DURATION_RATIO)) & (similarity > _REGULAR_SIMILARITY)
+    if np.mean(regular) < _MIN_REGULAR_FRACTION:
         return []
-    return list(compress(found, (cosines > _OTHER) & (durations > _SHORTEST_S)))
+    keep = (similarity > _MIN_SIMILARITY) & (durations > _MIN_DURATION_S)
+    return list(compress(candidates, keep))
 
 
-def _of_angle(angle: Angle, time: Times) -> list[Repetition]:
-    """The motions of an angle out of its rest and back."""
+def _find_candidates(angle: Angle, time: Times) -> list[Repetition]:
+    """Return the motions of one angle from its rest to a peak and back."""
     frames = np.flatnonzero(np.isfinite(angle))
-    values, time = angle[frames], time[frames]
-    turns = _rests_and_turns(values)
-    if len(turns) < 4:
+    values = angle[frames]
+    time = time[frames]
+    extrema = _find_rests_and_peaks(values)
+    if len(extrema) < 4:
         return []
-    rest, found = np.median(values[turns[::2]]), []
-    for before, far, after in zip_longest(turns[:-1:2], turns[1::2], turns[2::2]):
-        last = after or far
-        away = np.abs(values[before : last + 1] - values[far])
-        sizes = np.where(np.arange(before, last + 1) <= far, away[0], away[-1])
-        # Before and after the exercise, the angle may be beyond its rest.
-        out = away <= (1 - _AT_REST) * np.minimum(sizes, abs(rest - values[far]))
-        moving = next(run for run in find_runs(out) if run.stop > far - before)
-        start, end = (time[before + at - 1 :][:2].mean() for at in (moving.start, moving.stop))
-        leaves, turn = frames[[before + moving.start - 1, far]].tolist()
-        whole = slice(int(frames[before]), int(frames[last]) + 1)
-        found.append(Repetition(whole, start, leaves, turn, end if after else np.nan, sizes.min()))
-    # A test of rising from a chair ends in standing. Other motions count only with their way back.
-    risen = rest - values[turns[-1]] > _WHOLE * np.median([of.size for of in found])
-    return found if len(turns) % 2 or risen else found[:-1]
+    rest_value = np.median(values[extrema[::2]])
+
+    candidates = []
+    for first, peak, next_rest in zip_longest(extrema[:-1:2], extrema[1::2], extrema[2::2]):
+        last = peak if next_rest is None else next_rest
+        from_peak = np.abs(values[first : last + 1] - values[peak])
+        amplitudes = np.where(np.arange(first, last + 1) <= peak, from_peak[0], from_peak[-1])
+        # Before and after the exercise, the angle may be beyond its rest value.
+        full_range = np.minimum(amplitudes, abs(rest_value - values[peak]))
+        is_active = from_peak <= (1 - _ONSET_FRACTION) * full_range
+        active = next(run for run in find_runs(is_active) if run.stop > peak - first)
+        # The angle crosses the threshold between these samples and the next ones.
+        onset = first + active.start - 1
+        offset = first + active.stop - 1
+        candidates.append(
+            Repetition(
+                frames=slice(int(frames[first]), int(frames[last]) + 1),
+                start=time[onset:][:2].mean(),
+                onset_frame=int(frames[onset]),
+                peak_frame=int(frames[peak]),
+                end=np.nan if next_rest is None else time[offset:][:2].mean(),
+                amplitude=amplitudes.min(),
+            )
+        )
+
+    # A sit-to-stand test ends in standing. Other motions count only with their return.
+    ends_at_rest = len(extrema) % 2 == 1
+    median_amplitude = np.median([candidate.amplitude for candidate in candidates])
+    ends_risen = rest_value - values[extrema[-1]] > _MIN_LAST_RISE_FRACTION * median_amplitude
+    return candidates if ends_at_rest or ends_risen else candidates[:-1]
 
 
-def _rests_and_turns(values: Values) -> list[int]:
-    """The extremes of an angle, from a rest on. If in doubt, the person begins at rest."""
-    swings = np.abs(np.diff(values[_turns(values, _LEAST_DEG)]))
+def _find_rests_and_peaks(values: Values) -> list[int]:
+    """Return the indices of alternating rests and peaks, beginning with a rest."""
+    swings = np.abs(np.diff(values[_find_extrema(values, _MIN_AMPLITUDE_DEG)]))
     if len(swings) < 3:
         return []
-    usual = np.quantile(swings, 0.5, weights=swings, method="inverted_cdf")
-    turns = _turns(values, max(_LEAST_DEG, _LEAST_PART * float(usual)))
-    first, second = (np.abs(values - np.median(values[turns[n::2]])) for n in (0, 1))
+    typical_swing = float(np.quantile(swings, 0.5, weights=swings, method="inverted_cdf"))
+    min_swing = max(_MIN_AMPLITUDE_DEG, _MIN_AMPLITUDE_FRACTION * typical_swing)
+    extrema = _find_extrema(values, min_swing)
     # If the person ends as they began, that is the rest, however long they hold the other posture.
-    late = len(turns) % 2 == 0 and np.mean((second < first)[turns[0] : turns[-2] + 1]) > _RESTS
-    return turns[int(late) :]
+    if len(extrema) % 2 == 1:
+        return extrema
+    # Otherwise the first posture is the rest, unless they clearly spend more time in the second.
+    from_first = np.abs(values - np.median(values[extrema[::2]]))
+    from_second = np.abs(values - np.median(values[extrema[1::2]]))
+    nearer_to_second = (from_second < from_first)[extrema[0] : extrema[-2] + 1]
+    return extrema[1:] if np.mean(nearer_to_second) > _MIN_REST_FRACTION else extrema
 
 
-def _turns(values: Values, least: float) -> list[int]:
-    """The minima and maxima, in turns, between which values change by at least so much."""
-    turns, low, high, rising = [], 0, 0, None
-    numbers = values.tolist()
-    for t, value in enumerate(numbers):
-        low, high = t if value < numbers[low] else low, t if value > numbers[high] else high
-        if rising is not True and value - numbers[low] >= least:
-            turns.append(low)
-            rising, high = True, t
-        elif rising is not False and numbers[high] - value >= least:
-            turns.append(high)
-            rising, low = False, t
-    return turns + [high if rising else low] if turns else []
+def _find_extrema(values: Values, min_swing: float) -> list[int]:
+    """Return the indices of alternating minima and maxima that differ by at least `min_swing`."""
+    samples = values.tolist()
+    extrema = []
+    lowest = highest = 0
+    rising = None  # unknown until the first extremum
+    for t, value in enumerate(samples):
+        if value < samples[lowest]:
+            lowest = t
+        if value > samples[highest]:
+            highest = t
+        if rising is not True and value - samples[lowest] >= min_swing:
+            extrema.append(lowest)
+            rising = True
+            highest = t
+        elif rising is not False and samples[highest] - value >= min_swing:
+            extrema.append(highest)
+            rising = False
+            lowest = t
+    if extrema:
+        extrema.append(highest if rising else lowest)
+    return extrema

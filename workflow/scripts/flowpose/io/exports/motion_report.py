@@ -1,4 +1,4 @@
-"""Writing motion.csv and motion.md."""
+"""Writing the motion measures as motion.csv and motion.md. See docs/motion.md."""
 
 from collections.abc import Mapping
 
@@ -16,39 +16,69 @@ from flowpose.kinematics.measures import (
     split_column,
 )
 
+_COLUMNS = ["section", "item", "quantity", "unit", "value"]
+
 
 def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
-    """Write motion.csv, with a row for each number, and motion.md."""
-    found = build_tables(motion)
+    """Write the motion measures of one sequence.
+
+    Args:
+        csv: The CSV file to write. It has one row for each number, and the columns `section`,
+            `item`, `quantity`, `unit` and `value`.
+        markdown: The Markdown file to write, with a summary and the tables.
+        motion: The measurements.
+        title: The heading of the Markdown file.
+    """
+    tables = build_tables(motion)
     rows = [
-        ("summary", "all", *split_column(name), value) for name, value in compute_totals(motion).items()
+        ("summary", "all", *split_column(column), value)
+        for column, value in compute_totals(motion).items()
     ]
-    for part, table in found.items():
+    for section, table in tables.items():
         values = table.set_index(table.columns[0]).stack()
-        rows += [(part, of, *split_column(name), value) for (of, name), value in values.items()]
-    table = pd.DataFrame(rows, columns=["part", "of", "quantity", "unit", "value"])
-    parts = [f"# {title}", "\n".join(f"- {line}" for line in describe_motion(motion))]
-    for part, of in found.items():
-        parts += [f"## {part.capitalize()}", format_markdown_table(format_table(of), 1)]
-    _write(table, csv, parts, markdown)
+        for (item, column), value in values.items():
+            rows.append((section, item, *split_column(column), value))
+    _write_csv(csv, pd.DataFrame(rows, columns=_COLUMNS))
+
+    blocks = ["\n".join(f"- {sentence}" for sentence in describe_motion(motion))]
+    for section, table in tables.items():
+        blocks += [f"## {section.capitalize()}", format_markdown_table(format_table(table), 1)]
+    _write_markdown(markdown, title, blocks)
 
 
 def write_motion_overview(csv: File, markdown: File, files: Mapping[str, File], title: str) -> None:
-    """Write a row for each sequence's motion.csv; raises an InputError if one is damaged."""
-    sums, ranges = [], []
+    """Write the totals and the ranges of motion of several sequences, with one row for each.
+
+    Args:
+        csv: The CSV file to write.
+        markdown: The Markdown file to write.
+        files: The CSV file from `write_motion` for each sequence, by its name.
+        title: The heading of the Markdown file.
+
+    Raises:
+        InputError: One of the files is damaged.
+    """
+    total_rows = []
+    range_rows = []
     for sequence, file in files.items():
         with wrap_read_errors(file):
             rows = pd.read_csv(file)
             units = (" (" + rows["unit"] + ")").fillna("")
-            total = rows.set_index(rows["quantity"] + units).query("part == 'summary'")
-            angles = rows.set_index(rows["of"] + " range" + units).query("quantity == 'range'")
-        sums.append({"sequence": sequence, **total["value"]})
-        ranges.append({"sequence": sequence, **angles["value"]})
-    both = pd.DataFrame(sums), pd.DataFrame(ranges)
-    parts = [f"# {title}", *(format_markdown_table(format_table(table), 1) for table in both)]
-    _write(pd.merge(*both), csv, parts, markdown)
+            totals = rows.set_index(rows["quantity"] + units).query("section == 'summary'")
+            ranges = rows.set_index(rows["item"] + " range" + units).query("quantity == 'range'")
+        total_rows.append({"sequence": sequence, **totals["value"]})
+        range_rows.append({"sequence": sequence, **ranges["value"]})
+    tables = pd.DataFrame(total_rows), pd.DataFrame(range_rows)
+    _write_csv(csv, pd.merge(*tables))
+    blocks = [format_markdown_table(format_table(table), 1) for table in tables]
+    _write_markdown(markdown, title, blocks)
 
 
-def _write(table: pd.DataFrame, csv: File, parts: list[str], markdown: File) -> None:
-    write_text(csv, table.round(3).to_csv(index=False, float_format="%.10g", lineterminator="\n"))
-    write_text(markdown, "\n\n".join(parts) + "\n")
+def _write_csv(path: File, table: pd.DataFrame) -> None:
+    """Write a table with at most three decimals."""
+    write_text(path, table.round(3).to_csv(index=False, float_format="%.10g", lineterminator="\n"))
+
+
+def _write_markdown(path: File, title: str, blocks: list[str]) -> None:
+    """Write a heading and blocks of Markdown, with empty lines between them."""
+    write_text(path, "\n\n".join([f"# {title}", *blocks]) + "\n")
