@@ -108,14 +108,14 @@ EDITS = [
     # Readers: only the sequence that uses them.
     (
         "io/readers/poses.py",
-        "33, 3)",
-        "33, 3) * 2",
+        "len(MEDIAPIPE_33), 3)",
+        "len(MEDIAPIPE_33), 3) * 2",
         OF_ONE_ESTIMATE,
     ),
     (
         "io/readers/paper.py",
-        "return values.reshape(shape)",
-        "return 1.1 * values.reshape(shape)",
+        "return array.reshape(shape)",
+        "return 1.1 * array.reshape(shape)",
         OF_ONE_ESTIMATE,
     ),
     ("datasets/h36m_names.py", '"Photo"', '"Picture"', TABLES),
@@ -142,7 +142,7 @@ def test_edits_that_change_no_result(project):
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("io/readers/keypoints.py", "_BOX, _LINE = 5", "_BOX, _LINE = 4"),
+        ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),

@@ -1,1 +1,1 @@
-"""Reading ground truth: the joints and flows of data sets."""
+"""Readers of ground truth: the joints and the optical flow of data sets."""

@@ -1,7 +1,7 @@
-"""Folders with a true flow or a mask for each pair of frames. Wrong ones raise an InputError."""
+"""Reader of ground-truth flow: folders with a flow file or a mask for each pair of frames."""
 
 import struct
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,133 +13,209 @@ from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.file_names import natural_sort_key
 
-# The first bytes of Middlebury's format, and the value from which flow is unknown.
-_FLO_MAGIC, _FLO_UNKNOWN = b"PIEH", 1e9
-# In KITTI's format, px = (value - 2^15) / 64.
-_KITTI_ZERO, _KITTI_UNIT = 2**15, 1 / 64
+# The header of Middlebury's .flo format: magic bytes, width and height.
+_FLO_HEADER = struct.Struct("<4sii")
+_FLO_MAGIC = b"PIEH"
+# In that format, components of at least this magnitude mark invalid flow.
+_FLO_INVALID_PX = 1e9
+# In KITTI's format, flow = (value - 2^15) / 64.
+_KITTI_ZERO = 2**15
+_KITTI_STEP_PX = 1 / 64
 
 
 @dataclass(frozen=True)
 class FlowFiles:
-    """The files with a video's true flow, ordered by the numbers in their names."""
+    """The files with a video's ground-truth flow, ordered by the numbers in their names.
+
+    Attributes:
+        flows: One flow per pair of frames.
+        persons: One mask of the person per frame, or None.
+        occlusions: One mask of the occluded pixels per pair of frames, or None.
+    """
 
     flows: Sequence[Path]
     persons: Sequence[Path] | None
     occlusions: Sequence[Path] | None
 
     def iter_pairs(self, header: FramesHeader) -> Iterator[tuple[Flow, Mask | None, Mask | None]]:
-        """The flow, the person and the occluded pixels of each pair of frames that are used.
+        """Read the ground truth of each pair of frames, cropped and scaled like the frames.
 
-        The flow of a pair without a file is NaN.
+        If the video is a folder of images, only some pairs need to have files. Each file then has
+        the name of its pair's first image.
+
+        Args:
+            header: Describes the T frames that are used.
+
+        Yields:
+            For each of the T-1 pairs: the flow in px of the frames, shape (H, W, 2), the mask of
+            the person, and the mask of the occluded pixels. The flow is NaN where it is invalid,
+            and everywhere for a pair without a file. A mask is None if it has no folder.
+
+        Raises:
+            InputError: The number or size of the files does not fit the video, a file is damaged,
+                or a flow lacks its mask.
         """
-        flows = _of_pairs(self.flows, header)
-        persons = _of_first_frames(self.persons, header) if self.persons else None
-        occlusions = _of_pairs(self.occlusions, header) if self.occlusions else None
-        # Interpolation would mix the motions at a border. These frames do not follow a person.
-        view, size = header.view.at(0), header.video.size
-        axes = zip(view.crop[:2], view.size, view.scale, strict=True)
-        columns, rows = (at + ((np.arange(n) + 0.5) / scale).astype(int) for at, n, scale in axes)
-
-        def cut(path: Path, read: Callable[[Path], np.ndarray] = _read_picture) -> np.ndarray:
-            field = read(path)
-            problem = "{} x {} px, the video has {} x {}".format(*field.shape[1::-1], *size)
-            remedy = "give files of the video's own size; crop and frames.width apply to them, too"
-            check(field.shape[1::-1] == size, path, problem, remedy)
-            return field[rows[:, None], columns]
-
-        def read_mask(files: Sequence[Path | None] | None, t: int) -> Mask | None:
-            if files is None:
-                return None
-            if path := files[t]:
-                return cut(path) > 0
-            check(not flows[t], flows[t], "no mask has its name", "give a mask for every flow")
-            return np.zeros(view.size[::-1], bool)
-
-        for t, flow_file in enumerate(flows):
-            flow = np.full((*view.size[::-1], 2), np.nan, np.float32)
-            if flow_file:
-                flow = cut(flow_file, _read_flo if flow_file.suffix == ".flo" else _read_kitti)
-            person, occluded = read_mask(persons, t), read_mask(occlusions, t)
-            yield flow * np.array(view.scale, np.float32), person, occluded
+        flow_paths = _select_pair_files(self.flows, header)
+        person_paths = _select_first_frame_files(self.persons, header) if self.persons else None
+        occlusion_paths = _select_pair_files(self.occlusions, header) if self.occlusions else None
+        for t, flow_path in enumerate(flow_paths):
+            flow = _load_flow(flow_path, header)
+            person, occluded = (
+                None if paths is None else _load_mask(paths[t], flow_path, header)
+                for paths in (person_paths, occlusion_paths)
+            )
+            yield flow, person, occluded
 
 
 def read_true_flow(
     folder: File, persons: File | None = None, occlusions: File | None = None
 ) -> FlowFiles:
-    """Find the flows: `.flo` (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+    """List the files of a ground-truth flow. All of them have the size of the video.
 
-    The images of `persons` and `occlusions` are black except at the pixels that they mark.
+    Args:
+        folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
+        persons: A folder of `.png` masks that are black except for the person.
+        occlusions: A folder of `.png` masks that are black except for occluded pixels.
+
+    Returns:
+        The paths. `FlowFiles.iter_pairs` reads their contents.
+
+    Raises:
+        InputError: A folder has no such files, or the flows have both formats.
     """
-    flows = _files(folder, ("*.flo", "*.png"), "flow (.flo or .png)")
-    formats = {path.suffix for path in flows}
-    check(len(formats) == 1, folder, "flows both as .flo and as .png", "keep those of one format")
-    masks = (_files(of, ("*.png",), "masks (.png)") if of else None for of in (persons, occlusions))
-    return FlowFiles(flows, *masks)
+    flows = _list_files(folder, ("*.flo", "*.png"), "flow (.flo or .png)")
+    suffixes = {path.suffix for path in flows}
+    check(len(suffixes) == 1, folder, "flows both as .flo and as .png", "keep those of one format")
+    return FlowFiles(
+        flows,
+        persons=_list_files(persons, ("*.png",), "masks (.png)") if persons else None,
+        occlusions=_list_files(occlusions, ("*.png",), "masks (.png)") if occlusions else None,
+    )
+
+
+def _list_files(folder: File, patterns: Sequence[str], description: str) -> list[Path]:
+    """List the files that match any pattern, in natural order."""
+    paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
+    check(paths, folder, f"no files of {description} in this folder")
+    return sorted(paths, key=natural_sort_key)
+
+
+def _is_consecutive(header: FramesHeader) -> bool:
+    """Tell whether no frame of the video is skipped between the frames that are used."""
+    return bool((np.diff(header.index) == 1).all())
 
 
 def _match_by_name(files: Sequence[Path], header: FramesHeader) -> list[Path | None]:
-    """For each pair, the file with the name of its first image; no list if names do not match."""
-    images, by_name = header.video.filenames, {path.stem: path for path in files}
-    if (np.diff(header.index) != 1).any() or not by_name.keys() <= set(images):
+    """Give each pair the file named like its first image, or None; [] if names do not apply."""
+    image_names = header.video.filenames
+    by_name = {path.stem: path for path in files}
+    if not _is_consecutive(header) or not by_name.keys() <= set(image_names):
         return []
-    return [by_name.get(images[frame]) for frame in header.index[:-1]]
+    return [by_name.get(image_names[frame]) for frame in header.index[:-1]]
 
 
-def _of_pairs(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """One file per pair of frames, selected from the existing files; None if a pair has none."""
-    if named := _match_by_name(files, header):
-        return named
-    n, n_video = len(header.index) - 1, header.video.n_frames
-    if len(files) == n:
+def _select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """Select the file of each pair of frames that is used; None if a pair has no file."""
+    if matched := _match_by_name(files, header):
+        return matched
+    n_pairs = len(header.index) - 1
+    if len(files) == n_pairs:
         return files
-    every = bool((np.diff(header.index) == 1).all())
-    # Some data sets also have a file for the last frame.
-    problem = f"{len(files)} files for {n} pairs of frames that are used"
-    remedy = f"give one for each; or for the {n_video - 1} pairs of the video, with frames.step: 1"
-    remedy += ". If only some pairs have one, use a folder of images, and give it the image's name"
-    check(every and len(files) in (n_video - 1, n_video), files[0].parent, problem, remedy)
+    n_video_pairs = header.video.n_frames - 1
+    check(
+        # Some data sets also have a file for the last frame.
+        _is_consecutive(header) and len(files) in (n_video_pairs, n_video_pairs + 1),
+        files[0].parent,
+        f"{len(files)} files for {n_pairs} pairs of frames that are used",
+        f"give one for each; or for the {n_video_pairs} pairs of the video, with frames.step: 1. "
+        "If only some pairs have one, use a folder of images, and give it the image's name",
+    )
     return [files[frame] for frame in header.index[:-1].tolist()]
 
 
-def _of_first_frames(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
-    """The mask of the first frame of each pair, selected from the existing files."""
-    if named := _match_by_name(masks, header):
-        return named
-    n, n_video = len(header.index), header.video.n_frames
-    problem = f"{len(masks)} masks for {n} frames that are used"
-    remedy = f"give one for each of these, or one for each of the video's {n_video} frames"
-    check(len(masks) in (n, n_video), masks[0].parent, problem, remedy)
-    return masks[:-1] if len(masks) == n else [masks[frame] for frame in header.index[:-1]]
+def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Sequence[Path | None]:
+    """Select, from one mask per frame, that of each pair's first frame; None if it has no mask."""
+    if matched := _match_by_name(masks, header):
+        return matched
+    n_used = len(header.index)
+    if len(masks) == n_used:
+        return masks[:-1]
+    n_video = header.video.n_frames
+    check(
+        len(masks) == n_video,
+        masks[0].parent,
+        f"{len(masks)} masks for {n_used} frames that are used",
+        f"give one for each of these, or one for each of the video's {n_video} frames",
+    )
+    return [masks[frame] for frame in header.index[:-1]]
 
 
-def _files(folder: File, patterns: Sequence[str], what: str) -> list[Path]:
-    found = [path for pattern in patterns for path in Path(folder).glob(pattern)]
-    check(found, folder, f"no files of {what} in this folder")
-    return sorted(found, key=natural_sort_key)
+def _load_flow(path: Path | None, header: FramesHeader) -> Flow:
+    """Read a flow and convert it to px of the frames. Without a file, it is NaN."""
+    view = header.view.at(0)
+    if path is None:
+        return np.full((*view.size[::-1], 2), np.nan, np.float32)
+    flow = _read_flo(path) if path.suffix == ".flo" else _read_kitti(path)
+    return _crop_and_resize(flow, header, path) * np.array(view.scale, np.float32)
+
+
+def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader) -> Mask:
+    """Read a mask at the size of the frames. Only a pair without a flow may lack its mask."""
+    if path is None:
+        check(flow_path is None, flow_path, "no mask has its name", "give a mask for every flow")
+        return np.zeros(header.view.at(0).size[::-1], bool)
+    return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, path) > 0
+
+
+def _crop_and_resize(image: np.ndarray, header: FramesHeader, path: Path) -> np.ndarray:
+    """Resample an image of the video's size like the frames, by nearest neighbour.
+
+    Interpolation would mix the motions on both sides of a motion boundary.
+    """
+    height, width = image.shape[:2]
+    video_width, video_height = header.video.size
+    check(
+        (width, height) == (video_width, video_height),
+        path,
+        f"{width} x {height} px, the video has {video_width} x {video_height}",
+        "give files of the video's own size; crop and frames.width apply to them, too",
+    )
+    # With ground-truth flow, the crop does not follow the person: it is the same in all frames.
+    view = header.view.at(0)
+    columns, rows = (
+        start + ((np.arange(length) + 0.5) / scale).astype(int)
+        for start, length, scale in zip(view.crop[:2], view.size, view.scale, strict=True)
+    )
+    return image[rows[:, None], columns]
 
 
 def _read_flo(path: Path) -> Flow:
-    """Read Middlebury's format. OpenCV would not check the size of a damaged file."""
+    """Read Middlebury's format. OpenCV's reader would not check the size of a damaged file."""
     content = path.read_bytes()
-    magic, width, height = struct.unpack("<4sii", content[:12].ljust(12, b"\0"))
-    whole = min(width, height) > 0 and len(content) == 12 + 8 * width * height
+    header_size = _FLO_HEADER.size
+    magic, width, height = _FLO_HEADER.unpack(content[:header_size].ljust(header_size, b"\0"))
+    # Each pixel has two float32.
+    is_complete = min(width, height) > 0 and len(content) == header_size + 8 * width * height
     problem = "not a flow file in Middlebury's format, or truncated"
-    check(magic == _FLO_MAGIC and whole, path, problem)
-    flow = np.frombuffer(content, "<f4", offset=12).reshape(height, width, 2)
-    return np.where((np.abs(flow) < _FLO_UNKNOWN).all(-1, keepdims=True), flow, np.float32(np.nan))
+    check(magic == _FLO_MAGIC and is_complete, path, problem)
+    flow = np.frombuffer(content, "<f4", offset=header_size).reshape(height, width, 2)
+    valid = (np.abs(flow) < _FLO_INVALID_PX).all(-1, keepdims=True)
+    return np.where(valid, flow, np.float32(np.nan))
 
 
 def _read_kitti(path: Path) -> Flow:
-    stored = _read_picture(path, cv2.IMREAD_UNCHANGED)
+    """Read KITTI's 16-bit PNG."""
+    image = _read_image(path, cv2.IMREAD_UNCHANGED)
     problem = "not a flow file in KITTI's format, a PNG of three channels of 16 bits"
-    check(stored.dtype == np.uint16 and stored.shape[2:] == (3,), path, problem)
-    # OpenCV reverses the channels, which are x, y and known.
-    known, y, x = np.moveaxis(stored.astype(np.float32), -1, 0)
-    flow = (np.stack([x, y], -1) - _KITTI_ZERO) * np.float32(_KITTI_UNIT)
-    return np.where(known[..., None] > 0, flow, np.float32(np.nan))
+    check(image.dtype == np.uint16 and image.shape[2:] == (3,), path, problem)
+    # The PNG's channels are u, v and valid. OpenCV returns them in reverse order.
+    valid, v, u = np.moveaxis(image.astype(np.float32), -1, 0)
+    flow = (np.stack([u, v], -1) - _KITTI_ZERO) * np.float32(_KITTI_STEP_PX)
+    return np.where(valid[..., None] > 0, flow, np.float32(np.nan))
 
 
-def _read_picture(path: Path, flags: int = cv2.IMREAD_GRAYSCALE) -> np.ndarray:
-    picture = cv2.imread(str(path), flags)
-    check(picture is not None, path, "not a readable image")
-    return np.asarray(picture)
+def _read_image(path: Path, flags: int) -> np.ndarray:
+    """Read an image with OpenCV, which returns None for a damaged file."""
+    image = cv2.imread(str(path), flags)
+    check(image is not None, path, "not a readable image")
+    return np.asarray(image)

@@ -1,4 +1,7 @@
-"""Human3.6M's cameras. They project in float32, exactly as VideoPose3D (docs/paper.md, 11)."""
+"""Human3.6M's calibrated cameras.
+
+They compute in float32, to reproduce the labels of VideoPose3D exactly (docs/paper.md, 11).
+"""
 
 from collections.abc import Sequence
 
@@ -11,9 +14,9 @@ from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import check
 
 _Points = Float32[np.ndarray, "*n 3"]
-# The ratio of a point's coordinates to its depth is clipped: the distortion is valid only near 0.
-_WIDEST = 1.0
-# Multiplied with a unit quaternion, this gives its inverse.
+# x/z and y/z are clipped to this, because the distortion model holds only near the optical axis.
+_MAX_NORMALIZED_COORDINATE = 1.0
+# The elementwise product of a unit quaternion with this is its inverse.
 _CONJUGATE = np.array([1, -1, -1, -1], np.float32)
 
 # For each of CAMERAS: radial distortion k1 k2 k3, and tangential distortion p1 p2.
@@ -73,54 +76,102 @@ SUBJECTS = tuple(_EXTRINSICS)
 
 
 class H36mCamera:
-    """A camera during the recordings of a subject; or an InputError if it has no calibration."""
+    """One of the four cameras, as it stood during the recordings of one subject.
+
+    The intrinsics are in VideoPose3D's screen coordinates. Their origin is the middle of the image,
+    and their unit is half of its width.
+
+    Args:
+        subject: One of `SUBJECTS`, such as "S9".
+        name: One of `CAMERAS`.
+
+    Attributes:
+        name: The camera id.
+        size: Width and height of its videos, px.
+        orientation: The rotation from camera to world, as a unit quaternion w, x, y, z.
+        position: Its centre in world coordinates, m.
+        focal_length: fx and fy, in screen coordinates.
+        principal_point: cx and cy, in screen coordinates.
+        radial: The distortion coefficients k1, k2, k3.
+        tangential: The distortion coefficients p1, p2.
+
+    Raises:
+        InputError: There is no calibration for this subject or camera.
+    """
 
     def __init__(self, subject: str, name: str) -> None:
-        cameras, subjects = ", ".join(CAMERAS), ", ".join(SUBJECTS)
-        check(name in CAMERAS, f"camera {name}", f"expected one of Human3.6M's, {cameras}")
-        check(subject in SUBJECTS, f"subject {subject}", f"expected one of {subjects}")
-        (width, height), intrinsics = INTRINSICS[name]
-        focal, centre = intrinsics[:2], intrinsics[2:]
-        extrinsics = _single(_EXTRINSICS[subject][CAMERAS.index(name)])
-        self.name, self.size = name, (width, height)
-        self.orientation, self.position = extrinsics[:4], extrinsics[4:] / 1000
-        self.radial, self.tangential = map(_single, _DISTORTIONS[CAMERAS.index(name)])
-        # These are in units of half the video's width.
-        self._middle = np.array([1, height / width])
-        self.focal_length = _single(focal) / width * 2
-        self.principal_point = _single(_single(centre) / width * 2 - self._middle)
+        problem = f"expected one of Human3.6M's, {', '.join(CAMERAS)}"
+        check(name in CAMERAS, f"camera {name}", problem)
+        check(subject in SUBJECTS, f"subject {subject}", f"expected one of {', '.join(SUBJECTS)}")
+        self.name = name
+        index = CAMERAS.index(name)
+
+        extrinsics = _as_float32(_EXTRINSICS[subject][index])
+        self.orientation = extrinsics[:4]
+        self.position = extrinsics[4:] / 1000
+
+        (width, height), (fx, fy, cx, cy) = INTRINSICS[name]
+        self.size = (width, height)
+        self._half_size = np.array([1, height / width])  # of the image, in screen coordinates
+        self.focal_length = _as_float32((fx, fy)) / width * 2
+        self.principal_point = _as_float32(_as_float32((cx, cy)) / width * 2 - self._half_size)
+        self.radial, self.tangential = map(_as_float32, _DISTORTIONS[index])
 
     def from_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
-        """World points in camera coordinates, m."""
-        return _rotate(self.orientation * _CONJUGATE, _single(points) - self.position)
+        """Transform points from world to camera coordinates.
+
+        Args:
+            points: World coordinates in m, shape (..., 3).
+
+        Returns:
+            Camera coordinates in m, shape (..., 3).
+        """
+        return _rotate(self.orientation * _CONJUGATE, _as_float32(points) - self.position)
 
     def to_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
-        """Points in camera coordinates as world points, m."""
-        return _rotate(self.orientation, _single(points)) + self.position
+        """Transform points from camera to world coordinates.
+
+        Args:
+            points: Camera coordinates in m, shape (..., 3).
+
+        Returns:
+            World coordinates in m, shape (..., 3).
+        """
+        return _rotate(self.orientation, _as_float32(points)) + self.position
 
     def project(self, points: Float[np.ndarray, "*n 3"]) -> Float32[np.ndarray, "*n 2"]:
-        """Project points in camera coordinates to px of the video.
+        """Project points to the image, with lens distortion.
 
-        If x are a point's coordinates divided by its depth, and r = |x|, its distorted position is
-        x (1 + k1 r^2 + k2 r^4 + k3 r^6 + p.x) + p r^2. OpenCV's formula is different.
+        With the normalized coordinates x = (X/Z, Y/Z) and r = |x|, the distorted position is
+        x (1 + k1 r^2 + k2 r^4 + k3 r^6 + p.x) + p r^2. OpenCV's tangential term is different.
+
+        Args:
+            points: Camera coordinates, shape (..., 3).
+
+        Returns:
+            Positions in px of the video, shape (..., 2).
         """
-        points = _single(points)
-        x = np.clip(points[..., :2] / points[..., 2:], -_WIDEST, _WIDEST)
+        points = _as_float32(points)
+        x = points[..., :2] / points[..., 2:]
+        x = np.clip(x, -_MAX_NORMALIZED_COORDINATE, _MAX_NORMALIZED_COORDINATE)
         r2 = (x**2).sum(-1, keepdims=True)
         radial = 1 + (self.radial * np.concatenate([r2, r2**2, r2**3], -1)).sum(-1, keepdims=True)
         tangential = (self.tangential * x).sum(-1, keepdims=True)
         distorted = x * (radial + tangential) + self.tangential * r2
-        pixels = (self.focal_length * distorted + self.principal_point + self._middle) * self.size[0] / 2
+        screen = self.focal_length * distorted + self.principal_point
+        pixels = (screen + self._half_size) * self.size[0] / 2
         return pixels.astype(np.float32)
 
 
-def _single(values: Sequence[float] | Num[np.ndarray, "..."]) -> Float32[np.ndarray, "..."]:
+def _as_float32(values: Sequence[float] | Num[np.ndarray, "..."]) -> Float32[np.ndarray, "..."]:
+    """Convert numbers to VideoPose3D's precision."""
     return np.asarray(values, np.float32)
 
 
 def _rotate(quaternion: Float32[np.ndarray, "4"], points: _Points) -> _Points:
-    """Rotate points by a unit quaternion."""
+    """Rotate points v by a unit quaternion (w, u): v + 2 (w u x v + u x (u x v))."""
     # VideoPose3D uses PyTorch's cross product. NumPy's differs in the last digit.
-    axis = torch.as_tensor(quaternion[1:]).expand(points.shape)
-    once = torch.linalg.cross(axis, torch.as_tensor(points))
-    return points + 2 * (quaternion[0] * once + torch.linalg.cross(axis, once)).numpy()
+    u = torch.as_tensor(quaternion[1:]).expand(points.shape)
+    uv = torch.linalg.cross(u, torch.as_tensor(points))
+    uuv = torch.linalg.cross(u, uv)
+    return points + 2 * (quaternion[0] * uv + uuv).numpy()

@@ -1,4 +1,7 @@
-"""The intrinsics of Human3.6M's cameras. Planning reads them, so this module imports nothing."""
+"""The intrinsics of Human3.6M's cameras.
+
+The workflow's planning imports this module, so it must not import third-party packages.
+"""
 
 # For each camera: width and height of its videos, and fx, fy, cx, cy; all in px.
 INTRINSICS = {

@@ -1,44 +1,83 @@
-"""Names of Human3.6M's recordings. The action `"Walking 1"` belongs to the activity `"Walking"`."""
+"""Names of Human3.6M's recordings. The action `"Walking 1"` belongs to the activity `"Walking"`.
+
+The workflow's planning imports this module, so it must not import third-party packages.
+"""
 
 from pathlib import Path
 
 from flowpose.errors import check
 
-# The ids, in the order of VideoPose3D's files.
+# The camera ids, in the order of VideoPose3D's files.
 CAMERAS = ("54138969", "55011271", "58860488", "60457274")
 
 # The 15 activities in published tables, with VideoPose3D's names.
 ACTIVITIES = (
-    *("Directions", "Discussion", "Eating", "Greeting", "Phoning", "Photo", "Posing", "Purchases"),
-    *("Sitting", "SittingDown", "Smoking", "Waiting", "WalkDog", "Walking", "WalkTogether"),
+    "Directions",
+    "Discussion",
+    "Eating",
+    "Greeting",
+    "Phoning",
+    "Photo",
+    "Posing",
+    "Purchases",
+    "Sitting",
+    "SittingDown",
+    "Smoking",
+    "Waiting",
+    "WalkDog",
+    "Walking",
+    "WalkTogether",
 )
-# Other names of activities in the files of some subjects.
-_OTHER_NAMES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
+# The files of some subjects use other names for two activities.
+_ACTIVITY_ALIASES = {"TakingPhoto": "Photo", "WalkingDog": "WalkDog"}
 
-# Known errors of recordings, by subject and action. VideoPose3D leaves out that of S11
-# (docs/paper.md, B17). The shifted labels of S9 are well known among users of the data set.
-_SHIFTED = (
+# Faulty recordings by subject and action, each with a message for the user.
+# VideoPose3D leaves this one out (docs/paper.md, B17).
+UNLABELLED_RECORDINGS = {
+    ("S11", "Directions"): "its labels are left out, as one of its videos is damaged"
+}
+# The shifted labels of S9 are well known among users of the data set.
+_SHIFT_WARNING = (
     "the labels are known to be some 200 mm off along the world's x axis: errors relative to the "
     "hips do not notice, but in the image the joints are elsewhere"
 )
-UNLABELLED_RECORDINGS = {("S11", "Directions"): "its labels are left out, as one of its videos is damaged"}
-SHIFTED_RECORDINGS = {("S9", action): _SHIFTED for action in ("Greeting", "SittingDown 1", "Waiting 1")}
+SHIFTED_RECORDINGS = {
+    ("S9", action): _SHIFT_WARNING for action in ("Greeting", "SittingDown 1", "Waiting 1")
+}
 
-# Folders with a subject's 3D positions, in the original data set and in the archive of Martinez et
-# al., and the types of these files.
+# Where a subject's 3D positions are: in the original data set, in the archive of Martinez et al.,
+# or directly in the given folder.
 RAW_FOLDERS = ("MyPoseFeatures/D3_Positions", "MyPoses/3D_positions", ".")
+# The original files, VideoPose3D's conversion, and that of Martinez et al., in order of preference.
 RAW_SUFFIXES = (".cdf", ".cdf.mat", ".h5")
 
 
 def canonical_action(name: str) -> str:
-    """An action's name as the labels have it: `"WalkingDog 1"` is `"WalkDog 1"`."""
-    for other, usual in _OTHER_NAMES.items():
-        name = name.replace(other, usual)
+    """Replace the alias of an activity by the name that the labels use.
+
+    Args:
+        name: An action such as `"WalkingDog 1"`.
+
+    Returns:
+        The canonical name, such as `"WalkDog 1"`.
+    """
+    for alias, canonical in _ACTIVITY_ALIASES.items():
+        name = name.replace(alias, canonical)
     return name
 
 
 def get_activity(action: str) -> str:
-    """The activity of an action: `"Photo"` for `"TakingPhoto 1"`. InputError if there is none."""
+    """Find the activity to which an action belongs.
+
+    Args:
+        action: A name such as `"TakingPhoto 1"`.
+
+    Returns:
+        One of `ACTIVITIES`, such as `"Photo"`.
+
+    Raises:
+        InputError: Human3.6M has no such activity.
+    """
     activity = canonical_action(action).split(" ", 1)[0]
     problem = f"expected one of {', '.join(ACTIVITIES)}, with or without a number"
     check(activity in ACTIVITIES, f"action {action}", problem)
@@ -46,7 +85,17 @@ def get_activity(action: str) -> str:
 
 
 def split_video_name(video: Path | str) -> tuple[str, str]:
-    """Action and camera of a video like `TakingPhoto 1.60457274.mp4`; or an InputError."""
+    """Parse the file name of a video.
+
+    Args:
+        video: A path such as `S9/Videos/TakingPhoto 1.60457274.mp4`.
+
+    Returns:
+        The canonical action and the camera id, such as `("Photo 1", "60457274")`.
+
+    Raises:
+        InputError: The name has another form.
+    """
     action, _, camera = Path(video).stem.rpartition(".")
     expected = f"a name like 'Walking 1.{CAMERAS[-1]}.mp4', with one of the cameras"
     check(action and camera in CAMERAS, video, f"expected {expected} {', '.join(CAMERAS)}")

@@ -1,10 +1,8 @@
-"""The formats of true joints (docs/own-estimates.md). Wrong files raise an InputError."""
+"""Readers of ground-truth joints, except those of Human3.6M (docs/own-estimates.md)."""
 
 import json
 from dataclasses import replace
-from itertools import product
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
@@ -17,78 +15,143 @@ from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_n
 from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3
-# If all joints are within this distance of the upper left corner, px, they are not in px.
-_FRACTIONS_END = 2.0
-# The origins of these bodies of OpenSim's models are the centres of those joints.
-_BODIES = "talus", "tibia", "femur", "hand", "ulna", "humerus"
-_JOINTS = "ankle", "knee", "hip", "wrist", "elbow", "shoulder"
-_OPENSIM = Skeleton.with_midpoints(tuple(map("_".join, product("rl", _JOINTS))))
+# If no coordinate exceeds this, the annotations are normalized by the image size and not in px.
+_MAX_NORMALIZED_COORDINATE = 2.0
+# The lengths of the distortion vectors that OpenCV accepts.
+_DISTORTION_LENGTHS = (4, 5, 8, 12, 14)
+# In OpenSim's models, the origin of each of these bodies is the centre of a joint.
+_OPENSIM_JOINTS = {
+    "talus": "ankle",
+    "tibia": "knee",
+    "femur": "hip",
+    "hand": "wrist",
+    "ulna": "elbow",
+    "humerus": "shoulder",
+}
+_OPENSIM_BODIES = tuple(f"{body}_{side}" for side in "rl" for body in _OPENSIM_JOINTS)
+_OPENSIM_SKELETON = Skeleton.with_midpoints(
+    tuple(f"{side}_{joint}" for side in "rl" for joint in _OPENSIM_JOINTS.values())
+)
 
 
 def read_multiview(file: File, camera: str) -> Labels:
-    """Joints triangulated from calibrated cameras, seen from one: see resources/demo/README.md.
+    """Read joints that were triangulated from calibrated cameras.
 
-    A joint that is NaN or exactly at the origin is unknown.
+    Args:
+        file: An npz with `joints_world_mm` (F, 14, 3) and the calibration, like that of the demo
+            (resources/demo/README.md). A joint that is NaN or exactly at the origin is missing.
+        camera: A name in its array `cameras`.
+
+    Returns:
+        The METRO_14 joints in this camera's coordinates, m, and projected to px of its video.
+
+    Raises:
+        InputError: The camera or an array is missing or malformed, or all joints are missing.
     """
     source = f"{file}: joints_world_mm"
-    world = get_numbers(read_npz(file), file, "joints_world_mm", "frames", 14, 3).astype(float)
-    world[(world == 0).all(-1)] = np.nan
-    check(np.isfinite(world).any(), source, "no joint is known")
-    return _seen_by(file, camera, world, source)
+    world_mm = get_numbers(read_npz(file), file, "joints_world_mm", "frames", len(METRO_14), 3)
+    world_mm = world_mm.astype(float)
+    world_mm[(world_mm == 0).all(-1)] = np.nan
+    check(np.isfinite(world_mm).any(), source, "no joint is known")
+    return _project_to_camera(world_mm, file, camera, source)
 
 
 def read_opencap(file: File, calibration: File, camera: str) -> Labels:
-    """Joint centres in the JSON of OpenCap's visualizer: see resources/opencap/README.md."""
-    bodies = [f"{body}_{side}" for side in "rl" for body in _BODIES]
+    """Read the joint centres of an OpenSim model (resources/opencap/README.md).
+
+    Args:
+        file: The JSON of a motion for OpenCap's visualizer.
+        calibration: An npz with the calibration of the cameras and the start times of the videos.
+        camera: A name in its array `cameras`.
+
+    Returns:
+        The METRO_14 joints in this camera's coordinates, m, and projected to px of its video. They
+        are sampled at the times of the motion capture. The head is NaN.
+
+    Raises:
+        InputError: A file is malformed, or lacks the camera or a body.
+    """
     with wrap_parse_errors(file, "the JSON of a motion that OpenCap's visualizer shows"):
         content = json.loads(Path(file).read_text())
         time = np.array(content["time"], np.float64)
-        origins = [content["bodies"][body]["translation"] for body in bodies]
-        joints = np.array(origins, np.float64).reshape(len(bodies), len(time), 3).swapaxes(0, 1)
+        origins = [content["bodies"][body]["translation"] for body in _OPENSIM_BODIES]
+        joints = np.array(origins, np.float64).reshape(len(origins), len(time), 3).swapaxes(0, 1)
     check(np.isfinite(joints).all(), f"{file}: translation", "values that are not finite")
     check((np.diff(time) > 0).all(), f"{file}: time", "the times do not increase")
-    labels = _seen_by(
-        calibration, camera, 1000 * convert_joints(joints, _OPENSIM, METRO_14), str(file)
-    )
-    return replace(labels, time=time - make_camera_reader(calibration, camera)("start_s"))
+    world_mm = 1000 * convert_joints(joints, _OPENSIM_SKELETON, METRO_14)
+    labels = _project_to_camera(world_mm, calibration, camera, str(file))
+    video_start_s = make_camera_reader(calibration, camera)("start_s")
+    return replace(labels, time=time - video_start_s)
 
 
 def read_annotated(file: File) -> Labels:
-    """Joints marked by hand: an npz with the names `joints` (K), and `joints_2d` (F, K, 2), px.
+    """Read 2D keypoints that were annotated by hand.
 
-    NaN, or 0 in the optional array `confidence` (F, K), means that a joint is not marked.
+    Args:
+        file: An npz with the names `joints` (K,) and `joints_2d` (F, K, 2) in px of the video. NaN,
+            or 0 in the optional array `confidence` (F, K), means that a keypoint is not annotated.
+
+    Returns:
+        The keypoints. All 3D joints are NaN.
+
+    Raises:
+        InputError: An array is missing or malformed, or the keypoints are normalized or all NaN.
     """
-    data, source = read_npz(file), f"{file}: joints_2d"
-    skeleton = find_skeleton(get_strings(data, file, "joints"), f"{file}: joints")
-    points = get_numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
-    if "confidence" in data:
-        points = mask_points(points, get_numbers(data, file, "confidence", *points.shape[:2]) > 0)
-    check(is_finite(points).any(), source, "no joint is known")
-    problem = f"all are within {_FRACTIONS_END:g} px of the corner"
-    remedy = "are they fractions of the image? Multiply x by the video's width, y by its height"
-    check((np.abs(points[is_finite(points)]) > _FRACTIONS_END).any(), source, problem, remedy)
-    return Labels(source, np.full((len(points), 14, 3), np.nan), METRO_14, points, skeleton)
+    arrays = read_npz(file)
+    source = f"{file}: joints_2d"
+    skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
+    points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
+    if "confidence" in arrays:
+        confidence = get_numbers(arrays, file, "confidence", *points.shape[:2])
+        points = mask_points(points, confidence > 0)
+    annotated = is_finite(points)
+    check(annotated.any(), source, "no joint is known")
+    check(
+        (np.abs(points[annotated]) > _MAX_NORMALIZED_COORDINATE).any(),
+        source,
+        f"all are within {_MAX_NORMALIZED_COORDINATE:g} px of the corner",
+        "are they fractions of the image? Multiply x by the video's width, y by its height",
+    )
+    joints_3d = np.full((len(points), len(METRO_14), 3), np.nan)
+    return Labels(source, joints_3d, METRO_14, points, skeleton)
 
 
 def read_no_labels() -> Labels:
-    """The labels of a video without ground truth: no frame has joints."""
-    nothing = np.empty((0, len(METRO_14), 3))
-    return Labels("no truth", nothing, METRO_14, nothing[..., :2], METRO_14, may_end_early=True)
+    """Stand in for a reader if a video has no ground truth (`format: none`).
+
+    Returns:
+        Labels of zero frames.
+    """
+    joints_3d = np.empty((0, len(METRO_14), 3))
+    joints_2d = np.empty((0, len(METRO_14), 2))
+    return Labels("no truth", joints_3d, METRO_14, joints_2d, METRO_14, may_end_early=True)
 
 
-def _seen_by(file: File, camera: str, world_mm: Joints3D, source: str) -> Labels:
-    """Joints of the world in the axes of a camera, and in its video."""
-    calibration = make_camera_reader(file, camera)
+def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, source: str) -> Labels:
+    """Transform world joints to a camera's coordinates, and project them with OpenCV's model."""
+    read_array = make_camera_reader(calibration, camera)
 
-    def read(name: str, *shape: int | str) -> Any:
-        values = calibration(name, *shape)
-        check(np.isfinite(values).all(), f"{file}: {name}", "values that are not finite")
+    def read_finite(name: str, *shape: int | str) -> np.ndarray:
+        values = read_array(name, *shape)
+        check(np.isfinite(values).all(), f"{calibration}: {name}", "values that are not finite")
         return values
 
-    points, distortion = world_mm @ read("R", 3, 3).T + read("t_mm", 3), read("distortion", "n")
-    problem = f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}"
-    check(len(distortion) in (4, 5, 8, 12, 14), f"{file}: distortion", problem)
-    zero = np.zeros(3)
-    pixels, _ = cv2.projectPoints(points.reshape(-1, 3), zero, zero, read("K", 3, 3), distortion)
-    pixels = pixels / read("video_to_calibration_scale") - read("video_to_calibration_offset_px", 2)
-    return Labels(source, points * _M_PER_MM, METRO_14, pixels.reshape(-1, 14, 2), METRO_14)
+    camera_mm = world_mm @ read_finite("R", 3, 3).T + read_finite("t_mm", 3)
+    distortion = read_finite("distortion", "n")
+    check(
+        len(distortion) in _DISTORTION_LENGTHS,
+        f"{calibration}: distortion",
+        f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}",
+    )
+    calibration_px, _ = cv2.projectPoints(
+        camera_mm.reshape(-1, 3),
+        rvec=np.zeros(3),
+        tvec=np.zeros(3),
+        cameraMatrix=read_finite("K", 3, 3),
+        distCoeffs=distortion,
+    )
+    # The video may be a cropped and scaled copy of the one that was calibrated.
+    scale = read_finite("video_to_calibration_scale")
+    offset = read_finite("video_to_calibration_offset_px", 2)
+    video_px = (calibration_px / scale - offset).reshape(-1, len(METRO_14), 2)
+    return Labels(source, camera_mm * _M_PER_MM, METRO_14, video_px, METRO_14)

@@ -1,4 +1,4 @@
-"""Flow fields in the formats of other tools, see docs/exports.md."""
+"""Writers of optical flow in the formats of Middlebury and KITTI (docs/exports.md)."""
 
 import struct
 
@@ -11,32 +11,51 @@ from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.atomic import atomic_write
 from flowpose.io.flow_file import FlowReader
 
+# A .flo file begins with these bytes, the float 202021.25.
+_FLO_MAGIC = b"PIEH"
+# KITTI stores 64 * flow + 2^15 as uint16.
+_KITTI_STEPS_PER_PX = 64
+_KITTI_ZERO = 2**15
 
-def encode_flo(flow: Flow) -> bytes:
-    """The format of Middlebury and MPI-Sintel: float32, px."""
+
+def _encode_flo(flow: Flow) -> bytes:
+    """Encode a flow in the .flo format of Middlebury and MPI-Sintel: float32, px."""
     height, width = flow.shape[:2]
-    return struct.pack("<4sii", b"PIEH", width, height) + flow.astype("<f4").tobytes()
+    return struct.pack("<4sii", _FLO_MAGIC, width, height) + flow.astype("<f4").tobytes()
 
 
-def encode_kitti(flow: Flow) -> bytes:
-    """KITTI's 16-bit PNG, rounded to 1/64 px. Flow of 512 px and more is marked as unknown."""
-    stored = np.rint(64 * flow) + 2**15
-    known = ((stored >= 0) & (stored < 2**16)).all(-1)
-    # OpenCV reverses the channels, which are x, y and known.
-    channels = np.stack([known, stored[..., 1] * known, stored[..., 0] * known], axis=-1)
-    return cv2.imencode(".png", channels.astype(np.uint16))[1].tobytes()
+def _encode_kitti(flow: Flow) -> bytes:
+    """Encode a flow as KITTI's 16-bit PNG. Flow of 512 px and more overflows, and is invalid."""
+    quantized = np.rint(_KITTI_STEPS_PER_PX * flow) + _KITTI_ZERO
+    valid = ((quantized >= 0) & (quantized <= np.iinfo(np.uint16).max)).all(-1)
+    u, v = np.moveaxis(np.where(valid[..., None], quantized, 0), -1, 0)
+    # The PNG's channels are u, v and valid. OpenCV expects them in reverse order.
+    image = np.stack([valid, v, u], axis=-1).astype(np.uint16)
+    return cv2.imencode(".png", image)[1].tobytes()
 
 
-FORMATS = {"flo": (".flo", encode_flo), "kitti": (".png", encode_kitti)}
+# The suffix and the encoder of each format.
+_FORMATS = {"flo": (".flo", _encode_flo), "kitti": (".png", _encode_kitti)}
 
 
 def write_flow_folder(
-    path: File, flows: FlowReader, header: FramesHeader, form: str, progress: Progress = iter
+    path: File, flows: FlowReader, header: FramesHeader, file_format: str, progress: Progress = iter
 ) -> None:
-    """Write each field to a file named `<frame>_<frame><suffix>`, px of the frames."""
-    suffix, encode = FORMATS[form]
+    """Write one flow file per pair of frames, such as `000003_000009.flo`, in px of the frames.
+
+    If the frames are a crop that follows the person, the crop's own motion is compensated.
+
+    Args:
+        path: The folder to create or replace.
+        flows: The T-1 flows.
+        header: Describes the T frames. Their numbers in the video make the file names.
+        file_format: `flo` for Middlebury's format, or `kitti` for PNGs rounded to 1/64 px.
+        progress: Wraps the loop over the pairs, like tqdm.
+    """
+    suffix, encode = _FORMATS[file_format]
     with atomic_write(path) as temporary:
         temporary.mkdir()
         for t in progress(range(len(flows))):
+            flow = compensate_crop_motion(flows[t], header.view, t)
             name = f"{header.index[t]:06}_{header.index[t + 1]:06}{suffix}"
-            (temporary / name).write_bytes(encode(compensate_crop_motion(flows[t], header.view, t)))
+            (temporary / name).write_bytes(encode(flow))

@@ -1,4 +1,4 @@
-"""Poses as BVH, for animation tools: rotations of bones of constant length, see docs/exports.md."""
+"""Writer of BVH for animation tools: joint rotations of a rigid skeleton (docs/exports.md)."""
 
 import logging
 from collections.abc import Collection, Mapping
@@ -14,122 +14,193 @@ from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonorma
 from flowpose.io.atomic import write_text
 from flowpose.kinematics.comparison import PoseComparison
 
+# Intrinsic Euler angles. The gimbal lock of this order is far from common poses.
+_EULER_ORDER = "ZXY"
+# BVH cannot have gaps. A limb that is in the image in a smaller fraction of the frames stays still.
+_MIN_IN_IMAGE_FRACTION = 0.1
+# Below this norm of the half-way quaternion, two directions are opposite and define no axis.
+_MIN_QUATERNION_NORM = 1e-6
+# Below this sine of their angle, two vectors are collinear and define no plane.
+_MIN_SINE = 1e-6
+
+# Directions in the rest pose, a T-pose that faces +z with y up.
+_RIGHT = (-1, 0, 0)
+_LEFT = (1, 0, 0)
+_UP = (0, 1, 0)
+_DOWN = (0, -1, 0)
+_ANKLE_TO_TOE = (0, -5 / 13, 12 / 13)
+_NO_OFFSET = (0, 0, 0)
+
 _log = logging.getLogger(__name__)
-# Order of a node's rotations, the outermost first. Its gimbal lock is far from usual poses.
-_ORDER = "ZXY"
-_ROTATIONS = " ".join(f"{axis}rotation" for axis in _ORDER)
-# BVH has no gaps. Limbs that are in the image in a smaller part of the frames do not move.
-_RARELY = 0.1
-_RIGHT, _LEFT, _UP, _DOWN = (-1, 0, 0), (1, 0, 0), (0, 1, 0), (0, -1, 0)
-_SAME_PLACE = (0, 0, 0)
-_TO_TOE = (0, -5 / 13, 12 / 13)
-# If a quaternion is shorter than this, the directions are opposite, and the axis is undefined.
-_OPPOSITE = 1e-6
-# If the sine of the angle between two vectors is smaller, they define no plane.
-_IN_LINE = 1e-6
 
 
 @dataclass(frozen=True)
-class Bone:
-    """A node of the hierarchy, with its usual name in animation tools."""
+class _Node:
+    """A node of the BVH hierarchy.
+
+    Attributes:
+        name: Its conventional name in animation tools.
+        parent: The name of its parent; empty for the root.
+        joint: Where it is: a joint of WITH_FEET, or `mid_hip`.
+        direction: The unit vector from the parent to the node in the rest pose.
+    """
 
     name: str
     parent: str
-    joint: str  # of WITH_FEET; "" for the middle of the hips
-    direction: tuple[float, float, float]  # from the parent, in a T-pose that faces z
+    joint: str
+    direction: tuple[float, float, float]
 
 
-# Parents come before their children, and descendants directly after a node.
-BONES = (
-    Bone("Hips", "", "", _SAME_PLACE),
-    Bone("RightUpLeg", "Hips", "r_hip", _RIGHT),
-    Bone("RightLeg", "RightUpLeg", "r_knee", _DOWN),
-    Bone("RightFoot", "RightLeg", "r_ankle", _DOWN),
-    Bone("RightToeBase", "RightFoot", "r_toe", _TO_TOE),
-    Bone("LeftUpLeg", "Hips", "l_hip", _LEFT),
-    Bone("LeftLeg", "LeftUpLeg", "l_knee", _DOWN),
-    Bone("LeftFoot", "LeftLeg", "l_ankle", _DOWN),
-    Bone("LeftToeBase", "LeftFoot", "l_toe", _TO_TOE),
-    Bone("Spine", "Hips", "", _SAME_PLACE),
-    Bone("RightShoulder", "Spine", "neck", _UP),
-    Bone("RightArm", "RightShoulder", "r_shoulder", _RIGHT),
-    Bone("RightForeArm", "RightArm", "r_elbow", _RIGHT),
-    Bone("RightHand", "RightForeArm", "r_wrist", _RIGHT),
-    Bone("LeftShoulder", "Spine", "neck", _UP),
-    Bone("LeftArm", "LeftShoulder", "l_shoulder", _LEFT),
-    Bone("LeftForeArm", "LeftArm", "l_elbow", _LEFT),
-    Bone("LeftHand", "LeftForeArm", "l_wrist", _LEFT),
-    Bone("Neck", "Spine", "neck", _UP),
-    Bone("Head", "Neck", "head", _UP),
+# In depth-first order, which is also the order of the channels in the file.
+_NODES = (
+    _Node("Hips", "", "mid_hip", _NO_OFFSET),
+    _Node("RightUpLeg", "Hips", "r_hip", _RIGHT),
+    _Node("RightLeg", "RightUpLeg", "r_knee", _DOWN),
+    _Node("RightFoot", "RightLeg", "r_ankle", _DOWN),
+    _Node("RightToeBase", "RightFoot", "r_toe", _ANKLE_TO_TOE),
+    _Node("LeftUpLeg", "Hips", "l_hip", _LEFT),
+    _Node("LeftLeg", "LeftUpLeg", "l_knee", _DOWN),
+    _Node("LeftFoot", "LeftLeg", "l_ankle", _DOWN),
+    _Node("LeftToeBase", "LeftFoot", "l_toe", _ANKLE_TO_TOE),
+    _Node("Spine", "Hips", "mid_hip", _NO_OFFSET),
+    _Node("RightShoulder", "Spine", "neck", _UP),
+    _Node("RightArm", "RightShoulder", "r_shoulder", _RIGHT),
+    _Node("RightForeArm", "RightArm", "r_elbow", _RIGHT),
+    _Node("RightHand", "RightForeArm", "r_wrist", _RIGHT),
+    _Node("LeftShoulder", "Spine", "neck", _UP),
+    _Node("LeftArm", "LeftShoulder", "l_shoulder", _LEFT),
+    _Node("LeftForeArm", "LeftArm", "l_elbow", _LEFT),
+    _Node("LeftHand", "LeftForeArm", "l_wrist", _LEFT),
+    _Node("Neck", "Spine", "neck", _UP),
+    _Node("Head", "Neck", "head", _UP),
 )
 
 
 @dataclass(frozen=True)
-class RigidBody:
-    """A pose as rotations of a skeleton with constant bone lengths; m, y up."""
+class _Animation:
+    """A motion as rotations of a skeleton with constant bone lengths; y is up.
 
-    bones: list[Bone]  # toes may be missing
-    root: Vectors
-    offsets: Mapping[str, Float[np.ndarray, "3"]]  # from the parent, in the rest pose
-    rotations: Mapping[str, Rotation]  # T for each bone, from the rest pose, in world coordinates
-
-    def distances(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
-        """Distances of its METRO_14 joints from those of a pose, m."""
-        places = {"Hips": self.root}
-        for bone in self.bones[1:]:
-            offset = self.rotations[bone.parent].apply(self.offsets[bone.name])
-            places[bone.name] = places[bone.parent] + offset
-        by_joint = {bone.joint: places[bone.name] for bone in self.bones}
-        found = np.stack([by_joint[joint] for joint in METRO_14.joints], axis=1)
-        return norm(found - joints[:, : len(METRO_14)])
-
-
-def fit_rigid_body(joints: Points3D, unknown: Collection[str] = ()) -> RigidBody:
-    """Fit a rigid body with the mean bone lengths to a pose with y up.
-
-    Joints do not show how a limb rotates about its own axis, so it gets the smallest rotation
-    relative to its parent. Limbs that end at `unknown` joints stay in the rest pose.
+    Attributes:
+        nodes: The nodes in depth-first order. The toes may be missing.
+        root_trajectory: Positions of the root in m, shape (T, 3).
+        offsets: By node, its position relative to the parent in the rest pose, m.
+        rotations: By node, its T global rotations from the rest pose.
     """
-    places = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
-    places[""] = joints[:, list(HIPS)].mean(1)
-    bones = [bone for bone in BONES if bone.joint in places]
-    at = {bone.name: places[bone.joint] for bone in bones}
+
+    nodes: list[_Node]
+    root_trajectory: Vectors
+    offsets: Mapping[str, Float[np.ndarray, "3"]]
+    rotations: Mapping[str, Rotation]
+
+    def compute_errors(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
+        """Compare the forward kinematics with the joints of a pose.
+
+        Args:
+            joints: Positions in m, shape (T, J, 3), beginning with METRO_14.
+
+        Returns:
+            The distances in m, shape (T, 14).
+        """
+        positions = {"Hips": self.root_trajectory}
+        for node in self.nodes[1:]:
+            offset = self.rotations[node.parent].apply(self.offsets[node.name])
+            positions[node.name] = positions[node.parent] + offset
+        by_joint = {node.joint: positions[node.name] for node in self.nodes}
+        fitted = np.stack([by_joint[joint] for joint in METRO_14.joints], axis=1)
+        return norm(fitted - joints[:, : len(METRO_14)])
+
+
+def write_bvh(path: File, pose: PoseComparison) -> None:
+    """Write the refined pose as BVH: m and degrees, y up, at the video's frame rate.
+
+    Bones get their mean length, which moves the joints a little. The log says by how much.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement.
+
+    Raises:
+        InputError: A joint of METRO_14 has no 3D position.
+    """
+    joints = pose.ground_aligned_joints(path, range(len(METRO_14)))
+    rarely_in_image = pose.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
+    frozen_joints = np.array(pose.skeleton.joints)[rarely_in_image].tolist()
+    animation = _fit_animation(joints, frozen_joints)
+    errors_mm = 1000 * animation.compute_errors(joints)
+    amount = f"{errors_mm.mean():.2f} mm on average, at most {errors_mm.max():.2f} mm"
+    _log.info("%s: bones have a constant length, which moves joints by %s", path, amount)
+
+    channels = _compute_channels(animation)
+    lines = [
+        "HIERARCHY",
+        *_format_hierarchy(animation, "Hips"),
+        "MOTION",
+        f"Frames: {len(channels)}",
+        f"Frame Time: {1 / pose.video_fps:.8f}",
+        *(" ".join(f"{value:.6f}" for value in row) for row in channels),
+    ]
+    write_text(path, "\n".join(lines) + "\n")
+
+
+def _fit_animation(joints: Points3D, frozen_joints: Collection[str] = ()) -> _Animation:
+    """Solve the inverse kinematics of a skeleton with the mean bone lengths of a pose with y up.
+
+    Joint positions do not show the twist of a limb, so it gets the shortest rotation relative to
+    its parent. Limbs that end at one of `frozen_joints` stay in the rest pose.
+    """
+    by_joint = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
+    by_joint["mid_hip"] = joints[:, list(HIPS)].mean(1)
+    nodes = [node for node in _NODES if node.joint in by_joint]
+    positions = {node.name: by_joint[node.joint] for node in nodes}
+
     offsets = {"Hips": np.zeros(3)}
-    for bone in bones[1:]:
-        length = norm(at[bone.name] - at[bone.parent]).mean()
-        offsets[bone.name] = length * np.array(bone.direction)
-    spine = places["neck"] - places[""]
-    pelvis = _axes(-left_to_right(joints, HIPS), spine)
-    thorax = _axes(spine, -left_to_right(joints, SHOULDERS))[..., [1, 0, 2]] * [1, 1, -1]
+    for node in nodes[1:]:
+        length = norm(positions[node.name] - positions[node.parent]).mean()
+        offsets[node.name] = length * np.array(node.direction)
+
+    # The pelvis has its x axis exactly along the hips, and the thorax its y axis along the spine.
+    spine = by_joint["neck"] - by_joint["mid_hip"]
+    pelvis = _build_basis(-left_to_right(joints, HIPS), spine)
+    up_left_back = _build_basis(spine, -left_to_right(joints, SHOULDERS))
+    thorax = up_left_back[..., [1, 0, 2]] * [1, 1, -1]
     rotations = {"Hips": Rotation.from_matrix(pelvis), "Spine": Rotation.from_matrix(thorax)}
-    for bone in bones:
-        if bone.name not in rotations:
-            parent = rotations[bone.parent]
-            child = next((below for below in bones if below.parent == bone.name), None)
-            turn = Rotation.identity(len(joints))
-            if child is not None and child.joint not in unknown:
-                seen = parent.inv().apply(at[child.name] - at[bone.name])
-                turn = smallest_rotation(np.array(child.direction, float), seen)
-            rotations[bone.name] = parent * turn
-    return RigidBody(bones, places[""], offsets, rotations)
+
+    # Every other node rotates so that it points at its only child.
+    for node in nodes:
+        if node.name in rotations:
+            continue
+        parent_rotation = rotations[node.parent]
+        child = next((other for other in nodes if other.parent == node.name), None)
+        if child is None or child.joint in frozen_joints:
+            local_rotation = Rotation.identity(len(joints))
+        else:
+            bone = parent_rotation.inv().apply(positions[child.name] - positions[node.name])
+            local_rotation = _find_shortest_arc(np.array(child.direction, float), bone)
+        rotations[node.name] = parent_rotation * local_rotation
+    return _Animation(nodes, by_joint["mid_hip"], offsets, rotations)
 
 
-def smallest_rotation(rest: Float[np.ndarray, "3"], to: Vectors) -> Rotation:
-    """The smallest rotations from a unit vector to directions; none for a zero vector."""
-    to = np.where(to.any(-1, keepdims=True), normalize(to), rest)
-    quaternions = np.column_stack([np.cross(rest, to), 1 + to @ rest])
-    aside = np.eye(3)[np.abs(rest).argmin()]
-    half_turn = np.append(np.cross(rest, aside), 0)
-    quaternions[norm(quaternions) < _OPPOSITE] = half_turn
+def _find_shortest_arc(source: Float[np.ndarray, "3"], targets: Vectors) -> Rotation:
+    """Find the smallest rotation from a unit vector to each target; the identity for a zero one."""
+    targets = np.where(targets.any(-1, keepdims=True), normalize(targets), source)
+    quaternions = np.column_stack([np.cross(source, targets), 1 + targets @ source])
+    # For opposite directions, rotate by 180 degrees about any perpendicular axis.
+    perpendicular = np.cross(source, np.eye(3)[np.abs(source).argmin()])
+    quaternions[norm(quaternions) < _MIN_QUATERNION_NORM] = np.append(perpendicular, 0)
     return Rotation.from_quat(quaternions)
 
 
-def _axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
-    """`orthonormal_axes` as columns. Where they are undefined: those of the nearest frame, or fixed ones."""
-    lengths = norm(first) * norm(second)
-    told = np.flatnonzero(norm(np.cross(first, second)) > _IN_LINE * lengths)
-    if len(told):
-        nearest = told[np.searchsorted((told[1:] + told[:-1]) / 2, np.arange(len(first)))]
+def _build_basis(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
+    """Return `orthonormal_axes` as columns, also for frames in which the vectors are collinear.
+
+    Such a frame gets the basis of the nearest valid frame. If there is none, the second axis is
+    arbitrary.
+    """
+    length_product = norm(first) * norm(second)
+    valid_frames = np.flatnonzero(norm(np.cross(first, second)) > _MIN_SINE * length_product)
+    if len(valid_frames) > 0:
+        midpoints = (valid_frames[1:] + valid_frames[:-1]) / 2
+        nearest = valid_frames[np.searchsorted(midpoints, np.arange(len(first)))]
         first, second = first[nearest], second[nearest]
     else:
         first = np.where(first.any(-1, keepdims=True), first, np.array(_UP))
@@ -137,45 +208,45 @@ def _axes(first: Vectors, second: Vectors) -> Float[np.ndarray, "T 3 3"]:
     return orthonormal_axes(first, second).mT
 
 
-def write_bvh(path: File, pose: PoseComparison) -> None:
-    """Write pose.bvh: the pose after the method, m and degrees, y up."""
-    joints = pose.ground_aligned_joints(path, range(len(METRO_14)))
-    outside = np.array(pose.skeleton.joints)[pose.in_image.mean(0) < _RARELY]
-    body = fit_rigid_body(joints, unknown=outside.tolist())
-    moved_mm = 1000 * body.distances(joints)
-    amount = f"{moved_mm.mean():.2f} mm on average, at most {moved_mm.max():.2f} mm"
-    _log.info("%s: bones have a constant length, which moves joints by %s", path, amount)
-    channels, world = [body.root], {"": Rotation.identity(), **body.rotations}
-    for bone in body.bones:
-        own = world[bone.parent].inv() * world[bone.name]
-        channels.append(_without_jumps(own.as_euler(_ORDER, degrees=True, suppress_warnings=True)))
-    lines = ["HIERARCHY", *_hierarchy(body, "Hips")]
-    lines += ["MOTION", f"Frames: {len(body.root)}", f"Frame Time: {1 / pose.video_fps:.8f}"]
-    lines += [" ".join(f"{value:.6f}" for value in row) for row in np.hstack(channels)]
-    write_text(path, "\n".join(lines) + "\n")
+def _compute_channels(animation: _Animation) -> Float[np.ndarray, "T channels"]:
+    """Compute the rows of the MOTION section: the root's position, then local Euler angles."""
+    global_rotations = {"": Rotation.identity(), **animation.rotations}
+    channels = [animation.root_trajectory]
+    for node in animation.nodes:
+        local_rotation = global_rotations[node.parent].inv() * global_rotations[node.name]
+        angles = local_rotation.as_euler(_EULER_ORDER, degrees=True, suppress_warnings=True)
+        channels.append(_unwrap_euler(angles))
+    return np.hstack(channels)
 
 
-def _hierarchy(body: RigidBody, name: str) -> list[str]:
-    """The lines of a node and its descendants."""
-    kind, channels = ("ROOT", "6 Xposition Yposition Zposition") if name == "Hips" else ("JOINT", 3)
-    offset = " ".join(f"{value:.6f}" for value in body.offsets[name])
-    below = [line for of in body.bones if of.parent == name for line in _hierarchy(body, of.name)]
-    # BVH needs an end point for each chain. Hands, toes and head have length 0.
-    below = below or ["End Site", "{", "  OFFSET 0 0 0", "}"]
-    lines = [f"OFFSET {offset}", f"CHANNELS {channels} {_ROTATIONS}", *below]
-    return [f"{kind} {name}", "{", *(f"  {line}" for line in lines), "}"]
+def _unwrap_euler(angles: Vectors) -> Vectors:
+    """Choose for each frame the equivalent Euler angles nearest to the previous ones, degrees.
 
-
-def _without_jumps(angles: Vectors) -> Vectors:
-    """The same rotations, each written as near as possible to the one before, degrees.
-
-    Programs interpolate each angle by itself. There are two ways to write a rotation by three
-    angles, and whole turns can be added to each.
+    Animation tools interpolate each angle separately. A rotation has two triples of Euler angles,
+    and multiples of 360 degrees can be added to each angle.
     """
-    near = angles.copy()
+    unwrapped = angles.copy()
     for t in range(1, len(angles)):
         z, x, y = angles[t]
-        ways = np.array([[z, x, y], [z + 180, 180 - x, y + 180]])
-        changes = (ways - near[t - 1] + 180) % 360 - 180
-        near[t] = near[t - 1] + changes[np.abs(changes).sum(1).argmin()]
-    return near
+        candidates = np.array([[z, x, y], [z + 180, 180 - x, y + 180]])
+        steps = (candidates - unwrapped[t - 1] + 180) % 360 - 180
+        unwrapped[t] = unwrapped[t - 1] + steps[np.abs(steps).sum(1).argmin()]
+    return unwrapped
+
+
+def _format_hierarchy(animation: _Animation, name: str) -> list[str]:
+    """Format a node and its descendants as lines of the HIERARCHY section."""
+    is_root = name == "Hips"
+    channels = [f"{axis}position" for axis in "XYZ"] if is_root else []
+    channels += [f"{axis}rotation" for axis in _EULER_ORDER]
+    offset = " ".join(f"{value:.6f}" for value in animation.offsets[name])
+    block = [f"OFFSET {offset}", f"CHANNELS {len(channels)} {' '.join(channels)}"]
+
+    children = [node.name for node in animation.nodes if node.parent == name]
+    for child in children:
+        block += _format_hierarchy(animation, child)
+    if not children:
+        # BVH needs an end site for each chain. Hands, toes and head have the length 0.
+        block += ["End Site", "{", "  OFFSET 0 0 0", "}"]
+    keyword = "ROOT" if is_root else "JOINT"
+    return [f"{keyword} {name}", "{", *(f"  {line}" for line in block), "}"]

@@ -1,4 +1,4 @@
-"""Poses in the formats of other tools, see docs/exports.md."""
+"""Writers of poses as NPZ, CSV, TRC, C3D, and the JSON of OpenPose and COCO (docs/exports.md)."""
 
 import json
 import warnings
@@ -7,6 +7,7 @@ from typing import Any
 
 import c3d
 import numpy as np
+from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.errors import check
@@ -19,120 +20,219 @@ from flowpose.kinematics.comparison import PoseComparison, mask_outside_image
 
 # C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
 _MAX_C3D_FRAMES = 2**16 - 2
+# C3D marks an invalid point by this residual.
+_C3D_INVALID = -1
+# COCO's visibility flag for "labelled and visible". 0 is "not labelled".
 _COCO_VISIBLE = 2
+_COCO_PERSON_ID = 1
+# JSON files are rounded to 0.001 px, which keeps them small.
+_JSON_DECIMALS = 3
 
 
 def write_npz(path: File, pose: PoseComparison) -> None:
-    """Write pose.npz: `VideoPose` and `joint_angles` as plain arrays."""
+    """Write joints, joint angles and the camera as plain arrays, which docs/exports.md lists.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Both are written.
+    """
     header = pose.header
-    arrays: dict[str, Any] = {"joints": pose.skeleton.joints, "frame": header.index}
-    arrays |= {"time_s": header.time, "fps": header.fps, "video_size_px": header.video.size}
-    arrays |= {"focal_length_px": get_focal_length(header.video), "estimated": pose.estimated}
-    arrays |= {"principal_point_px": get_principal_point(header.video)}
-    arrays |= {"confidence": pose.confidence, "seen": pose.visible}
-    for when, placed in (("before", pose.before), ("after", pose.after)):
-        arrays |= {f"joints_3d_{when}": placed.joints_3d, f"joints_2d_{when}": placed.joints_2d}
-        angles = pose.angles(placed)
-        arrays |= {f"{name}_deg_{when}": values for name, values in angles.items()}
+    arrays: dict[str, Any] = {
+        "joints": pose.skeleton.joints,
+        "frame": header.index,
+        "time_s": header.time,
+        "fps": header.fps,
+        "video_size_px": header.video.size,
+        "focal_length_px": get_focal_length(header.video),
+        "estimated": pose.estimated,
+        "principal_point_px": get_principal_point(header.video),
+        "confidence": pose.confidence,
+        "seen": pose.visible,
+    }
+    for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
+        arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
+        arrays[f"joints_2d_{stage}"] = stage_pose.joints_2d
+        for name, angles in pose.angles(stage_pose).items():
+            arrays[f"{name}_deg_{stage}"] = angles
     with atomic_write(path) as temporary, temporary.open("wb") as stream:
         np.savez_compressed(stream, allow_pickle=False, **arrays)
 
 
 def write_csv(path: File, pose: PoseComparison) -> None:
-    """Write pose.csv: a row for each frame and joint, with units in the column names."""
-    columns = {"confidence": pose.confidence, "seen": pose.visible}
-    for when, placed in (("before", pose.before), ("after", pose.after)):
-        columns |= {f"{axis}_{when}_m": placed.joints_3d[..., i] for i, axis in enumerate("xyz")}
-        columns |= {f"{axis}_{when}_px": placed.joints_2d[..., i] for i, axis in enumerate("xy")}
-        columns |= {f"{name}_{when}_deg": of for name, of in pose.angles(placed).items()}
-    line = "%d,%.6f,%s,%d,%.6f,%d" + ",%.6f" * (len(columns) - 2) + "\n"
-    # Frame by frame, because an hour has two million rows.
+    """Write a table with a row for each frame and joint. Column names end in their unit.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Both are written; NaN is an empty cell.
+    """
+    measurements = {}  # each of shape (T, J)
+    for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
+        for i, axis in enumerate("xyz"):
+            measurements[f"{axis}_{stage}_m"] = stage_pose.joints_3d[..., i]
+        for i, axis in enumerate("xy"):
+            measurements[f"{axis}_{stage}_px"] = stage_pose.joints_2d[..., i]
+        for name, angles in pose.angles(stage_pose).items():
+            measurements[f"{name}_{stage}_deg"] = angles
+    column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
+    row_format = "%d,%.6f,%s,%d,%.6f,%d" + ",%.6f" * len(measurements) + "\n"
+    joint_columns = [pose.confidence, pose.visible, *measurements.values()]
+
+    # Write frame by frame, because an hour of video has two million rows.
     with atomic_write(path) as temporary, temporary.open("w") as stream:
-        stream.write(",".join(["frame", "time_s", "joint", "estimated", *columns]) + "\n")
-        for t, frame in enumerate(zip(pose.header.index, pose.header.time, strict=True)):
-            rows = np.column_stack([values[t] for values in columns.values()]).tolist()
+        stream.write(",".join(column_names) + "\n")
+        for t, (frame, time) in enumerate(zip(pose.header.index, pose.header.time, strict=True)):
+            rows = np.column_stack([column[t] for column in joint_columns]).tolist()
             for joint, row in zip(pose.skeleton.joints, rows, strict=True):
-                stream.write((line % (*frame, joint, pose.estimated[t], *row)).replace("nan", ""))
+                line = row_format % (frame, time, joint, pose.estimated[t], *row)
+                stream.write(line.replace("nan", ""))
 
 
 def write_trc(path: File, pose: PoseComparison) -> None:
-    """Write pose.trc: the pose after the method, m, y up."""
+    """Write the refined joints as markers for OpenSim: m, y up, at the video's frame rate.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Joints that are not visible get empty cells.
+
+    Raises:
+        InputError: A hip or an ankle has no 3D position, so the ground plane cannot be estimated.
+    """
+    markers = pose.markers(path)
+    n_frames, n_markers = markers.shape[:2]
     rate = f"{pose.video_fps:.6f}"
-    joints = pose.markers(path)
-    n_frames, n_joints = joints.shape[:2]
-    head = {"DataRate": rate, "CameraRate": rate, "NumFrames": n_frames, "NumMarkers": n_joints}
-    head |= {"Units": "m", "OrigDataRate": rate, "OrigDataStartFrame": 1, "OrigNumFrames": n_frames}
-    numbers = [f"{axis}{j}" for j in range(1, n_joints + 1) for axis in "XYZ"]
-    rows = np.column_stack([pose.uniform_times, joints.reshape(n_frames, -1)])
+    header = {
+        "DataRate": rate,
+        "CameraRate": rate,
+        "NumFrames": n_frames,
+        "NumMarkers": n_markers,
+        "Units": "m",
+        "OrigDataRate": rate,
+        "OrigDataStartFrame": 1,
+        "OrigNumFrames": n_frames,
+    }
     lines = [
         ["PathFileType", "4", "(X/Y/Z)", Path(path).name],
-        list(head),
-        [str(value) for value in head.values()],
+        list(header),
+        [str(value) for value in header.values()],
+        # A marker's name spans its three columns.
         ["Frame#", "Time", *(f"{joint}\t\t" for joint in pose.skeleton.joints)],
-        ["", "", *numbers],
+        ["", "", *(f"{axis}{number}" for number in range(1, n_markers + 1) for axis in "XYZ")],
         [],
     ]
-    for t, row in enumerate(rows, 1):
-        lines.append([str(t), *("" if np.isnan(value) else f"{value:.6f}" for value in row)])
+    rows = np.column_stack([pose.uniform_times, markers.reshape(n_frames, -1)])
+    for number, row in enumerate(rows, start=1):
+        lines.append([str(number), *("" if np.isnan(value) else f"{value:.6f}" for value in row)])
     write_text(path, "".join("\t".join(line) + "\n" for line in lines))
 
 
 def write_c3d(path: File, pose: PoseComparison) -> None:
-    """Write pose.c3d: the pose after the method, mm, y up."""
+    """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Joints that are not visible are invalid.
+
+    Raises:
+        InputError: There are more than 65,534 frames, or a hip or an ankle has no 3D position.
+    """
     n_frames = len(pose.uniform_times)
-    problem = f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}"
-    remedy = "export pose.trc, or use a part of the video: frames.start, frames.end"
-    check(n_frames <= _MAX_C3D_FRAMES, path, problem, remedy)
+    check(
+        n_frames <= _MAX_C3D_FRAMES,
+        path,
+        f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}",
+        "export pose.trc, or use a part of the video: frames.start, frames.end",
+    )
+    markers_mm = 1000 * pose.markers(path)
+    residuals = np.where(is_finite(markers_mm), 0, _C3D_INVALID)
+    camera_masks = np.zeros_like(residuals)
+    frames = np.dstack([markers_mm, residuals, camera_masks]).astype(np.float32)
+
     writer = c3d.Writer(point_rate=pose.video_fps, point_units="mm")
     writer.set_point_labels(pose.skeleton.joints)
     writer.set_screen_axis("+X", "+Y")
-    points = 1000 * pose.markers(path)
-    # The residual is 0 for a known point, and -1 for an unknown one.
-    residuals = np.where(is_finite(points), 0, -1)
-    rows = np.dstack([points, residuals, 0 * residuals]).astype(np.float32)
-    writer.add_frames([(row, np.empty((0, 0))) for row in rows])
-    # It warns that there are no analog data.
-    quiet = warnings.catch_warnings(action="ignore", category=UserWarning)
-    with atomic_write(path) as temporary, temporary.open("wb") as stream, quiet:
+    no_analog_data = np.empty((0, 0))
+    writer.add_frames([(points, no_analog_data) for points in frames])
+    with (
+        atomic_write(path) as temporary,
+        temporary.open("wb") as stream,
+        # The writer warns that there are no analog data.
+        warnings.catch_warnings(action="ignore", category=UserWarning),
+    ):
         writer.write(stream)
 
 
 def write_openpose(path: File, pose: PoseComparison) -> None:
-    """Write BODY_25 for each frame: the joints that are in the image and not interpolated, px."""
-    joints = pose.after.joints_2d
+    """Write the refined 2D joints as OpenPose's BODY_25 in px of the video, one JSON per frame.
+
+    Keypoints in the image have the confidence 1, and all others 0. Interpolated frames have no
+    people.
+
+    Args:
+        path: The folder to create or replace.
+        pose: The pose before and after the refinement.
+    """
+    joints_2d = pose.after.joints_2d
     names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
-    points = convert_joints(joints, Skeleton(names), BODY_25)
-    points[:, BODY_25.index["mid_hip"]] = joints[:, HIPS].mean(1)
+    points = convert_joints(joints_2d, Skeleton(names), BODY_25)
+    points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
     points = mask_outside_image(points, pose.header)
-    known = np.isfinite(points).all(-1, keepdims=True)
-    rows = np.concatenate([np.nan_to_num(points), known], axis=-1).round(3)
     with atomic_write(path) as temporary:
         temporary.mkdir()
         for t, frame in enumerate(pose.header.index.tolist()):
-            person = {"person_id": [-1], "pose_keypoints_2d": rows[t].ravel().tolist()}
-            seen = pose.estimated[t] and known[t].any()
-            content = {"version": 1.3, "people": [person] if seen else []}
-            name = f"pose_{frame:012}_keypoints.json"
-            (temporary / name).write_text(json.dumps(content))
+            people = []
+            if pose.estimated[t] and is_finite(points[t]).any():
+                keypoints = _flatten_keypoints(points[t], valid_flag=1)
+                people.append({"person_id": [-1], "pose_keypoints_2d": keypoints})
+            text = json.dumps({"version": 1.3, "people": people})
+            (temporary / f"pose_{frame:012}_keypoints.json").write_text(text)
 
 
 def write_coco(path: File, pose: PoseComparison) -> None:
-    """Write pose.coco.json with the same joints. The id of an image is the number of the frame."""
-    frames = pose.header.index.tolist()
-    size = dict(zip(("width", "height"), pose.header.video.size, strict=True))
-    points = convert_joints(mask_outside_image(pose.after.joints_2d, pose.header), METRO_14, COCO_17)
-    names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
-    images, annotations = [], []
-    for t, (frame, known) in enumerate(zip(frames, is_finite(points), strict=True)):
-        images.append({"id": frame, "file_name": f"{frame:06}.png", **size})
-        if pose.estimated[t] and known.any():
-            rows = np.column_stack([np.nan_to_num(points[t]), _COCO_VISIBLE * known]).round(3)
-            box = np.r_[points[t, known].min(0), np.ptp(points[t, known], axis=0)]
+    """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
+
+    Image ids are frame numbers. Keypoints outside the image are not labelled, and interpolated
+    frames have no annotation.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement.
+    """
+    points = mask_outside_image(pose.after.joints_2d, pose.header)
+    points = convert_joints(points, METRO_14, COCO_17)
+    width, height = pose.header.video.size
+    images = []
+    annotations = []
+    for t, frame in enumerate(pose.header.index.tolist()):
+        name = f"{frame:06}.png"
+        images.append({"id": frame, "file_name": name, "width": width, "height": height})
+        if pose.estimated[t] and is_finite(points[t]).any():
             # COCO's evaluation treats the id 0 as no annotation.
-            person = {"id": t + 1, "image_id": frame, "category_id": 1, "iscrowd": 0}
-            person |= {"keypoints": rows.ravel().tolist(), "num_keypoints": int(known.sum())}
-            person |= {"bbox": box.round(3).tolist(), "area": box[2:].prod().round(3)}
-            annotations.append(person)
-    categories = [{"id": 1, "name": "person", "keypoints": names}]
+            annotations.append(_make_coco_annotation(points[t], t + 1, frame))
+    names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
+    categories = [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}]
     content = {"images": images, "annotations": annotations, "categories": categories}
     write_text(path, json.dumps(content))
+
+
+def _make_coco_annotation(
+    points: Float[np.ndarray, "17 2"], annotation_id: int, image_id: int
+) -> dict[str, Any]:
+    """Describe one person, with the bounding box of the finite keypoints."""
+    labelled = points[is_finite(points)]
+    box_size = np.ptp(labelled, axis=0)
+    return {
+        "id": annotation_id,
+        "image_id": image_id,
+        "category_id": _COCO_PERSON_ID,
+        "iscrowd": 0,
+        "keypoints": _flatten_keypoints(points, valid_flag=_COCO_VISIBLE),
+        "num_keypoints": len(labelled),
+        "bbox": np.concatenate([labelled.min(0), box_size]).round(_JSON_DECIMALS).tolist(),
+        "area": box_size.prod().round(_JSON_DECIMALS),
+    }
+
+
+def _flatten_keypoints(points: Float[np.ndarray, "K 2"], valid_flag: int) -> list[float]:
+    """List x, y and a flag for each keypoint. Keypoints that are NaN become 0, 0, 0."""
+    flags = np.where(is_finite(points), valid_flag, 0)
+    return np.column_stack([np.nan_to_num(points), flags]).round(_JSON_DECIMALS).ravel().tolist()

@@ -1,17 +1,16 @@
-"""The files of tools that detect 2D keypoints, of everybody in all frames of a video."""
+"""Readers of 2D keypoint detectors. Each returns all people in all frames of a video."""
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import h5py
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File
+from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
@@ -23,169 +22,279 @@ BODY_25 = Skeleton.from_names(
     "l_hip l_knee l_ankle r_eye l_eye r_ear l_ear l_big_toe l_small_toe l_heel r_big_toe "
     "r_small_toe r_heel"
 )
+# OpenPose's COCO model: BODY_25 without mid_hip and the feet.
 OPENPOSE_18 = Skeleton(BODY_25.joints[:8] + BODY_25.joints[9:19])
-_BEYOND_COCO = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
-HALPE_26 = Skeleton((*COCO_17.joints, *_BEYOND_COCO.split()))
-# Files do not name the joints; their number tells them. COCO's whole body (133) begins as COCO_17.
-_OPENPOSE = {25: BODY_25, 18: OPENPOSE_18, 26: HALPE_26}
-_MMPOSE = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
-# A line of Ultralytics is class, box (4), and joints; then confidence, track id or both.
-_BOX, _LINE = 5, 5 + 3 * len(COCO_17)
+_HALPE_EXTRA = "head neck mid_hip l_big_toe r_big_toe l_small_toe r_small_toe l_heel r_heel"
+HALPE_26 = Skeleton((*COCO_17.joints, *_HALPE_EXTRA.split()))
 
-# The people in a frame: x, y and confidence of their joints.
-_People = list[Float[np.ndarray, "K 3"]]
+# These files do not name their keypoints, so the number of keypoints identifies the skeleton.
+_OPENPOSE_SKELETONS = {25: BODY_25, 18: OPENPOSE_18, 26: HALPE_26}
+# Of the 133 keypoints of COCO-WholeBody, only the first 17 are used.
+_MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
 
+# A line of a YOLO label file has the class, 4 numbers for the box, and then the keypoints.
+_YOLO_KEYPOINTS_START = 5
+_YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
+# The box's confidence and a track id may follow.
+_YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
 
-def _detections(file: File, frames: Any, skeleton: Skeleton, rows: np.ndarray) -> Detections:
-    """Detections from rows of x, y and confidence (n, joints, 3)."""
-    confidence = np.where(is_finite(rows), rows[..., 2].clip(0, 1), 0)
-    return Detections(str(file), np.array(frames, int), skeleton, rows[..., :2], confidence)
+# For each person in a frame: x, y and confidence of the keypoints.
+_FramePeople = list[Float[np.ndarray, "K 3"]]
 
 
 def read_coco(file: File) -> Detections:
-    """COCO's JSON, in px. Visibility flags above 0 count as full confidence.
+    """Read keypoints in COCO's JSON format (https://cocodataset.org/#format-data).
 
-    It has results [{"image_id": 0, "keypoints": [x, y, confidence, ...]}], whose ids number the
-    frames; or {"images", "annotations", "categories"}, where file names tell the frames.
+    Args:
+        file: Either results, `[{"image_id": 0, "keypoints": [x, y, confidence, ...]}]`, whose image
+            ids are frame numbers. Or annotations, `{"images", "annotations", "categories"}`, whose
+            file names identify the frames.
+
+    Returns:
+        The keypoints in px. Visibility flags above 0 become the confidence 1.
+
+    Raises:
+        InputError: The file is malformed, has no people, or has images of different sizes.
     """
     with wrap_parse_errors(file, "a JSON file of COCO keypoints"):
         content = json.loads(Path(file).read_text())
         if isinstance(content, dict):
-            people, where = content["annotations"], f"{file}: categories"
-            names = [kind["keypoints"] for kind in content["categories"] if "keypoints" in kind]
-            check(len(names) == 1, where, f"expected one with keypoints, found {len(names)}")
-            skeleton = find_skeleton(names[0], where)
-            images = {image["id"]: Path(image["file_name"]).stem for image in content["images"]}
-            sizes = {(image.get("width"), image.get("height")) for image in content["images"]}
+            people = content["annotations"]
+            skeleton = _parse_coco_skeleton(content["categories"], f"{file}: categories")
+            images = content["images"]
+            names_by_id = {image["id"]: Path(image["file_name"]).stem for image in images}
+            image_sizes = {(image.get("width"), image.get("height")) for image in images}
         else:
-            people, skeleton, sizes = content, COCO_17, {(None, None)}
-            images = {person["image_id"]: str(person["image_id"]) for person in people}
+            people = content
+            skeleton = COCO_17
+            names_by_id = {person["image_id"]: str(person["image_id"]) for person in people}
+            image_sizes = {(None, None)}
         check(people, file, "there are no people in it")
-        check(len(sizes) == 1, f"{file}: images", "they have different sizes")
-        (size,) = sizes
-        places = {image: place for place, image in enumerate(images)}
-        rows = np.array([person["keypoints"] for person in people], np.float64)
-        rows = rows.reshape(len(people), len(skeleton), 3)
-        found = _detections(file, [places[person["image_id"]] for person in people], skeleton, rows)
-    # Results have no entry for frames without people.
-    first = 0 if isinstance(content, list) and 0 in images else None
-    found = replace(found, files=tuple(images.values()), first_file=first)
-    return replace(found, image_size=size) if all(size) else found
+        check(len(image_sizes) == 1, f"{file}: images", "they have different sizes")
+        (image_size,) = image_sizes
+
+        keypoints = np.array([person["keypoints"] for person in people], np.float64)
+        keypoints = keypoints.reshape(len(people), len(skeleton), 3)
+        index_by_id = {image_id: index for index, image_id in enumerate(names_by_id)}
+        file_indices = [index_by_id[person["image_id"]] for person in people]
+        detections = _make_detections(file, file_indices, skeleton, keypoints)
+    return replace(
+        detections,
+        files=tuple(names_by_id.values()),
+        # Results have no entry for frames without people.
+        first_file=0 if isinstance(content, list) and 0 in names_by_id else None,
+        image_size=image_size if all(image_size) else None,
+    )
 
 
 def read_mmpose(file: File) -> Detections:
-    """The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)`, or of MMPose's demo scripts."""
+    """Read MMPose's predictions for a video.
+
+    Args:
+        file: The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of a demo script.
+
+    Returns:
+        The keypoints in px, as COCO_17 or HALPE_26.
+
+    Raises:
+        InputError: The file is malformed, has no people, or has another skeleton.
+    """
     with wrap_parse_errors(file, "a JSON file of MMPose for a video"):
         content = json.loads(Path(file).read_text())
-        # Demo scripts wrap the list of frames, and count from 1.
-        first, frames = (1, content["instance_info"]) if isinstance(content, dict) else (0, content)
-        people = [
-            (frame["frame_id"] - first, person)
+        # The demo scripts wrap the list of frames, and count from 1.
+        is_demo = isinstance(content, dict)
+        frames = content["instance_info"] if is_demo else content
+        first_id = 1 if is_demo else 0
+        instances = [
+            (frame["frame_id"] - first_id, person)
             for frame in frames
             for person in frame["instances"]
-            # If nobody was detected, MMPose looks for the joints in the whole image.
-            if not (person.get("bbox_score") == 1 and person["bbox"][0][:2] == [0, 0])
+            if not _has_fallback_box(person)
         ]
-        check(people, file, f"nobody was detected in any of the {len(frames)} frames")
-        points = np.array([person["keypoints"] for _, person in people], np.float64)
-        confidence = np.array([person["keypoint_scores"] for _, person in people], np.float64)
-    problem = f"expected {', '.join(map(str, _MMPOSE))} joints in 2D, found {points.shape[1:]}"
-    remedy = "use the model human, body26 or wholebody"
-    check(points.shape[2:] == (2,) and points.shape[1] in _MMPOSE, file, problem, remedy)
-    skeleton = _MMPOSE[points.shape[1]]
+        check(instances, file, f"nobody was detected in any of the {len(frames)} frames")
+        points = np.array([person["keypoints"] for _, person in instances], np.float64)
+        confidence = np.array([person["keypoint_scores"] for _, person in instances], np.float64)
+
+    supported = ", ".join(map(str, _MMPOSE_SKELETONS))
+    check(
+        points.shape[2:] == (2,) and points.shape[1] in _MMPOSE_SKELETONS,
+        file,
+        f"expected {supported} joints in 2D, found {points.shape[1:]}",
+        "use the model human, body26 or wholebody",
+    )
+    skeleton = _MMPOSE_SKELETONS[points.shape[1]]
     with wrap_parse_errors(file, "a file of MMPose with a score for each joint"):
-        rows = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
-    return replace(_detections(file, [t for t, _ in people], skeleton, rows), n_frames=len(frames))
+        keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
+    detections = _make_detections(file, [t for t, _ in instances], skeleton, keypoints)
+    return replace(detections, n_frames=len(frames))
 
 
 def read_movement(file: File) -> Detections:
-    """The netCDF4 to which movement converts 2D poses of DeepLabCut, SLEAP and others, in px."""
+    """Read a 2D poses dataset of movement (https://movement.neuroinformatics.dev).
+
+    That library converts the output of DeepLabCut, SLEAP and Lightning Pose.
+
+    Args:
+        file: The netCDF4 file of `to_netcdf`.
+
+    Returns:
+        The keypoints in px, with a row for every individual in every frame.
+
+    Raises:
+        InputError: The file is malformed, is not 2D, or has no keypoint with a known name.
+    """
     with wrap_parse_errors(file, "a netCDF4 file of poses by movement"), open_unlocked(file) as h5:
-        # Times are in seconds if the file has a frame rate.
+        # Times are in seconds if the file has a frame rate, and in frames otherwise.
         frames = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
         names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()
-        points = _transposed(h5["position"], "time", "individual", "keypoint", "space")
-        confidence = _transposed(h5["confidence"], "time", "individual", "keypoint")
-    _, n_people, n_joints, n_axes = points.shape
+        points = _read_transposed(h5["position"], "time", "individual", "keypoint", "space")
+        confidence = _read_transposed(h5["confidence"], "time", "individual", "keypoint")
+    _, n_people, n_keypoints, n_axes = points.shape
     check(n_axes == 2, f"{file}: position", f"expected x and y in px, found {n_axes} axes")
-    # Some tools have no confidence.
-    rows = np.c_[points, np.nan_to_num(confidence, nan=1)[..., None]].reshape(-1, n_joints, 3)
+    # Some tools report no confidence.
+    confidence = np.nan_to_num(confidence, nan=1)
+    keypoints = np.concatenate([points, confidence[..., None]], axis=-1).reshape(-1, n_keypoints, 3)
     skeleton = find_skeleton(names, f"{file}: keypoints")
-    return _detections(file, frames.repeat(n_people), skeleton, rows)
-
-
-def _transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
-    """An array with its axes in this order. Older versions have some names in the plural."""
-    found = [axis[0].name.strip("/").removesuffix("s") for axis in dataset.dims]
-    return dataset[()].transpose([found.index(axis) for axis in axes]).astype(np.float64)
+    return _make_detections(file, frames.repeat(n_people), skeleton, keypoints)
 
 
 def read_openpose(folder: File) -> Detections:
-    """OpenPose's `<video>_000000000012_keypoints.json`, or Pose2Sim's `<video>_000012.json`."""
-    files = _files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
-    found = _of_files(folder, files, _openpose_people)
-    largest = np.abs(found.points[found.confidence > 0]).max(initial=0)
-    remedy = "run OpenPose with --keypoint_scale 0"
-    check(largest > 1, folder, "coordinates from -1 to 1, px are needed", remedy)
-    return replace(found, files=tuple(name.removesuffix("_keypoints") for name in found.files))
+    """Read a folder in OpenPose's JSON format, with one file per frame.
+
+    Args:
+        folder: Has OpenPose's `<video>_000000000012_keypoints.json`, or Pose2Sim's
+            `<video>_000012.json`.
+
+    Returns:
+        The keypoints in px, as BODY_25, OPENPOSE_18 or HALPE_26.
+
+    Raises:
+        InputError: Files are missing or malformed, have no people, or have normalized coordinates.
+    """
+    files = _list_files(folder, ("*_keypoints.json", "*.json"), "made by --write_json?")
+    detections = _read_frame_files(folder, files, _parse_openpose_json)
+    max_coordinate = np.abs(detections.points[detections.confidence > 0]).max(initial=0)
+    check(
+        max_coordinate > 1,
+        folder,
+        "coordinates from -1 to 1, px are needed",
+        "run OpenPose with --keypoint_scale 0",
+    )
+    names = tuple(name.removesuffix("_keypoints") for name in detections.files)
+    return replace(detections, files=names)
 
 
 def read_ultralytics(folder: File) -> Detections:
-    """YOLO's `.txt` files of `save_txt=True`, or `.json` files with the text of `to_json()`."""
-    files = _files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
+    """Read the output of an Ultralytics YOLO pose model, with one file per frame.
+
+    Args:
+        folder: Has the `.txt` files of `save_txt=True`, or `.json` files with the text of
+            `to_json()`.
+
+    Returns:
+        The COCO_17 keypoints: in px from JSON, and normalized by the image size from text files.
+
+    Raises:
+        InputError: Files are missing or malformed, or have no people.
+    """
+    files = _list_files(folder, ("*.txt", "*.json"), "made with save_txt=True?")
     if files[0].suffix == ".json":
-        return _of_files(folder, files, _ultralytics_json)
-    found = _of_files(folder, files, _ultralytics_labels)
+        return _read_frame_files(folder, files, _parse_yolo_json)
+    detections = _read_frame_files(folder, files, _parse_yolo_labels)
     # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
-    of_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in found.files)
-    return replace(found, normalized=True, first_file=1 if of_video else None)
+    is_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in detections.files)
+    return replace(detections, normalized=True, first_file=1 if is_video else None)
 
 
-def _files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
-    """The visible files that match the first pattern, or else the second."""
+def _make_detections(
+    source: File, frames: Sequence[int] | Indices, skeleton: Skeleton, keypoints: np.ndarray
+) -> Detections:
+    """Split x, y and confidence, shape (n, K, 3). Keypoints with a NaN get the confidence 0."""
+    confidence = np.where(is_finite(keypoints), keypoints[..., 2].clip(0, 1), 0)
+    return Detections(str(source), np.array(frames, int), skeleton, keypoints[..., :2], confidence)
+
+
+def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
+    """Return the skeleton of the only category that has keypoints."""
+    name_lists = [category["keypoints"] for category in categories if "keypoints" in category]
+    check(len(name_lists) == 1, where, f"expected one with keypoints, found {len(name_lists)}")
+    return find_skeleton(name_lists[0], where)
+
+
+def _has_fallback_box(person: dict) -> bool:
+    """Tell whether MMPose detected nobody, and ran its pose model on the whole image instead."""
+    return person.get("bbox_score") == 1 and person["bbox"][0][:2] == [0, 0]
+
+
+def _read_transposed(dataset: h5py.Dataset, *axes: str) -> Float[np.ndarray, "..."]:
+    """Read a netCDF variable with its axes in the given order."""
+    # Older versions of movement name some axes in the plural.
+    stored_axes = [axis[0].name.strip("/").removesuffix("s") for axis in dataset.dims]
+    return dataset[()].transpose([stored_axes.index(axis) for axis in axes]).astype(np.float64)
+
+
+def _list_files(folder: File, patterns: tuple[str, str], remedy: str) -> list[Path]:
+    """List the files that match the first pattern, or else the second, except hidden ones."""
     check(Path(folder).is_dir(), folder, "no such folder")
-    first, second = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
-    check(first or second, folder, f"no files {' or '.join(patterns)}", remedy)
-    return first or second
+    preferred, fallback = (sorted(Path(folder).glob(f"[!.]{pattern}")) for pattern in patterns)
+    check(preferred or fallback, folder, f"no files {' or '.join(patterns)}", remedy)
+    return preferred or fallback
 
 
-def _of_files(folder: File, files: list[Path], read: Callable[[Path], _People]) -> Detections:
-    """The detections in a folder with a file for each frame."""
-    people = [(n, person) for n, path in enumerate(files) for person in read(path)]
-    check(people, folder, f"nobody was detected in any of the {len(files)} files")
-    sizes = {len(person) for _, person in people}
-    check(len(sizes) == 1, folder, f"people of {sorted(sizes)} joints", "made by several models?")
-    rows = np.stack([person for _, person in people])
-    found = _detections(folder, [n for n, _ in people], (_OPENPOSE | _MMPOSE)[sizes.pop()], rows)
-    return replace(found, files=tuple(path.stem for path in files))
+def _read_frame_files(
+    folder: File, files: list[Path], parse: Callable[[Path], _FramePeople]
+) -> Detections:
+    """Parse one file per frame, and collect the people of all of them."""
+    instances = [(index, person) for index, path in enumerate(files) for person in parse(path)]
+    check(instances, folder, f"nobody was detected in any of the {len(files)} files")
+    counts = sorted({len(person) for _, person in instances})
+    check(len(counts) == 1, folder, f"people of {counts} joints", "made by several models?")
+    skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
+    keypoints = np.stack([person for _, person in instances])
+    detections = _make_detections(folder, [index for index, _ in instances], skeleton, keypoints)
+    return replace(detections, files=tuple(path.stem for path in files))
 
 
-def _openpose_people(path: Path) -> _People:
+def _parse_openpose_json(path: Path) -> _FramePeople:
+    """Parse the file of one frame, in px."""
     with wrap_parse_errors(path, "a JSON file of OpenPose"):
-        people = json.loads(path.read_text())["people"]
-        numbers = [np.array(person["pose_keypoints_2d"], np.float64) for person in people]
+        entries = json.loads(path.read_text())["people"]
+        flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
         # Pose2Sim writes NaN for frames in which it failed.
-        found = [joints.reshape(-1, 3) for joints in numbers if not np.isnan(joints).all()]
-    for joints in found:
-        problem = f"expected people of {', '.join(map(str, _OPENPOSE))} joints, found {len(joints)}"
-        remedy = "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet"
-        check(len(joints) in _OPENPOSE, path, problem, remedy)
-    return found
+        people = [flat.reshape(-1, 3) for flat in flat_arrays if not np.isnan(flat).all()]
+    supported = ", ".join(map(str, _OPENPOSE_SKELETONS))
+    for keypoints in people:
+        check(
+            len(keypoints) in _OPENPOSE_SKELETONS,
+            path,
+            f"expected people of {supported} joints, found {len(keypoints)}",
+            "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet",
+        )
+    return people
 
 
-def _ultralytics_labels(path: Path) -> _People:
+def _parse_yolo_labels(path: Path) -> _FramePeople:
+    """Parse the text file of one frame, in normalized coordinates."""
     with wrap_parse_errors(path, "a label file of Ultralytics"):
         rows = [np.array(line.split(), np.float64) for line in path.read_text().splitlines()]
+    expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
     for row in rows:
-        problem = f"expected {_LINE} to {_LINE + 2} numbers per line, found {len(row)}"
-        check(0 <= len(row) - _LINE <= 2, path, problem, "use a pose model, such as yolo11n-pose")
-    return [row[_BOX:_LINE].reshape(-1, 3) for row in rows]
+        check(
+            _YOLO_KEYPOINTS_END <= len(row) <= _YOLO_MAX_COLUMNS,
+            path,
+            f"expected {expected}, found {len(row)}",
+            "use a pose model, such as yolo11n-pose",
+        )
+    return [row[_YOLO_KEYPOINTS_START:_YOLO_KEYPOINTS_END].reshape(-1, 3) for row in rows]
 
 
-def _ultralytics_json(path: Path) -> _People:
+def _parse_yolo_json(path: Path) -> _FramePeople:
+    """Parse the JSON file of one frame, in px."""
     with wrap_parse_errors(path, "a JSON file of Ultralytics"):
-        people = [person["keypoints"] for person in json.loads(path.read_text())]
-        joints = [np.array([p["x"], p["y"], p["visible"]], np.float64).T for p in people]
-    sizes = {len(person) for person in joints} - {len(COCO_17)}
-    check(not sizes, path, f"expected people of {len(COCO_17)} joints, found {sizes}")
-    return joints
+        entries = [entry["keypoints"] for entry in json.loads(path.read_text())]
+        people = [
+            np.array([entry["x"], entry["y"], entry["visible"]], np.float64).T for entry in entries
+        ]
+    other_counts = {len(keypoints) for keypoints in people} - {len(COCO_17)}
+    check(not other_counts, path, f"expected people of {len(COCO_17)} joints, found {other_counts}")
+    return people

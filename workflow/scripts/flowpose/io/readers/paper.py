@@ -1,12 +1,15 @@
-"""The files of METRO and DCPose, the estimators of the paper. They have only the frames used."""
+"""Readers of METRO and DCPose, the estimators of the paper.
+
+Their files cover only the frames that are used, not all frames of the video.
+"""
 
 import json
 import logging
+import reprlib
 from collections.abc import Mapping
-from dataclasses import replace
 from numbers import Integral
 from pathlib import Path
-from reprlib import repr as short
+from typing import NamedTuple
 
 import numpy as np
 
@@ -22,80 +25,147 @@ DCPOSE_17 = Skeleton.from_names(
     "nose neck_posetrack head_posetrack l_ear r_ear l_shoulder r_shoulder l_elbow r_elbow l_wrist "
     "r_wrist l_hip_posetrack r_hip_posetrack l_knee r_knee l_ankle r_ankle"
 )
-# A record of METRO has no list with more numbers than the joints.
-_MOST_NUMBERS = 3 * len(METRO_14)
+# The paper's code also uses keypoints with a score of 0. Here, 0 would mean "not detected".
+_MIN_DCPOSE_CONFIDENCE = 1e-6
+# The joints are the largest array that is read from a record of METRO.
+_MAX_ARRAY_SIZE = 3 * len(METRO_14)
 
 _log = logging.getLogger(__name__)
 
 
-def read_dcpose(file: File) -> Detections:
-    """JSON {"Info": [{"image_path": ".../00000012.jpg", "keypoints": 17 x [x, y, score]}]}.
+class _MetroRecord(NamedTuple):
+    """METRO's estimate for one person in one frame."""
 
-    Each entry has one person, and its path tells the frame (docs/paper.md, 3 and B5).
+    joints: np.ndarray  # (14, 3), m
+    camera: np.ndarray  # s, tx, ty of the weak-perspective camera
+    crop_scale: float  # crop px per image px
+    crop_start: np.ndarray  # x, y in the scaled image, px
+    crop_size: int  # px
+
+
+def read_dcpose(file: File) -> Detections:
+    """Read the keypoints of DCPose (Liu et al., CVPR 2021; docs/paper.md, 3 and B5).
+
+    Args:
+        file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
+            entry has one person with 17 x `[x, y, score]`. The image's name is the frame number.
+
+    Returns:
+        The DCPOSE_17 keypoints in px.
+
+    Raises:
+        InputError: The file is malformed, or has values that are not finite.
     """
     with wrap_parse_errors(file, "a result file of DCPose"):
         entries = json.loads(Path(file).read_text())["Info"]
         frames = [int(Path(entry["image_path"]).stem) for entry in entries]
-        points = np.array([entry["keypoints"] for entry in entries], np.float64)
-        points = points.reshape(len(frames), len(DCPOSE_17), 3)
-    check(np.isfinite(points).all(), file, "keypoints that are not finite")
-    # The reference also counts joints with a score of 0.
-    rows = np.array(frames, int), DCPOSE_17, points[..., :2], points[..., 2].clip(1e-6, 1)
-    return Detections(str(file), *rows, numbering="used")
+        keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
+        keypoints = keypoints.reshape(len(frames), len(DCPOSE_17), 3)
+    check(np.isfinite(keypoints).all(), file, "keypoints that are not finite")
+    return Detections(
+        source=str(file),
+        frames=np.array(frames, int),
+        skeleton=DCPOSE_17,
+        points=keypoints[..., :2],
+        confidence=keypoints[..., 2].clip(_MIN_DCPOSE_CONFIDENCE, 1),
+        numbering="used",
+    )
 
 
 def read_metro(file: File) -> Joints:
-    """Pose and camera of the first person in an npz of pickled `results` (docs/paper.md, 2)."""
+    """Read the poses of METRO (Lin et al., CVPR 2021; docs/paper.md, 2).
+
+    Args:
+        file: An npz whose pickled entry `results` has a record for each frame and person.
+
+    Returns:
+        The METRO_14 joints of the first person in m, with their weak-perspective cameras.
+
+    Raises:
+        InputError: The file is malformed, or its crops differ in size.
+    """
     source = f"{file}: results"
     results = read_pickled(file, "results")
-    frames = dict(enumerate(results)) if isinstance(results, list) else results
-    if not isinstance(frames, dict) or not frames:
+    people_by_frame = dict(enumerate(results)) if isinstance(results, list) else results
+    if not isinstance(people_by_frame, dict) or not people_by_frame:
         raise InputError(f"{source}: expected a record for each frame, found none")
-    odd = [t for t in frames if not isinstance(t, Integral)]
-    check(not odd, source, f"expected records by the number of their frame, found {short(odd)}")
-    known = sorted(frames)
-    records = [_first_person(frames[t], f"{source}[{t}]") for t in known]
-    if crowded := [t for t in known if len(frames[t]) > 1]:
+    bad_keys = [key for key in people_by_frame if not isinstance(key, Integral)]
+    problem = f"expected records by the number of their frame, found {reprlib.repr(bad_keys)}"
+    check(not bad_keys, source, problem)
+
+    frames = sorted(people_by_frame)
+    records = [_parse_first_person(people_by_frame[t], f"{source}[{t}]") for t in frames]
+    if crowded := [t for t in frames if len(people_by_frame[t]) > 1]:
         _log.warning("%s: frames %s have more than one person: the first is used", file, crowded)
-    points, cameras, scales, starts, sizes = map(np.array, zip(*records, strict=True))
-    for t, size in zip(known, sizes, strict=True):
-        where = f"{source}[{t}]: proc_param: img_size"
-        check(size == sizes[0] > 0, where, f"crops of {sizes[0]}, {size} px")
-    camera = WeakCamera(cameras.astype(np.float32), Crop(scales, starts, int(sizes[0])))
-    joints = Joints(source, np.array(known), METRO_14, points.astype(np.float32), camera=camera)
-    return replace(joints, in_crop_camera=True, numbering="used", n_frames=int(known[-1]) + 1)
+    crop_size = records[0].crop_size
+    for t, record in zip(frames, records, strict=True):
+        check(
+            record.crop_size == crop_size and crop_size > 0,
+            f"{source}[{t}]: proc_param: img_size",
+            f"crops of {crop_size}, {record.crop_size} px",
+        )
+
+    crop = Crop(
+        np.array([record.crop_scale for record in records]),
+        np.array([record.crop_start for record in records]),
+        crop_size,
+    )
+    return Joints(
+        source=source,
+        frames=np.array(frames),
+        skeleton=METRO_14,
+        points=np.array([record.joints for record in records], np.float32),
+        camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
+        in_crop_camera=True,
+        numbering="used",
+        n_frames=int(frames[-1]) + 1,
+    )
 
 
-def _first_person(people: object, where: str) -> tuple:
-    """The joints (m), the camera, and scale, start and size of the crop."""
-    record = people[0] if isinstance(people, list | Mapping) and len(people) else None
+def _parse_first_person(people: object, where: str) -> _MetroRecord:
+    """Validate and convert the first record of a frame."""
+    record = people[0] if isinstance(people, list | Mapping) and len(people) > 0 else None
     if not isinstance(record, Mapping):
         raise InputError(f"{where}: expected a record of at least one person")
-    joints = _array(record, "pred_3d_joints_from_smpl", (len(METRO_14), 3), where)
-    camera = _array(record, "pred_camera", (3,), where)
-    crop, where = record.get("proc_param"), f"{where}: proc_param"
+    joints = _get_array(record, "pred_3d_joints_from_smpl", (len(METRO_14), 3), where)
+    camera = _get_array(record, "pred_camera", (3,), where)
+
+    crop = record.get("proc_param")
+    where = f"{where}: proc_param"
     if not isinstance(crop, Mapping):
-        raise InputError(f"{where}: expected scale, start_pt and img_size, found {short(crop)}")
-    scale = float(_array(crop, "scale", (), where))
+        problem = f"expected scale, start_pt and img_size, found {reprlib.repr(crop)}"
+        raise InputError(f"{where}: {problem}")
+    scale = float(_get_array(crop, "scale", (), where))
     check(scale > 0, f"{where}: scale", f"expected a number above 0, found {scale}")
-    start, size = _array(crop, "start_pt", (2,), where), _array(crop, "img_size", (), where)
-    return joints, camera, scale, start, int(size)
+    start = _get_array(crop, "start_pt", (2,), where)
+    size = int(_get_array(crop, "img_size", (), where))
+    return _MetroRecord(joints, camera, scale, start, size)
 
 
-def _array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
-    """An array of numbers, from an array or a tensor, which may require gradients."""
-    check(key in record, where, f"METRO's {key} expected, found {short(list(record))}")
-    value, where = record[key], f"{where}: {key}"
-    # A small file can describe a list that fills the memory when it becomes an array.
-    length, part = 1, value
-    while isinstance(part, list | tuple) and len(part) and length <= _MOST_NUMBERS:
-        length, part = length * len(part), part[0]
-    check(length <= _MOST_NUMBERS, where, f"expected shape {shape}, found {short(value)}")
+def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) -> np.ndarray:
+    """Convert an array, list or tensor of a record to finite float64, without a batch axis."""
+    check(key in record, where, f"METRO's {key} expected, found {reprlib.repr(list(record))}")
+    value = record[key]
+    where = f"{where}: {key}"
+    check(not _is_oversized(value), where, f"expected shape {shape}, found {reprlib.repr(value)}")
     try:
-        values = np.asarray(value.detach() if hasattr(value, "detach") else value, np.float64)
+        # Tensors may require gradients.
+        array = np.asarray(value.detach() if hasattr(value, "detach") else value, np.float64)
     except (TypeError, ValueError) as error:
-        raise InputError(f"{where}: expected numbers, found {short(value)}") from error
-    fits = values.shape in (shape, (1, *shape))
-    check(fits, where, f"expected shape {shape}, found {values.shape}")
-    check(np.isfinite(values).all(), where, "values that are not finite")
-    return values.reshape(shape)
+        raise InputError(f"{where}: expected numbers, found {reprlib.repr(value)}") from error
+    has_shape = array.shape in (shape, (1, *shape))
+    check(has_shape, where, f"expected shape {shape}, found {array.shape}")
+    check(np.isfinite(array).all(), where, "values that are not finite")
+    return array.reshape(shape)
+
+
+def _is_oversized(value: object) -> bool:
+    """Tell whether nested lists have too many elements, without converting them.
+
+    A small pickle can describe lists that fill the memory when they become an array.
+    """
+    size = 1
+    while isinstance(value, list | tuple) and len(value) > 0 and size <= _MAX_ARRAY_SIZE:
+        size *= len(value)
+        value = value[0]
+    return size > _MAX_ARRAY_SIZE

@@ -1,4 +1,4 @@
-"""The files of tools that estimate 3D poses in all frames of a video, most with 2D joints."""
+"""Readers of 3D poses for all frames of a video. Most of these files also have 2D keypoints."""
 
 import csv
 import logging
@@ -16,104 +16,220 @@ from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
 from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_joblib, read_npz
 from flowpose.types.estimates import Detections, Joints, is_detected, joints_from_detections
 
-# Of PHALP's 45 joints, 25 are OpenPose's; then those of METRO follow.
+_N_PHALP_JOINTS = 45
+# PHALP's joints begin with the 25 of OpenPose. The 14 of METRO follow.
 _METRO_IN_PHALP = slice(25, 39)
+# A row of a TRC file begins with the frame number and the time.
+_TRC_FIRST_MARKER_COLUMN = 2
+_M_PER_TRC_UNIT = {"m": 1.0, "mm": 1e-3}
 
 _log = logging.getLogger(__name__)
 
 
 def read_no_pose() -> None:
-    """For sequences that have only 2D joints."""
+    """Read nothing: with `format: none`, the pose is lifted from the 2D keypoints."""
 
 
 def read_npz_detections(file: File) -> Detections:
-    """An npz with the names `joints` (J), `joints_2d` (F, J, 2) px, and maybe `confidence`."""
-    data = read_npz(file)
-    skeleton = find_skeleton(get_strings(data, file, "joints"), f"{file}: joints")
-    points = get_numbers(data, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
-    n, seen = len(points), is_detected(points)
-    sure = get_numbers({"confidence": seen} | data, file, "confidence", *seen.shape).astype(float)
-    valid = ((sure >= 0) & (sure <= 1))[seen].all()
-    check(valid, f"{file}: confidence", "numbers from 0 to 1 are needed where joints_2d are known")
-    return Detections(f"{file}: joints_2d", np.arange(n), skeleton, points, sure, n_frames=n)
+    """Read the 2D keypoints of one person in flowpose's generic format.
+
+    Args:
+        file: An npz with the names `joints` (J,), `joints_2d` (F, J, 2) in px of the video, and
+            optionally `confidence` (F, J) from 0 to 1.
+
+    Returns:
+        One row per frame. Without `confidence`, detected keypoints have the confidence 1.
+
+    Raises:
+        InputError: An array is missing, or has a wrong shape or range.
+    """
+    arrays = read_npz(file)
+    skeleton = find_skeleton(get_strings(arrays, file, "joints"), f"{file}: joints")
+    points = get_numbers(arrays, file, "joints_2d", "frames", len(skeleton), 2).astype(float)
+    detected = is_detected(points)
+    if "confidence" in arrays:
+        confidence = get_numbers(arrays, file, "confidence", *detected.shape).astype(float)
+    else:
+        confidence = np.where(detected, 1.0, 0.0)
+    check(
+        ((confidence >= 0) & (confidence <= 1))[detected].all(),
+        f"{file}: confidence",
+        "numbers from 0 to 1 are needed where joints_2d are known",
+    )
+    return Detections(
+        source=f"{file}: joints_2d",
+        frames=np.arange(len(points)),
+        skeleton=skeleton,
+        points=points,
+        confidence=confidence,
+        n_frames=len(points),
+    )
 
 
 def read_npz_joints(file: File) -> Joints:
-    """The same npz with `joints_3d` (F, J, 3), m, with any origin. NaN means unknown."""
+    """Read the 3D joints of one person in flowpose's generic format.
+
+    Args:
+        file: An npz as for `read_npz_detections` that also has `joints_3d` (F, J, 3), in m with any
+            origin. Missing joints are NaN.
+
+    Returns:
+        The joints and their 2D keypoints, for the frames that have both.
+
+    Raises:
+        InputError: An array is missing, or has a wrong shape or range.
+    """
     detections = read_npz_detections(file)
     points = get_numbers(read_npz(file), file, "joints_3d", *detections.confidence.shape, 3)
     return joints_from_detections(detections, points.astype(float), f"{file}: joints_3d")
 
 
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
-    """The 2D landmarks in an npz of several cameras, like that of the demo."""
-    read = make_camera_reader(file, camera)
-    points = read("image_px", "frames", 33, 2)
-    n, size = len(points), tuple(read("image_size_px", 2).astype(int).tolist())
-    rows = np.arange(n), MEDIAPIPE_33, points, read("visibility", n, 33)
-    return Detections(f"{file}: image_px", *rows, n_frames=n, image_size=size)
+    """Read MediaPipe's 2D landmarks for one of several cameras.
+
+    Args:
+        file: An npz like that of the demo (resources/demo/README.md).
+        camera: A name in its array `cameras`.
+
+    Returns:
+        The MEDIAPIPE_33 keypoints in px, one row per frame. Their visibility is the confidence.
+
+    Raises:
+        InputError: The camera or an array is missing, or an array has a wrong shape.
+    """
+    read_array = make_camera_reader(file, camera)
+    points = read_array("image_px", "frames", len(MEDIAPIPE_33), 2)
+    width, height = read_array("image_size_px", 2).astype(int).tolist()
+    return Detections(
+        source=f"{file}: image_px",
+        frames=np.arange(len(points)),
+        skeleton=MEDIAPIPE_33,
+        points=points,
+        confidence=read_array("visibility", len(points), len(MEDIAPIPE_33)),
+        n_frames=len(points),
+        image_size=(width, height),
+    )
 
 
 def read_mediapipe_joints(file: File, camera: str) -> Joints:
-    """The 3D landmarks in the same npz, relative to the hips."""
+    """Read MediaPipe's 3D world landmarks for one of several cameras.
+
+    Args:
+        file: An npz like that of the demo (resources/demo/README.md).
+        camera: A name in its array `cameras`.
+
+    Returns:
+        The MEDIAPIPE_33 joints in m relative to the hips, for the frames with a detection.
+
+    Raises:
+        InputError: The camera or an array is missing, or an array has a wrong shape.
+    """
     detections = read_mediapipe_detections(file, camera)
-    points = make_camera_reader(file, camera)("world_m", detections.length, 33, 3)
+    read_array = make_camera_reader(file, camera)
+    points = read_array("world_m", detections.length, len(MEDIAPIPE_33), 3)
     return joints_from_detections(detections, points, f"{file}: world_m", mediapipe=True)
 
 
 def read_phalp_detections(file: File) -> Detections:
-    """Everybody's projected 3D joints in `demo_<video>.pkl` of PHALP, the tracker of 4D-Humans."""
-    return _phalp(file)[0]
+    """Read the 2D joints of PHALP, the tracker of 4D-Humans (Goel et al., ICCV 2023).
+
+    Args:
+        file: Its `demo_<video>.pkl`.
+
+    Returns:
+        The METRO_14 joints of all people in px. They are projections of the 3D joints, and all have
+        the confidence 1.
+
+    Raises:
+        InputError: The file is malformed, or has no people.
+    """
+    detections, _, _ = _read_phalp(file)
+    return detections
 
 
 def read_phalp_joints(file: File) -> Joints:
-    """The pose of the person whom PHALP has tracked in most frames."""
-    detections, tracks, joints_3d = _phalp(file)
-    (track, _), *others = Counter(tracks.tolist()).most_common()
-    if others:
-        _log.warning("%s: %d people, the pose of track %d is used", file, len(others) + 1, track)
-    rows = tracks == track
-    joints = joints_from_detections(detections.select_rows(rows), joints_3d[rows], f"{file}: 3d_joints")
+    """Read the 3D joints of the longest track of PHALP, the tracker of 4D-Humans.
+
+    Args:
+        file: Its `demo_<video>.pkl`.
+
+    Returns:
+        The METRO_14 joints in m, for the frames in which the person was detected.
+
+    Raises:
+        InputError: The file is malformed, or has no people.
+    """
+    detections, track_ids, joints_3d = _read_phalp(file)
+    track_lengths = Counter(track_ids.tolist())
+    longest_id, _ = track_lengths.most_common(1)[0]
+    if len(track_lengths) > 1:
+        message = "%s: %d people, the pose of track %d is used"
+        _log.warning(message, file, len(track_lengths), longest_id)
+    rows = track_ids == longest_id
+    source = f"{file}: 3d_joints"
+    joints = joints_from_detections(detections.select_rows(rows), joints_3d[rows], source)
     return replace(joints, in_crop_camera=True)
 
 
-def _phalp(file: File) -> tuple[Detections, Indices, Float[np.ndarray, "n 14 3"]]:
-    """The 2D joints, the track and the 3D joints (m) of each person in each frame."""
+def read_trc(file: File) -> Joints:
+    """Read markers in OpenSim's TRC format, as OpenCap and Pose2Sim write it.
+
+    Args:
+        file: Has markers with names such as `LHip`, in m or mm, in any coordinate system.
+
+    Returns:
+        The markers in m, for the frames that have any. Missing markers are NaN.
+
+    Raises:
+        InputError: The file is malformed, has no frames, or has no marker with a known name.
+    """
+    with wrap_parse_errors(file, "markers in TRC with units of m or mm"):
+        with Path(file).open(encoding="utf-8", errors="replace", newline="") as stream:
+            _, keys, values, column_names, _, *lines = csv.reader(stream, delimiter="\t")
+        header = dict(zip(keys, values, strict=False))
+        m_per_unit = _M_PER_TRC_UNIT[header["Units"].strip()]
+        start = _TRC_FIRST_MARKER_COLUMN
+        markers = [name.strip() for name in column_names[start:] if name.strip()]
+        end = start + 3 * len(markers)
+        rows = [line[start:end] for line in lines if any(cell.strip() for cell in line)]
+        points = np.array([[float(cell.strip() or "nan") for cell in row] for row in rows])
+        points = m_per_unit * points.reshape(len(rows), len(markers), 3)
+    check(rows, file, "no frames")
+    # Some tools write missing markers as zeros.
+    points[(points == 0).all(-1)] = np.nan
+    frames = np.flatnonzero(np.isfinite(points).any((1, 2)))
+    skeleton = find_skeleton(markers, f"{file}: markers")
+    return Joints(str(file), frames, skeleton, points[frames], n_frames=len(points))
+
+
+def _read_phalp(file: File) -> tuple[Detections, Indices, Float[np.ndarray, "n 14 3"]]:
+    """Read the 2D joints, the track id and the 3D joints (m) of each person in each frame."""
     results: Any = read_joblib(file)
     keys = ("tracked_time", "tid", "size", "2d_joints", "3d_joints")
     with wrap_parse_errors(file, "a result file of PHALP"):
         rows = [
             (frame["time"], *person)
             for frame in results.values()
-            for unseen, *person in zip(*(frame[key] for key in keys), strict=True)
-            # Tracks of people who are hidden continue for some frames.
-            if unseen == 0
+            for frames_since_detection, *person in zip(*(frame[key] for key in keys), strict=True)
+            # The tracks of occluded people continue for some frames.
+            if frames_since_detection == 0
         ]
         check(rows, file, f"nobody was found in any of the {len(results)} frames")
-        frames, tracks, sizes, joints_2d, joints_3d = map(np.array, zip(*rows, strict=True))
-        # The 2D joints are fractions of the image after it was padded to a square.
+        frames, track_ids, sizes, joints_2d, joints_3d = map(np.array, zip(*rows, strict=True))
+        joints_2d = joints_2d.reshape(len(rows), _N_PHALP_JOINTS, 2)[:, _METRO_IN_PHALP]
+        joints_3d = joints_3d.reshape(len(rows), _N_PHALP_JOINTS, 3)[:, _METRO_IN_PHALP]
+
+        # The 2D joints are normalized by the side of the image after padding it to a square.
         height, width = sizes[0].tolist()
         side = max(width, height)
-        padding = (side - width) // 2, (side - height) // 2
-        points = joints_2d.reshape(len(rows), 45, 2)[:, _METRO_IN_PHALP] * side - padding
-        found = f"{file}: 2d_joints", frames, METRO_14, points, np.ones(points.shape[:2])
-        detections = Detections(*found, n_frames=len(results), image_size=(width, height))
-        return detections, tracks, joints_3d.reshape(len(rows), 45, 3)[:, _METRO_IN_PHALP]
-
-
-def read_trc(file: File) -> Joints:
-    """OpenSim's TRC, as OpenCap and Pose2Sim write it: markers such as `LHip`, in any axes."""
-    with wrap_parse_errors(file, "markers in TRC with units of m or mm"):
-        with Path(file).open(encoding="utf-8", errors="replace", newline="") as text:
-            _, keys, values, columns, _, *lines = csv.reader(text, delimiter="\t")
-        unit = {"m": 1.0, "mm": 1e-3}[dict(zip(keys, values, strict=False))["Units"].strip()]
-        markers = [name.strip() for name in columns[2:] if name.strip()]
-        rows = [line[2 : 2 + 3 * len(markers)] for line in lines if any(map(str.strip, line))]
-        points = np.array([[float(cell.strip() or "nan") for cell in row] for row in rows])
-        points = unit * points.reshape(len(rows), len(markers), 3)
-    check(rows, file, "no frames")
-    # Some tools write missing markers as zeros.
-    points[(points == 0).all(-1)] = np.nan
-    found = np.flatnonzero(np.isfinite(points).any((1, 2)))
-    skeleton = find_skeleton(markers, f"{file}: markers")
-    return Joints(str(file), found, skeleton, points[found], n_frames=len(points))
+        padding = ((side - width) // 2, (side - height) // 2)
+        detections = Detections(
+            source=f"{file}: 2d_joints",
+            frames=frames,
+            skeleton=METRO_14,
+            points=joints_2d * side - padding,
+            confidence=np.ones(joints_2d.shape[:2]),
+            n_frames=len(results),
+            image_size=(width, height),
+        )
+        return detections, track_ids, joints_3d
