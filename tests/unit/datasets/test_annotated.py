@@ -1,4 +1,4 @@
-"""Joints marked in the image."""
+"""Keypoints that were annotated by hand."""
 
 import numpy as np
 import pytest
@@ -24,21 +24,21 @@ def read(tmp_path, rng):
     return run
 
 
-def test_joints_are_known_in_the_picture_as_marked_and_nowhere_in_space(read):
-    marked, labels = read()
-    np.testing.assert_array_equal(labels.joints_2d, marked)
+def test_annotations_give_2d_keypoints_and_no_3d_joints(read):
+    annotated, labels = read()
+    np.testing.assert_array_equal(labels.joints_2d, annotated)
     assert labels.skeleton_2d.joints == NAMES
     assert read(joints=np.array(NAMES).astype(bytes))[1].skeleton_2d.joints == NAMES
     assert labels.joints_3d.shape == (F, 14, 3) and np.isnan(labels.joints_3d).all()
-    # One that ends before the video does is of another video.
+    # Annotations that end early belong to another video.
     assert not labels.may_end_early
 
 
-def test_joints_of_confidence_0_are_not_marked(read):
+def test_keypoints_with_confidence_0_are_not_annotated(read):
     confidence = np.ones((F, 3))
     confidence[1, 2], confidence[3, 0] = 0, np.nan
-    marked, labels = read(confidence=confidence)
-    expected = np.where(confidence[..., None] > 0, marked, np.nan)
+    annotated, labels = read(confidence=confidence)
+    expected = np.where(confidence[..., None] > 0, annotated, np.nan)
     np.testing.assert_array_equal(labels.joints_2d, expected)
 
 
@@ -63,6 +63,6 @@ def test_joints_of_confidence_0_are_not_marked(read):
         ),
     ],
 )
-def test_what_is_wrong_is_named(read, changes, message):
+def test_errors_name_the_invalid_array(read, changes, message):
     with pytest.raises(InputError, match=message):
         read(**changes)

@@ -9,43 +9,43 @@ from flowpose.datasets.h36m_cameras import SUBJECTS, H36mCamera
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.errors import InputError
 
-ALL = [(subject, camera) for subject in SUBJECTS for camera in CAMERAS]
+ALL_CAMERAS = [(subject, camera) for subject in SUBJECTS for camera in CAMERAS]
 coordinates = st.floats(-1.5, 1.5, width=32)
 
 
-def test_cameras_do_not_scale_and_see_a_man_in_the_middle_of_the_room():
-    assert len(ALL) == 28
-    for which in ALL:
-        seen = H36mCamera(*which)
-        axes = seen.from_world(np.eye(3)) - seen.from_world(np.zeros(3))
-        np.testing.assert_allclose(axes @ axes.T, np.eye(3), atol=1e-5, err_msg=which)
-        assert np.linalg.det(axes) == pytest.approx(1, abs=1e-5), which
-        pelvis, head = seen.from_world(np.array([[0, 0, 0.9], [0, 0, 1.7]]))
-        assert 4 < pelvis[2] < 6, which
-        (x, y), (_, top) = seen.project(np.stack([pelvis, head]))
-        assert 300 < x < 700 and 300 < y < 700, which
-        assert 120 < y - top < 300, which
+def test_cameras_are_rigid_and_look_at_the_middle_of_the_room():
+    assert len(ALL_CAMERAS) == 28
+    for ids in ALL_CAMERAS:
+        camera = H36mCamera(*ids)
+        axes = camera.from_world(np.eye(3)) - camera.from_world(np.zeros(3))
+        np.testing.assert_allclose(axes @ axes.T, np.eye(3), atol=1e-5, err_msg=ids)
+        assert np.linalg.det(axes) == pytest.approx(1, abs=1e-5), ids
+        pelvis, head = camera.from_world(np.array([[0, 0, 0.9], [0, 0, 1.7]]))
+        assert 4 < pelvis[2] < 6, ids
+        (x, y), (_, top) = camera.project(np.stack([pelvis, head]))
+        assert 300 < x < 700 and 300 < y < 700, ids
+        assert 120 < y - top < 300, ids
 
 
-@given(st.tuples(coordinates, coordinates, coordinates), st.sampled_from(ALL))
-def test_the_way_into_a_camera_and_back_leads_to_the_same_point(point, which):
-    camera = H36mCamera(*which)
-    seen = camera.from_world(np.array(point))
-    np.testing.assert_allclose(camera.to_world(seen), point, atol=5e-6)
+@given(st.tuples(coordinates, coordinates, coordinates), st.sampled_from(ALL_CAMERAS))
+def test_to_world_inverts_from_world(point, ids):
+    camera = H36mCamera(*ids)
+    point_camera = camera.from_world(np.array(point))
+    np.testing.assert_allclose(camera.to_world(point_camera), point, atol=5e-6)
 
 
 @given(st.tuples(coordinates, coordinates, st.floats(2, 8, width=32)), st.sampled_from(CAMERAS))
 def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, name):
     """docs/paper.md, 11, with the calibration as published instead of in half widths."""
     camera = H36mCamera("S9", name)
-    half = camera.size[0] / 2
+    half_width = camera.size[0] / 2
     x = np.clip(np.array(point[:2]) / point[2], -1, 1)
     r2 = x @ x
     k1, k2, k3 = camera.radial.astype(float)
     p = camera.tangential.astype(float)
     distorted = x * (1 + k1 * r2 + k2 * r2**2 + k3 * r2**3 + p @ x) + p * r2
-    centre = camera.centre * half + np.array(camera.size) / 2
-    expected = camera.focal * half * distorted + centre
+    principal_point = camera.centre * half_width + np.array(camera.size) / 2
+    expected = camera.focal * half_width * distorted + principal_point
     np.testing.assert_allclose(camera.project(np.array(point)), expected, atol=2e-3)
 
 

@@ -1,4 +1,4 @@
-"""The two label files: what we write is VideoPose3D's, what others wrote is recognised."""
+"""The two label files: ours equal VideoPose3D's, and other forms are recognised."""
 
 import numpy as np
 import pytest
@@ -8,9 +8,9 @@ from test_pickled_npz import Command
 from flowpose.datasets.h36m_labels import (
     H36M_17,
     H36M_32,
-    coordinate_frame,
-    read_labels_2d,
-    read_labels_3d,
+    _read_labels_2d,
+    _read_labels_3d,
+    infer_coordinate_frame,
 )
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.datasets.h36m_raw import write_labels
@@ -19,7 +19,7 @@ from flowpose.io.npz import read_pickled
 
 WALKING = POSITIONS["S9"]["Walking"]
 CAMERA = CAMERAS[3]
-SEEN = GOLDEN["cam3d_32/S9/Walking/3"]
+WALKING_IN_CAMERA = GOLDEN["cam3d_32/S9/Walking/3"]
 
 
 def write(folder, positions, skeleton=H36M_17):
@@ -56,20 +56,20 @@ def test_2d_labels_are_those_of_videopose3d(tmp_path):
 
 def test_all_32_joints_are_projected_where_asked_for(tmp_path):
     write(tmp_path, POSITIONS, H36M_32)
-    views = read_labels_2d(tmp_path / "2d.npz", "S9", "Walking")
+    views = _read_labels_2d(tmp_path / "2d.npz", "S9", "Walking")
     for i, camera in enumerate(CAMERAS):
         golden = GOLDEN[f"pos2d_32/S9/Walking/{i}"]
         np.testing.assert_allclose(views[camera], golden, atol=1e-3)
 
 
 def test_a_failure_leaves_the_old_file(tmp_path, monkeypatch):
-    def fail_half_way(stream, **_):
+    def fail_halfway(stream, **_):
         stream.write(b"half")
         raise OSError("broken")
 
     write(tmp_path, POSITIONS)
     before = (tmp_path / "3d.npz").read_bytes()
-    monkeypatch.setattr(np, "savez_compressed", fail_half_way)
+    monkeypatch.setattr(np, "savez_compressed", fail_halfway)
     with pytest.raises(OSError, match="broken"):
         write(tmp_path, POSITIONS)
     assert (tmp_path / "3d.npz").read_bytes() == before
@@ -86,33 +86,37 @@ def test_the_action_without_labels_is_left_out(tmp_path):
     }
 
 
-def test_labels_in_the_world_are_recognised(tmp_path):
+def test_labels_in_world_coordinates_are_recognised(tmp_path):
     path = save(tmp_path / "3d.npz", positions_3d=POSITIONS)
-    joints, frame = read_labels_3d(path, "S9", "Walking", CAMERA)
+    joints, frame = _read_labels_3d(path, "S9", "Walking", CAMERA)
     np.testing.assert_array_equal(joints, WALKING)
     assert frame == "world"
 
 
-def test_labels_in_the_cameras_frames_are_recognised(tmp_path):
+def test_labels_in_camera_coordinates_are_recognised(tmp_path):
     keys = {f"Walking.{name}": GOLDEN[f"cam3d_32/S9/Walking/{i}"] for i, name in enumerate(CAMERAS)}
     path = save(tmp_path / "3d.npz", positions_3d={"S9": keys})
     for i, name in enumerate(CAMERAS):
-        joints, frame = read_labels_3d(path, "S9", "Walking", name)
+        joints, frame = _read_labels_3d(path, "S9", "Walking", name)
         np.testing.assert_array_equal(joints, GOLDEN[f"cam3d_32/S9/Walking/{i}"])
         assert frame == "camera"
 
 
 @pytest.mark.parametrize("key", ["TakingPhoto 1", f"TakingPhoto 1.{CAMERA}"])
 def test_labels_under_the_videos_name_are_found(tmp_path, key):
-    joints = SEEN if "." in key else WALKING
+    joints = WALKING_IN_CAMERA if "." in key else WALKING
     path = save(tmp_path / "3d.npz", positions_3d={"S9": {key: joints}})
-    np.testing.assert_array_equal(read_labels_3d(path, "S9", "Photo 1", CAMERA)[0], joints)
+    np.testing.assert_array_equal(_read_labels_3d(path, "S9", "Photo 1", CAMERA)[0], joints)
 
 
 @pytest.mark.parametrize(
     ("key", "joints", "message"),
     [
-        ("Walking", SEEN, "expected world coordinates .*, but .* in camera coordinates"),
+        (
+            "Walking",
+            WALKING_IN_CAMERA,
+            "expected world coordinates .*, but .* in camera coordinates",
+        ),
         (
             f"Walking.{CAMERA}",
             WALKING,
@@ -126,25 +130,25 @@ def test_labels_under_the_videos_name_are_found(tmp_path, key):
         ("Walking", "a word", "found 'a word'"),
     ],
 )
-def test_labels_that_are_not_what_their_key_says_are_refused(tmp_path, key, joints, message):
+def test_labels_that_contradict_their_key_are_refused(tmp_path, key, joints, message):
     path = save(tmp_path / "3d.npz", positions_3d={"S9": {key: joints}})
     with pytest.raises(InputError, match=rf"3d.npz: S9 {key}: .*{message}"):
-        read_labels_3d(path, "S9", "Walking", CAMERA)
+        _read_labels_3d(path, "S9", "Walking", CAMERA)
 
 
 def test_missing_labels_are_named(tmp_path):
     path = save(tmp_path / "3d.npz", positions_3d=POSITIONS)
     with pytest.raises(InputError, match="expected labels of subject S1, found those of S9, S11"):
-        read_labels_3d(path, "S1", "Walking", CAMERA)
+        _read_labels_3d(path, "S1", "Walking", CAMERA)
     with pytest.raises(InputError, match="no labels of S9 Posing; found those of Eating 1, Walk"):
-        read_labels_3d(path, "S9", "Posing", CAMERA)
+        _read_labels_3d(path, "S9", "Posing", CAMERA)
     with pytest.raises(InputError, match=r"no labels of S11 Directions: its labels are left out"):
-        read_labels_3d(path, "S11", "Directions", CAMERA)
-    mono = save(tmp_path / "mono.npz", positions_3d={"S9": {"Walking.54138969": SEEN}})
+        _read_labels_3d(path, "S11", "Directions", CAMERA)
+    mono = save(tmp_path / "mono.npz", positions_3d={"S9": {"Walking.54138969": WALKING_IN_CAMERA}})
     with pytest.raises(InputError, match=r"no labels of S9 Walking.60457274; .* Walking.54138969"):
-        read_labels_3d(mono, "S9", "Walking", CAMERA)
+        _read_labels_3d(mono, "S9", "Walking", CAMERA)
     with pytest.raises(InputError, match=r"3d.npz: expected an entry positions_2d, found posit"):
-        read_labels_2d(path, "S9", "Walking")
+        _read_labels_2d(path, "S9", "Walking")
 
 
 @pytest.mark.parametrize("content", [7, {"S9": [WALKING]}])
@@ -154,7 +158,7 @@ def test_a_file_of_something_else_is_named(tmp_path, content):
     wrapped[()] = content
     np.savez(path, positions_3d=wrapped)
     with pytest.raises(InputError, match=r"3d.npz: positions_3d: expected labels"):
-        read_labels_3d(path, "S9", "Walking", CAMERA)
+        _read_labels_3d(path, "S9", "Walking", CAMERA)
 
 
 VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]
@@ -175,25 +179,25 @@ def test_2d_labels_of_other_cameras_or_joints_are_refused(tmp_path, views, messa
     wrapped = {"S9": {"Walking": views}}
     path = save(tmp_path / "2d.npz", positions_2d=wrapped)
     with pytest.raises(InputError, match=rf"2d.npz: S9 Walking.*{message}"):
-        read_labels_2d(path, "S9", "Walking")
+        _read_labels_2d(path, "S9", "Walking")
 
 
-@pytest.mark.parametrize("place", ["action", "array"])
-def test_labels_that_run_something_are_refused_and_nothing_runs(tmp_path, place):
+@pytest.mark.parametrize("container", ["action", "array"])
+def test_malicious_pickles_are_refused_and_nothing_runs(tmp_path, container):
     command = Command(tmp_path / "ran")
-    held = np.array([command], object) if place == "array" else command
-    path = save(tmp_path / "3d.npz", positions_3d={"S9": {"Walking": held}})
+    payload = np.array([command], object) if container == "array" else command
+    path = save(tmp_path / "3d.npz", positions_3d={"S9": {"Walking": payload}})
     with pytest.raises(InputError, match=r"3d.npz: refused: the file names \w+\.system"):
-        read_labels_3d(path, "S9", "Walking", CAMERA)
+        _read_labels_3d(path, "S9", "Walking", CAMERA)
     assert not (tmp_path / "ran").exists()
 
 
 def test_a_flipped_byte_is_noticed(tmp_path, rng):
     write(tmp_path, POSITIONS)
     content = (tmp_path / "3d.npz").read_bytes()
-    for place in rng.integers(100, len(content) - 200, 40):
+    for offset in rng.integers(100, len(content) - 200, 40):
         damaged = bytearray(content)
-        damaged[place] ^= 1 << rng.integers(8)
+        damaged[offset] ^= 1 << rng.integers(8)
         (tmp_path / "bad.npz").write_bytes(damaged)
         with pytest.raises(InputError, match=r"bad.npz: not a readable npz file"):
             read_pickled(tmp_path / "bad.npz", "positions_3d")
@@ -204,12 +208,12 @@ def test_a_truncated_file_is_named(tmp_path):
     content = (tmp_path / "3d.npz").read_bytes()
     (tmp_path / "3d.npz").write_bytes(content[: len(content) // 2])
     with pytest.raises(InputError, match=r"3d.npz: not a readable npz file"):
-        read_labels_3d(tmp_path / "3d.npz", "S9", "Walking", CAMERA)
+        _read_labels_3d(tmp_path / "3d.npz", "S9", "Walking", CAMERA)
 
 
-def test_somebody_who_sits_or_is_known_in_some_frames_only_is_in_the_world():
+def test_world_coordinates_are_recognised_for_a_seated_or_partly_labelled_person():
     sitting = WALKING - np.float32([0, 0, 0.75])
-    assert coordinate_frame(sitting, "here") == "world"
+    assert infer_coordinate_frame(sitting, "here") == "world"
     sitting[1:] = np.nan
     sitting[0, 20] = np.nan
-    assert coordinate_frame(sitting, "here") == "world"
+    assert infer_coordinate_frame(sitting, "here") == "world"

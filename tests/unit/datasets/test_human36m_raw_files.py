@@ -1,4 +1,4 @@
-"""Raw files of Human3.6M: all kinds give the same, and what is something else is named."""
+"""Raw files of Human3.6M: all formats give the same joints, and errors name wrong files."""
 
 import tarfile
 
@@ -20,8 +20,8 @@ from human36m_files import (
 from flowpose.datasets.h36m_raw import read_raw
 from flowpose.errors import InputError
 
-KINDS = (".cdf", ".cdf.mat", ".h5")
-DEEP = "MyPoseFeatures/D3_Positions"
+SUFFIXES = (".cdf", ".cdf.mat", ".h5")
+POSITIONS_FOLDER = "MyPoseFeatures/D3_Positions"
 
 
 def assert_golden(positions):
@@ -31,12 +31,12 @@ def assert_golden(positions):
         np.testing.assert_array_equal(joints, POSITIONS["S9"][action])
 
 
-@pytest.mark.parametrize("kind", KINDS)
-def test_every_kind_of_file_gives_what_videopose3d_makes_of_it(tmp_path, kind):
-    folder = write_subject(tmp_path / "S9", kind)
+@pytest.mark.parametrize("suffix", SUFFIXES)
+def test_every_format_gives_the_joints_of_videopose3d(tmp_path, suffix):
+    folder = write_subject(tmp_path / "S9", suffix)
     assert_golden(read_raw(folder, "S9"))
-    deep = folder / ("MyPoses/3D_positions" if kind == ".h5" else DEEP)
-    assert_golden(read_raw(deep, "S9"))
+    subfolder = folder / ("MyPoses/3D_positions" if suffix == ".h5" else POSITIONS_FOLDER)
+    assert_golden(read_raw(subfolder, "S9"))
 
 
 def test_the_official_archive_is_read_without_being_unpacked(tmp_path):
@@ -64,29 +64,31 @@ def test_actions_get_the_names_of_the_labels(tmp_path):
 
 def test_matlab_files_beside_the_cdf_files_change_nothing(tmp_path):
     folder = write_subject(tmp_path / "S9", ".cdf")
-    write_mat(folder / DEEP / "Walking.cdf.mat", raw("S11", "Walking"))
+    write_mat(folder / POSITIONS_FOLDER / "Walking.cdf.mat", raw("S11", "Walking"))
     assert_golden(read_raw(folder, "S9"))
 
 
 @pytest.mark.parametrize(
-    ("columns", "what", "kind", "write"),
+    ("columns", "description", "suffix", "write"),
     [
         (64, r"64: positions in the image \(D2_Positions\)", ".cdf", write_cdf),
         (51, "51", ".cdf.mat", write_mat),
     ],
 )
-def test_other_poses_are_refused_by_name(tmp_path, columns, what, kind, write):
-    write(tmp_path / f"Walking.60457274{kind}", np.ones((5, columns), np.float32))
-    with pytest.raises(InputError, match=rf"Walking.60457274{kind}: expected 96 .* found {what}"):
+def test_other_poses_are_refused_by_name(tmp_path, columns, description, suffix, write):
+    write(tmp_path / f"Walking.60457274{suffix}", np.ones((5, columns), np.float32))
+    with pytest.raises(
+        InputError, match=rf"Walking.60457274{suffix}: expected 96 .* found {description}"
+    ):
         read_raw(tmp_path, "S9")
 
 
-def test_positions_in_a_cameras_frame_are_refused(tmp_path):
-    seen = 1000 * GOLDEN["cam3d_32/S9/Walking/3"].reshape(-1, 96)
+def test_positions_in_camera_coordinates_are_refused(tmp_path):
+    camera_mm = 1000 * GOLDEN["cam3d_32/S9/Walking/3"].reshape(-1, 96)
     write_cdf(tmp_path / "mono" / "Walking.60457274.cdf", raw("S9", "Walking"))
     with pytest.raises(InputError, match="positions in the coordinates of camera 60457274"):
         read_raw(tmp_path / "mono", "S9")
-    write_cdf(tmp_path / "renamed" / "Walking.cdf", seen)
+    write_cdf(tmp_path / "renamed" / "Walking.cdf", camera_mm)
     with pytest.raises(InputError, match=r"Walking.cdf: positions in camera coordinates .*mono"):
         read_raw(tmp_path / "renamed", "S9")
 
@@ -110,13 +112,13 @@ def test_another_dataset_is_named(tmp_path):
         read_raw(tmp_path, "S9")
 
 
-@pytest.mark.parametrize("kind", KINDS)
-def test_a_truncated_file_is_named(tmp_path, kind):
-    folder = write_subject(tmp_path, kind)
-    path = next(folder.rglob(f"Walking{kind}"))
+@pytest.mark.parametrize("suffix", SUFFIXES)
+def test_a_truncated_file_is_named(tmp_path, suffix):
+    folder = write_subject(tmp_path, suffix)
+    path = next(folder.rglob(f"Walking{suffix}"))
     for length in (path.stat().st_size // 2, 0):
         path.write_bytes(path.read_bytes()[:length])
-        with pytest.raises(InputError, match=rf"Walking{kind}: not a readable file: .*truncated"):
+        with pytest.raises(InputError, match=rf"Walking{suffix}: not a readable file: .*truncated"):
             read_raw(folder, "S9")
 
 
@@ -159,9 +161,14 @@ def archive(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "name", [f"../S9/{DEEP}/Walking.cdf", f"/S9/{DEEP}/Walking.cdf", f"S9/../{DEEP}/Walking.cdf"]
+    "name",
+    [
+        f"../S9/{POSITIONS_FOLDER}/Walking.cdf",
+        f"/S9/{POSITIONS_FOLDER}/Walking.cdf",
+        f"S9/../{POSITIONS_FOLDER}/Walking.cdf",
+    ],
 )
-def test_a_member_that_leads_out_of_the_archive_is_refused(tmp_path, archive, name):
+def test_path_traversal_in_an_archive_is_refused(tmp_path, archive, name):
     add_member(archive, name, b"x")
     archive.close()
     with pytest.raises(InputError, match="refused: a link, or a path that leads out"):
@@ -169,10 +176,11 @@ def test_a_member_that_leads_out_of_the_archive_is_refused(tmp_path, archive, na
     assert [path.name for path in tmp_path.rglob("*")] == ["in", "a.tgz"]
 
 
-@pytest.mark.parametrize("kind", [tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE])
-def test_a_member_that_is_not_a_file_is_refused(tmp_path, archive, kind):
-    member = tarfile.TarInfo(f"S9/{DEEP}/Walking.cdf")
-    member.type, member.linkname = kind, "/etc/passwd"
+@pytest.mark.parametrize("member_type", [tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE])
+def test_a_member_that_is_not_a_file_is_refused(tmp_path, archive, member_type):
+    member = tarfile.TarInfo(f"S9/{POSITIONS_FOLDER}/Walking.cdf")
+    member.type = member_type
+    member.linkname = "/etc/passwd"
     archive.addfile(member)
     archive.close()
     with pytest.raises(InputError, match="refused: a link"):
@@ -180,8 +188,8 @@ def test_a_member_that_is_not_a_file_is_refused(tmp_path, archive, kind):
 
 
 def test_a_member_too_large_is_refused(tmp_path, archive, monkeypatch):
-    monkeypatch.setattr("flowpose.datasets.h36m_raw._LARGEST_MEMBER", 100)
-    add_member(archive, f"S9/{DEEP}/Walking.cdf", bytes(101))
+    monkeypatch.setattr("flowpose.datasets.h36m_raw._MAX_MEMBER_BYTES", 100)
+    add_member(archive, f"S9/{POSITIONS_FOLDER}/Walking.cdf", bytes(101))
     archive.close()
     with pytest.raises(InputError, match="refused: 101 bytes, too large"):
         read_raw(tmp_path / "in" / "a.tgz", "S9")

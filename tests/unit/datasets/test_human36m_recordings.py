@@ -21,9 +21,9 @@ F = 9
 SIZE = (1000, 1002)
 # docs/paper.md, 10.
 METRO_OF_32 = [3, 2, 1, 6, 7, 8, 27, 26, 25, 17, 18, 19, 13, 15]
-SEEN = GOLDEN["cam3d_32/S9/Walking/3"]
+JOINTS_CAMERA = GOLDEN["cam3d_32/S9/Walking/3"]
 VIEWS = [GOLDEN[f"pos2d/S9/Walking/{i}"] for i in range(4)]
-BY_CAMERA = {f"Walking.{CAMERAS[3]}": SEEN}
+BY_CAMERA = {f"Walking.{CAMERAS[3]}": JOINTS_CAMERA}
 
 
 @pytest.fixture
@@ -40,12 +40,15 @@ def read(files, subject="S9", action="Walking", camera=CAMERAS[3]):
 def header(*index, size=SIZE, width=None, crop=None):
     index = np.array(index)
     return FramesHeader(
-        index, index / 50, VideoInfo(size, 50.0, 99), CropTransform.from_video_size(size, crop, width)
+        index,
+        index / 50,
+        VideoInfo(size, 50.0, 99),
+        CropTransform.from_video_size(size, crop, width),
     )
 
 
 @pytest.mark.parametrize("camera", CAMERAS[::3])
-def test_world_labels_come_into_the_cameras_frame(files, camera):
+def test_world_labels_are_transformed_to_camera_coordinates(files, camera):
     labels = read(files, camera=camera)
     index = CAMERAS.index(camera)
     golden = GOLDEN[f"cam3d_32/S9/Walking/{index}"]
@@ -59,30 +62,30 @@ def test_world_labels_come_into_the_cameras_frame(files, camera):
 def test_labels_of_a_camera_stay_as_they_are(files):
     save(files[0], positions_3d={"S9": BY_CAMERA})
     labels = read(files)
-    np.testing.assert_array_equal(labels.joints_3d, SEEN)
+    np.testing.assert_array_equal(labels.joints_3d, JOINTS_CAMERA)
     assert labels.video_size == SIZE
     assert labels.remarks == ("the 3D labels are in camera coordinates",)
 
 
 def test_truth_has_the_frames_that_are_used_under_their_joints_names(files):
-    true = assemble_truth(read(files), header(1, 6))
-    np.testing.assert_allclose(true.joints_3d, SEEN[[1, 6]][:, METRO_OF_32], atol=3e-6)
-    np.testing.assert_allclose(true.joints_2d, VIEWS[3][[1, 6]], atol=1e-3)
-    assert true.names_2d == H36M_17.joints and true.joints_3d.shape == (2, len(METRO_14), 3)
+    truth = assemble_truth(read(files), header(1, 6))
+    np.testing.assert_allclose(truth.joints_3d, JOINTS_CAMERA[[1, 6]][:, METRO_OF_32], atol=3e-6)
+    np.testing.assert_allclose(truth.joints_2d, VIEWS[3][[1, 6]], atol=1e-3)
+    assert truth.names_2d == H36M_17.joints and truth.joints_3d.shape == (2, len(METRO_14), 3)
 
 
 def test_all_32_joints_keep_their_names(files):
     write_labels(*files, POSITIONS, H36M_32)
-    true = assemble_truth(read(files), header(0, 1))
-    assert true.names_2d == H36M_32.joints
+    truth = assemble_truth(read(files), header(0, 1))
+    assert truth.names_2d == H36M_32.joints
     golden = GOLDEN["pos2d_32/S9/Walking/3"][:2]
-    np.testing.assert_allclose(true.joints_2d, golden, atol=1e-3)
+    np.testing.assert_allclose(truth.joints_2d, golden, atol=1e-3)
 
 
-def test_frames_after_the_last_label_are_unknown_and_the_log_says_so(files, caplog):
+def test_frames_after_the_last_label_are_nan_with_a_warning(files, caplog):
     """As in S9's "Waiting 1", whose video has more than twice as many frames as labels."""
-    true = assemble_truth(read(files), header(3, F - 1, F, 98))
-    for points in (true.joints_3d, true.joints_2d):
+    truth = assemble_truth(read(files), header(3, F - 1, F, 98))
+    for points in (truth.joints_3d, truth.joints_2d):
         assert np.isfinite(points[:2]).all() and np.isnan(points[2:]).all()
     assert "S9 Walking: labels of 9 frames, but the video has 99: only frames with" in caplog.text
 
@@ -97,13 +100,13 @@ def test_cameras_in_another_order_are_refused_by_name(files, form, order):
     if form == "camera":
         save(files[0], positions_3d={"S9": BY_CAMERA})
     save(files[1], positions_2d={"S9": {"Walking": [VIEWS[i] for i in order]}})
-    found = CAMERAS[order[3]]
-    message = rf"2d.npz: S9 Walking: .*place of camera 60457274 are those of {found}"
+    actual = CAMERAS[order[3]]
+    message = rf"2d.npz: S9 Walking: .*place of camera 60457274 are those of {actual}"
     with pytest.raises(InputError, match=message):
         read(files)
 
 
-def test_2d_labels_that_no_camera_sees_of_world_labels_are_refused(files):
+def test_2d_labels_that_are_no_projection_of_the_world_labels_are_refused(files):
     other = [GOLDEN[f"pos2d/S11/Walking/{i}"] for i in range(4)]
     save(files[1], positions_2d={"S9": {"Walking": other}})
     with pytest.raises(
@@ -119,8 +122,8 @@ def test_2d_labels_that_do_not_fit_labels_of_a_camera_are_only_remarked_on(files
     save(files[1], positions_2d={"S9": {"Walking": half}})
     labels = read(files)
     assert labels.video_size is None and "no" in labels.remarks[1]
-    true = assemble_truth(labels, header(0, 1, size=(500, 501)))
-    np.testing.assert_allclose(true.joints_2d, half[3][:2])
+    truth = assemble_truth(labels, header(0, 1, size=(500, 501)))
+    np.testing.assert_allclose(truth.joints_2d, half[3][:2])
 
 
 def test_the_authors_form_of_labels_is_read():
@@ -148,7 +151,7 @@ def test_3d_and_2d_labels_of_different_lengths_are_refused(files):
         read(files)
 
 
-def test_labels_known_to_be_off_are_remarked_on(files):
+def test_shifted_recordings_get_a_remark(files):
     for path, name in zip(files, ("positions_3d", "positions_2d"), strict=True):
         labels = np.load(path, allow_pickle=True)[name].item()["S9"]
         save(path, **{name: {"S9": {"Waiting 1": labels["Walking"]}}})

@@ -40,7 +40,7 @@ def pinhole(points):
     return points[..., :2] / points[..., 2:] * [1000, 1100] + [500, 400]
 
 
-def test_joints_are_turned_and_shifted_into_the_camera_in_metres(read, arrays):
+def test_joints_are_transformed_to_camera_coordinates_in_metres(read, arrays):
     joints = read("cam02").joints_3d
     expected = arrays["R"][1] @ arrays["joints_world_mm"][2, 5] + arrays["t_mm"][1]
     np.testing.assert_allclose(joints[2, 5], expected / 1000)
@@ -71,7 +71,7 @@ def test_other_numbers_of_distortion_coefficients_are_refused(read):
         read(distortion=np.zeros((2, 6)))
 
 
-def test_a_joint_at_the_worlds_origin_is_not_known(read, arrays):
+def test_a_joint_at_the_worlds_origin_is_missing(read, arrays):
     """Some write zeros for a joint that they could not triangulate."""
     arrays["joints_world_mm"][3, 6] = 0
     labels = read("cam02")
@@ -79,7 +79,7 @@ def test_a_joint_at_the_worlds_origin_is_not_known(read, arrays):
         assert np.argwhere(np.isnan(points).any(-1)).tolist() == [[3, 6]]
 
 
-def test_nothing_may_be_missing_at_the_end(read):
+def test_labels_must_cover_the_whole_video(read):
     labels = read()
     assert not labels.may_end_early and labels.video_size is None
     assert labels.skeleton_2d == labels.skeleton_3d == METRO_14

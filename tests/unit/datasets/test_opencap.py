@@ -12,11 +12,15 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.ground_truth import assemble_truth
 
 # The video starts 0.1 s after the markers.
-START = 0.1
+START_S = 0.1
 # Where each joint is in the world at the start, m; y is up.
 JOINTS = {
-    **{"talus_r": (0.1, 0.1, 0), "tibia_r": (0.1, 0.5, 0), "femur_r": (0.1, 0.9, 0)},
-    **{"hand_r": (0.2, 0.8, 0), "ulna_r": (0.2, 1.1, 0), "humerus_r": (0.2, 1.4, 0)},
+    "talus_r": (0.1, 0.1, 0),
+    "tibia_r": (0.1, 0.5, 0),
+    "femur_r": (0.1, 0.9, 0),
+    "hand_r": (0.2, 0.8, 0),
+    "ulna_r": (0.2, 1.1, 0),
+    "humerus_r": (0.2, 1.4, 0),
 }
 
 
@@ -34,7 +38,7 @@ def motion():
 
 @pytest.fixture
 def read(motion, tmp_path):
-    """Reads the motion as a camera sees it that stands 4 m in front, 1 m above the floor."""
+    """Read the motion for a camera that is 4 m in front of the person and 1 m above the floor."""
     cameras = {
         "cameras": np.array(["front"]),
         "R": np.diag([1.0, -1, -1])[None],
@@ -43,7 +47,7 @@ def read(motion, tmp_path):
         "distortion": np.zeros((1, 4)),
         "video_to_calibration_scale": np.ones(1),
         "video_to_calibration_offset_px": np.zeros((1, 2)),
-        "start_s": np.array([START]),
+        "start_s": np.array([START_S]),
     }
     np.savez(tmp_path / "cameras.npz", **cameras)
 
@@ -66,7 +70,7 @@ def test_joints_are_where_the_person_is_at_the_times_of_the_frames(read):
     truth = truth_at(read(), 0, 1 / 60, 0.4, 0.41)
     wrist, neck = METRO_14.index["l_wrist"], METRO_14.index["neck"]
     for frame, time in enumerate((0, 1 / 60, 0.4)):
-        x = 2 * (START + time)
+        x = 2 * (START_S + time)
         np.testing.assert_allclose(truth.joints_3d[frame, wrist], [x - 0.2, 0.2, 4])
         np.testing.assert_allclose(truth.joints_3d[frame, neck], [x, -0.4, 4], atol=1e-12)
         np.testing.assert_allclose(truth.joints_2d[frame, wrist], [500 + 250 * (x - 0.2), 450])
@@ -74,9 +78,9 @@ def test_joints_are_where_the_person_is_at_the_times_of_the_frames(read):
     assert np.isnan(truth.joints_3d[3]).all() and np.isnan(truth.joints_2d[3]).all()
 
 
-def test_only_the_head_is_unknown(read):
-    unknown = np.isnan(truth_at(read(), 0, 0.1).joints_3d).any((0, 2))
-    assert [METRO_14.joints[joint] for joint in np.flatnonzero(unknown)] == ["head"]
+def test_only_the_head_is_missing(read):
+    missing = np.isnan(truth_at(read(), 0, 0.1).joints_3d).any((0, 2))
+    assert [METRO_14.joints[joint] for joint in np.flatnonzero(missing)] == ["head"]
 
 
 def test_a_video_of_another_time_is_refused(read):

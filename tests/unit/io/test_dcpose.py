@@ -21,27 +21,31 @@ def read(tmp_path, detections):
     return read_dcpose(tmp_path / "d.json")
 
 
-def test_entries_go_by_the_number_in_their_path(tmp_path):
+def test_the_image_path_gives_the_frame_number(tmp_path):
     """A frame may have several or none, and the order of the file is of no importance."""
-    found = read(tmp_path, [(2, person(20)), (0, person()), (2, person(50))])
-    assert (found.frames.tolist(), found.numbering, found.n_frames) == ([2, 0, 2], "used", None)
-    np.testing.assert_array_equal(found.points[:, 9], [[30, 19], [10, 19], [60, 19]])
-    assert found.skeleton == DCPOSE_17 and (found.confidence == 0.9).all()
+    detections = read(tmp_path, [(2, person(20)), (0, person()), (2, person(50))])
+    assert (detections.frames.tolist(), detections.numbering, detections.n_frames) == (
+        [2, 0, 2],
+        "used",
+        None,
+    )
+    np.testing.assert_array_equal(detections.points[:, 9], [[30, 19], [10, 19], [60, 19]])
+    assert detections.skeleton == DCPOSE_17 and (detections.confidence == 0.9).all()
 
 
 def test_a_joint_at_the_origin_was_not_detected(tmp_path):
-    seen = person()
-    seen[9, :2] = 0, 0
-    # The reference counts joints with a score of 0.
-    seen[10] = 0, 5, 0
-    detections = read(tmp_path, [(0, seen)])
-    found = detections.detected[0] & (detections.confidence[0] > 0)
-    assert (found[9], found[10], found.sum()) == (False, True, 16)
+    keypoints = person()
+    keypoints[9, :2] = 0, 0
+    # The paper's code uses keypoints with a score of 0.
+    keypoints[10] = 0, 5, 0
+    detections = read(tmp_path, [(0, keypoints)])
+    detected = detections.detected[0] & (detections.confidence[0] > 0)
+    assert (detected[9], detected[10], detected.sum()) == (False, True, 16)
 
 
 def test_a_file_without_detections_has_no_rows(tmp_path):
-    found = read(tmp_path, [])
-    assert found.points.shape == (0, 17, 2) and found.confidence.shape == (0, 17)
+    detections = read(tmp_path, [])
+    assert detections.points.shape == (0, 17, 2) and detections.confidence.shape == (0, 17)
 
 
 @pytest.mark.parametrize(

@@ -29,10 +29,15 @@ def joints(frame, person):
 
 
 def read(reader, name, n_frames=4):
-    """The detections of a file or folder, without rows in which nobody was found."""
-    found = align_to_video(reader(ESTIMATES / name), VideoInfo(SIZE, 30, n_frames))
-    seen = found.detected.any(1)
-    return found.frames[seen].tolist(), found.points[seen], found.confidence[seen], found.skeleton
+    """The detections of a file or folder, without rows in which nobody was detected."""
+    detections = align_to_video(reader(ESTIMATES / name), VideoInfo(SIZE, 30, n_frames))
+    has_person = detections.detected.any(1)
+    return (
+        detections.frames[has_person].tolist(),
+        detections.points[has_person],
+        detections.confidence[has_person],
+        detections.skeleton,
+    )
 
 
 @pytest.mark.parametrize(
@@ -51,20 +56,20 @@ def read(reader, name, n_frames=4):
         (read_movement, "movement_0.15.nc"),
     ],
 )
-def test_everybody_is_found_in_the_frames_that_the_tool_says(reader, name):
+def test_all_people_are_read_with_their_frame_numbers(reader, name):
     frames, points, confidence, skeleton = read(reader, name)
     assert frames == [frame for frame, _ in PEOPLE]
     np.testing.assert_allclose(points, [joints(*person) for person in PEOPLE], atol=1e-3)
-    flags = name == "coco_annotations.json"
-    scores = np.ones(17) if flags else np.linspace(0.98, 0.34, 17)
-    np.testing.assert_allclose(confidence, np.tile(scores, (5, 1)), atol=1e-6)
+    has_visibility_flags = name == "coco_annotations.json"
+    expected_confidence = np.ones(17) if has_visibility_flags else np.linspace(0.98, 0.34, 17)
+    np.testing.assert_allclose(confidence, np.tile(expected_confidence, (5, 1)), atol=1e-6)
     assert skeleton.joints == COCO_17.joints and skeleton.midpoints == COCO_17.midpoints
 
 
-def test_phalp_has_2d_joints_and_the_pose_of_the_person_seen_longest(caplog):
+def test_phalp_gives_all_2d_joints_and_the_pose_of_the_longest_track(caplog):
     """Made like the end of `PHALP.track` at commit b41f606, with joblib 1.6.0.
 
-    In frame 2 it keeps both tracks, though nobody is seen.
+    In frame 2 it keeps both tracks, though nobody is detected.
     """
     frames, points, _, _ = read(read_phalp_detections, "phalp.pkl")
     assert frames == [frame for frame, _ in PEOPLE]
@@ -89,22 +94,24 @@ def test_labels_of_a_video_count_from_1_and_those_of_images_have_their_names(tmp
     text = (ESTIMATES / "ultralytics_txt" / "walk_1.txt").read_text()
     for number in (3, 5):
         (tmp_path / f"walk_{number}.txt").write_text(text)
-    found = read_ultralytics(tmp_path)
-    assert align_to_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [2, 4]
-    pictures = tuple(f"walk_{number}" for number in range(10))
-    assert align_to_video(found, VideoInfo(SIZE, 30, 10, filenames=pictures)).frames.tolist() == [3, 5]
+    detections = read_ultralytics(tmp_path)
+    assert align_to_video(detections, VideoInfo(SIZE, 30, 100)).frames.tolist() == [2, 4]
+    filenames = tuple(f"walk_{number}" for number in range(10))
+    assert align_to_video(
+        detections, VideoInfo(SIZE, 30, 10, filenames=filenames)
+    ).frames.tolist() == [3, 5]
     with pytest.raises(InputError, match="files of 5 frames, but the video has 2 frames"):
-        align_to_video(found, VideoInfo(SIZE, 30, 2))
+        align_to_video(detections, VideoInfo(SIZE, 30, 2))
 
 
 def test_results_of_coco_may_end_when_the_person_leaves(tmp_path):
     results = [{"image_id": frame, "keypoints": [9, 9, 1] * 17} for frame in range(3)]
     (tmp_path / "results.json").write_text(json.dumps(results))
-    found = read_coco(tmp_path / "results.json")
-    assert align_to_video(found, VideoInfo(SIZE, 30, 100)).frames.tolist() == [0, 1, 2]
+    detections = read_coco(tmp_path / "results.json")
+    assert align_to_video(detections, VideoInfo(SIZE, 30, 100)).frames.tolist() == [0, 1, 2]
 
 
-def test_annotations_of_coco_say_the_size_of_their_images(tmp_path):
+def test_annotations_of_coco_give_the_image_size(tmp_path):
     """So that those of a smaller copy of the video are refused."""
     content = json.loads((ESTIMATES / "coco_annotations.json").read_text())
     for image in content["images"]:
@@ -117,7 +124,7 @@ def test_annotations_of_coco_say_the_size_of_their_images(tmp_path):
         read_coco(tmp_path / "small.json")
 
 
-def test_joints_are_known_by_what_tools_call_them():
+def test_joint_names_of_other_tools_are_recognised():
     names = ["LeftHip", "rhip", "R_Knee", "left-knee", "ankle_l", "RAnkle", "HEAD", "Toe 2", "köpf"]
     expected = ("l_hip", "rhip", "r_knee", "l_knee", "l_ankle", "r_ankle", "head", "toe_2", "köpf")
     assert find_skeleton(names, "names").joints == expected
@@ -170,22 +177,22 @@ def test_joints_are_known_by_what_tools_call_them():
         ),
     ],
 )
-def test_what_the_tool_has_not_written_is_named(tmp_path, reader, name, content, message):
+def test_malformed_files_are_named(tmp_path, reader, name, content, message):
     file = tmp_path / name
     file.write_bytes(content if isinstance(content, bytes) else content.encode())
     with pytest.raises(InputError, match=f"{tmp_path}.*{message}"):
         reader(tmp_path if reader is read_ultralytics else file)
 
 
-def test_markers_of_a_trc_are_in_m_and_empty_cells_and_zeros_are_unknown(tmp_path):
-    head = "PathFileType,4\nDataRate,Units\n30,mm\nFrame#,Time,LHip,,,RHip,,\n,,X1,Y1,Z1\n\n"
+def test_trc_markers_are_in_m_and_empty_cells_and_zeros_are_nan(tmp_path):
+    header = "PathFileType,4\nDataRate,Units\n30,mm\nFrame#,Time,LHip,,,RHip,,\n,,X1,Y1,Z1\n\n"
     rows = "1,0,1000,2000,0,,,\n2,0.1,0,0,0,,,\n3,0.2,0,0,0,500,0,0\n"
-    (tmp_path / "a.trc").write_text((head + rows).replace(",", "\t"))
+    (tmp_path / "a.trc").write_text((header + rows).replace(",", "\t"))
     pose = read_trc(tmp_path / "a.trc")
     assert (pose.frames.tolist(), pose.n_frames) == ([0, 2], 3)
     assert pose.skeleton.joints == ("l_hip", "r_hip")
-    unknown = [np.nan] * 3
-    np.testing.assert_allclose(pose.points, [[[1, 2, 0], unknown], [unknown, [0.5, 0, 0]]])
+    missing = [np.nan] * 3
+    np.testing.assert_allclose(pose.points, [[[1, 2, 0], missing], [missing, [0.5, 0, 0]]])
     (tmp_path / "a.trc").write_text("PathFileType")
     with pytest.raises(InputError, match="not markers in TRC"):
         read_trc(tmp_path / "a.trc")

@@ -6,13 +6,13 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import pytest
-from test_pose_exports import INDEX, files
+from test_pose_exports import INDEX, write_pose_files
 
 from flowpose.datasets.flow_files import read_true_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.io.atomic import sha256
-from flowpose.io.exports.flow_formats import FORMATS, encode_kitti, write_flow_folder
+from flowpose.io.exports.flow_formats import _FORMATS, _encode_kitti, write_flow_folder
 from flowpose.io.exports.pose_formats import (
     write_coco,
     write_openpose,
@@ -22,32 +22,35 @@ from flowpose.io.pose_file import read_exported_pose
 from flowpose.io.readers.keypoints import BODY_25, read_openpose
 from flowpose.types.estimates import align_to_video
 
-HEIGHT, WIDTH = 12, 20
+HEIGHT = 12
+WIDTH = 20
 
 
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
-    return read_exported_pose(*files(tmp_path, walk, provenance, missing=(2,)))
+    return read_exported_pose(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
 
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     write_openpose(tmp_path / "openpose", exported)
-    found = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
-    assert found.skeleton == BODY_25 and found.numbering == "video"
+    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    assert detections.skeleton == BODY_25 and detections.numbering == "video"
     # Nobody where the pose was interpolated.
-    assert found.frames.tolist() == [1, 6, 16, 21, 26]
+    assert detections.frames.tolist() == [1, 6, 16, 21, 26]
     joints = exported.after.joints_2d[exported.estimated]
-    back = convert_joints(found.points, BODY_25, METRO_14)
+    reloaded = convert_joints(detections.points, BODY_25, METRO_14)
     # BODY_25 has no head.
-    np.testing.assert_allclose(back[:, :13], joints[:, :13], atol=6e-4)
+    np.testing.assert_allclose(reloaded[:, :13], joints[:, :13], atol=6e-4)
     hips = joints[:, [2, 3]].mean(1)
-    np.testing.assert_allclose(found.points[:, BODY_25.index["mid_hip"]], hips, atol=6e-4)
-    detected = {joint for joint, c in zip(BODY_25.joints, found.confidence[0], strict=True) if c}
+    np.testing.assert_allclose(detections.points[:, BODY_25.index["mid_hip"]], hips, atol=6e-4)
+    detected = {
+        joint for joint, c in zip(BODY_25.joints, detections.confidence[0], strict=True) if c
+    }
     assert detected == {*METRO_14.joints[:13], "mid_hip"}
-    assert set(np.unique(found.confidence)) == {0, 1}
+    assert set(np.unique(detections.confidence)) == {0, 1}
 
 
-def test_coco_has_an_annotation_a_frame(tmp_path, exported):
+def test_coco_has_one_annotation_per_frame(tmp_path, exported):
     write_coco(tmp_path / "pose.coco.json", exported)
     content = json.loads((tmp_path / "pose.coco.json").read_text())
     assert [image["id"] for image in content["images"]] == INDEX.tolist()
@@ -75,7 +78,7 @@ def test_coco_has_an_annotation_a_frame(tmp_path, exported):
 
 
 def test_no_coco_annotation_has_the_number_0(tmp_path, exported):
-    """COCO's evaluation takes that for none."""
+    """COCO's evaluation treats the id 0 as no annotation."""
     header = replace(exported.header, index=INDEX - 1)
     write_coco(tmp_path / "pose.coco.json", replace(exported, header=header))
     content = json.loads((tmp_path / "pose.coco.json").read_text())
@@ -83,8 +86,8 @@ def test_no_coco_annotation_has_the_number_0(tmp_path, exported):
     assert content["images"][0]["id"] == 0 and len(ids) == 5 and min(ids) > 0
 
 
-def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
-    """Of frame 1 the right wrist alone is in it, in its corner; of frame 6 nothing is."""
+def test_joints_outside_the_image_are_not_labelled(tmp_path, exported):
+    """In frame 1, only the right wrist is in the image, in its corner. In frame 6, no joint is."""
     joints = exported.after.joints_2d
     joints[:2] = [-1, 700]
     joints[0, METRO_14.index["r_wrist"]] = [639.4, -0.4]
@@ -99,10 +102,13 @@ def test_joints_off_the_picture_are_not_seen(tmp_path, exported):
     assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
 
     write_openpose(tmp_path / "openpose", exported)
-    found = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
-    assert found.frames.tolist() == [1, 16, 21, 26]
+    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    assert detections.frames.tolist() == [1, 16, 21, 26]
     wrist = BODY_25.index["r_wrist"]
-    assert found.confidence[0, wrist] == 1 and not np.delete(found.confidence[0], wrist).any()
+    assert (
+        detections.confidence[0, wrist] == 1
+        and not np.delete(detections.confidence[0], wrist).any()
+    )
     (person,) = json.loads((tmp_path / "openpose/pose_000000000001_keypoints.json").read_text())[
         "people"
     ]
@@ -129,7 +135,7 @@ def flows(tmp_path, provenance, rng):
 
 
 def read_kitti(path):
-    """By OpenCV, as KITTI's own tools: (value - 2^15) / 64, and what is known."""
+    """Decode like KITTI's own tools: (value - 2^15) / 64."""
     _, y, x = np.moveaxis(cv2.imread(str(path), cv2.IMREAD_UNCHANGED).astype(np.float64), -1, 0)
     return (np.stack([x, y], -1) - 2**15) / 64
 
@@ -137,23 +143,23 @@ def read_kitti(path):
 READERS = {"flo": lambda path: cv2.readOpticalFlow(str(path)), "kitti": read_kitti}
 
 
-@pytest.mark.parametrize("writer", READERS)
-def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, writer):
+@pytest.mark.parametrize("file_format", READERS)
+def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, file_format):
     reader, fields = flows
     folder = tmp_path / "flow"
     folder.mkdir()
     (folder / "of_another_run.flo").touch()
-    write_flow_folder(folder, reader, HEADER, writer)
-    names = [f"000003_000009{FORMATS[writer][0]}", f"000009_000015{FORMATS[writer][0]}"]
+    write_flow_folder(folder, reader, HEADER, file_format)
+    names = [f"000003_000009{_FORMATS[file_format][0]}", f"000009_000015{_FORMATS[file_format][0]}"]
     assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == names
     for name, field in zip(names, fields, strict=True):
-        np.testing.assert_array_equal(READERS[writer](folder / name), field)
-    back = [flow for flow, *_ in read_true_flow(folder).iter_pairs(HEADER)]
-    np.testing.assert_array_equal(back, fields)
+        np.testing.assert_array_equal(READERS[file_format](folder / name), field)
+    reloaded = [flow for flow, *_ in read_true_flow(folder).iter_pairs(HEADER)]
+    np.testing.assert_array_equal(reloaded, fields)
 
 
-def test_a_folder_is_known_by_the_names_and_contents_of_its_files(tmp_path):
-    """But for Snakemake's own."""
+def test_the_hash_of_a_folder_depends_on_names_and_contents(tmp_path):
+    """Snakemake's timestamp does not count."""
     (tmp_path / "0.flo").write_bytes(b"one")
     (tmp_path / "1.flo").write_bytes(b"two")
     digests = [sha256(tmp_path)]
@@ -168,10 +174,10 @@ def test_a_folder_is_known_by_the_names_and_contents_of_its_files(tmp_path):
     assert len(set(digests)) == 4
 
 
-def test_kitti_marks_what_it_cannot_hold_as_unknown(tmp_path):
+def test_kitti_marks_overflowing_flow_as_invalid(tmp_path):
     flow = np.zeros((HEIGHT, WIDTH, 2), np.float32)
     flow[0, 0, 1], flow[0, 1, 0], flow[0, 2] = 512, -513, (-512, 511.98)
-    (tmp_path / "flow.png").write_bytes(encode_kitti(flow))
+    (tmp_path / "flow.png").write_bytes(_encode_kitti(flow))
     stored = cv2.imread(str(tmp_path / "flow.png"), cv2.IMREAD_UNCHANGED)
     assert stored.dtype == np.uint16 and np.argwhere(stored[..., 0] == 0).tolist() == [
         [0, 0],
@@ -182,7 +188,7 @@ def test_kitti_marks_what_it_cannot_hold_as_unknown(tmp_path):
     )
 
 
-def test_a_folder_that_could_not_be_filled_leaves_the_old_one(tmp_path, flows, monkeypatch):
+def test_a_failed_export_leaves_the_old_folder(tmp_path, flows, monkeypatch):
     reader, _ = flows
     (tmp_path / "flow").mkdir()
     (tmp_path / "flow" / "old.flo").touch()
@@ -190,7 +196,7 @@ def test_a_folder_that_could_not_be_filled_leaves_the_old_one(tmp_path, flows, m
     def encode(_):
         raise OSError("no")
 
-    monkeypatch.setitem(FORMATS, "flo", (".flo", encode))
+    monkeypatch.setitem(_FORMATS, "flo", (".flo", encode))
     with pytest.raises(OSError, match="no"):
         write_flow_folder(tmp_path / "flow", reader, HEADER, "flo")
     assert [path.name for path in tmp_path.glob("*flow*/*")] == ["old.flo"]

@@ -5,12 +5,13 @@ from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.io.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 
-F, SIZE = 8, (640, 480)
+F = 8
+SIZE = (640, 480)
 
 
 @pytest.fixture
 def arrays(rng):
-    """Two cameras of which the second is as far away as the scale of its pixels says."""
+    """Landmarks of two cameras, with an orthographic projection."""
     world = rng.normal(0, 0.4, (2, F, 33, 3))
     return {
         "cameras": np.array(["cam01", "cam02"]),
@@ -38,10 +39,10 @@ def test_estimates_are_those_of_the_camera(read, arrays):
     np.testing.assert_array_equal(joints.points, arrays["world_m"][1])
     np.testing.assert_array_equal(detections.points, arrays["image_px"][1])
     np.testing.assert_array_equal(detections.confidence, arrays["visibility"][1])
-    for found in (detections, joints):
-        np.testing.assert_array_equal(found.frames, np.arange(F))
-        assert (found.n_frames, found.numbering, found.image_size) == (F, "video", SIZE)
-        assert found.skeleton == MEDIAPIPE_33
+    for estimates in (detections, joints):
+        np.testing.assert_array_equal(estimates.frames, np.arange(F))
+        assert (estimates.n_frames, estimates.numbering, estimates.image_size) == (F, "video", SIZE)
+        assert estimates.skeleton == MEDIAPIPE_33
     assert joints.camera is None
     assert read("cam01")[0].image_size == (100, 100)
 
@@ -69,13 +70,13 @@ def test_arrays_of_unequal_length_are_refused(read):
         read(visibility=np.zeros((2, 7, 33)))
 
 
-def test_a_frame_in_which_nobody_was_found_is_left_out(read, arrays):
+def test_a_frame_without_a_detection_is_left_out(read, arrays):
     world, pixels, visibility = (arrays[n].copy() for n in ("world_m", "image_px", "visibility"))
     world[1, 3], pixels[1, 3], visibility[1, 3] = np.nan, np.nan, np.nan
     pixels[1, 5, 7, 1] = np.nan
     detections, joints = read(world_m=world, image_px=pixels, visibility=visibility)
     assert joints.frames.tolist() == [0, 1, 2, 4, 5, 6, 7] and joints.n_frames == F
     np.testing.assert_array_equal(joints.points, arrays["world_m"][1, joints.frames])
-    lost = np.argwhere(~detections.detected)
-    assert lost.tolist() == [[3, joint] for joint in range(33)] + [[5, 7]]
+    undetected = np.argwhere(~detections.detected)
+    assert undetected.tolist() == [[3, joint] for joint in range(33)] + [[5, 7]]
     np.testing.assert_array_equal(detections.confidence[4], arrays["visibility"][1, 4])

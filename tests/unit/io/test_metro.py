@@ -53,8 +53,8 @@ def test_frames_come_in_order_from_a_dictionary_or_a_list(tmp_path, results, kin
     assert camera.crop.size == 224
 
 
-def test_a_frame_that_is_not_there_is_left_out(tmp_path, results):
-    """Not shifted: the frames after it keep their places."""
+def test_a_missing_frame_is_left_out(tmp_path, results):
+    """Later frames keep their numbers."""
     del results[1]
     joints = read(tmp_path, results)
     assert (joints.frames.tolist(), joints.n_frames) == ([0, 2], 3)
@@ -68,7 +68,7 @@ def test_the_first_of_several_people_is_used_with_a_warning(tmp_path, results, c
     assert "frames [1] have more than one person: the first is used" in caplog.text
 
 
-def test_a_tensor_that_wants_gradients_is_read(tmp_path, results):
+def test_a_tensor_that_requires_gradients_is_read(tmp_path, results):
     camera = torch.tensor([0.8, 0.3, 0], requires_grad=True)
     results[1][0]["pred_camera"] = camera
     joints = read(tmp_path, results)
@@ -98,7 +98,7 @@ def test_the_error_of_a_small_file_that_describes_a_huge_list_is_short(tmp_path,
         ("img_size", 256, r"proc_param: img_size: crops of 224, 256 px"),
     ],
 )
-def test_a_crop_that_is_none_is_named(tmp_path, results, key, value, message):
+def test_an_invalid_crop_is_named(tmp_path, results, key, value, message):
     crop = results[2][0]["proc_param"]
     if value is None:
         del crop[key]

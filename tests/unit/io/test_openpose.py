@@ -11,7 +11,7 @@ from flowpose.types.estimates import align_to_video
 
 
 def person(n=25, shift=0.0):
-    """Joint number j is at (10 j + shift, 5 j + 1), ever surer."""
+    """Joint number j is at (10 j + shift, 5 j + 1), with a confidence that rises with j."""
     j = np.arange(n)
     return np.column_stack([10 * j + shift, 5 * j + 1, (j + 1) / n])
 
@@ -28,14 +28,17 @@ def test_a_row_is_a_person_of_a_frame(tmp_path):
     write(tmp_path / "json", 1)
     write(tmp_path / "json", 2, person(shift=3), person(shift=400))
     write(tmp_path / "json", 3)
-    found = read_openpose(tmp_path / "json")
-    assert (align_to_video(found, VideoInfo((640, 480), 30, 4)).frames.tolist(), found.numbering) == (
+    detections = read_openpose(tmp_path / "json")
+    assert (
+        align_to_video(detections, VideoInfo((640, 480), 30, 4)).frames.tolist(),
+        detections.numbering,
+    ) == (
         [0, 2, 2],
         "video",
     )
-    np.testing.assert_allclose(found.points[:, 7], [[70, 36], [73, 36], [470, 36]])
-    np.testing.assert_allclose(found.confidence[1], person()[:, 2])
-    assert found.skeleton == BODY_25 and found.image_size is None
+    np.testing.assert_allclose(detections.points[:, 7], [[70, 36], [73, 36], [470, 36]])
+    np.testing.assert_allclose(detections.confidence[1], person()[:, 2])
+    assert detections.skeleton == BODY_25 and detections.image_size is None
 
 
 @pytest.mark.parametrize(
@@ -55,21 +58,23 @@ def test_metro_joints_come_from_the_published_indices(tmp_path, skeleton, joints
 
 @pytest.fixture
 def frames(tmp_path):
-    """The frames of a video that files are of, named by numbers."""
+    """Write files with these numbers, and return the frames that they are assigned to."""
 
-    def run(name, numbers, n_frames=6, pictures=()):
+    def run(name, numbers, n_frames=6, filenames=()):
         for number in numbers:
             write(tmp_path / "json", number, person(), name=name)
-        found = align_to_video(
-            read_openpose(tmp_path / "json"), VideoInfo((640, 480), 30, n_frames, filenames=pictures)
+        detections = align_to_video(
+            read_openpose(tmp_path / "json"),
+            VideoInfo((640, 480), 30, n_frames, filenames=filenames),
         )
-        return sorted(found.frames.tolist())
+        return sorted(detections.frames.tolist())
 
     return run
 
 
-OPENPOSE, POSE2SIM = "walk_{:012}_keypoints.json", "walk_{:06}.json"
-PICTURES = "{:04}_keypoints.json"
+OPENPOSE = "walk_{:012}_keypoints.json"
+POSE2SIM = "walk_{:06}.json"
+IMAGES = "{:04}_keypoints.json"
 
 
 @pytest.mark.parametrize("name", [OPENPOSE, POSE2SIM, "frame{}_keypoints.json"])
@@ -79,35 +84,35 @@ def test_the_first_file_belongs_to_the_first_frame(frames, name):
 
 
 def test_numbers_may_begin_anywhere_if_there_are_as_many_as_frames(frames):
-    assert frames(PICTURES, range(1001, 1007)) == list(range(6))
+    assert frames(IMAGES, range(1001, 1007)) == list(range(6))
 
 
 def test_some_frames_may_have_no_file(frames):
-    assert frames(PICTURES, [0, 2, 5, 7]) == [0, 2, 5, 7]
+    assert frames(IMAGES, [0, 2, 5, 7]) == [0, 2, 5, 7]
 
 
 def test_openpose_counts_the_frames_of_a_video_from_0(frames):
-    """So do files of a part of it, which those that this project exports may be."""
+    """This also holds for files of only some frames, such as those that flowpose exports."""
     assert frames(OPENPOSE, [1, 3, 5]) == [1, 3, 5]
 
 
-def test_a_file_belongs_to_the_picture_whose_name_it_has(frames):
-    pictures = ("0001", "0002", "0004", "0005", "0006", "0007")
-    assert frames(PICTURES, [4, 2], pictures=pictures) == [1, 2]
-    assert frames(PICTURES, [1, 2, 4, 5, 6, 7], pictures=pictures) == list(range(6))
-    # A picture that was taken out of the folder.
-    assert frames(PICTURES, [3], pictures=pictures) == [-1, *range(6)]
+def test_a_file_belongs_to_the_image_with_its_name(frames):
+    filenames = ("0001", "0002", "0004", "0005", "0006", "0007")
+    assert frames(IMAGES, [4, 2], filenames=filenames) == [1, 2]
+    assert frames(IMAGES, [1, 2, 4, 5, 6, 7], filenames=filenames) == list(range(6))
+    # An image that was taken out of the folder.
+    assert frames(IMAGES, [3], filenames=filenames) == [-1, *range(6)]
 
 
-def test_files_of_a_video_may_go_with_its_pictures(frames):
-    pictures = tuple(f"{n:04}" for n in range(1, 7))
-    assert frames(OPENPOSE, range(6), pictures=pictures) == list(range(6))
+def test_files_of_a_video_also_fit_its_extracted_images(frames):
+    filenames = tuple(f"{n:04}" for n in range(1, 7))
+    assert frames(OPENPOSE, range(6), filenames=filenames) == list(range(6))
 
 
 @pytest.mark.parametrize(
-    ("name", "numbers", "pictures", "message"),
+    ("name", "numbers", "filenames", "message"),
     [
-        (PICTURES, range(3, 7), (), "from 3 to 6, the video has 6 frames: is its first frame num"),
+        (IMAGES, range(3, 7), (), "from 3 to 6, the video has 6 frames: is its first frame num"),
         (
             OPENPOSE,
             range(3),
@@ -117,28 +122,28 @@ def test_files_of_a_video_may_go_with_its_pictures(frames):
         (OPENPOSE, range(12), (), "files of 12 frames, but the video has 6 frames .*frame rate"),
         ("{}_rgb_keypoints.json", range(6), (), "must end in the number of a frame, found 0_rgb"),
         (
-            PICTURES,
+            IMAGES,
             range(6),
             ("0001", "0006"),
             r"for \['0000'\] has no image, .* \['0006'\] has no file",
         ),
     ],
 )
-def test_files_without_clear_frame_numbers_are_refused(frames, name, numbers, pictures, message):
+def test_files_without_clear_frame_numbers_are_refused(frames, name, numbers, filenames, message):
     with pytest.raises(InputError, match=f"json: .*{message}"):
-        frames(name, numbers, pictures=pictures)
+        frames(name, numbers, filenames=filenames)
 
 
 def test_a_joint_that_is_zero_or_nan_has_confidence_0(tmp_path):
     """Zeros are OpenPose's own; a person of NaN is what Pose2Sim writes for a frame that failed."""
-    seen = person()
-    seen[4] = 0
-    seen[7, 0] = np.nan
-    write(tmp_path, 0, seen)
+    keypoints = person()
+    keypoints[4] = 0
+    keypoints[7, 0] = np.nan
+    write(tmp_path, 0, keypoints)
     write(tmp_path, 1, np.full((26, 3), np.nan))
     write(tmp_path, 2, np.array(np.nan))
-    (found,) = read_openpose(tmp_path).detected
-    assert np.flatnonzero(~found).tolist() == [4, 7]
+    (detected,) = read_openpose(tmp_path).detected
+    assert np.flatnonzero(~detected).tolist() == [4, 7]
 
 
 def test_a_folder_of_two_videos_is_refused_and_hidden_files_do_not_count(tmp_path):
@@ -151,11 +156,11 @@ def test_a_folder_of_two_videos_is_refused_and_hidden_files_do_not_count(tmp_pat
 
 
 @pytest.mark.parametrize("scale", [1, 2])
-def test_fractions_of_the_picture_are_refused(tmp_path, scale):
-    """As of `--keypoint_scale` 3 and 4."""
-    seen = person()
-    seen[:, :2] = scale * seen[:, :2] / 250 - (scale - 1)
-    write(tmp_path, 0, seen)
+def test_normalized_coordinates_are_refused(tmp_path, scale):
+    """These come from `--keypoint_scale` 3 and 4."""
+    keypoints = person()
+    keypoints[:, :2] = scale * keypoints[:, :2] / 250 - (scale - 1)
+    write(tmp_path, 0, keypoints)
     with pytest.raises(InputError, match=r"from -1 to 1, px are needed .*--keypoint_scale 0"):
         read_openpose(tmp_path)
 

@@ -1,4 +1,4 @@
-"""docs/own-estimates.md: its Python, on a video of a px that moves."""
+"""The example code of docs/own-estimates.md, on a video of a moving dot."""
 
 import re
 import subprocess
@@ -14,7 +14,7 @@ from flowpose.io.readers.poses import read_npz_detections
 
 DOCS = Path(__file__).parents[3] / "docs"
 TEXT = (DOCS / "own-estimates.md").read_text()
-SPOTS = np.array([(10, 20), (12, 20), (40, 30)])
+DOT_POSITIONS = np.array([(10, 20), (12, 20), (40, 30)])
 
 RTMLIB = """
 import numpy as np
@@ -32,10 +32,10 @@ class Body:
 @pytest.fixture
 def run(tmp_path):
     """Runs an example of the document beside the video `walk.mp4`."""
-    pictures = np.zeros((4, 48, 64, 3), np.uint8)
-    for picture, (x, y) in zip(pictures, SPOTS, strict=False):
-        picture[y, x] = 255
-    write_video(tmp_path / "walk.mkv", pictures, "ffv1", pixels="yuv444p").rename(
+    images = np.zeros((4, 48, 64, 3), np.uint8)
+    for image, (x, y) in zip(images, DOT_POSITIONS, strict=False):
+        image[y, x] = 255
+    write_video(tmp_path / "walk.mkv", images, "ffv1", pixels="yuv444p").rename(
         tmp_path / "walk.mp4"
     )
 

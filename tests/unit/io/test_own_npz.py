@@ -11,7 +11,7 @@ NAMES = [name for name in METRO_14.joints if name not in ("neck", "head")]
 
 @pytest.fixture
 def arrays(rng):
-    """METRO's joints with ears in the place of neck and head; nobody was found in frame 2."""
+    """METRO's joints with ears instead of neck and head; nobody was detected in frame 2."""
     joints = [*NAMES, "nose", "l_ear", "r_ear"]
     world = rng.normal(0, 0.4, (F, len(joints), 3))
     world[2] = np.nan
@@ -42,21 +42,21 @@ def test_names_may_be_bytes(write, arrays):
 
 def test_estimates_are_the_arrays(write, arrays):
     detections, joints = read_npz_detections(write()), read_npz_joints(write())
-    found = [0, 1, 3, 4]
-    assert joints.frames.tolist() == found and joints.camera is None
-    np.testing.assert_array_equal(joints.points, arrays["joints_3d"][found])
-    np.testing.assert_array_equal(joints.joints_2d, arrays["joints_2d"][found])
-    np.testing.assert_array_equal(detections.confidence[found], arrays["confidence"][found])
+    detected = [0, 1, 3, 4]
+    assert joints.frames.tolist() == detected and joints.camera is None
+    np.testing.assert_array_equal(joints.points, arrays["joints_3d"][detected])
+    np.testing.assert_array_equal(joints.joints_2d, arrays["joints_2d"][detected])
+    np.testing.assert_array_equal(detections.confidence[detected], arrays["confidence"][detected])
     assert not detections.detected[2].any()
     for read in (detections, joints):
         assert (read.n_frames, read.numbering, read.image_size) == (F, "video", None)
     metro = convert_joints(joints.points, joints.skeleton, METRO_14)
-    ears = arrays["joints_3d"][found][:, [-2, -1]]
+    ears = arrays["joints_3d"][detected][:, [-2, -1]]
     np.testing.assert_allclose(metro[:, METRO_14.index["head"]], ears.mean(1))
     assert np.isfinite(metro).all()
 
 
-def test_what_is_seen_is_sure_where_no_confidence_is_given(write, arrays):
+def test_the_default_confidence_of_detected_keypoints_is_1(write, arrays):
     pixels = arrays["joints_2d"].copy()
     pixels[4, 3, 0] = np.nan
     detections = read_npz_detections(write(confidence=None, joints_3d=None, joints_2d=pixels))
@@ -71,19 +71,19 @@ def test_joints_that_were_not_detected_may_be_zeros(write, arrays, zero):
     pixels, confidence = arrays["joints_2d"].copy(), arrays["confidence"].copy()
     pixels[0, 3], pixels[1] = zero, zero
     confidence[4, 5] = 0
-    found = np.ones((F, len(arrays["joints"])), bool)
-    found[0, 3], found[1:3] = False, False
-    given = write(joints_2d=pixels, confidence=None)
-    np.testing.assert_array_equal(read_npz_detections(given).detected, found)
-    found[4, 5] = False
-    given = write(joints_2d=pixels, confidence=confidence)
-    np.testing.assert_array_equal(read_npz_detections(given).detected, found)
-    joints = read_npz_joints(given)
+    detected = np.ones((F, len(arrays["joints"])), bool)
+    detected[0, 3], detected[1:3] = False, False
+    file = write(joints_2d=pixels, confidence=None)
+    np.testing.assert_array_equal(read_npz_detections(file).detected, detected)
+    detected[4, 5] = False
+    file = write(joints_2d=pixels, confidence=confidence)
+    np.testing.assert_array_equal(read_npz_detections(file).detected, detected)
+    joints = read_npz_joints(file)
     assert joints.frames.tolist() == [0, 3, 4]
-    np.testing.assert_array_equal(np.isfinite(joints.joints_2d).all(-1), found[[0, 3, 4]])
+    np.testing.assert_array_equal(np.isfinite(joints.joints_2d).all(-1), detected[[0, 3, 4]])
 
 
-def test_joints_in_space_that_were_not_estimated_may_be_zeros(write, arrays):
+def test_3d_joints_that_were_not_estimated_may_be_zeros(write, arrays):
     world = arrays["joints_3d"].copy()
     world[0, 3], world[2:4] = 0, 0
     joints = read_npz_joints(write(joints_3d=world))
@@ -127,6 +127,6 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin
         ({"joints": np.arange(15)}, "joints: none of r_ankle, .*, head is among 0, 1, 2"),
     ],
 )
-def test_what_does_not_fit_is_named(write, changes, message):
+def test_errors_name_the_invalid_array(write, changes, message):
     with pytest.raises(InputError, match=f"own.npz: {message}"):
         read_npz_joints(write(**changes))

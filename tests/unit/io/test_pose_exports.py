@@ -1,4 +1,4 @@
-"""Poses in the formats of other tools, read back by readers of these."""
+"""Poses in the formats of other tools, read back by independent readers."""
 
 import re
 import subprocess
@@ -26,22 +26,22 @@ INDEX = np.array([1, 6, 11, 16, 21, 26])
 VIEW = CropTransform.from_video_size((640, 480), (40, 20, 400, 400), 200)
 VIDEO = VideoInfo((640, 480), 50.0, 30, focal_length="600 px")
 HEADER = FramesHeader(INDEX, INDEX / 50, VIDEO, VIEW)
-# Where the joints' origin is in front of the camera, m.
-ORIGIN = np.array([0.1, -0.2, 4])
+# In camera coordinates, m.
+ROOT_TRANSLATION = np.array([0.1, -0.2, 4])
 
 
-def projected(joints):
-    """Joints with their origin at ORIGIN, px of the video: its middle is (319.5, 239.5)."""
-    places = joints + ORIGIN
-    return 600 * places[..., :2] / places[..., 2:] + [319.5, 239.5]
+def project(joints):
+    """Project root-relative joints to px of the video, whose centre is (319.5, 239.5)."""
+    joints_camera = joints + ROOT_TRANSLATION
+    return 600 * joints_camera[..., :2] / joints_camera[..., 2:] + [319.5, 239.5]
 
 
-def files(folder, joints, provenance, missing=(2,)):
-    """pose_0.h5 and pose_2.h5 of joints, which were moved by 1 cm before."""
-    origin = np.tile(ORIGIN, (len(joints), 1))
+def write_pose_files(folder, joints, provenance, missing=(2,)):
+    """Write the joints to pose_2.h5, and the same joints shifted by 1 cm to pose_0.h5."""
+    root_trajectory = np.tile(ROOT_TRANSLATION, (len(joints), 1))
     before, after = (
-        Pose(of, origin, (projected(of) - [40, 20] + 0.5) / 2 - 0.5, lacking)
-        for of, lacking in ((joints + 0.01, missing), (joints, ()))
+        Pose(points, root_trajectory, (project(points) - [40, 20] + 0.5) / 2 - 0.5, missing_frames)
+        for points, missing_frames in ((joints + 0.01, missing), (joints, ()))
     )
     write_pose(folder / "pose_0.h5", RefinedPose(before), provenance, HEADER)
     write_pose(folder / "pose_2.h5", RefinedPose(after), provenance)
@@ -50,13 +50,13 @@ def files(folder, joints, provenance, missing=(2,)):
 
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
-    return read_exported_pose(*files(tmp_path, walk, provenance))
+    return read_exported_pose(*write_pose_files(tmp_path, walk, provenance))
 
 
-def test_joints_are_in_front_of_the_camera_and_in_the_picture_of_the_video(exported, walk):
-    for placed, joints in ((exported.before, walk + 0.01), (exported.after, walk)):
-        np.testing.assert_array_equal(placed.joints_3d, joints + ORIGIN)
-        np.testing.assert_allclose(placed.joints_2d, projected(joints))
+def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk):
+    for video_pose, joints in ((exported.before, walk + 0.01), (exported.after, walk)):
+        np.testing.assert_array_equal(video_pose.joints_3d, joints + ROOT_TRANSLATION)
+        np.testing.assert_allclose(video_pose.joints_2d, project(joints))
     assert exported.estimated.tolist() == [True, True, False, True, True, True]
     assert exported.header.index.tolist() == INDEX.tolist()
 
@@ -70,32 +70,32 @@ def test_a_view_gives_back_the_video_px():
 
 def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
     write_npz(tmp_path / "pose.npz", exported)
-    found = read_npz(tmp_path / "pose.npz")
-    assert tuple(found["joints"]) == METRO_14.joints and found["fps"] == pytest.approx(10)
-    np.testing.assert_array_equal(found["frame"], INDEX)
-    np.testing.assert_array_equal(found["time_s"], INDEX / 50)
-    np.testing.assert_array_equal(found["joints_3d_after"], walk + ORIGIN)
-    np.testing.assert_array_equal(found["joints_3d_before"], walk + 0.01 + ORIGIN)
+    arrays = read_npz(tmp_path / "pose.npz")
+    assert tuple(arrays["joints"]) == METRO_14.joints and arrays["fps"] == pytest.approx(10)
+    np.testing.assert_array_equal(arrays["frame"], INDEX)
+    np.testing.assert_array_equal(arrays["time_s"], INDEX / 50)
+    np.testing.assert_array_equal(arrays["joints_3d_after"], walk + ROOT_TRANSLATION)
+    np.testing.assert_array_equal(arrays["joints_3d_before"], walk + 0.01 + ROOT_TRANSLATION)
     for name, angles in joint_angles(walk).items():
-        # Nobody was seen in this frame.
+        # Nobody was detected in this frame.
         angles[2] = np.nan
-        np.testing.assert_allclose(found[f"{name}_deg_after"], angles, atol=1e-9)
-        np.testing.assert_allclose(found[f"{name}_deg_before"], angles, atol=1e-9)
-    middle = found["principal_point_px"]
-    np.testing.assert_array_equal(middle, (found["video_size_px"] - 1) / 2)
-    for when in ("before", "after"):
-        joints = found[f"joints_3d_{when}"]
-        seen = found["focal_length_px"] * joints[..., :2] / joints[..., 2:] + middle
-        np.testing.assert_allclose(found[f"joints_2d_{when}"], seen)
+        np.testing.assert_allclose(arrays[f"{name}_deg_after"], angles, atol=1e-9)
+        np.testing.assert_allclose(arrays[f"{name}_deg_before"], angles, atol=1e-9)
+    principal_point = arrays["principal_point_px"]
+    np.testing.assert_array_equal(principal_point, (arrays["video_size_px"] - 1) / 2)
+    for stage in ("before", "after"):
+        joints = arrays[f"joints_3d_{stage}"]
+        pixels = arrays["focal_length_px"] * joints[..., :2] / joints[..., 2:] + principal_point
+        np.testing.assert_allclose(arrays[f"joints_2d_{stage}"], pixels)
 
 
 def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
     joints = walk.copy()
-    for name, place in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
-        joints[:, METRO_14.index[f"l_{name}"]] = place
+    for name, position in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
+        joints[:, METRO_14.index[f"l_{name}"]] = position
     path = tmp_path / "results" / "video" / "my" / "pose.npz"
     path.parent.mkdir(parents=True)
-    write_npz(path, read_exported_pose(*files(tmp_path, joints, provenance, missing=())))
+    write_npz(path, read_exported_pose(*write_pose_files(tmp_path, joints, provenance, missing=())))
     (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
@@ -103,7 +103,7 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
     assert run.stdout.splitlines() == [f"{time:.2f} s: 90 degrees" for time in INDEX / 50]
 
 
-def test_csv_has_a_row_a_frame_and_joint(tmp_path, exported, walk):
+def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
     write_csv(tmp_path / "pose.csv", exported)
     table = pd.read_csv(tmp_path / "pose.csv")
     assert len(table) == 6 * 14
@@ -112,14 +112,14 @@ def test_csv_has_a_row_a_frame_and_joint(tmp_path, exported, walk):
     wrist = METRO_14.index["l_wrist"]
     assert row["time_s"] == 0.22 and row["estimated"] == 0
     after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
-    np.testing.assert_allclose(after, walk[2, wrist] + ORIGIN, atol=1e-6)
+    np.testing.assert_allclose(after, walk[2, wrist] + ROOT_TRANSLATION, atol=1e-6)
     table = table.set_index(["frame", "joint"])
     flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
     assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=1e-6)
     assert np.isnan(table.loc[(16, "l_wrist"), "flexion_after_deg"])
     assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
     before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
-    np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ORIGIN, atol=1e-6)
-    for when, placed in (("before", exported.before), ("after", exported.after)):
-        seen = row[[f"x_{when}_px", f"y_{when}_px"]].to_numpy(float)
-        np.testing.assert_allclose(seen, placed.joints_2d[2, wrist], atol=1e-6)
+    np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ROOT_TRANSLATION, atol=1e-6)
+    for stage, video_pose in (("before", exported.before), ("after", exported.after)):
+        pixels = row[[f"x_{stage}_px", f"y_{stage}_px"]].to_numpy(float)
+        np.testing.assert_allclose(pixels, video_pose.joints_2d[2, wrist], atol=1e-6)

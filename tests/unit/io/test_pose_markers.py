@@ -8,7 +8,7 @@ import ezc3d
 import numpy as np
 import pandas as pd
 import pytest
-from test_pose_exports import HEADER, INDEX, files
+from test_pose_exports import HEADER, INDEX, write_pose_files
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import HIPS, METRO_14
@@ -34,10 +34,10 @@ def standing(body, rng):
 
 @pytest.fixture
 def exported(tmp_path, standing, provenance):
-    return read_exported_pose(*files(tmp_path, standing, provenance, missing=()))
+    return read_exported_pose(*write_pose_files(tmp_path, standing, provenance, missing=()))
 
 
-def on_ground(joints):
+def ground_aligned(joints):
     """With y up, the hips above x = z = 0, and the ankles 8 cm above y = 0."""
     x, _, z = joints[0, HIPS].mean(0)
     return (joints - [x, ANKLE_Y + 0.08, z]) * [1, -1, -1]
@@ -46,37 +46,37 @@ def on_ground(joints):
 def test_trc_is_a_table_below_five_lines(tmp_path, exported, standing):
     path = tmp_path / "pose.trc"
     write_trc(path, exported)
-    head = [line.split("\t") for line in path.read_text().splitlines()[:6]]
-    assert head[0] == ["PathFileType", "4", "(X/Y/Z)", "pose.trc"]
-    said = dict(zip(head[1], head[2], strict=True))
-    assert (said["NumFrames"], said["NumMarkers"], said["Units"]) == ("26", "14", "m")
-    assert float(said["DataRate"]) == pytest.approx(50)
-    assert tuple(filter(None, head[3])) == ("Frame#", "Time", *METRO_14.joints)
+    header_lines = [line.split("\t") for line in path.read_text().splitlines()[:6]]
+    assert header_lines[0] == ["PathFileType", "4", "(X/Y/Z)", "pose.trc"]
+    fields = dict(zip(header_lines[1], header_lines[2], strict=True))
+    assert (fields["NumFrames"], fields["NumMarkers"], fields["Units"]) == ("26", "14", "m")
+    assert float(fields["DataRate"]) == pytest.approx(50)
+    assert tuple(filter(None, header_lines[3])) == ("Frame#", "Time", *METRO_14.joints)
     # A marker's name stands over its first coordinate.
     for j, joint in enumerate(METRO_14.joints):
-        assert head[3][2 + 3 * j] == joint and head[4][2 + 3 * j] == f"X{j + 1}"
+        assert header_lines[3][2 + 3 * j] == joint and header_lines[4][2 + 3 * j] == f"X{j + 1}"
     table = pd.read_csv(path, sep="\t", skiprows=6, header=None)
     np.testing.assert_array_equal(table[0], np.arange(1, 27))
     np.testing.assert_allclose(table[1], np.arange(1, 27) / 50)
-    found = table.iloc[::5, 2:44].to_numpy().reshape(6, 14, 3)
-    np.testing.assert_allclose(found, on_ground(standing), atol=1e-6)
+    markers = table.iloc[::5, 2:44].to_numpy().reshape(6, 14, 3)
+    np.testing.assert_allclose(markers, ground_aligned(standing), atol=1e-6)
 
 
 def test_c3d_is_what_another_library_reads(tmp_path, exported, standing):
     write_c3d(tmp_path / "pose.c3d", exported)
-    found = ezc3d.c3d(str(tmp_path / "pose.c3d"))
-    points = found["data"]["points"][:3].transpose(2, 1, 0)
-    np.testing.assert_allclose(points[::5], 1000 * on_ground(standing), atol=1e-3)
-    group = found["parameters"]["POINT"]
+    content = ezc3d.c3d(str(tmp_path / "pose.c3d"))
+    points = content["data"]["points"][:3].transpose(2, 1, 0)
+    np.testing.assert_allclose(points[::5], 1000 * ground_aligned(standing), atol=1e-3)
+    group = content["parameters"]["POINT"]
     names = ("LABELS", "UNITS", "RATE", "FRAMES", "X_SCREEN", "Y_SCREEN")
-    said = {name: group[name]["value"] for name in names}
-    assert tuple(said["LABELS"]) == METRO_14.joints and said["UNITS"] == ["mm"]
-    assert said["RATE"][0] == pytest.approx(50) and said["FRAMES"][0] == 26
-    assert (said["X_SCREEN"], said["Y_SCREEN"]) == (["+X"], ["+Y"])
+    fields = {name: group[name]["value"] for name in names}
+    assert tuple(fields["LABELS"]) == METRO_14.joints and fields["UNITS"] == ["mm"]
+    assert fields["RATE"][0] == pytest.approx(50) and fields["FRAMES"][0] == 26
+    assert (fields["X_SCREEN"], fields["Y_SCREEN"]) == (["+X"], ["+Y"])
 
 
-def test_c3d_says_which_joints_are_not_known(tmp_path, exported):
-    """By a residual of -1: of a NaN with another, some readers make a point at the origin."""
+def test_c3d_marks_missing_joints_as_invalid(tmp_path, exported):
+    """Without the residual -1, some readers turn NaN into a point at the origin."""
     exported.after.joints_3d[2, 7] = np.nan
     write_c3d(tmp_path / "pose.c3d", exported)
     data = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]
@@ -88,8 +88,8 @@ def test_c3d_says_which_joints_are_not_known(tmp_path, exported):
     assert np.argwhere(np.isnan(data["points"][0].T)).tolist() == [[t, 7] for t in range(8, 13)]
 
 
-def test_frames_in_which_nobody_was_seen_have_no_markers(tmp_path, standing, provenance):
-    exported = read_exported_pose(*files(tmp_path, standing, provenance, missing=(2,)))
+def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenance):
+    exported = read_exported_pose(*write_pose_files(tmp_path, standing, provenance, missing=(2,)))
     write_c3d(tmp_path / "pose.c3d", exported)
     residuals = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]["meta_points"]["residuals"][0].T
     assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]
@@ -98,44 +98,46 @@ def test_frames_in_which_nobody_was_seen_have_no_markers(tmp_path, standing, pro
     assert row[0] == "11" and row[2:] == [""] * 42
 
 
-def test_c3d_has_the_motion_at_even_times(tmp_path, exported, standing):
+def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):
     """Here a wrist rises evenly in time, but the camera films the last frames more slowly."""
-    time, wrist = np.array([0, 0.1, 0.2, 0.3, 0.6, 1.0]), METRO_14.index["r_wrist"]
+    time = np.array([0, 0.1, 0.2, 0.3, 0.6, 1.0])
+    wrist = METRO_14.index["r_wrist"]
     exported.after.joints_3d[:, wrist, 1] = -time
     slow = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
     write_c3d(tmp_path / "pose.c3d", slow)
-    found = ezc3d.c3d(str(tmp_path / "pose.c3d"))
-    height = found["data"]["points"][1, wrist] / 1000
-    assert found["parameters"]["POINT"]["RATE"]["value"][0] == pytest.approx(25)
+    content = ezc3d.c3d(str(tmp_path / "pose.c3d"))
+    height = content["data"]["points"][1, wrist] / 1000
+    assert content["parameters"]["POINT"]["RATE"]["value"][0] == pytest.approx(25)
     np.testing.assert_allclose(height - height[0], np.linspace(0, 1, 26), atol=1e-4)
 
 
-def test_more_frames_than_every_reader_of_c3d_counts_are_refused(tmp_path, exported):
+def test_too_many_frames_for_c3d_are_refused(tmp_path, exported):
     header = dataclasses.replace(HEADER, index=np.append(INDEX[:-1], 2**16 - 1))
     with pytest.raises(InputError, match=r"pose\.c3d: 65535 frames, .* at most 65534 .*pose\.trc"):
         write_c3d(tmp_path / "pose.c3d", dataclasses.replace(exported, header=header))
 
 
 @pytest.mark.parametrize(
-    ("write", "unknown", "named"),
+    ("write", "missing_joints", "named"),
     [
         (write_trc, slice(None), "r_hip, l_hip, r_ankle, l_ankle"),
         (write_c3d, [5, 6], "l_ankle"),
         (write_bvh, [5, 6], "l_ankle, r_wrist"),
     ],
 )
-def test_joints_that_a_format_needs_are_named_if_they_are_not_known(
-    tmp_path, exported, write, unknown, named
+def test_missing_joints_that_a_format_needs_are_named(
+    tmp_path, exported, write, missing_joints, named
 ):
-    exported.after.joints_3d[:, unknown] = np.nan
+    exported.after.joints_3d[:, missing_joints] = np.nan
     message = rf"pose\.x: the 3D positions of {named} are not known, but needed \(export pose\.csv"
     with pytest.raises(InputError, match=message):
         write(tmp_path / "pose.x", exported)
 
 
-def test_trc_has_the_motion_at_the_times_that_it_says(tmp_path, exported):
+def test_trc_positions_match_their_timestamps(tmp_path, exported):
     """A wrist rises by 1 m/s, and the second frame is late."""
-    time, wrist = HEADER.time + np.array([0, 0.013, 0, 0, 0, 0]), METRO_14.index["r_wrist"]
+    time = HEADER.time + np.array([0, 0.013, 0, 0, 0, 0])
+    wrist = METRO_14.index["r_wrist"]
     exported.after.joints_3d[:, wrist, 1] = -time
     uneven = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
     write_trc(tmp_path / "pose.trc", uneven)
