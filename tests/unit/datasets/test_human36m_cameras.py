@@ -44,8 +44,8 @@ def test_projection_agrees_with_the_formula_in_px_and_double_precision(point, na
     k1, k2, k3 = camera.radial.astype(float)
     p = camera.tangential.astype(float)
     distorted = x * (1 + k1 * r2 + k2 * r2**2 + k3 * r2**3 + p @ x) + p * r2
-    principal_point = camera.centre * half_width + np.array(camera.size) / 2
-    expected = camera.focal * half_width * distorted + principal_point
+    principal_point = camera.principal_point * half_width + np.array(camera.size) / 2
+    expected = camera.focal_length * half_width * distorted + principal_point
     np.testing.assert_allclose(camera.project(np.array(point)), expected, atol=2e-3)
 
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 from human36m_files import ACTIONS, GOLDEN, POSITIONS, save
-from test_pickled_npz import Command
+from malicious_pickle import Command
 
 from flowpose.datasets.h36m_labels import (
     H36M_17,

@@ -1,7 +1,6 @@
 """Pickles are read without running what they name."""
 
 import io
-import os
 import pickle
 import re
 import subprocess
@@ -12,19 +11,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from malicious_pickle import Command
 
 from flowpose.errors import InputError
 from flowpose.io.npz import _Unpickler, read_pickled
-
-
-class Command:
-    """Runs a command when it is unpickled."""
-
-    def __init__(self, path: Path) -> None:
-        self.path = path
-
-    def __reduce__(self):
-        return os.system, (f"touch {self.path}",)
 
 
 def save(path, value):

@@ -168,10 +168,7 @@ def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader) 
 
 
 def _crop_and_resize(image: np.ndarray, header: FramesHeader, path: Path) -> np.ndarray:
-    """Resample an image of the video's size like the frames, by nearest neighbour.
-
-    Interpolation would mix the motions on both sides of a motion boundary.
-    """
+    """Resample an image of the video's size like the frames, by nearest neighbour."""
     height, width = image.shape[:2]
     video_width, video_height = header.video.size
     check(
@@ -182,6 +179,7 @@ def _crop_and_resize(image: np.ndarray, header: FramesHeader, path: Path) -> np.
     )
     # With ground-truth flow, the crop does not follow the person: it is the same in all frames.
     view = header.view.at(0)
+    # Interpolation would mix the motions on both sides of a motion boundary.
     columns, rows = (
         start + ((np.arange(length) + 0.5) / scale).astype(int)
         for start, length, scale in zip(view.crop[:2], view.size, view.scale, strict=True)

@@ -3,6 +3,7 @@
 import json
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -131,7 +132,7 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
     """Transform world joints to a camera's coordinates, and project them with OpenCV's model."""
     read_array = make_camera_reader(calibration, camera)
 
-    def read_finite(name: str, *shape: int | str) -> np.ndarray:
+    def read_finite(name: str, *shape: int | str) -> Any:
         values = read_array(name, *shape)
         check(np.isfinite(values).all(), f"{calibration}: {name}", "values that are not finite")
         return values

@@ -143,11 +143,7 @@ def write_bvh(path: File, pose: PoseComparison) -> None:
 
 
 def _fit_animation(joints: Points3D, frozen_joints: Collection[str] = ()) -> _Animation:
-    """Solve the inverse kinematics of a skeleton with the mean bone lengths of a pose with y up.
-
-    Joint positions do not show the twist of a limb, so it gets the shortest rotation relative to
-    its parent. Limbs that end at one of `frozen_joints` stay in the rest pose.
-    """
+    """Solve the inverse kinematics of a pose with y up, with its mean bone lengths."""
     by_joint = dict(zip(WITH_FEET.joints, joints.swapaxes(0, 1), strict=False))
     by_joint["mid_hip"] = joints[:, list(HIPS)].mean(1)
     nodes = [node for node in _NODES if node.joint in by_joint]
@@ -165,7 +161,9 @@ def _fit_animation(joints: Points3D, frozen_joints: Collection[str] = ()) -> _An
     thorax = up_left_back[..., [1, 0, 2]] * [1, 1, -1]
     rotations = {"Hips": Rotation.from_matrix(pelvis), "Spine": Rotation.from_matrix(thorax)}
 
-    # Every other node rotates so that it points at its only child.
+    # Every other node rotates so that it points at its only child. Joint positions do not show the
+    # twist of a limb, so it gets the shortest rotation relative to its parent. Limbs that end at a
+    # frozen joint stay in the rest pose.
     for node in nodes:
         if node.name in rotations:
             continue
@@ -220,11 +218,9 @@ def _compute_channels(animation: _Animation) -> Float[np.ndarray, "T channels"]:
 
 
 def _unwrap_euler(angles: Vectors) -> Vectors:
-    """Choose for each frame the equivalent Euler angles nearest to the previous ones, degrees.
-
-    Animation tools interpolate each angle separately. A rotation has two triples of Euler angles,
-    and multiples of 360 degrees can be added to each angle.
-    """
+    """Choose for each frame the equivalent Euler angles nearest to the previous ones, degrees."""
+    # Animation tools interpolate each angle separately. A rotation has two triples of Euler angles,
+    # and multiples of 360 degrees can be added to each angle.
     unwrapped = angles.copy()
     for t in range(1, len(angles)):
         z, x, y = angles[t]

@@ -160,10 +160,8 @@ def _get_array(record: Mapping, key: str, shape: tuple[int, ...], where: str) ->
 
 
 def _is_oversized(value: object) -> bool:
-    """Tell whether nested lists have too many elements, without converting them.
-
-    A small pickle can describe lists that fill the memory when they become an array.
-    """
+    """Tell whether nested lists have too many elements, without converting them."""
+    # A small pickle can describe lists that fill the memory when they become an array.
     size = 1
     while isinstance(value, list | tuple) and len(value) > 0 and size <= _MAX_ARRAY_SIZE:
         size *= len(value)
