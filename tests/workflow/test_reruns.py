@@ -68,9 +68,9 @@ def test_changed_key(project, key, value, jobs):
 # Edits (file, old text, new text), and the jobs that they re-run.
 EDITS = [
     (
-        "pose/refinement/energy.py",
-        "BONE_M = 0.01",
-        "BONE_M = 0.02",
+        "config.py",
+        "sigma_bone_m: float = 0.01",
+        "sigma_bone_m: float = 0.02",
         ALL_POSES,
     ),
     (
@@ -137,7 +137,7 @@ def test_edits_that_change_no_result(project):
     """
     for file, old, new in (
         # Comments and docstrings.
-        ("pose/refinement/energy.py", "BONE_M = 0.01", "BONE_M = 0.01  # 1 cm"),
+        ("config.py", "sigma_bone_m: float = 0.01", "sigma_bone_m: float = 0.01  # 1 cm"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),

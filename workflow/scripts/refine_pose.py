@@ -8,7 +8,8 @@ from flowpose.io.flow_file import open_flows
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_keypoints, read_pose, write_pose
 
-# Before the job begins, so that its record has the versions of all packages.
+# The module of the default mode or of `mode: paper`. It is imported before the job begins, so that
+# the job's record has the versions of all packages.
 method = import_module(snakemake.params.module)
 
 with job(snakemake) as provenance:

@@ -1,70 +1,60 @@
-"""The terms of the energy of a pose in space, their derivatives, and its minimum."""
+"""The terms of the energy of a 3D pose, their derivatives, and its minimum."""
 
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.refinement.energy import (
-    BEND_M,
-    BEND_PART,
-    BONE_M,
-    DETECTION_M,
-    ESTIMATE_M,
-    FLOW_M,
-    FLOW_PART,
-    HIPS_BEND_M,
-    REST_M,
-    TURN_RAD,
-    Evidence,
-    PoseEnergy,
-)
-from flowpose.pose.refinement.solver import gauss_newton_step
+from flowpose.pose.refinement.energy import Observations, PoseEnergy
+from flowpose.pose.refinement.solver import _compute_step
 
 T = 4
+CONFIG = EnergyConfig()
 TIME = np.array([0, 0.1, 0.14, 0.3])
-TERMS = ("estimate", "detections", "flow", "bones", "resting", "smoothness", "turn")
+TERMS = ("prior", "keypoints", "flow", "bones", "contact", "acceleration", "rotation")
 
 
 @pytest.fixture
 def energy(rng, body):
-    """Of a person about whom nothing fits, so that some residuals of each term are beyond 1."""
+    """An energy in which nothing fits, so that some residuals of each term are beyond 1."""
     camera = PinholeCamera(rng.uniform(300, 320, (T, 2)), rng.uniform(90, 110, (T, 2)))
     joints = body + 0.1 * rng.normal(size=(T, 14, 3))
-    origin = np.array([0.1, 0, 3]) + 0.1 * rng.normal(size=(T, 3))
-    seen = camera.project(joints + origin[:, None]) + rng.normal(0, 4, (T, 14, 2))
-    seen[1, 4:6] = np.nan
-    evidence = Evidence(
+    root = np.array([0.1, 0, 3]) + 0.1 * rng.normal(size=(T, 3))
+    keypoints = camera.project(joints + root[:, None]) + rng.normal(0, 4, (T, 14, 2))
+    keypoints[1, 4:6] = np.nan
+    observations = Observations(
         TIME,
-        seen,
+        keypoints,
         rng.uniform(0, 1, (T, 14)),
         rng.normal(0, 4, (T - 1, 14, 2)),
         rng.uniform(0, 1, (T - 1, 14)),
         rng.uniform(0, 1, (T - 1, 2)),
     )
-    return PoseEnergy(joints, origin, evidence, camera, rng.uniform(0.3, 1, (T, 14)))
+    return PoseEnergy(joints, root, observations, camera, rng.uniform(0.3, 1, (T, 14)), CONFIG)
 
 
 @pytest.fixture
-def moved(energy, rng):
+def perturbed(energy, rng):
     """Variables away from the start, with one joint that is almost in the camera."""
-    variables = energy.start + 0.03 * rng.normal(size=energy.start.shape)
+    variables = energy.initial_variables + 0.03 * rng.normal(size=energy.initial_variables.shape)
     variables[2, 6 * 3 + 2] = 0.1 - variables[2, -1]
     return variables
 
 
-def jacobians(energy, variables, turn):
-    """Of each term by all variables and the turn, by differences."""
+def differentiate(energy, variables, rotation):
+    """Differentiate each term by all variables and the rotation, by central differences."""
     step = 1e-6
 
     def residuals(change):
-        further = Rotation.from_rotvec(change[-3:]) * turn
-        state = energy.state(variables + change[:-3].reshape(variables.shape), further)
+        further = Rotation.from_rotvec(change[-3:]) * rotation
+        state = energy.evaluate(variables + change[:-3].reshape(variables.shape), further)
         return {name: term.ravel() for name, term in state.residuals.items()}
 
     columns = [
-        (residuals(way), residuals(-way)) for way in step * np.eye(variables.size + len("xyz"))
+        (residuals(direction), residuals(-direction))
+        for direction in step * np.eye(variables.size + len("xyz"))
     ]
     return {
         name: np.stack([(ahead[name] - behind[name]) / (2 * step) for ahead, behind in columns], 1)
@@ -72,194 +62,222 @@ def jacobians(energy, variables, turn):
     }
 
 
-def gradient_of(energy, state):
-    return np.concatenate([*state.residuals.values()], axis=None).clip(-1, 1) @ energy.jacobian(
-        state
-    )
+def compute_gradient(energy, state):
+    residuals = np.concatenate([*state.residuals.values()], axis=None)
+    return residuals.clip(-1, 1) @ energy.compute_jacobian(state)
 
 
-def test_gradient_is_the_derivative_of_every_term(energy, moved):
-    turn = Rotation.from_rotvec([0.05, -0.1, 0.15])
-    state = energy.state(moved, turn)
-    derivative = jacobians(energy, moved, turn)
-    parts = {
+def test_gradient_is_the_derivative_of_every_term(energy, perturbed):
+    rotation = Rotation.from_rotvec([0.05, -0.1, 0.15])
+    state = energy.evaluate(perturbed, rotation)
+    derivative = differentiate(energy, perturbed, rotation)
+    gradients = {
         name: derivative[name].T @ np.clip(state.residuals[name].ravel(), -1, 1) for name in TERMS
     }
     # An error in any term would show.
-    assert min(np.abs(part).max() for part in parts.values()) > 0.5
-    assert all((np.abs(term) > 1).any() for name, term in state.residuals.items() if name != "turn")
-    expected = np.concatenate([derivative[name] for name in TERMS[:-1]])
-    np.testing.assert_allclose(energy.jacobian(state).toarray()[:-3], expected, atol=1e-4)
-    np.testing.assert_allclose(gradient_of(energy, state), sum(parts.values()), atol=1e-4)
-
-
-def test_gradient_is_that_of_the_energy(energy, moved, rng):
-    state = energy.state(moved, Rotation.identity())
-    way = rng.normal(size=moved.shape)
-    ahead, behind = (
-        energy.state(moved + step * way, Rotation.identity()).energy for step in (1e-6, -1e-6)
+    assert min(np.abs(gradient).max() for gradient in gradients.values()) > 0.5
+    assert all(
+        (np.abs(term) > 1).any() for name, term in state.residuals.items() if name != "rotation"
     )
-    gradient = gradient_of(energy, state)[:-3].reshape(moved.shape)
-    assert (gradient * way).sum() == pytest.approx((ahead - behind) / 2e-6, rel=1e-5)
+    expected = np.concatenate([derivative[name] for name in TERMS[:-1]])
+    np.testing.assert_allclose(energy.compute_jacobian(state).toarray()[:-3], expected, atol=1e-4)
+    np.testing.assert_allclose(compute_gradient(energy, state), sum(gradients.values()), atol=1e-4)
+
+
+def test_gradient_is_that_of_the_energy(energy, perturbed, rng):
+    state = energy.evaluate(perturbed, Rotation.identity())
+    direction = rng.normal(size=perturbed.shape)
+    ahead, behind = (
+        energy.evaluate(perturbed + step * direction, Rotation.identity()).energy
+        for step in (1e-6, -1e-6)
+    )
+    gradient = compute_gradient(energy, state)[:-3].reshape(perturbed.shape)
+    assert (gradient * direction).sum() == pytest.approx((ahead - behind) / 2e-6, rel=1e-5)
 
 
 @pytest.mark.parametrize("damping", [0, 0.5])
-def test_step_solves_the_equations_of_all_residuals(energy, moved, damping):
-    state = energy.state(moved, Rotation.identity())
-    derivative = jacobians(energy, moved, Rotation.identity())
+def test_step_solves_the_equations_of_all_residuals(energy, perturbed, damping):
+    state = energy.evaluate(perturbed, Rotation.identity())
+    derivative = differentiate(energy, perturbed, Rotation.identity())
     rows = np.concatenate([derivative[name] for name in TERMS])
     residuals = np.concatenate([state.residuals[name].ravel() for name in TERMS])
     weighted = rows.T / np.maximum(np.abs(residuals), 1)
-    step, turn = gauss_newton_step(energy, state, damping)
+    step, rotation_step = _compute_step(energy, state, damping)
     diagonal = np.diag(weighted @ rows).copy()
     diagonal[:-3] += 1e-6 * diagonal[:-3].max()
     expected = -np.linalg.solve(weighted @ rows + damping * np.diag(diagonal), weighted @ residuals)
-    np.testing.assert_allclose(np.concatenate([step.ravel(), turn]), expected, atol=1e-4)
+    np.testing.assert_allclose(np.concatenate([step.ravel(), rotation_step]), expected, atol=1e-4)
 
 
 # A person who stands 4 m from a camera in which a metre there is 100 px wide and 50 px high.
-CAMERA, DISTANCE = PinholeCamera(np.tile([400.0, 200.0], (T, 1)), np.full((T, 2), 100.0)), 4.0
+CAMERA = PinholeCamera(np.tile([400.0, 200.0], (T, 1)), np.full((T, 2), 100.0))
+DISTANCE = 4.0
 WRIST = METRO_14.index["r_wrist"]
 
 
-def standing(body, *, move=(0, 0, 0), trust=1.0, **evidence):
-    """The energy of a person of whom all is known.
+def standing(body, *, velocity=(0, 0, 0), prior_weight=1.0, **observations):
+    """The energy of a person with exact observations.
 
     Args:
-        move: of the wrist, in 0.1 s, m.
-        evidence: replaces some of what is known.
+        velocity: Of the wrist, m per 0.1 s.
+        prior_weight: Of all joints.
+        observations: Replace some of the exact ones.
     """
     joints = np.tile(body, (T, 1, 1))
-    joints[:, WRIST] += TIME[:, None] / 0.1 * move
-    origin = np.tile([0, 0, DISTANCE], (T, 1))
-    seen = CAMERA.project(joints + origin[:, None])
-    every = np.ones((T, 14))
-    known = Evidence(TIME, seen, every, np.diff(seen, axis=0), every[:-1], np.ones((T - 1, 2)))
+    joints[:, WRIST] += TIME[:, None] / 0.1 * velocity
+    root = np.tile([0, 0, DISTANCE], (T, 1))
+    keypoints = CAMERA.project(joints + root[:, None])
+    ones = np.ones((T, 14))
+    exact = Observations(
+        TIME, keypoints, ones, np.diff(keypoints, axis=0), ones[:-1], np.ones((T - 1, 2))
+    )
     return PoseEnergy(
-        joints, origin, Evidence(**vars(known) | evidence), CAMERA, np.full((T, 14), trust)
+        joints,
+        root,
+        Observations(**vars(exact) | observations),
+        CAMERA,
+        np.full((T, 14), prior_weight),
+        CONFIG,
     )
 
 
-def residuals(energy, *, joint=WRIST, frame=2, move=(0, 0, 0), hips=(0, 0, 0)):
+def residuals(energy, *, joint=WRIST, frame=2, offset=(0, 0, 0), root=(0, 0, 0)):
     """The residuals if a joint or the whole person is elsewhere in one frame, m."""
-    variables = energy.start.copy()
-    variables[frame, 3 * joint : 3 * joint + 3] += move
-    variables[frame, -3:] += hips
-    return energy.state(variables, Rotation.identity()).residuals
+    variables = energy.initial_variables.copy()
+    variables[frame, 3 * joint : 3 * joint + 3] += offset
+    variables[frame, -3:] += root
+    return energy.evaluate(variables, Rotation.identity()).residuals
 
 
 def test_a_pose_that_fits_has_no_energy(body):
     energy = standing(body)
-    assert energy.state(energy.start, Rotation.identity()).energy < 1e-20
+    assert energy.evaluate(energy.initial_variables, Rotation.identity()).energy < 1e-20
 
 
 def test_residuals_of_single_frames(body):
-    """In units of their usual size, times confidence or trust."""
+    """They are in sigmas, times the confidence or the weight of the prior."""
     confidence = np.ones((T, 14))
     confidence[2, WRIST] = 0.4
-    energy = standing(body, trust=0.5, confidence=confidence)
-    # Not in depth, so that the place in the image depends on the move alone.
-    found = residuals(energy, move=(0.02, 0.03, 0))
+    energy = standing(body, prior_weight=0.5, confidence=confidence)
+    # Not in depth, so that the projection depends on the offset alone.
+    terms = residuals(energy, offset=(0.02, 0.03, 0))
     expected = np.array([0.02, 0.03, 0])
-    np.testing.assert_allclose(found["estimate"][2, WRIST], 0.5 * expected / ESTIMATE_M)
+    np.testing.assert_allclose(terms["prior"][2, WRIST], 0.5 * expected / CONFIG.sigma_prior_m)
     depth = DISTANCE + body[WRIST, 2]
-    seen = 0.4 * expected[:2] * DISTANCE / depth / DETECTION_M
-    np.testing.assert_allclose(found["detections"][2, WRIST], seen)
-    assert np.count_nonzero(found["estimate"]) == np.count_nonzero(found["detections"]) == 2
-    turned = energy.state(energy.start, Rotation.from_rotvec([0, 0.1, 0])).residuals
-    np.testing.assert_allclose(turned["turn"], [0, 0.1 / TURN_RAD, 0])
-    assert np.abs(turned["estimate"]).max() > 0.5
+    reprojection = 0.4 * expected[:2] * DISTANCE / depth / CONFIG.sigma_keypoint_m
+    np.testing.assert_allclose(terms["keypoints"][2, WRIST], reprojection)
+    assert np.count_nonzero(terms["prior"]) == np.count_nonzero(terms["keypoints"]) == 2
+    rotated = energy.evaluate(energy.initial_variables, Rotation.from_rotvec([0, 0.1, 0])).residuals
+    np.testing.assert_allclose(
+        rotated["rotation"], [0, 0.1 / np.radians(CONFIG.sigma_rotation_deg), 0]
+    )
+    assert np.abs(rotated["prior"]).max() > 0.5
 
 
-def test_unknown_detections_have_no_residual(body):
-    seen = CAMERA.project(body + np.tile([0, 0, DISTANCE], (T, 1, 1)))
-    seen[2, WRIST] = np.nan
-    found = residuals(standing(body, seen=seen), move=(0.1, 0, 0))
-    assert not found["detections"].any()
+def test_undetected_keypoints_have_no_residual(body):
+    keypoints = CAMERA.project(body + np.tile([0, 0, DISTANCE], (T, 1, 1)))
+    keypoints[2, WRIST] = np.nan
+    terms = residuals(standing(body, keypoints=keypoints), offset=(0.1, 0, 0))
+    assert not terms["keypoints"].any()
 
 
 def test_residuals_of_motion_are_velocities(body):
     """The frames are 0.1, 0.04 and 0.16 s apart."""
-    ankle, pace = METRO_14.index["l_ankle"], 0.1 / np.diff(TIME)
-    trust, resting = np.ones((T - 1, 14)), np.tile([0.0, 0.7], (T - 1, 1))
-    trust[1, ankle] = 0.3
-    energy = standing(body, flow_trust=trust, resting=resting)
-    found = residuals(energy, joint=ankle, move=(0.01, 0, 0))
-    np.testing.assert_allclose(found["resting"][1:, 1, 0], 0.7 * pace[1:] * [0.01, -0.01] / REST_M)
-    assert not found["resting"][:, 0].any() and not found["resting"][0].any()
-    across = 0.01 * DISTANCE / (DISTANCE + body[ankle, 2])
-    flow = [0.3, 1] * pace[1:] * [across, -across] / FLOW_M
-    np.testing.assert_allclose(found["flow"][1:, ankle, 0], flow)
+    ankle = METRO_14.index["l_ankle"]
+    inv_dt = 0.1 / np.diff(TIME)
+    foot_contact = np.tile([0.0, 0.7], (T - 1, 1))
+    flow_weights = np.ones((T - 1, 14))
+    flow_weights[1, ankle] = 0.3
+    energy = standing(body, flow_weights=flow_weights, foot_contact=foot_contact)
+    terms = residuals(energy, joint=ankle, offset=(0.01, 0, 0))
+    np.testing.assert_allclose(
+        terms["contact"][1:, 1, 0], 0.7 * inv_dt[1:] * [0.01, -0.01] / CONFIG.sigma_contact_m
+    )
+    assert not terms["contact"][:, 0].any() and not terms["contact"][0].any()
+    offset_in_image = 0.01 * DISTANCE / (DISTANCE + body[ankle, 2])
+    flow = [0.3, 1] * inv_dt[1:] * [offset_in_image, -offset_in_image] / CONFIG.sigma_flow_m
+    np.testing.assert_allclose(terms["flow"][1:, ankle, 0], flow)
     # The shin is 0.42 m long. If the ankle is 1 cm lower, so is the shin.
-    found = residuals(energy, joint=ankle, move=(0, 0.01, 0))["bones"]
-    longest = np.abs(found).max(1)
-    np.testing.assert_allclose(longest, pace * [0, 0.01, 0.01] / BONE_M, rtol=0.02)
-    assert np.count_nonzero(found) == 2
+    terms = residuals(energy, joint=ankle, offset=(0, 0.01, 0))["bones"]
+    longest = np.abs(terms).max(1)
+    np.testing.assert_allclose(longest, inv_dt * [0, 0.01, 0.01] / CONFIG.sigma_bone_m, rtol=0.02)
+    assert np.count_nonzero(terms) == 2
 
 
 def test_the_error_of_the_flow_grows_with_the_motion(body):
     slow, fast = (
-        residuals(standing(body, move=(speed, 0, 0)), move=(0.01, 0, 0))["flow"][1, WRIST, 0]
+        residuals(standing(body, velocity=(speed, 0, 0)), offset=(0.01, 0, 0))["flow"][1, WRIST, 0]
         for speed in (0, 0.5)
     )
-    moved = 0.5 * DISTANCE / (DISTANCE + body[WRIST, 2])
-    assert slow / fast == pytest.approx(1 + FLOW_PART * moved / FLOW_M)
+    speed = 0.5 * DISTANCE / (DISTANCE + body[WRIST, 2])
+    assert slow / fast == pytest.approx(
+        1 + CONFIG.sigma_flow_per_speed * speed / CONFIG.sigma_flow_m
+    )
 
 
-def test_changes_of_velocity_are_those_of_a_tenth_of_a_second(body):
+def test_accelerations_are_in_units_of_a_tenth_of_a_second(body):
     """Constant acceleration costs the same at all times, constant velocity nothing."""
     energy = standing(body)
-    variables = energy.start.copy()
+    variables = energy.initial_variables.copy()
     variables[:, 3 * WRIST] += 2 * TIME + 3 * TIME**2 / 2
     variables[:, -1] += -TIME + 5 * TIME**2 / 2
-    found = energy.state(variables, Rotation.identity()).residuals["smoothness"]
-    np.testing.assert_allclose(found[:, 3 * WRIST], 3 * 0.1**2 / BEND_M)
-    np.testing.assert_allclose(found[:, -1], 5 * 0.1**2 / HIPS_BEND_M[2])
-    assert np.count_nonzero(np.abs(found) > 1e-9) == 2 * (T - 2)
+    terms = energy.evaluate(variables, Rotation.identity()).residuals["acceleration"]
+    np.testing.assert_allclose(terms[:, 3 * WRIST], 3 * 0.1**2 / CONFIG.sigma_acceleration_m)
+    np.testing.assert_allclose(terms[:, -1], 5 * 0.1**2 / CONFIG.sigma_root_z_m)
+    assert np.count_nonzero(np.abs(terms) > 1e-9) == 2 * (T - 2)
 
 
-def test_fast_joints_may_change_their_velocity_more(body):
+def test_fast_joints_may_accelerate_more(body):
     slow, fast = (
-        residuals(standing(body, move=(speed, 0, 0)), move=(0.01, 0, 0))["smoothness"]
+        residuals(standing(body, velocity=(speed, 0, 0)), offset=(0.01, 0, 0))["acceleration"]
         for speed in (0, 0.5)
     )
     ratio = slow[:, 3 * WRIST] / fast[:, 3 * WRIST]
-    np.testing.assert_allclose(ratio, 1 + BEND_PART * 0.5 / BEND_M)
+    np.testing.assert_allclose(
+        ratio, 1 + CONFIG.sigma_acceleration_per_speed * 0.5 / CONFIG.sigma_acceleration_m
+    )
 
 
-def test_residuals_beyond_their_usual_size_count_linearly(body):
-    energy = standing(body, confidence=np.zeros((T, 14)), flow_trust=np.zeros((T - 1, 14)))
+def test_residuals_beyond_their_sigma_count_linearly(body):
+    energy = standing(body, confidence=np.zeros((T, 14)), flow_weights=np.zeros((T - 1, 14)))
 
-    def cost(metres):
-        """Of the estimate alone: everybody is elsewhere all the time."""
-        variables = energy.start.copy()
-        variables[:, :42:3] += metres
-        return energy.state(variables, Rotation.identity()).energy / (T * 14)
+    def cost(offset_m):
+        """The cost of the prior alone: all joints have this offset in all frames."""
+        variables = energy.initial_variables.copy()
+        variables[:, :42:3] += offset_m
+        return energy.evaluate(variables, Rotation.identity()).energy / (T * 14)
 
-    assert cost(ESTIMATE_M / 2) == pytest.approx(1 / 8)
-    assert cost(3 * ESTIMATE_M) == pytest.approx(2.5)
+    assert cost(CONFIG.sigma_prior_m / 2) == pytest.approx(1 / 8)
+    assert cost(3 * CONFIG.sigma_prior_m) == pytest.approx(2.5)
 
 
 def test_a_flow_that_has_lost_a_fast_limb_counts_no_more_than_one_that_follows(body):
-    lost = standing(body, move=(0.5, 0, 0), moved=np.zeros((T - 1, 14, 2)))
-    way = 0.5 * DISTANCE / (DISTANCE + body[WRIST, 2])
+    lost = standing(body, velocity=(0.5, 0, 0), joint_flow=np.zeros((T - 1, 14, 2)))
+    speed = 0.5 * DISTANCE / (DISTANCE + body[WRIST, 2])
     np.testing.assert_allclose(
-        residuals(lost)["flow"][:, WRIST, 0], way / (FLOW_M + FLOW_PART * way)
+        residuals(lost)["flow"][:, WRIST, 0],
+        speed / (CONFIG.sigma_flow_m + CONFIG.sigma_flow_per_speed * speed),
     )
 
 
 def test_variables_that_nothing_depends_on_stay(body):
-    """In two frames without detections, nothing says where the hips are."""
-    seen, nothing = np.full((2, 14, 2), np.nan), np.zeros((2, 14))
-    evidence = Evidence(
-        TIME[:2], seen, nothing, np.zeros((1, 14, 2)), nothing[1:], np.zeros((1, 2))
+    """In two frames without keypoints, nothing says where the hips are."""
+    keypoints = np.full((2, 14, 2), np.nan)
+    zeros = np.zeros((2, 14))
+    observations = Observations(
+        TIME[:2], keypoints, zeros, np.zeros((1, 14, 2)), zeros[1:], np.zeros((1, 2))
     )
-    origin = np.tile([0, 0, DISTANCE], (2, 1))
+    root = np.tile([0, 0, DISTANCE], (2, 1))
     energy = PoseEnergy(
-        np.array([body, body]), origin, evidence, CAMERA.select_frames(slice(2)), nothing + 1
+        np.array([body, body]),
+        root,
+        observations,
+        CAMERA.select_frames(slice(2)),
+        zeros + 1,
+        CONFIG,
     )
-    step, _ = gauss_newton_step(
-        energy, energy.state(energy.start + 0.01, Rotation.identity()), 1e-6
+    step, _ = _compute_step(
+        energy, energy.evaluate(energy.initial_variables + 0.01, Rotation.identity()), 1e-6
     )
     np.testing.assert_array_equal(step[:, -3:], 0)
     np.testing.assert_allclose(step[:, :-3].mean(), -0.01, atol=1e-4)

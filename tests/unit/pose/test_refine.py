@@ -1,6 +1,7 @@
-"""The refinement of a pose in space, on people whose true pose is known."""
+"""The refinement of a 3D pose, on people whose true pose is known."""
 
-from dataclasses import replace
+import inspect
+from dataclasses import fields, replace
 
 import numpy as np
 import pytest
@@ -8,13 +9,19 @@ from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, Rates, noisy_sequence
 from scipy.spatial.transform import Rotation
 from walker import SIZE, AffineFlow, JointFlow, Scene, captured, film_joints, walker
 
+from flowpose.config import EnergyConfig
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import regress_joint_centres
-from flowpose.pose.refinement import energy, solver
-from flowpose.pose.refinement.refine import compute_height_scale, refine_pose, with_constant_lengths
+from flowpose.pose.refinement import solver
+from flowpose.pose.refinement.refine import (
+    _equalise_bone_lengths,
+    compute_height_scale,
+    refine_pose,
+)
+from flowpose.pose.refinement.smoothing import FILTERS
 from flowpose.types.pose import Keypoints
 
 T = 20
@@ -34,13 +41,13 @@ def noise():
     return rng.normal(0, 0.04, (1, 14, 3)) + rng.normal(0, 0.02, (T, 14, 3))
 
 
-def turned(degrees, axis):
+def make_rotation(degrees, axis):
     matrix = Rotation.from_rotvec(np.radians(degrees) * np.eye(3)[axis]).as_matrix()
     return lambda joints: joints @ matrix.T
 
 
 def distance(one, other):
-    """The mean distance between the joints of two poses in space, m."""
+    """The mean distance between the joints of two poses, m."""
     return np.linalg.norm(one.joints_camera - other.joints_camera, axis=-1).mean()
 
 
@@ -54,17 +61,21 @@ def test_a_pose_that_fits_everything_stays(body):
     assert refined.loss.max() < 1e-3
 
 
-def test_the_origin_and_the_place_of_the_estimate_do_not_matter(walk, noise, rng):
+def test_the_root_and_the_translation_of_the_estimate_do_not_matter(walk, noise, rng):
     estimate = walk.estimate(lambda joints: joints + noise)
-    away = rng.normal(0, 0.2, (T, 3))
-    other = replace(estimate, joints_3d=estimate.joints_3d + away[:, None], root_translation=away + [0, 1, 9])
-    one, other = (walk.refined(of).pose for of in (estimate, other))
+    offsets = rng.normal(0, 0.2, (T, 3))
+    other = replace(
+        estimate,
+        joints_3d=estimate.joints_3d + offsets[:, None],
+        root_translation=offsets + [0, 1, 9],
+    )
+    one, other = (walk.refined(pose).pose for pose in (estimate, other))
     np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
 
 
 @pytest.mark.parametrize("axis", [0, 1, 2])
-def test_an_estimate_that_is_only_turned_is_turned_back(walk, axis):
-    estimate = walk.estimate(turned(8, axis))
+def test_an_estimate_that_is_only_rotated_is_rotated_back(walk, axis):
+    estimate = walk.estimate(make_rotation(8, axis))
     assert walk.errors(estimate)[0] > 0.025
     joints, hips = walk.errors(walk.refined(estimate).pose)
     assert joints < 0.003
@@ -72,7 +83,7 @@ def test_an_estimate_that_is_only_turned_is_turned_back(walk, axis):
 
 
 def test_noise_in_depth_is_halved(walk, rng):
-    """Only there, detections do not correct it."""
+    """Only there, keypoints do not correct it."""
     estimate = walk.estimate(lambda joints: joints + rng.normal(0, [0, 0, 0.05], joints.shape))
     joints, hips = walk.errors(walk.refined(estimate).pose)
     assert joints < 0.6 * walk.errors(estimate)[0]
@@ -106,7 +117,7 @@ def test_limbs_that_shrink_for_a_while_get_their_length_back(body):
     body[[5, 4, 3, 9, 10, 11]] = body[[0, 1, 2, 8, 7, 6]] * [-1, 1, 1]
     joints = np.tile(body, (5, 1, 1))
     joints[:2, :6] *= 0.8
-    np.testing.assert_allclose(with_constant_lengths(joints), np.tile(body, (5, 1, 1)), atol=1e-12)
+    np.testing.assert_allclose(_equalise_bone_lengths(joints), np.tile(body, (5, 1, 1)), atol=1e-12)
 
 
 def scaled(walk, factor, shift, size):
@@ -132,14 +143,14 @@ def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
 
 
 @pytest.mark.parametrize("grows", [False, True])
-def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, monkeypatch, grows):
+def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grows):
     """It differs only because the flow's error grows with the motion in the frames."""
-    if not grows:
-        monkeypatch.setattr(energy, "FLOW_PART", 0)
+    energy = EnergyConfig() if grows else EnergyConfig(sigma_flow_per_speed=1e-12)
     one, other = (
         scene.refined(
             scene.estimate(lambda joints: joints + noise),
             flow=AffineFlow(scene.pixels, scene.size),
+            energy=energy,
         ).pose
         for scene in (walk, scaled(walk, 1, rng.uniform(-15, 15, (T, 2)), (200, 160)))
     )
@@ -148,30 +159,30 @@ def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, monk
 
 def drifting(scene, noise):
     """The errors in the frames of a scene of 2 s, with those of `noise` at 10 Hz."""
-    every = noise.reshape(T, -1).T
-    return np.stack([np.interp(scene.time, np.arange(T) / 10, row) for row in every], -1).reshape(
+    columns = noise.reshape(T, -1).T
+    return np.stack([np.interp(scene.time, np.arange(T) / 10, row) for row in columns], -1).reshape(
         -1, 14, 3
     )
 
 
 @pytest.mark.parametrize(
-    ("frames", "apart"),
+    ("frames", "tolerance_m"),
     [(range(96), 0.006), ([*range(0, 30, 3), *range(30, 60, 10), *range(60, 96, 5)], 0.015)],
     ids=["50 Hz", "uneven"],
 )
-def test_other_frame_rates_give_nearly_the_same_pose(walk, noise, frames, apart):
+def test_other_frame_rates_give_nearly_the_same_pose(walk, noise, frames, tolerance_m):
     """Compared in the frames that both have. At 50 Hz, faster motion is kept than at 10 Hz."""
     scene = walker(frames)
-    found = scene.refined(scene.estimate(lambda joints: joints + drifting(scene, noise))).pose
+    result = scene.refined(scene.estimate(lambda joints: joints + drifting(scene, noise))).pose
     expected = walk.refined(walk.estimate(lambda joints: joints + noise)).pose
     _, ours, theirs = np.intersect1d(np.array(frames), np.arange(0, 100, 5), return_indices=True)
     assert len(ours) > 8
-    away = np.linalg.norm(found.joints_camera[ours] - expected.joints_camera[theirs], axis=-1)
-    assert away.mean() < apart
+    offsets = np.linalg.norm(result.joints_camera[ours] - expected.joints_camera[theirs], axis=-1)
+    assert offsets.mean() < tolerance_m
 
 
 def test_the_flow_makes_joints_move_as_it_does(walk, rng):
-    """Detections tremble by 1 px, and are not sure."""
+    """Keypoints jitter by 1 px, and have a low confidence."""
     keypoints = Keypoints(walk.pixels + rng.normal(0, 1, (T, 14, 2)), np.full((T, 14), 0.3))
     estimate = walk.estimate(lambda joints: joints + rng.normal(0, 0.03, (T, 14, 3)))
 
@@ -183,7 +194,7 @@ def test_the_flow_makes_joints_move_as_it_does(walk, rng):
     assert error(flow=JointFlow(walk.pixels, error=1.5)) > 1.5 * error()
 
 
-def test_flow_that_does_not_lead_back_says_nothing(walk, noise):
+def test_flow_with_a_large_fb_error_is_ignored(walk, noise):
     """Of a joint in one pair of frames, or of all."""
     estimate = walk.estimate(lambda joints: joints + noise)
     right, wrong = np.zeros((T - 1, 14, 2)), np.zeros((T - 1, 14, 2))
@@ -191,25 +202,27 @@ def test_flow_that_does_not_lead_back_says_nothing(walk, noise):
     fb_errors = np.zeros((T - 1, *SIZE[::-1]), np.float32)
     x, y = walk.pixels[7, WRIST].round().astype(int)
     fb_errors[7, y - 3 : y + 4, x - 3 : x + 4] = 1e6
-    for error, missed in ((wrong, fb_errors), (np.array([5.0, 2.0]), np.full_like(fb_errors, 1e6))):
+    for error, maps in ((wrong, fb_errors), (np.array([5.0, 2.0]), np.full_like(fb_errors, 1e6))):
         one, other = (
-            walk.refined(estimate, flow=JointFlow(walk.pixels, error=of), fb_errors=missed).pose
-            for of in (right, error)
+            walk.refined(
+                estimate, flow=JointFlow(walk.pixels, error=flow_error), fb_errors=maps
+            ).pose
+            for flow_error in (right, error)
         )
         np.testing.assert_allclose(one.joints_camera, other.joints_camera, atol=1e-9)
-        trusted = walk.refined(estimate, flow=JointFlow(walk.pixels, error=error)).pose
-        assert np.abs(trusted.joints_camera - one.joints_camera).max() > 1e-4
+        unweighted = walk.refined(estimate, flow=JointFlow(walk.pixels, error=error)).pose
+        assert np.abs(unweighted.joints_camera - one.joints_camera).max() > 1e-4
 
 
-def test_flow_says_nothing_of_joints_that_were_not_detected(walk, noise):
+def test_flow_is_ignored_at_joints_that_were_not_detected(walk, noise):
     """Something may be in front of them, in the first or in the second frame of a pair."""
     estimate, keypoints = walk.estimate(lambda joints: joints + noise), walk.keypoints
     keypoints.joints_2d[8:10, HEAD], keypoints.confidence[8:10, HEAD] = np.nan, 0
     error = np.zeros((T - 1, 14, 2))
     error[7:10, HEAD] = 4
     one, other = (
-        walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=of)).pose
-        for of in (0.0, error)
+        walk.refined(estimate, keypoints, JointFlow(walk.pixels, error=flow_error)).pose
+        for flow_error in (0.0, error)
     )
     np.testing.assert_array_equal(one.joints_camera, other.joints_camera)
     error[10, HEAD] = 4
@@ -225,7 +238,7 @@ def test_flow_outside_the_image_is_not_known(walk):
     assert hips < 0.01
 
 
-def test_feet_rest_that_do_not_move_in_the_image(walk, rng):
+def test_feet_that_do_not_move_in_the_image_do_not_slide(walk, rng):
     """Also after a frame in which one of them was detected elsewhere."""
     joints = walker(speed=0).joints
     joints[:, :6] = joints[0, :6]
@@ -249,102 +262,102 @@ def test_a_fast_limb_keeps_its_range_of_motion(body):
     joints = np.tile(body, (9, 1, 1))
     for t, angle in ((3, -40), (4, -80), (5, -30)):
         arm = joints[t, 6:8] - body[8]
-        joints[t, 6:8] = body[8] + turned(angle, 1)(arm)
+        joints[t, 6:8] = body[8] + make_rotation(angle, 1)(arm)
     scene = film_joints(joints + [0, 0, 4], np.arange(9) / 10)
-    way = joints[4, WRIST] - joints[0, WRIST]
+    stroke = joints[4, WRIST] - joints[0, WRIST]
 
     def kept(**options):
         refined = scene.refined(scene.estimate(), **options).pose.joints_3d[:, WRIST]
-        return (refined[4] - refined[0]) @ way / (way @ way)
+        return (refined[4] - refined[0]) @ stroke / (stroke @ stroke)
 
     assert kept() > 0.9
     assert kept(smooth="gaussian") == pytest.approx(0.61, abs=0.02)
 
 
 def test_windows_of_a_long_sequence_fit_together(monkeypatch, rng):
-    """If the errors change over time, each window finds another turn of the whole estimate."""
+    """If the errors change over time, each window finds another rotation of the whole estimate."""
     scene = walker(range(0, 6500, 5), speed=0)
-    always = rng.normal(0, 0.04, (14, 3))
-    estimate, flow = scene.estimate(lambda joints: joints + always), AffineFlow(scene.pixels)
+    bias = rng.normal(0, 0.04, (14, 3))
+    estimate, flow = scene.estimate(lambda joints: joints + bias), AffineFlow(scene.pixels)
     windows = []
 
-    def progress(parts):
-        windows.append(len(parts))
-        return parts
+    def progress(starts):
+        windows.append(len(starts))
+        return starts
 
     def run():
         return scene.refined(estimate, flow=flow, repair=False, progress=progress).pose
 
-    some = run()
-    monkeypatch.setattr(solver, "WINDOW", 5000)
-    one = run()
+    windowed = run()
+    monkeypatch.setattr(solver, "_WINDOW_FRAMES", 5000)
+    whole = run()
     assert windows == [3, 1]
-    assert np.linalg.norm(some.joints_camera - one.joints_camera, axis=-1).max() < 0.001
+    assert np.linalg.norm(windowed.joints_camera - whole.joints_camera, axis=-1).max() < 0.001
 
 
 EVERYTHING, LEGS, SHINS, ARMS = (1, 1, 1), (1, 1, 0), (0, 1, 0), (0, 0, 1)
 
 
-def exchange(parts):
-    """The order of joints that exchanges sides in frames 5, 6 and 15."""
-    exchanged = np.zeros((T, 3), bool)
-    exchanged[[5, 6, 15]] = parts
-    return swap_permutations(exchanged)
+def swap_order(groups):
+    """The order of joints that swaps left and right in frames 5, 6 and 15."""
+    swapped = np.zeros((T, 3), bool)
+    swapped[[5, 6, 15]] = groups
+    return swap_permutations(swapped)
 
 
 @pytest.fixture
-def unsure(walk, rng):
-    """Detections with noise, of which each has another confidence."""
+def noisy_keypoints(walk, rng):
+    """Keypoints with noise, of which each has another confidence."""
     return Keypoints(walk.pixels + rng.normal(0, 0.5, (T, 14, 2)), rng.uniform(0.3, 1, (T, 14)))
 
 
-@pytest.mark.parametrize("parts", [EVERYTHING, LEGS, SHINS, ARMS])
-def test_exchanged_detections_are_exchanged_back(walk, noise, unsure, parts):
+@pytest.mark.parametrize("groups", [EVERYTHING, LEGS, SHINS, ARMS])
+def test_swapped_keypoints_are_swapped_back(walk, noise, noisy_keypoints, groups):
     """With their confidences."""
-    order = exchange(parts)
+    order = swap_order(groups)
     wrong = Keypoints(
-        np.take_along_axis(unsure.joints_2d, order[..., None], axis=1),
-        np.take_along_axis(unsure.confidence, order, axis=1),
+        np.take_along_axis(noisy_keypoints.joints_2d, order[..., None], axis=1),
+        np.take_along_axis(noisy_keypoints.confidence, order, axis=1),
     )
     estimate = walk.estimate(lambda joints: joints + noise)
-    expected, found = (walk.refined(estimate, keypoints) for keypoints in (unsure, wrong))
-    assert found.repairs.repaired.sum() == 3
-    np.testing.assert_array_equal(found.pose.joints_camera, expected.pose.joints_camera)
-    np.testing.assert_array_equal(found.pose.fused_2d, expected.pose.fused_2d)
+    expected, result = (walk.refined(estimate, keypoints) for keypoints in (noisy_keypoints, wrong))
+    assert result.repairs.repaired.sum() == 3
+    np.testing.assert_array_equal(result.pose.joints_camera, expected.pose.joints_camera)
+    np.testing.assert_array_equal(result.pose.fused_2d, expected.pose.fused_2d)
     without = walk.refined(estimate, wrong, repair=False)
     assert without.repairs is None
     assert distance(without.pose, expected.pose) > 0.003
 
 
-@pytest.mark.parametrize("parts", [EVERYTHING, LEGS, SHINS, ARMS])
-def test_exchanged_poses_are_exchanged_back_and_trusted_less(walk, noise, unsure, parts):
+@pytest.mark.parametrize("groups", [EVERYTHING, LEGS, SHINS, ARMS])
+def test_swapped_poses_are_swapped_back_and_count_less(walk, noise, noisy_keypoints, groups):
     """As little as the pose in frames without an estimate, which is interpolated."""
     estimate = walk.estimate(lambda joints: joints + noise)
-    wrong = np.take_along_axis(estimate.joints_3d, exchange(parts)[..., None], axis=1)
-    found = walk.refined(replace(estimate, joints_3d=wrong), unsure).pose
+    wrong = np.take_along_axis(estimate.joints_3d, swap_order(groups)[..., None], axis=1)
+    result = walk.refined(replace(estimate, joints_3d=wrong), noisy_keypoints).pose
     missing = replace(estimate, missing=(5, 6, 15))
-    expected = walk.refined(missing, unsure).pose
-    np.testing.assert_allclose(found.joints_camera, expected.joints_camera, atol=1e-9)
-    assert distance(walk.refined(estimate, unsure).pose, expected) > 1e-4
+    expected = walk.refined(missing, noisy_keypoints).pose
+    np.testing.assert_allclose(result.joints_camera, expected.joints_camera, atol=1e-9)
+    assert distance(walk.refined(estimate, noisy_keypoints).pose, expected) > 1e-4
 
 
-def test_errors_of_doubtful_frames_are_reduced_more(walk):
-    def error(missing=(), jump=0.0, confidence=1.0):
+def test_errors_of_unreliable_frames_are_reduced_more(walk):
+    def error(missing=(), outlier_px=0.0, confidence=1.0):
         """Of the depth of the wrist in a frame in which the estimate is wrong by 10 cm, m."""
         estimate = walk.estimate(missing=missing)
         estimate.joints_3d[9, WRIST, 2] += 0.1
         keypoints = walk.keypoints
-        keypoints.joints_2d[9, WRIST] += jump
+        keypoints.joints_2d[9, WRIST] += outlier_px
         keypoints.confidence[9, WRIST] = confidence
         refined = walk.refined(estimate, keypoints)
-        assert refined.repairs.outliers[9, WRIST] == (jump > 0)
+        assert refined.repairs.outliers[9, WRIST] == (outlier_px > 0)
         return refined.pose.joints_camera[9, WRIST, 2] - walk.joints[9, WRIST, 2]
 
     assert error(missing=(9,)) < 0.6 * error()
-    assert error(jump=30.0) < 0.6 * error(confidence=0.0)
+    assert error(outlier_px=30.0) < 0.6 * error(confidence=0.0)
 
 
-def test_detections_that_jump_are_ignored(walk, noise):
+def test_outliers_are_ignored(walk, noise):
     """They move nothing, and are not in the result."""
     estimate, keypoints = walk.estimate(lambda joints: joints + noise), walk.keypoints
     keypoints.joints_2d[9, WRIST] += [20, -20]
@@ -359,7 +372,7 @@ def test_detections_that_jump_are_ignored(walk, noise):
 
 
 def test_confidence_is_from_a_twentieth_to_1(walk, noise):
-    """A detection of which the detector is not sure at all still tells more than none."""
+    """A keypoint with a very low confidence still tells more than none."""
     estimate = walk.estimate(lambda joints: joints + noise)
     poses = []
     for low, high in ((0.001, 3), (0.05, 1), (0, 1)):
@@ -370,7 +383,7 @@ def test_confidence_is_from_a_twentieth_to_1(walk, noise):
     assert distance(poses[1], poses[2]) > 0.001
 
 
-def test_poses_of_crops_are_turned(walk):
+def test_poses_of_crops_are_rotated(walk):
     """The man walks from the left border to the right one, where crops are seen from aside."""
     scene = film_joints(walk.joints + np.linspace(-1, 1.3, T)[:, None, None] * [1, 0, 0], walk.time)
     x, y, z = scene.joints[:, HIPS].mean(1).T
@@ -412,24 +425,24 @@ def test_a_person_who_is_not_detected_for_a_while_moves_on(walk, noise):
     assert refined.missing == (8, 9, 10, 11)
 
 
-@pytest.mark.parametrize(("noise", "least"), [(MEDIAPIPE_LIKE, 0.08), (METRO_LIKE, 0.2)])
-def test_estimates_with_faults_become_as_good_as_those_without(noise, least):
+@pytest.mark.parametrize(("noise", "min_gain"), [(MEDIAPIPE_LIKE, 0.08), (METRO_LIKE, 0.2)])
+def test_estimates_with_faults_become_as_good_as_those_without(noise, min_gain):
     """Means over people who move in various ways, see tests/helpers/estimate_noise.py."""
 
     def errors(rates):
         """Of the estimate, and of the refined pose, m."""
-        found = []
+        result = []
         for seed in range(12):
             one = noisy_sequence(seed, noise, rates)
             time = np.arange(len(one.truth)) / 10
             scene = Scene(one.truth, time, one.camera)
             refined = refine_pose(one.pose, one.keypoints, one.flow, one.camera, time).pose
-            found.append([scene.errors(pose)[0] for pose in (one.pose, refined)])
-        return np.mean(found, axis=0)
+            result.append([scene.errors(pose)[0] for pose in (one.pose, refined)])
+        return np.mean(result, axis=0)
 
     before, after = errors(Rates())
     worse, repaired = errors(Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02))
-    assert after < (1 - least) * before
+    assert after < (1 - min_gain) * before
     assert worse > before + 0.02
     assert repaired < after + 0.004
 
@@ -450,6 +463,76 @@ def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
         unknown.refined(walk.estimate(), smooth=smooth)
 
 
+@pytest.mark.parametrize("smooth", [None, "gaussian"])
+@pytest.mark.parametrize("height", [170, 0.39, 2.61, -1.7, np.nan])
+def test_implausible_heights_are_refused(walk, height, smooth):
+    with pytest.raises(InputError, match=r"height: .* is not a number from 0.4 to 2.6"):
+        walk.refined(walk.estimate(), height=height, smooth=smooth)
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("smooth", "median"),
+        ("height", True),
+        ("repair", "no"),
+        ("follow_flow", 0.5),
+        ("network", None),
+    ],
+)
+def test_invalid_options_are_refused(walk, name, value):
+    # Users call it without the checks of type annotations that the tests add.
+    unchecked = inspect.unwrap(refine_pose)
+    arguments = walk.estimate(), walk.keypoints, JointFlow(walk.pixels), walk.camera, walk.time
+    with pytest.raises(InputError, match=f"{name}: {value!r} is not"):
+        unchecked(*arguments, **{name: value})
+
+
+@pytest.mark.parametrize("name", ["estimate", "keypoints", "flow", "fb_errors"])
+def test_arguments_with_too_few_frames_are_refused(walk, name):
+    short = walker(range(0, 50, 5))
+    too_short = {
+        "estimate": short.estimate(),
+        "keypoints": short.keypoints,
+        "flow": JointFlow(short.pixels),
+        "fb_errors": np.zeros((9, 15, 20), np.float32),
+    }
+    with pytest.raises(InputError, match=f"{name}: its length is"):
+        walk.refined(**{"estimate": walk.estimate(), name: too_short[name]})
+
+
+@pytest.mark.parametrize("smooth", FILTERS)
+def test_a_smoothed_pose_is_scaled_to_the_height(walk, smooth):
+    """Its distance grows with it, so its projection stays."""
+    estimate = walk.estimate(feet=np.full((T, 4, 3), 0.1))
+    height = 1.2 / compute_height_scale(walk.joints, 1.0)
+    unscaled = walk.refined(estimate, smooth=smooth).pose
+    larger = walk.refined(estimate, smooth=smooth, height=height).pose
+    np.testing.assert_allclose(larger.joints_camera, 1.2 * unscaled.joints_camera, atol=1e-9)
+    np.testing.assert_allclose(larger.feet, 1.2 * unscaled.feet)
+    np.testing.assert_allclose(larger.joints_2d, unscaled.joints_2d, atol=1e-6)
+
+
+def test_a_smoothed_pose_without_legs_cannot_be_scaled(walk):
+    estimate = walk.estimate()
+    estimate.joints_3d[:, FEET] = np.nan
+    with pytest.raises(InputError, match="height: the pose cannot be scaled"):
+        walk.refined(estimate, smooth="gaussian", height=1.7)
+
+
+@pytest.mark.parametrize("name", [field.name for field in fields(EnergyConfig)])
+def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
+    """One foot stands all the time, the other half of it, so that both contact sigmas count."""
+    joints = walk.joints.copy()
+    joints[:, :6] = joints[0, :6]
+    joints[T // 2 :, 0] = walk.joints[T // 2 :, 0]
+    scene = replace(walk, joints=joints)
+    estimate = scene.estimate(lambda joints: joints + noise)
+    changed = EnergyConfig(**{name: 2 * getattr(EnergyConfig(), name)})
+    default = scene.refined(estimate, repair=False).pose
+    assert distance(scene.refined(estimate, repair=False, energy=changed).pose, default) > 1e-7
+
+
 @pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 11)], ids=["walk", "run"])
 def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     """With a cutoff of 4 Hz, the runner would lose 17 degrees: the knee straightens briefly."""
@@ -457,27 +540,27 @@ def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     # Toward the camera, where only the estimate shows how the knees bend.
     scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 6], time)
     refined = scene.refined(scene.estimate(), follow_flow=False).pose.joints_camera
-    found, true = (joint_angles(of)["flexion"][:, KNEES] for of in (refined, scene.joints))
-    np.testing.assert_allclose(found.max(0), true.max(0), rtol=0.04)
-    np.testing.assert_allclose(np.ptp(found, 0), np.ptp(true, 0), atol=lost)
+    result, true = (joint_angles(pose)["flexion"][:, KNEES] for pose in (refined, scene.joints))
+    np.testing.assert_allclose(result.max(0), true.max(0), rtol=0.04)
+    np.testing.assert_allclose(np.ptp(result, 0), np.ptp(true, 0), atol=lost)
 
 
 def test_jumps_toward_the_camera_are_not_smoothed_away():
-    """If the distance were always smoothed alike, the hips would be more than 80 mm off."""
-    joints, time = (of[:200] for of in captured("01_01"))
+    """If the distance were smoothed alike everywhere, the hips would be more than 80 mm off."""
+    joints, time = (values[:200] for values in captured("01_01"))
     scene = film_joints((joints - joints.mean((0, 1))) * [1, -1, -1] + [0, 0, 5], time)
     refined = scene.refined(scene.estimate(), follow_flow=False, repair=False).pose
     assert scene.errors(refined)[1] < 0.055
 
 
-def test_the_network_and_the_map_can_be_left_out_or_stay_near_a_right_pose(walk):
-    """Also upside down, which the map has never seen."""
+def test_the_network_and_the_regressor_can_be_left_out_or_stay_near_a_right_pose(walk):
+    """Also upside down, which the joint regressor has never seen."""
     for degrees in (0, 180):
-        joints = turned(degrees, 2)(walk.estimate().joints_3d)
+        joints = make_rotation(degrees, 2)(walk.estimate().joints_3d)
         assert 0.01 < np.linalg.norm(regress_joint_centres(joints) - joints, axis=-1).mean() < 0.05
-    rough = walk.estimate(needs_lifting=True)
-    mapped = walk.refined(
-        walk.estimate(lambda of: with_constant_lengths(regress_joint_centres(of)))
+    unlifted = walk.estimate(needs_lifting=True)
+    regressed = walk.refined(
+        walk.estimate(lambda joints: _equalise_bone_lengths(regress_joint_centres(joints)))
     ).pose
-    assert distance(walk.refined(rough, network=False).pose, mapped) < 0.002
-    assert distance(walk.refined(rough).pose, mapped) > 0.01
+    assert distance(walk.refined(unlifted, network=False).pose, regressed) < 0.002
+    assert distance(walk.refined(unlifted).pose, regressed) > 0.01

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
 
-from flowpose.pose.refinement.repair import find_errors
+from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
 SEEDS = range(200)
@@ -14,37 +14,39 @@ FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, miss
 NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 
 
-def repairs_of(sequence: NoisySequence) -> Repairs:
-    detections = sequence.keypoints.detected_joints()
-    trust = np.isfinite(detections[:-1]).all(-1).astype(float)
-    return find_errors(sequence.pose.joints_3d, detections, sequence.flow, trust, sequence.camera)
+def detect(sequence: NoisySequence) -> Repairs:
+    keypoints = sequence.keypoints.detected_joints()
+    flow_weights = np.isfinite(keypoints[:-1]).all(-1).astype(float)
+    return detect_swaps_and_outliers(
+        sequence.pose.joints_3d, keypoints, sequence.flow, flow_weights, sequence.camera
+    )
 
 
 def count(seeds: range) -> tuple[Counter, list[int]]:
-    """Of each noise and kind of fault how many are true, found, reported; and needless repairs.
+    """Count the true, the reported and the correctly reported faults, by noise and kind.
 
-    Frames in which nobody was found have nothing to exchange or to leave out: they do not count.
-    The second are the seeds whose sequences without faults are repaired.
+    Frames in which nobody was found have nothing to swap or to drop: they do not count.
+    Also return the seeds whose sequences without faults are repaired.
     """
     counts: Counter = Counter()
-    needless = []
+    false_alarms = []
     for seed in seeds:
         for name, noise in NOISES.items():
             sequence = noisy_sequence(seed, noise, FAULTS)
-            faults, repairs = sequence.faults, repairs_of(sequence)
+            faults, repairs = sequence.faults, detect(sequence)
             for kind, true, reported in (
-                ("detections", faults.detections_swapped, repairs.keypoints_swapped),
+                ("keypoints", faults.detections_swapped, repairs.keypoints_swapped),
                 ("pose", faults.pose_swapped, repairs.pose_swapped),
-                ("jumps", faults.outliers, repairs.outliers),
+                ("outliers", faults.outliers, repairs.outliers),
             ):
-                true, reported = (marks[~faults.missed] for marks in (true, reported))
+                true, reported = (mask[~faults.missed] for mask in (true, reported))
                 counts[name, kind, "true"] += true.sum()
                 counts[name, kind, "reported"] += reported.sum()
-                counts[name, kind, "found"] += (true & reported).sum()
-            nothing = repairs_of(noisy_sequence(seed, noise, Rates()))
-            if nothing.repaired.any() or nothing.outliers.any():
-                needless.append(seed)
-    return counts, needless
+                counts[name, kind, "correct"] += (true & reported).sum()
+            clean = detect(noisy_sequence(seed, noise, Rates()))
+            if clean.repaired.any() or clean.outliers.any():
+                false_alarms.append(seed)
+    return counts, false_alarms
 
 
 @pytest.fixture(scope="module")
@@ -59,16 +61,18 @@ def test_sequences_without_faults_are_never_repaired(counted):
 @pytest.mark.parametrize(
     ("name", "kind", "recall", "precision"),
     [
-        ("mediapipe", "detections", 0.98, 0.98),
+        ("mediapipe", "keypoints", 0.98, 0.98),
         ("mediapipe", "pose", 0.98, 0.98),
-        ("mediapipe", "jumps", 0.72, 0.99),
-        ("metro", "detections", 0.99, 0.99),
+        ("mediapipe", "outliers", 0.72, 0.99),
+        ("metro", "keypoints", 0.99, 0.99),
         ("metro", "pose", 0.99, 0.99),
-        ("metro", "jumps", 0.71, 0.98),
+        ("metro", "outliers", 0.71, 0.98),
     ],
 )
-def test_faults_are_found_and_nothing_else(counted, name, kind, recall, precision):
-    true, reported, found = (counted[0][name, kind, what] for what in ("true", "reported", "found"))
+def test_recall_and_precision(counted, name, kind, recall, precision):
+    true, reported, correct = (
+        counted[0][name, kind, key] for key in ("true", "reported", "correct")
+    )
     assert true > 400
-    assert found >= recall * true
-    assert found >= precision * reported
+    assert correct >= recall * true
+    assert correct >= precision * reported

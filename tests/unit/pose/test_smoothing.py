@@ -1,3 +1,5 @@
+"""The baselines that only smooth a pose."""
+
 import numpy as np
 import pytest
 
@@ -6,20 +8,20 @@ from flowpose.pose.refinement.smoothing import (
     FILTERS,
     filter_gaussian,
     filter_savitzky_golay,
-    smoothed,
+    smooth_pose,
 )
 from flowpose.types.pose import Pose
 
 T = 60
-both = pytest.mark.parametrize("smooth", FILTERS.values())
+each_filter = pytest.mark.parametrize("smooth", FILTERS.values())
 
 
-@both
+@each_filter
 def test_smoothing_does_not_change_what_is_constant(body, smooth):
     np.testing.assert_allclose(smooth(np.tile(body, (T, 1, 1)), 10.0)[7], body, atol=1e-12)
 
 
-@both
+@each_filter
 def test_constant_velocity_stays_but_at_the_ends(smooth):
     path = 0.1 * np.arange(T)
     np.testing.assert_allclose(smooth(path, 10.0)[5:-5], path[5:-5], atol=1e-5)
@@ -39,7 +41,7 @@ def test_constant_acceleration_stays_under_a_parabola():
         (filter_savitzky_golay, 17 / 35),
     ],
 )
-def test_noise_is_reduced_as_known(rng, smooth, factor):
+def test_noise_is_reduced_as_in_theory(rng, smooth, factor):
     noise = rng.standard_normal((4000, 14, 3))
     assert smooth(noise, 10.0)[5:-5].var() / noise.var() == pytest.approx(factor, rel=0.01)
 
@@ -65,37 +67,39 @@ def test_uneven_frames_are_smoothed_by_their_times(body, name):
     """A person who walks evenly still does, although the second half has half as many frames."""
     time = np.concatenate([np.arange(20) / 20, 1 + np.arange(20) / 10])
     camera = PinholeCamera(np.full((40, 2), 500.0), np.full((40, 2), 100.0))
-    origin = np.stack([time, 0 * time, 0 * time + 4], -1)
+    root = np.stack([time, 0 * time, 0 * time + 4], -1)
     joints = np.tile(body, (40, 1, 1))
-    pose = Pose(joints, origin, camera.project(joints + origin[:, None]))
+    pose = Pose(joints, root, camera.project(joints + root[:, None]))
     inner = (time > 0.4) & (time < 2.4)
-    found = smoothed(pose, time, camera, name).root_translation
-    np.testing.assert_allclose(found[inner], origin[inner], atol=1e-3)
+    result = smooth_pose(pose, time, camera, name).root_translation
+    np.testing.assert_allclose(result[inner], root[inner], atol=1e-3)
 
 
-@both
+@each_filter
 @pytest.mark.parametrize("n", [1, 2, 3, 6])
 def test_the_shortest_sequences_are_smoothed_too(smooth, n):
     path = np.arange(n) * 0.1
-    found = smooth(path, 30.0)
-    assert found.shape == (n,) and np.isfinite(found).all()
+    result = smooth(path, 30.0)
+    assert result.shape == (n,) and np.isfinite(result).all()
 
 
 def pose_and_camera(body, rng, n=T):
-    """A person who trembles, in front of a camera that turns."""
-    origin = [0, 0, 4] + 0.05 * rng.standard_normal((n, 3))
+    """A person who jitters, in front of a camera that pans."""
+    root = [0, 0, 4] + 0.05 * rng.standard_normal((n, 3))
     joints = body + 0.05 * rng.standard_normal((n, 14, 3))
     centre = np.column_stack([np.linspace(50, 90, n), np.full(n, 40)])
     camera = PinholeCamera(np.full((n, 2), 120.0), centre)
-    return Pose(joints, origin, camera.project(joints + origin[:, None]), (3,)), camera
+    return Pose(joints, root, camera.project(joints + root[:, None]), (3,)), camera
 
 
 @pytest.mark.parametrize("name", FILTERS)
-def test_a_pose_is_smoothed_in_space(body, rng, name):
+def test_a_pose_is_smoothed_in_3d(body, rng, name):
     """The camera's own motion stays. Frame 3 stays marked as missing."""
     pose, camera = pose_and_camera(body, rng)
-    found = smoothed(pose, np.arange(T) / 25, camera, name)
-    np.testing.assert_allclose(found.joints_3d, FILTERS[name](pose.joints_3d, 25), atol=1e-9)
-    np.testing.assert_allclose(found.root_translation, FILTERS[name](pose.root_translation, 25), atol=1e-9)
-    np.testing.assert_array_equal(found.joints_2d, camera.project(found.joints_camera))
-    assert found.missing == (3,)
+    result = smooth_pose(pose, np.arange(T) / 25, camera, name)
+    np.testing.assert_allclose(result.joints_3d, FILTERS[name](pose.joints_3d, 25), atol=1e-9)
+    np.testing.assert_allclose(
+        result.root_translation, FILTERS[name](pose.root_translation, 25), atol=1e-9
+    )
+    np.testing.assert_array_equal(result.joints_2d, camera.project(result.joints_camera))
+    assert result.missing == (3,)

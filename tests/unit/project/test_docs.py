@@ -2,11 +2,12 @@
 
 import re
 import runpy
+from dataclasses import fields
 from pathlib import Path
 
 import pytest
 
-from flowpose.pose.refinement import energy
+from flowpose.config import EnergyConfig
 
 ROOT = Path(__file__).parents[3]
 PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"
@@ -42,10 +43,14 @@ def test_the_pages_that_code_and_configs_name_exist():
             assert set(re.findall(r"docs/[\w-]+\.md", file.read_text())) <= set(PAGES), file
 
 
-def test_the_named_constants_of_the_energy_exist():
-    for name in ("README.md", "docs/method.md"):
-        constants = re.findall(r"`([A-Z_]+_(?:M|PART|RAD))`", (ROOT / name).read_text())
-        assert constants and set(constants) <= set(vars(energy))
+def test_the_named_sigmas_of_the_energy_exist_and_the_method_names_all():
+    sigmas = {field.name for field in fields(EnergyConfig)}
+    in_readme, in_method = (
+        set(re.findall(r"\bsigma_\w+", (ROOT / name).read_text()))
+        for name in ("README.md", "docs/method.md")
+    )
+    assert in_readme and in_readme <= sigmas
+    assert in_method == sigmas
 
 
 def test_the_keys_of_the_config_are_those_of_the_schema():

@@ -1,4 +1,37 @@
-"""The energy of a person's pose in space, in metres. docs/method.md explains its terms."""
+"""The energy of a 3D pose sequence: its residuals and their Jacobian. solver.py minimises it.
+
+Unknowns, for frame t and joint j, in m and in the axes of the camera:
+
+    X[t,j]   the joint relative to the root, which is a point near the middle of the hips
+    r[t]     the root translation, so that the joint is at P[t,j] = X[t,j] + r[t]
+    R        one rotation for the whole sequence, because estimators tilt the whole body
+
+Given:
+
+    X0, r0   the first estimate, which is both the initial value and the prior
+    proj     the projection of the pinhole camera, in px
+    s[t]     m per px at the person, r0_z[t] / focal length. It makes all residuals lengths.
+    dt[t]    the time from frame t to t+1, in units of 0.1 s. D f[t] = (f[t+1] - f[t]) / dt[t] is
+             a velocity, and DD f an acceleration. So the sigmas hold for any frame rate.
+
+Keypoints, flow, their weights and the foot contacts are measured in the images (`Observations`).
+
+The energy is the sum of huber(e) over every component e of these residuals:
+
+    term          residual                                                   asks that
+    prior         prior_weight * (X - R X0) / sigma_prior                    the pose stays near X0
+    keypoints     confidence * s * (proj(P) - keypoints) / sigma_keypoint    it fits the keypoints
+    flow          flow_weight * s * (D proj(P) - flow / dt) / sigma_flow     it moves with the flow
+    bones         D |X[a] - X[b]| / sigma_bone, for each bone (a, b)         bones keep their length
+    contact       foot_contact * D P[ankle] / sigma_contact                  feet do not slide
+    acceleration  (DD [X, r] - expected_acceleration) / sigma_acceleration   the motion is smooth
+    rotation      rotation_vector(R) / sigma_rotation                        R is small
+
+huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so errors above one sigma count only
+linearly. The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
+`_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
+and the expected acceleration are computed once from what is given, and do not change with the pose.
+"""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -11,231 +44,392 @@ from scipy.spatial.transform import Rotation
 from scipy.special import huber
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
+from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import is_finite, norm
 
-# How far each residual usually is from 0, in metres at the person; those over time in 0.1 s. Beyond
-# this, it counts linearly instead of quadratically (smooth L1 loss).
-ESTIMATE_M = 0.05
-DETECTION_M = 0.03
-BONE_M = 0.01
-# The sides of the trunk get shorter and longer when the back bends or the shoulders rise.
-TRUNK_M = 0.05
-# A foot that rests for half a second certainly stands, and must not drift away.
-REST_M, STAND_M, _STAND_S = 0.02, 0.004, 0.5
-# The flow's error grows with the motion.
-FLOW_M, FLOW_PART = 0.03, 0.2
-# Changes of velocity: those of a joint relative to the hips grow with its speed.
-BEND_M, BEND_PART = 0.05, 0.3
-# The hips along x, y and z. Their distance follows from the person's size in the image, whose
-# errors last for many frames and look like motion. A change of their velocity that outlasts this
-# filter, s, is real, as in a jump toward the camera: then it is the usual one.
-HIPS_BEND_M, _LASTS_S = np.array([0.1, 0.1, 0.004]), 0.3
-# The estimate's own changes of velocity cost nothing up to this frequency, the usual cutoff in gait
-# analysis. Otherwise, smoothing would lower the peaks of every step. The cutoff is at most this
-# part of the frame rate, because the frequencies above it have to show the noise.
-_CUTOFF_HZ, _CUTOFF_PART = 6, 0.4
-# How far an error of the estimate reaches through this filter, s.
-_DOUBT_S = 0.2
-# The power of noise from 1 Hz to the cutoff, relative to that above it.
-_NOISE_BELOW = 8
-# How far the whole estimate is usually turned away from the truth.
-TURN_RAD = np.radians(12)
-_TENTH_S = 0.1
-_N = len(METRO_14)
-# Variables of a frame: the joints relative to an origin near the hips, then this origin.
-N_JOINTS, N_VARIABLES = 3 * _N, 3 * _N + 3
+# The unit of time in all velocities and accelerations: one frame at 10 Hz.
+TIME_UNIT_S = 0.1
+
+# A foot contact that lasts this long is a stance.
+_STANCE_WINDOW_S = 0.5
+# Between these mean contacts in that window, the sigma goes from that of contact to that of stance.
+_STANCE_RAMP = (0.8, 0.95)
+# An acceleration of the root that survives a Gaussian filter of this sigma is real, as in a jump.
+_ROOT_FILTER_S = 0.3
+# The estimate's accelerations are expected up to this frequency, the usual cutoff in gait analysis.
+_CUTOFF_HZ = 6
+# The cutoff is at most this fraction of the frame rate: the band above it has to show the noise.
+_MAX_CUTOFF_PER_FPS = 0.4
+# The power of the motion is measured from this frequency up to the cutoff.
+_MIN_MOTION_HZ = 1
+# The power of the noise in that band, as a multiple of its power above the cutoff.
+_NOISE_POWER_RATIO = 8
+# The low-pass filter spreads an error of the estimate this far, forward and backward in time.
+_ERROR_SPREAD_S = 0.2
+# Added to squares, so that bones without length and joints without motion cause no division by 0.
+_EPSILON_M2 = 1e-12
+
+_N_JOINTS = len(METRO_14)
+# The variables of a frame: x, y and z of each joint relative to the root, then those of the root.
+N_VARIABLES = 3 * _N_JOINTS + 3
 Variables = Float[np.ndarray, "T 45"]
-Bends = Float[np.ndarray, "T-2 45"]  # their changes of velocity
-# (15, 14): 1 where a bone starts, -1 where it ends.
-_ENDS = np.subtract(*np.eye(_N)[np.array(LENGTH_BONES).T])
-_TRUNK = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
-_STRETCH_M = np.array([TRUNK_M if bone in _TRUNK else BONE_M for bone in LENGTH_BONES])
-# Avoids a division by 0 for bones without length, m squared.
-_TINY = 1e-12
+_Accelerations = Float[
+    np.ndarray, "T-2 45"
+]  # of the variables, in all but the first and last frame
+
+# `_BONE_MATRIX @ joints` are the vectors of the 15 bones: each row is 1 and -1 at a bone's ends.
+_BONE_MATRIX = np.array([np.eye(_N_JOINTS)[a] - np.eye(_N_JOINTS)[b] for a, b in LENGTH_BONES])
+_TRUNK_BONES = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
 
 
 @dataclass(frozen=True)
-class Evidence:
-    """What is known of a person in the image."""
+class Observations:
+    """What was measured in the images of T frames.
+
+    Attributes:
+        time: The time of each frame, s.
+        keypoints: The detected joints, px; NaN where a joint was not detected.
+        confidence: The confidence in each keypoint, 0 to 1.
+        joint_flow: The optical flow at each joint from frame t to t+1, px; 0 where it is unknown.
+        flow_weights: The reliability of that flow, 0 to 1; 0 where it is unknown.
+        foot_contact: How certain it is that the right and the left foot are on the ground from
+            frame t to t+1, 0 to 1.
+    """
 
     time: Times
-    seen: Joints2D  # the detections
+    keypoints: Joints2D
     confidence: Weights
-    moved: Float[np.ndarray, "T-1 14 2"]  # the flow at the joints, px
-    flow_trust: Float[np.ndarray, "T-1 14"]  # 0 to 1; 0 where the flow is not known
-    resting: Float[np.ndarray, "T-1 2"]  # how surely each of ANKLES rests, 0 to 1
+    joint_flow: Float[np.ndarray, "T-1 14 2"]
+    flow_weights: Float[np.ndarray, "T-1 14"]
+    foot_contact: Float[np.ndarray, "T-1 2"]
 
-    def part(self, frames: slice) -> "Evidence":
-        """The evidence of some of the frames."""
+    def select_frames(self, frames: slice) -> "Observations":
+        """Select consecutive frames.
+
+        Args:
+            frames: A slice with a start and a stop.
+
+        Returns:
+            The observations in these frames and between them.
+        """
         pairs = slice(frames.start, frames.stop - 1)
-        of_frames = self.time[frames], self.seen[frames], self.confidence[frames]
-        return Evidence(*of_frames, self.moved[pairs], self.flow_trust[pairs], self.resting[pairs])
+        return Observations(
+            time=self.time[frames],
+            keypoints=self.keypoints[frames],
+            confidence=self.confidence[frames],
+            joint_flow=self.joint_flow[pairs],
+            flow_weights=self.flow_weights[pairs],
+            foot_contact=self.foot_contact[pairs],
+        )
 
 
 @dataclass(frozen=True)
 class State:
-    """A pose, and the residuals of each term in units of their usual size."""
+    """Values of the unknowns, and the residuals that they give.
+
+    Attributes:
+        variables: X and r of each frame, m; see `split_variables`.
+        rotation: R, the rotation of the first estimate.
+        residuals: The residuals of each term, already weighted and divided by their sigmas.
+    """
 
     variables: Variables
-    turn: Rotation  # of the whole estimate
+    rotation: Rotation
     residuals: dict[str, Float[np.ndarray, "..."]]
 
     @cached_property
     def energy(self) -> float:
-        """The sum of the smooth L1 loss of all residuals."""
+        """The sum of the Huber loss over all residuals."""
         return float(sum(huber(1, residual).sum() for residual in self.residuals.values()))
 
 
 class PoseEnergy:
-    """The residuals of a pose sequence, and their derivatives.
+    """The residuals of a pose sequence and their Jacobian. The module's docstring has the formulas.
 
-    The estimate is `joints` relative to an `origin` near the hips, and the `trust` in them.
+    Args:
+        joints: X0, the estimated joints relative to the root, m, shape (T, 14, 3).
+        root: r0, the estimated root translation, m, shape (T, 3).
+        observations: The keypoints and the flow.
+        camera: The camera of the T frames.
+        prior_weights: The reliability of each estimated joint, shape (T, 14). It is 1, or less
+            where the estimate was interpolated or repaired.
+        config: The sigmas.
+
+    Attributes:
+        initial_variables: X0 and r0 as variables, shape (T, 45).
     """
 
     def __init__(
         self,
         joints: Joints3D,
-        origin: Vectors,
-        evidence: Evidence,
+        root: Vectors,
+        observations: Observations,
         camera: PinholeCamera,
-        trust: Weights,
+        prior_weights: Weights,
+        config: EnergyConfig,
     ) -> None:
-        self.start = np.concatenate([joints.reshape(-1, N_JOINTS), origin], axis=1)
-        self._estimate, self._camera, time = joints, camera, evidence.time
-        self._seen, self._moved = np.nan_to_num(evidence.seen), evidence.moved
-        # Metres at the person for a px.
-        metres = (np.maximum(origin[:, 2:], MIN_DEPTH_M) / camera.focal)[:, None]
-        pace = _TENTH_S / np.diff(time)[:, None]
-        # A flow that has lost a fast limb shows no motion there, so the detections count, too.
-        ways = np.array([evidence.moved, np.diff(evidence.seen, axis=0)])
-        flow_speed = np.nanmax(norm(ways * metres[:-1]), axis=0) * pace
-        of_flow = evidence.flow_trust * pace / (FLOW_M + FLOW_PART * flow_speed)
-        detected = np.where(is_finite(evidence.seen), evidence.confidence, 0)
-        # The factors of the residuals.
-        self._scales = {
-            "estimate": trust[..., None] / ESTIMATE_M,
-            "detections": detected[..., None] / DETECTION_M * metres,
-            "flow": of_flow[..., None] * metres[:-1],
-            "bones": pace / _STRETCH_M,
-            "resting": (evidence.resting * pace / _usual_slips(evidence))[..., None],
-            "smoothness": 1 / _usual_bends(joints, origin, pace),
-            "turn": np.array(1 / TURN_RAD),
-        }
-        # The second derivative over time, in units of 0.1 s; frames need not be equally far apart.
-        self._change = _differences(len(time))
-        step = 2 / (1 / pace[:-1] + 1 / pace[1:])
-        self._bends = (_differences(len(pace)) * step) @ (self._change * pace)
-        # Around a doubtful frame, the estimate's motion is probably an error.
-        around = 2 * round(_DOUBT_S / float(np.median(np.diff(time)))) + 1
-        real = np.repeat(minimum_filter1d(trust, around, axis=0)[1:-1] == 1, 3, axis=1)
-        own = _without_noise(self.start, self._bends @ self.start, time)
-        self._own_bends = np.pad(real, ((0, 0), (0, 3))) * own
+        self.initial_variables = np.concatenate([joints.reshape(-1, 3 * _N_JOINTS), root], axis=1)
+        self._prior_joints = joints
+        self._camera = camera
+        self._keypoints = np.nan_to_num(observations.keypoints)
+        self._joint_flow = observations.joint_flow
 
-    def state(self, variables: Variables, turn: Rotation) -> State:
-        """The residuals of a pose."""
-        relative, origin = split(variables)
-        joints = relative + origin[:, None]
-        pixels = self._camera.project(joints)
-        residuals = {
-            "estimate": relative - self._estimate @ turn.as_matrix().T,
-            "detections": pixels - self._seen,
-            "flow": np.diff(pixels, axis=0) - self._moved,
-            "bones": np.diff(_lengths(_ENDS @ relative), axis=0),
-            "resting": np.diff(joints[:, ANKLES], axis=0),
-            "smoothness": self._bends @ variables - self._own_bends,
-            "turn": turn.as_rotvec(),
+        time = observations.time
+        inv_dt = TIME_UNIT_S / np.diff(time)[:, None]  # (T-1, 1)
+        m_per_px = (np.maximum(root[:, 2:], MIN_DEPTH_M) / camera.focal)[:, None]  # (T, 1, 2)
+        confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
+        flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
+        contact_sigma = _compute_contact_sigma(observations, config)
+        bone_sigma = np.array(
+            [
+                config.sigma_trunk_m if bone in _TRUNK_BONES else config.sigma_bone_m
+                for bone in LENGTH_BONES
+            ]
+        )
+        # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
+        self._factors = {
+            "prior": prior_weights[..., None] / config.sigma_prior_m,
+            "keypoints": confidence[..., None] / config.sigma_keypoint_m * m_per_px,
+            "flow": (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
+            "bones": inv_dt / bone_sigma,
+            "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
+            "acceleration": 1 / _compute_acceleration_sigma(joints, root, inv_dt, config),
+            "rotation": np.array(1 / np.radians(config.sigma_rotation_deg)),
         }
-        return State(variables, turn, {of: self._scales[of] * off for of, off in residuals.items()})
+        self._second_derivative = _build_second_derivative(inv_dt)
+        self._expected_acceleration = _compute_expected_acceleration(
+            self.initial_variables,
+            self._second_derivative @ self.initial_variables,
+            prior_weights,
+            time,
+        )
 
-    def jacobian(self, state: State) -> sparse.csr_array:
-        """The derivatives of all residuals: by the variables, frame by frame, and by the turn."""
-        (relative, origin), linear = split(state.variables), self._linear
-        joints, bones = relative + origin[:, None], _ENDS @ relative
-        # A small further turn moves the estimate by its cross product with it.
-        turned = (self._estimate @ state.turn.as_matrix().T).reshape(-1, 1, 3)
-        by_turn = sparse.csr_array(np.cross(np.eye(3), turned).reshape(-1, 3))
-        pixels = _blocks(self._camera.jacobian(joints)) @ linear["joints"]
-        lengths = _blocks((bones / _lengths(bones)[..., None])[:, :, None]) @ linear["bones"]
-        rows = linear | {
-            "estimate": linear["relative"] + by_turn @ linear["turn"],
-            "detections": pixels,
-            "flow": pixels[2 * _N :] - pixels[: -2 * _N],
-            "bones": lengths[len(_ENDS) :] - lengths[: -len(_ENDS)],
+    def evaluate(self, variables: Variables, rotation: Rotation) -> State:
+        """Compute the residuals.
+
+        Args:
+            variables: X and r, m, shape (T, 45).
+            rotation: R.
+
+        Returns:
+            These values with their residuals and their energy.
+        """
+        joints, root = split_variables(variables)
+        joints_camera = joints + root[:, None]
+        projected = self._camera.project(joints_camera)
+        errors = {
+            "prior": joints - self._prior_joints @ rotation.as_matrix().T,
+            "keypoints": projected - self._keypoints,
+            "flow": np.diff(projected, axis=0) - self._joint_flow,
+            "bones": np.diff(_compute_lengths(_BONE_MATRIX @ joints), axis=0),
+            "contact": np.diff(joints_camera[:, ANKLES], axis=0),
+            "acceleration": self._second_derivative @ variables - self._expected_acceleration,
+            "rotation": rotation.as_rotvec(),
         }
-        scales = [np.broadcast_to(self._scales[of], r.shape) for of, r in state.residuals.items()]
-        stacked = sparse.vstack([rows[term] for term in state.residuals])
-        return sparse.diags_array(np.concatenate(scales, axis=None), format="csr") @ stacked
+        residuals = {term: self._factors[term] * error for term, error in errors.items()}
+        return State(variables, rotation, residuals)
+
+    def compute_jacobian(self, state: State) -> sparse.csr_array:
+        """Differentiate the residuals by the unknowns.
+
+        Args:
+            state: A result of `evaluate`.
+
+        Returns:
+            A row for each residual, in the order of `state.residuals`. The first 45 T columns are
+            for the variables, frame by frame. The last three are for the vector w of a small
+            further rotation, R <- exp(w) R.
+        """
+        # `d_f` is the Jacobian of f. It has a row for each element of f, frame by frame.
+        linear = self._linear_jacobians
+        joints, root = split_variables(state.variables)
+
+        # The further rotation moves a point p by cross(w, p).
+        rotated_prior = (self._prior_joints @ state.rotation.as_matrix().T).reshape(-1, 1, 3)
+        cross_products = sparse.csr_array(np.cross(np.eye(3), rotated_prior).reshape(-1, 3))
+        d_prior = linear["joints"] + cross_products @ linear["rotation"]
+
+        projection_jacobians = self._camera.jacobian(joints + root[:, None])  # (T, 14, 2, 3)
+        d_projected = _build_block_diagonal(projection_jacobians) @ linear["joints_camera"]
+
+        # The gradient of a vector's length is its direction.
+        bones = _BONE_MATRIX @ joints
+        directions = bones / _compute_lengths(bones)[..., None]
+        d_lengths = _build_block_diagonal(directions[:, :, None]) @ linear["bones"]
+
+        d_errors = {
+            "prior": d_prior,
+            "keypoints": d_projected,
+            "flow": _diff_frames(d_projected, rows_per_frame=2 * _N_JOINTS),
+            "bones": _diff_frames(d_lengths, rows_per_frame=len(LENGTH_BONES)),
+            "contact": linear["ankle_displacement"],
+            "acceleration": linear["acceleration"],
+            "rotation": linear["rotation"],
+        }
+        factors = [
+            np.broadcast_to(self._factors[term], residual.shape)
+            for term, residual in state.residuals.items()
+        ]
+        stacked = sparse.vstack([d_errors[term] for term in state.residuals])
+        return sparse.diags_array(np.concatenate(factors, axis=None), format="csr") @ stacked
 
     @cached_property
-    def _linear(self) -> dict[str, sparse.csr_array]:
-        """The derivatives of what is linear: a column for each variable, and three for the turn."""
-        each, n = sparse.eye_array(len(self.start)), self.start.size
-        relative, joints = np.eye(_N, _N + 1), np.c_[np.eye(_N), np.ones(_N)]
-        variables = sparse.eye_array(n, n + 3, format="csr")
+    def _linear_jacobians(self) -> dict[str, sparse.csr_array]:
+        """The constant Jacobians of the quantities that are linear in the unknowns."""
+        n_frames = len(self.initial_variables)
+        n_variables = self.initial_variables.size
+        # These select the variables or the rotation from all unknowns.
+        d_variables = sparse.eye_array(n_variables, n_variables + 3, format="csr")
+        d_rotation = sparse.eye_array(3, n_variables + 3, k=n_variables, format="csr")
 
-        def matrix(of_frames: sparse.sparray, of_points: np.ndarray) -> sparse.csr_array:
-            return sparse.kron(of_frames, np.kron(of_points, np.eye(3)), "csr") @ variables
+        def combine(over_frames: sparse.sparray, over_points: np.ndarray) -> sparse.csr_array:
+            """Apply one matrix along the frames and one along the points, to x, y and z alike."""
+            return sparse.kron(over_frames, np.kron(over_points, np.eye(3)), "csr") @ d_variables
 
+        each_frame = sparse.eye_array(n_frames)
+        # A frame has 15 points: the 14 joints, then the root.
+        each_point = np.eye(_N_JOINTS + 1)
+        joints = np.eye(_N_JOINTS, _N_JOINTS + 1)
+        joints_plus_root = np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)]
         return {
-            "relative": matrix(each, relative),
-            "joints": matrix(each, joints),
-            "bones": matrix(each, _ENDS @ relative),
-            "resting": matrix(self._change, joints[ANKLES]),
-            "smoothness": matrix(self._bends, np.eye(_N + 1)),
-            "turn": sparse.eye_array(3, n + 3, k=n, format="csr"),
+            "joints": combine(each_frame, joints),
+            "joints_camera": combine(each_frame, joints_plus_root),
+            "bones": combine(each_frame, _BONE_MATRIX @ joints),
+            "ankle_displacement": combine(_build_difference(n_frames), joints_plus_root[ANKLES]),
+            "acceleration": combine(self._second_derivative, each_point),
+            "rotation": d_rotation,
         }
 
 
-def split(variables: Variables) -> tuple[Joints3D, Vectors]:
-    """The joints relative to their origin, and this origin."""
-    return variables[:, :N_JOINTS].reshape(-1, _N, 3), variables[:, N_JOINTS:]
+def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
+    """Split the variables into X and r.
+
+    Args:
+        variables: Shape (T, 45), m.
+
+    Returns:
+        The joints relative to the root, shape (T, 14, 3), and the root translation, shape (T, 3).
+    """
+    return variables[:, :-3].reshape(-1, _N_JOINTS, 3), variables[:, -3:]
 
 
-def _differences(n: int) -> sparse.csr_array:
-    """The matrix that subtracts each of n values from the next one."""
+def _compute_flow_sigma(
+    observations: Observations,
+    m_per_px: Float[np.ndarray, "T 1 2"],
+    inv_dt: Float[np.ndarray, "T-1 1"],
+    config: EnergyConfig,
+) -> Float[np.ndarray, "T-1 14"]:
+    """Compute sigma_flow = sigma_flow_m + sigma_flow_per_speed * speed in the image."""
+    # A flow that has lost a fast limb shows no motion there. So the speed is the larger one of
+    # that of the flow and that of the keypoint.
+    displacements = np.array([observations.joint_flow, np.diff(observations.keypoints, axis=0)])
+    speed = np.nanmax(norm(displacements * m_per_px[:-1]), axis=0) * inv_dt
+    return config.sigma_flow_m + config.sigma_flow_per_speed * speed
+
+
+def _compute_contact_sigma(
+    observations: Observations, config: EnergyConfig
+) -> Float[np.ndarray, "pairs 2"]:
+    """Compute sigma_contact, which falls from sigma_contact_m to sigma_stance_m if a foot stays."""
+    radius = round(_STANCE_WINDOW_S / 2 / _compute_frame_interval(observations.time))
+    mean_contact = uniform_filter1d(observations.foot_contact, 2 * radius + 1, axis=0)
+    return np.interp(mean_contact, _STANCE_RAMP, [config.sigma_contact_m, config.sigma_stance_m])
+
+
+def _compute_acceleration_sigma(
+    joints: Joints3D, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergyConfig
+) -> _Accelerations:
+    """Compute sigma_acceleration for each variable, from the motion of the first estimate.
+
+    Joints: sigma_acceleration_m + sigma_acceleration_per_speed * speed of the joint.
+    Root, x and y: sigma_root_xy_m.
+    Root, z: the RMS of its low-pass filtered acceleration, from sigma_root_z_m to sigma_root_xy_m.
+
+    Returns:
+        The sigmas, m per (0.1 s)².
+    """
+    frames_per_time_unit = float(np.median(inv_dt))
+
+    speed = norm(np.diff(joints, axis=0)) * inv_dt  # (T-1, 14)
+    speed = gaussian_filter1d(speed, frames_per_time_unit, axis=0, mode="nearest")
+    speed_at_frame = (speed[1:] + speed[:-1]) / 2  # (T-2, 14)
+    joint_sigma = config.sigma_acceleration_m + config.sigma_acceleration_per_speed * speed_at_frame
+
+    filter_frames = _ROOT_FILTER_S / TIME_UNIT_S * frames_per_time_unit
+    velocity = gaussian_filter1d(np.diff(root, axis=0) * inv_dt, filter_frames, axis=0)
+    acceleration = np.diff(velocity, axis=0) * inv_dt[1:]  # (T-2, 3)
+    rms_acceleration = np.sqrt(gaussian_filter1d(acceleration**2, filter_frames, axis=0))
+    min_sigma = np.array([config.sigma_root_xy_m, config.sigma_root_xy_m, config.sigma_root_z_m])
+    root_sigma = rms_acceleration.clip(min_sigma, min_sigma.max())
+
+    return np.hstack([np.repeat(joint_sigma, 3, axis=1), root_sigma])
+
+
+def _compute_expected_acceleration(
+    variables: Variables, acceleration: _Accelerations, prior_weights: Weights, time: Times
+) -> _Accelerations:
+    """Compute the part of the first estimate's acceleration that is real motion, and not noise.
+
+    A penalty on all acceleration would flatten the peaks of every step. So the energy penalises
+    only the difference from gain * low_pass(acceleration). The gain is that of a Wiener filter,
+    1 - noise power / measured power, for each variable.
+
+    Returns:
+        The expected acceleration, m per (0.1 s)². It is 0 for the root, and for joints near a frame
+        in which their estimate is unreliable.
+    """
+    frame_interval = _compute_frame_interval(time)
+    cutoff_hz = min(_CUTOFF_HZ, _MAX_CUTOFF_PER_FPS / frame_interval)
+
+    def keep_below(values: np.ndarray, frequency_hz: float) -> np.ndarray:
+        # `low_pass` halves a wave whose period is four times its second argument.
+        return low_pass(values, 1 / (4 * frequency_hz), time)
+
+    below_cutoff = keep_below(variables, cutoff_hz)
+    noise_power = _NOISE_POWER_RATIO * (variables - below_cutoff).var(0)
+    measured_power = (below_cutoff - keep_below(variables, _MIN_MOTION_HZ)).var(0)
+    gain = np.maximum(1 - noise_power / (measured_power + _EPSILON_M2), 0)
+
+    window = 2 * round(_ERROR_SPREAD_S / frame_interval) + 1
+    joint_is_reliable = minimum_filter1d(prior_weights, window, axis=0)[1:-1] == 1  # (T-2, 14)
+    is_reliable = np.zeros(acceleration.shape, bool)
+    is_reliable[:, :-3] = np.repeat(joint_is_reliable, 3, axis=1)
+    return np.where(is_reliable, gain * keep_below(acceleration, cutoff_hz), 0)
+
+
+def _compute_frame_interval(time: Times) -> float:
+    """Compute the median time between two frames, s."""
+    return float(np.median(np.diff(time)))
+
+
+def _compute_lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
+    """Compute the lengths of bone vectors. They are never 0, so that they have a gradient."""
+    return np.sqrt((bones**2).sum(-1) + _EPSILON_M2)
+
+
+def _build_difference(n: int) -> sparse.csr_array:
+    """Build the (n-1, n) matrix that subtracts each of n values from the next one."""
     return sparse.csr_array(np.diff(np.eye(n), axis=0))
 
 
-def _blocks(blocks: Float[np.ndarray, "T n rows 3"]) -> sparse.csr_array:
-    """The matrix with these blocks on its diagonal."""
+def _build_second_derivative(inv_dt: Float[np.ndarray, "pairs 1"]) -> sparse.csr_array:
+    """Build DD as a (T-2, T) matrix. The frames need not be evenly spaced."""
+    n_pairs = len(inv_dt)
+    first_derivative = _build_difference(n_pairs + 1) * inv_dt
+    # A velocity belongs to the middle of its pair of frames.
+    inv_dt_between_pairs = 2 / (1 / inv_dt[:-1] + 1 / inv_dt[1:])
+    return (_build_difference(n_pairs) * inv_dt_between_pairs) @ first_derivative
+
+
+def _build_block_diagonal(blocks: Float[np.ndarray, "T n rows 3"]) -> sparse.csr_array:
+    """Build the matrix that has these T n blocks on its diagonal."""
     blocks = blocks.reshape(-1, *blocks.shape[2:])
     return sparse.bsr_array((blocks, np.arange(len(blocks)), np.arange(len(blocks) + 1))).tocsr()
 
 
-def _without_noise(variables: Variables, bends: Bends, time: Times) -> Bends:
-    """Changes of velocity up to the cutoff; less of them if a variable is noisy (Wiener filter)."""
-    cutoff = min(_CUTOFF_HZ, _CUTOFF_PART / float(np.median(np.diff(time))))
-    # `low_pass` halves a wave whose period is four widths.
-    smooth, slow = (low_pass(variables, 1 / (4 * hz), time) for hz in (cutoff, 1))
-    noise, motion = (variables - smooth).var(0), (smooth - slow).var(0)
-    signal = np.maximum(1 - _NOISE_BELOW * noise / (motion + _TINY), 0)
-    return signal * low_pass(bends, 1 / (4 * cutoff), time)
-
-
-def _usual_slips(evidence: Evidence) -> Float[np.ndarray, "pairs 2"]:
-    """How far a resting ankle usually moves within 0.1 s, m."""
-    half = round(_STAND_S / 2 / float(np.median(np.diff(evidence.time))))
-    rests = uniform_filter1d(evidence.resting, 2 * half + 1, axis=0)
-    return np.interp(rests, [0.8, 0.95], [REST_M, STAND_M])
-
-
-def _usual_bends(joints: Joints3D, origin: Vectors, pace: Float[np.ndarray, "T-1 1"]) -> Bends:
-    """How much the velocity of each variable usually changes within 0.1 s, m per 0.1 s.
-
-    Fast limbs change their velocity more. The speed is that of the estimate, smoothed over 0.1 s.
-    """
-    speed = norm(np.diff(joints, axis=0)) * pace
-    speed = gaussian_filter1d(speed, float(np.median(pace)), axis=0, mode="nearest")
-    bends = BEND_M + BEND_PART * (speed[1:] + speed[:-1]) / 2
-    frames = _LASTS_S / _TENTH_S * float(np.median(pace))
-    velocity = gaussian_filter1d(np.diff(origin, axis=0) * pace, frames, axis=0)
-    change = np.diff(velocity, axis=0) * pace[1:]
-    lasting = np.sqrt(gaussian_filter1d(change**2, frames, axis=0))
-    return np.hstack([np.repeat(bends, 3, axis=1), lasting.clip(HIPS_BEND_M, HIPS_BEND_M.max())])
-
-
-def _lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T 15"]:
-    return np.sqrt((bones**2).sum(-1) + _TINY)
+def _diff_frames(jacobian: sparse.csr_array, rows_per_frame: int) -> sparse.csr_array:
+    """Turn the Jacobian of f[t] into that of f[t+1] - f[t]."""
+    return jacobian[rows_per_frame:] - jacobian[:-rows_per_frame]

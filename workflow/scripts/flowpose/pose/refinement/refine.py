@@ -1,8 +1,9 @@
-"""Refining the pose of a person in space, in metres."""
+"""Refining a 3D pose: repair it, initialise it, and minimise its energy (docs/method.md)."""
 
 import logging
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 import numpy as np
 
@@ -18,6 +19,7 @@ from flowpose.arrays import (
     Vectors,
     Weights,
 )
+from flowpose.config import EnergyConfig, check_height
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
 from flowpose.geometry.sampling import sample_flow_at_joints
@@ -26,23 +28,25 @@ from flowpose.geometry.vectors import is_finite, norm, root_relative
 from flowpose.pose.feet import add_feet
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
-from flowpose.pose.refinement.energy import Evidence
-from flowpose.pose.refinement.flow_weights import resting, trust_in_flow
-from flowpose.pose.refinement.repair import find_errors
-from flowpose.pose.refinement.smoothing import smoothed
-from flowpose.pose.refinement.solver import minimise
+from flowpose.pose.refinement.energy import Observations
+from flowpose.pose.refinement.flow_weights import compute_flow_weights, detect_foot_contact
+from flowpose.pose.refinement.repair import detect_swaps_and_outliers
+from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
+from flowpose.pose.refinement.solver import minimise_energy
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
-# Trust in the estimate where it was interpolated or repaired: an estimator that exchanges left and
+# The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
 # right makes other errors, too.
-_DOUBTFUL = 0.3
-# The least confidence of a detection in the energy.
-_LEAST_CONFIDENCE = 0.05
+_UNRELIABLE_PRIOR_WEIGHT = 0.3
+# A lower confidence is raised to this: even an uncertain keypoint tells more than none.
+_MIN_CONFIDENCE = 0.05
+# Thigh, shin and trunk (from the middle of the hips to the neck) as a fraction of the body height.
+# This is the mean of men and women (de Leva, J. Biomech. 1996).
+_LEG_AND_TRUNK_PER_HEIGHT = 0.768
+# Avoids a division by 0 for bones without length.
+_MIN_BONE_LENGTH_M = 1e-9
 
 _log = logging.getLogger(__name__)
-# Thighs, shins and trunk (from the middle of the hips to the neck), as a part of the body height:
-# the mean of men and women (de Leva, J. Biomech. 1996).
-_PART_OF_HEIGHT = 0.768
 
 
 def refine_pose(
@@ -58,115 +62,247 @@ def refine_pose(
     repair: bool = True,
     follow_flow: bool = True,
     smooth: str | None = None,
+    energy: EnergyConfig = EnergyConfig(),  # noqa: B008 (it is frozen)
     progress: Progress = iter,
 ) -> RefinedPose:
-    """Repair an estimated pose, and refine it against the detections and the flow.
+    """Repair an estimated 3D pose, and refine it against the keypoints and the optical flow.
+
+    Left/right swaps are undone, and outliers among the keypoints are dropped. Then the pose is
+    optimised to stay near the estimate, fit the keypoints, follow the flow and move smoothly.
 
     Args:
-        fb_errors: None: the flow is trusted everywhere.
-        height: of the person, m; None: the estimate has the right size.
-        network: whether our network corrects the depth of MediaPipe's poses; or a file with other
-            weights for it (docs/lifter.md).
-        repair: look for exchanged sides and detections that jump.
-        follow_flow: whether the joints should move as the flow does.
-        smooth: only smooth the estimate, by one of `smoothing.FILTERS`.
+        estimate: The first estimate of the pose in T frames.
+        keypoints: The 2D joints that were detected in these frames, with their confidence.
+        flow: The T-1 flow fields from each frame to the next, px, each of shape (H, W, 2).
+        camera: The camera of the T frames.
+        time: The time of each frame, s, shape (T,).
+        fb_errors: T-1 maps of the flow's forward-backward error, px, at any resolution. The flow
+            counts less where it is large. If None, the flow has its full weight everywhere.
+        height: The height of the person in m, from 0.4 to 2.6. It scales the joints and the root
+            trajectory. If None, the estimate keeps its size.
+        network: Whether the lifting network corrects the depth of MediaPipe's poses, or a file
+            with other weights for it (docs/lifter.md).
+        repair: Whether to repair left/right swaps and outliers.
+        follow_flow: Whether the energy has its flow term. Without it, the flow still serves the
+            repair and the detection of foot contacts.
+        smooth: "gaussian" or "savitzky_golay" gives a baseline for comparison: the estimate is only
+            scaled to `height` and smoothed by this filter.
+        energy: The weights of the energy's terms.
+        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
-    Raises an InputError if the times of the frames do not increase.
+    Returns:
+        The refined pose in m, in camera coordinates, with the repairs and the energy after each
+        iteration. If no frame has an estimate, the pose is returned as it is.
+
+    Raises:
+        InputError: An option is invalid, the times do not increase, the numbers of frames do not
+            match, or the file `network` does not have the network's weights.
     """
+    _check_options(height, network, repair, follow_flow, smooth)
     check((np.diff(time) > 0).all(), "frames", "their times are not known, or do not increase")
+    n_frames = len(time)
+    _check_length("estimate", len(estimate.joints_3d), n_frames)
     if not estimate.estimated.any():
         return RefinedPose(estimate)
     if smooth is not None:
-        return RefinedPose(smoothed(estimate, time, camera, smooth))
-    size, px_per_m = flow[0].shape[:2], estimate.px_per_m
-    trust = partial(trust_in_flow, fb_errors=fb_errors, size=size, px_per_m=px_per_m)
-    hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
-    joints, repairs = estimate.joints_3d - hips[:, None], None
-    sure = np.tile(np.where(estimate.estimated, 1, _DOUBTFUL)[:, None], len(METRO_14))
-    if repair:
-        repairs = find_errors(joints, keypoints.detected_joints(), flow, trust(keypoints.detected_joints()), camera)
-        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
-        joints = np.take_along_axis(
-            joints, swap_permutations(repairs.pose_swapped)[..., None], axis=1
-        )
-        keypoints = keypoints.apply_repairs(repairs)
-        sure[repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)] = _DOUBTFUL
+        if height is not None:
+            estimate = _scale_pose(estimate, height)
+        return RefinedPose(smooth_pose(estimate, time, camera, smooth))
+    _check_length("keypoints", len(keypoints.joints_2d), n_frames)
+    _check_length("flow", len(flow), n_frames - 1)
+    if fb_errors is not None:
+        _check_length("fb_errors", len(fb_errors), n_frames - 1)
 
-    seen, confidence = keypoints.detected_joints(), keypoints.confidence
-    weights = np.where(confidence > 0, np.clip(confidence, _LEAST_CONFIDENCE, 1), 0)
-    pose = replace(estimate, joints_3d=joints, root_translation=estimate.root_translation + hips)
-    joints, origin = start_of(pose, seen, weights, camera, time, height, network)
-
-    places = np.where(np.isfinite(seen), seen, camera.project(joints + origin[:, None]))
-    moved = sample_flow_at_joints(places, flow)
-    # Where a joint was not detected, somebody or something may be in front of it.
-    trusted = trust(places) * (is_finite(moved) & (weights[:-1] * weights[1:] > 0))
-    rests = resting(places, moved, trusted, origin, camera, time)
-    evidence = Evidence(time, seen, weights, np.nan_to_num(moved), follow_flow * trusted, rests)
-    joints, origin, loss = minimise(joints.astype(float), origin, evidence, camera, sure, progress)
-    pose = replace(
-        estimate.with_joints(joints, origin, camera), in_crop_camera=False, needs_lifting=False
+    weigh_flow_at = partial(
+        compute_flow_weights,
+        fb_errors=fb_errors,
+        image_shape=flow[0].shape[:2],
+        px_per_m=estimate.px_per_m,
     )
-    pose = add_feet(pose, keypoints, camera, time).with_detections(seen, weights)
-    return RefinedPose(pose, repairs, loss)
+    # Move the root to the middle of the hips.
+    hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
+    joints = estimate.joints_3d - hips[:, None]
+    root = estimate.root_translation + hips
+    prior_weights = np.ones((n_frames, len(METRO_14)))
+    prior_weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
 
+    # 1. Repair left/right swaps and outliers.
+    repairs = None
+    if repair:
+        flow_weights = weigh_flow_at(keypoints.detected_joints())
+        repairs = detect_swaps_and_outliers(
+            joints, keypoints.detected_joints(), flow, flow_weights, camera
+        )
+        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
+        permutations = swap_permutations(repairs.pose_swapped)
+        joints = np.take_along_axis(joints, permutations[..., None], axis=1)
+        keypoints = keypoints.apply_repairs(repairs)
+        was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
+        prior_weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
 
-def start_of(
-    estimate: Pose,
-    detections: Joints2D,
-    weights: Weights,
-    camera: PinholeCamera,
-    time: Times,
-    height: float | None,
-    network: bool | File,
-) -> tuple[Joints3D, Vectors]:
-    """The joints from which the refinement starts, relative to the hips, and the place of these, m.
+    # 2. Correct the estimate, and fit its root translation to the keypoints.
+    is_detected = keypoints.confidence > 0
+    confidence = np.where(is_detected, np.clip(keypoints.confidence, _MIN_CONFIDENCE, 1), 0)
+    joints, root = _initialise_pose(
+        replace(estimate, joints_3d=joints, root_translation=root),
+        keypoints.detected_joints(),
+        confidence,
+        camera,
+        time,
+        height=height,
+        network=network,
+    )
 
-    The estimate is corrected if it is MediaPipe's, turned toward the person if its estimator has
-    seen only a crop, and scaled to the person's height.
-    """
-    joints, origin = estimate.joints_3d, estimate.root_translation
-    only_2d = estimate.keypoints_with_confidence is not None
+    # 3. Sample the flow at the keypoints. Projected joints stand in for the missing ones.
+    projected = camera.project(joints + root[:, None])
+    filled_keypoints = np.where(
+        np.isfinite(keypoints.detected_joints()), keypoints.detected_joints(), projected
+    )
+    joint_flow = sample_flow_at_joints(filled_keypoints, flow)
+    # An undetected joint may be occluded. Then the flow there is that of something else.
+    has_flow = is_finite(joint_flow) & is_detected[:-1] & is_detected[1:]
+    flow_weights = np.where(has_flow, weigh_flow_at(filled_keypoints), 0)
+    foot_contact = detect_foot_contact(
+        filled_keypoints, joint_flow, flow_weights, root, camera, time
+    )
+    observations = Observations(
+        time=time,
+        keypoints=keypoints.detected_joints(),
+        confidence=confidence,
+        joint_flow=np.nan_to_num(joint_flow),
+        flow_weights=flow_weights if follow_flow else np.zeros_like(flow_weights),
+        foot_contact=foot_contact,
+    )
 
-    def placed() -> Vectors:
-        found = solve_translation(joints, detections, weights, camera)
-        return np.where(np.isfinite(found), found, origin)
-
-    # With 2D joints alone, there is no pose without the network.
-    if estimate.needs_lifting and (network or only_2d):
-        file = WEIGHTS_FILE if isinstance(network, bool) else network
-        joints = lift_pose(detections, weights, camera, time, None if only_2d else joints, file)
-    if estimate.in_crop_camera:
-        origin = placed()
-        joints = rotate_from_crop_camera(joints, origin)
-    if estimate.needs_lifting and not only_2d:
-        joints = regress_joint_centres(joints)
-    if estimate.needs_lifting:
-        joints = with_constant_lengths(joints)
-    if height is not None:
-        joints = joints * compute_height_scale(joints, height)
-    return joints, placed()
-
-
-def with_constant_lengths(joints: Joints3D) -> Joints3D:
-    """The same pose with constant lengths of the limbs, and widths of hips and shoulders.
-
-    Estimators make people smaller when they sit, which would look like a change of distance.
-    Each bone keeps its direction, and gets the median length of both sides.
-    """
-    rigid = joints.copy()
-    for pairs in LIMBS:
-        old = new = joints[:, pairs[0]].mean(1, keepdims=True)
-        for pair in pairs:
-            bones = joints[:, pair] - old
-            lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), 1e-9)
-            old, new = joints[:, pair], new + bones * np.median(lengths) / lengths
-            rigid[:, pair] = new
-    return rigid
+    # 4. Minimise the energy.
+    joints, root, energy_history = minimise_energy(
+        joints.astype(float),
+        root,
+        observations,
+        camera,
+        prior_weights=prior_weights,
+        config=energy,
+        progress=progress,
+    )
+    pose = estimate.with_joints(joints, root, camera)
+    pose = replace(pose, in_crop_camera=False, needs_lifting=False)
+    pose = add_feet(pose, keypoints, camera, time)
+    pose = pose.with_detections(observations.keypoints, confidence)
+    return RefinedPose(pose, repairs, energy_history)
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:
-    """The factor that gives a pose the size of a person of this height, m."""
-    legs = norm(np.diff(joints[:, LIMBS[0]], axis=1)).sum(1).mean(1)
-    length = legs + norm(root_relative(joints)[:, SHOULDERS].mean(1))
-    return _PART_OF_HEIGHT * height / float(np.median(length))
+    """Compute the factor that gives a pose the size of a person.
+
+    The size of the pose is the median length of thigh, shin and trunk together. Unlike the
+    distance from head to foot, it does not depend on the posture.
+
+    Args:
+        joints: The pose, m, shape (T, 14, 3).
+        height: The height of the person, m.
+
+    Returns:
+        The factor for the joints. It is NaN if a joint of the legs or of the trunk is.
+    """
+    legs = joints[:, LIMBS[0]]  # frame; hip, knee and ankle; right and left; xyz
+    leg_length = norm(np.diff(legs, axis=1)).sum(1).mean(1)
+    trunk_length = norm(root_relative(joints)[:, SHOULDERS].mean(1))
+    return _LEG_AND_TRUNK_PER_HEIGHT * height / float(np.median(leg_length + trunk_length))
+
+
+def _check_options(
+    height: float | None, network: object, repair: object, follow_flow: object, smooth: object
+) -> None:
+    """Raise an InputError for an option that the workflow's schema would refuse."""
+    check_height(height)
+    is_valid = isinstance(network, bool | str | Path)
+    check(is_valid, "network", f"{network!r} is not True, False or the path of weights")
+    for name, value in (("repair", repair), ("follow_flow", follow_flow)):
+        check(isinstance(value, bool), name, f"{value!r} is not True or False")
+    check(smooth in (*FILTERS, None), "smooth", f"{smooth!r} is not {', '.join(FILTERS)} or None")
+
+
+def _check_length(name: str, length: int, expected: int) -> None:
+    """Raise an InputError if an argument does not match the number of frames."""
+    check(length == expected, name, f"its length is {length}, but `time` requires {expected}")
+
+
+def _scale_pose(pose: Pose, height: float) -> Pose:
+    """Scale a pose to a body height, m. Its distance is scaled too, so its projection stays."""
+    scale = compute_height_scale(pose.joints_3d, height)
+    check(
+        np.isfinite(scale),
+        "height",
+        "the pose cannot be scaled, because a joint of the legs or the trunk was never detected",
+        "leave out either height or smooth",
+    )
+    return replace(
+        pose,
+        joints_3d=scale * pose.joints_3d,
+        root_translation=scale * pose.root_translation,
+        feet=None if pose.feet is None else scale * pose.feet,
+    )
+
+
+def _initialise_pose(
+    estimate: Pose,
+    keypoints: Joints2D,
+    confidence: Weights,
+    camera: PinholeCamera,
+    time: Times,
+    *,
+    height: float | None,
+    network: bool | File,
+) -> tuple[Joints3D, Vectors]:
+    """Compute the pose at which the solver starts.
+
+    The estimate is corrected if it is MediaPipe's, rotated into the camera's axes if its estimator
+    has seen only a crop, and scaled to the person's height.
+
+    Returns:
+        The joints relative to the root, and the root translation, m.
+    """
+    joints = estimate.joints_3d
+    root = estimate.root_translation
+    is_2d_only = estimate.keypoints_with_confidence is not None
+
+    def fit_root(joints: Joints3D, fallback: Vectors) -> Vectors:
+        translation = solve_translation(joints, keypoints, confidence, camera)
+        return np.where(np.isfinite(translation), translation, fallback)
+
+    # From keypoints alone, there is no 3D pose without the network.
+    if estimate.needs_lifting and (network or is_2d_only):
+        weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
+        rough_joints = None if is_2d_only else joints
+        joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
+    if estimate.in_crop_camera:
+        root = fit_root(joints, fallback=root)
+        joints = rotate_from_crop_camera(joints, root)
+    if estimate.needs_lifting and not is_2d_only:
+        joints = regress_joint_centres(joints)
+    if estimate.needs_lifting:
+        joints = _equalise_bone_lengths(joints)
+    if height is not None:
+        joints = joints * compute_height_scale(joints, height)
+    return joints, fit_root(joints, fallback=root)
+
+
+def _equalise_bone_lengths(joints: Joints3D) -> Joints3D:
+    """Give the limbs constant lengths, and the hips and the shoulders constant widths.
+
+    Estimators make people smaller when they sit, which would look like a change of distance.
+
+    Returns:
+        The joints. Each bone has its old direction, and its median length over frames and sides.
+    """
+    equalised = joints.copy()
+    for limb in LIMBS:
+        # Go outward from the middle of the hips or shoulders, on both sides at once.
+        old_parents = new_parents = joints[:, limb[0]].mean(1, keepdims=True)
+        for right_and_left in limb:
+            bones = joints[:, right_and_left] - old_parents
+            lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), _MIN_BONE_LENGTH_M)
+            old_parents = joints[:, right_and_left]
+            new_parents = new_parents + bones * np.median(lengths) / lengths
+            equalised[:, right_and_left] = new_parents
+    return equalised

@@ -1,8 +1,10 @@
-"""Repairing exchanged sides and jumps, before a pose is refined.
+"""Detecting left/right swaps and outliers, so that they can be repaired before the refinement.
 
 Optical flow leads from a joint to the same joint in the next frame, whatever its label is. The
-Viterbi algorithm finds the exchanges in detections and 3D pose for which the detections follow the
-flow best, the 3D pose moves least and has no twisted trunk, and both agree.
+Viterbi algorithm finds the swaps in the keypoints and in the 3D pose for which the keypoints follow
+the flow best, the 3D pose moves least and has no twisted trunk, and both agree.
+
+Distances and costs are in heights of the person.
 """
 
 from itertools import product
@@ -21,194 +23,271 @@ from flowpose.geometry.skeletons import (
     swap_permutations,
 )
 from flowpose.geometry.vectors import is_finite, left_to_right, norm, person_height
-from flowpose.pose.refinement.flow_weights import Carried, FlowTrust, carry
+from flowpose.pose.refinement.flow_weights import FlowWeights, Tracks, propagate_points
 from flowpose.types.pose import Repairs
 
-# A jump counts only if the flow before or after it is trusted at least this much. Otherwise, the
+# The flow bridges at most this many consecutive outliers, or frames without keypoints.
+_MAX_GAP_FRAMES = 2
+
+# An outlier counts only if the flow before or after it has at least this weight. Otherwise, the
 # flow may have lost a fast limb.
-_LEAST_TRUST = 0.5
-# Maximum number of consecutive frames that are left out.
-MOST_FRAMES = 2
-# Larger distances cost no more, person heights.
-_FARTHEST_JUMP = 0.35
-# Cost of leaving out the first frame, and each further one.
-_ONE, _FURTHER = 0.35, 0.15
-# The possible states of a frame: for each of PARTS, whether its sides are exchanged.
-_STATES = np.array(list(product((False, True), repeat=len(LIMB_GROUPS))))
-# Larger distances cost no more, person heights.
-_FARTHEST = 0.2
-# Cost of a change of state, so that small gains exchange nothing.
-_CHANGE = 0.4
-# Cost of a frame in which everything is exchanged: estimators are right in most frames. Without it,
-# a single unclear frame could exchange all frames after it.
-_EXCHANGED = 0.03
-# Cost of a frame in which hips and legs are not exchanged together. Without it, nothing would tell
+_MIN_FLOW_WEIGHT = 0.5
+# In the search for outliers, a keypoint that is further from its track costs no more.
+_MAX_TRACK_DISTANCE = 0.35
+# Cost of declaring a keypoint an outlier.
+_FIRST_OUTLIER_COST = 0.35
+# Cost of each further outlier in a row. It is lower, because outliers come in runs.
+_NEXT_OUTLIER_COST = 0.15
+
+# In the search for swaps, a larger distance costs no more, so that one joint cannot decide.
+_MAX_JOINT_DISTANCE = 0.2
+# Cost of a change of state, so that small gains swap nothing.
+_STATE_CHANGE_COST = 0.4
+# Cost of a frame in which everything is swapped: estimators are right in most frames. Without it,
+# a single unclear frame could swap all frames after it.
+_SWAP_COST = 0.03
+# Cost of a frame in which hips and legs are not swapped together. Without it, nothing would tell
 # which sides of the two belong together.
-_CROSSED = 0.01
-# Cost of a frame in which only the hips are exchanged, or all but the hips. If a person is seen
-# from the side, small errors look like it.
-_HIPS_ALONE = 0.03
-# A frame is left out if the detections before it lead to those after it, but not to its own: the
-# distances in total are longer with it by more than this, person heights.
-_LEFT_OUT = 1.5
-_ORDERS = swap_permutations(_STATES)
-_HIPS, _LEGS, _ARMS = _STATES.T
-# The state of a frame relative to that of another: equal exchanges cancel.
-_RELATIVE = np.bitwise_xor.outer(range(len(_STATES)), range(len(_STATES)))
-Costs = Float[np.ndarray, "_ 8"]  # of each state, in each frame or pair of frames
-_UNLIKELY = _EXCHANGED * _STATES.mean(1)
-_UNLIKELY += (_HIPS != _LEGS) * (_CROSSED + _HIPS_ALONE * (_HIPS != _ARMS))
+_CROSSED_LEGS_COST = 0.01
+# Further cost of a frame in which only the hips are swapped, or all but the hips. If a person is
+# seen from the side, small errors look like this.
+_HIPS_ONLY_COST = 0.03
+# A frame is ambiguous if the way through its keypoints costs this much more than the way past them.
+_MAX_DETOUR_COST = 1.5
+# Avoids a division by 0 for a trunk without width.
+_MIN_WIDTH_M = 1e-9
+
+# The 8 swap states of a frame: for each of LIMB_GROUPS, whether left and right are swapped.
+_STATES = np.array(list(product((False, True), repeat=len(LIMB_GROUPS))))
+_HIPS_SWAPPED, _LEGS_SWAPPED, _ARMS_SWAPPED = _STATES.T
+# The order of the joints in each state, shape (8, 14).
+_PERMUTATIONS = swap_permutations(_STATES)
+# Element [a, b] is state b relative to state a. An index has a bit per group; equal swaps cancel.
+_RELATIVE_STATE = np.bitwise_xor.outer(range(len(_STATES)), range(len(_STATES)))
+# The cost of each state before the data are looked at.
+_PRIOR_COSTS = _SWAP_COST * _STATES.mean(1) + np.where(
+    _HIPS_SWAPPED != _LEGS_SWAPPED,
+    _CROSSED_LEGS_COST + np.where(_HIPS_SWAPPED != _ARMS_SWAPPED, _HIPS_ONLY_COST, 0),
+    0,
+)
+_StateCosts = Float[np.ndarray, "_ 8"]  # of each state, in each frame or pair of frames
 
 
-def find_errors(
+def detect_swaps_and_outliers(
     joints: Joints3D,
-    detections: Joints2D,
+    keypoints: Joints2D,
     flow: Flows,
-    flow_trust: FlowTrust,
+    flow_weights: FlowWeights,
     camera: PinholeCamera,
 ) -> Repairs:
-    """Find exchanged left and right joints, and detections that jump.
+    """Detect left/right swaps in the keypoints and in the pose, and outliers among the keypoints.
 
-    Where nobody is detected for longer than the flow can bridge, the person may have turned. So the
-    frames before and after it are looked at separately.
+    Args:
+        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
+        keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
+        flow: The T-1 flow fields, px.
+        flow_weights: The reliability of the flow at the keypoints, 0 to 1, shape (T-1, 14).
+        camera: The camera of the T frames.
+
+    Returns:
+        What has to be repaired. The outliers refer to the joints after the swaps are undone.
     """
-    height = person_height(detections)
-    carried = carry(flow, detections, MOST_FRAMES + 1)
-    by_seen, by_pose = np.zeros((2, len(joints), len(LIMB_GROUPS)), bool)
-    seen = np.flatnonzero(is_finite(detections).any(1))
-    for frames in filter(len, np.split(seen, np.flatnonzero(np.diff(seen) > MOST_FRAMES + 1) + 1)):
-        part = slice(frames[0], frames[-1] + 1)
-        by_seen[part], by_pose[part] = exchanged_sides(
-            detections[part], carried[:, part], joints[part], camera.select_frames(part), height
+    height_px = person_height(keypoints)
+    tracks = propagate_points(flow, keypoints, _MAX_GAP_FRAMES + 1)
+    keypoints_swapped = np.zeros((len(joints), len(LIMB_GROUPS)), bool)
+    pose_swapped = np.zeros_like(keypoints_swapped)
+    # During a long gap, the person may have turned around. So each segment is solved separately.
+    for segment in _split_at_long_gaps(keypoints):
+        keypoints_swapped[segment], pose_swapped[segment] = _detect_swaps(
+            keypoints[segment],
+            tracks[:, segment],
+            joints[segment],
+            camera.select_frames(segment),
+            height_px,
         )
-    order = swap_permutations(by_seen)
-    detections = np.take_along_axis(detections, order[..., None], axis=1)
-    masked = jumped(detections, np.take_along_axis(carried, order[None, ..., None], axis=2), height)
-    trust = np.pad(np.take_along_axis(flow_trust, order[:-1], axis=1), ((1, 1), (0, 0)))
-    masked &= np.maximum(trust[:-1], trust[1:]) >= _LEAST_TRUST
-    return Repairs(by_seen, by_pose, masked & is_finite(detections))
+
+    # Undo the swaps first, or they would look like outliers.
+    permutations = swap_permutations(keypoints_swapped)
+    keypoints = np.take_along_axis(keypoints, permutations[..., None], axis=1)
+    tracks = np.take_along_axis(tracks, permutations[None, ..., None], axis=2)
+    flow_weights = np.take_along_axis(flow_weights, permutations[:-1], axis=1)
+
+    padded_weights = np.pad(flow_weights, ((1, 1), (0, 0)))
+    has_reliable_flow = np.maximum(padded_weights[:-1], padded_weights[1:]) >= _MIN_FLOW_WEIGHT
+    outliers = _detect_outliers(keypoints, tracks, height_px)
+    outliers &= has_reliable_flow & is_finite(keypoints)
+    return Repairs(keypoints_swapped, pose_swapped, outliers)
 
 
-def jumped(detections: Joints2D, carried: Carried, height: float) -> Bool[np.ndarray, "T 14"]:
-    """Which detections contradict the flow, while the detections around them agree with it.
+def _split_at_long_gaps(keypoints: Joints2D) -> list[slice]:
+    """Split the frames with keypoints into segments, at the gaps that the flow cannot bridge."""
+    frames = np.flatnonzero(is_finite(keypoints).any(1))
+    gap_lengths = np.diff(frames) - 1
+    segments = np.split(frames, np.flatnonzero(gap_lengths > _MAX_GAP_FRAMES) + 1)
+    return [slice(segment[0], segment[-1] + 1) for segment in segments if len(segment) > 0]
 
-    They are those that the shortest path through a joint's detections leaves out. A step from one
-    detection to a later one costs the distance between the later one and where the flow leads,
-    in `height`s of the person. The first and the last detection are always kept.
+
+def _detect_outliers(
+    keypoints: Joints2D, tracks: Tracks, height_px: float
+) -> Bool[np.ndarray, "T 14"]:
+    """Detect keypoints that contradict the flow, while those before and after them agree with it.
+
+    They are the ones that the shortest path through a joint's keypoints skips. A step from one
+    keypoint to a later one costs the distance between the later one and the track of the first.
+
+    Returns:
+        Which keypoints are outliers. The first and the last one never are.
     """
-    n, n_joints = detections.shape[:2]
-    total, came_from = np.zeros((n, n_joints)), np.full((n, n_joints), -1)
-    for t in range(1, n):
-        skipped = np.arange(min(t, len(carried)))
-        off = norm(detections[t] - carried[skipped, t - 1 - skipped]) / height
-        # Frames can only be left out if the flow leads past them to the detection.
-        costs = np.where(
-            off < _FARTHEST_JUMP, off + _ONE + _FURTHER * (skipped[:, None] - 1), np.inf
+    n_frames, n_joints = keypoints.shape[:2]
+    path_costs = np.zeros((n_frames, n_joints))
+    predecessors = np.full((n_frames, n_joints), -1)
+    for t in range(1, n_frames):
+        n_skipped = np.arange(min(t, len(tracks)))
+        sources = t - 1 - n_skipped
+        distance = norm(keypoints[t] - tracks[n_skipped, sources]) / height_px
+        # Frames can be skipped only if the track leads past them to the keypoint.
+        step_costs = np.where(
+            distance < _MAX_TRACK_DISTANCE,
+            distance + _FIRST_OUTLIER_COST + _NEXT_OUTLIER_COST * (n_skipped[:, None] - 1),
+            np.inf,
         )
-        costs[0] = np.nan_to_num(np.minimum(off[0], _FARTHEST_JUMP))
-        paths = total[t - 1 - skipped] + costs
-        total[t], came_from[t] = paths.min(0), t - 1 - paths.argmin(0)
-    left_out = np.ones((n, n_joints), bool)
-    joints, at = np.arange(n_joints), np.full(n_joints, n - 1)
-    while (at >= 0).any():
-        there = at >= 0
-        left_out[at[there], joints[there]] = False
-        at = np.where(there, came_from[at, joints], -1)
-    return left_out
+        # The step from the previous frame is always possible.
+        step_costs[0] = np.nan_to_num(np.minimum(distance[0], _MAX_TRACK_DISTANCE))
+        candidates = path_costs[sources] + step_costs
+        path_costs[t] = candidates.min(0)
+        predecessors[t] = sources[candidates.argmin(0)]
+
+    # Follow the paths of all joints back from the last frame.
+    is_outlier = np.ones((n_frames, n_joints), bool)
+    joints = np.arange(n_joints)
+    frames = np.full(n_joints, n_frames - 1)
+    while (active := frames >= 0).any():
+        is_outlier[frames[active], joints[active]] = False
+        frames = np.where(active, predecessors[frames, joints], -1)
+    return is_outlier
 
 
-def exchanged_sides(
-    detections: Joints2D, carried: Carried, joints: Joints3D, camera: PinholeCamera, height: float
+def _detect_swaps(
+    keypoints: Joints2D, tracks: Tracks, joints: Joints3D, camera: PinholeCamera, height_px: float
 ) -> tuple[Bool[np.ndarray, "T 3"], Bool[np.ndarray, "T 3"]]:
-    """Which PARTS are exchanged in the detections and in the pose of a person `height` px tall."""
-    left_out = _left_out(detections, carried, height)
-    detections = np.where(left_out[:, None, None], np.nan, detections)
-    joints = joints[np.maximum.accumulate(np.where(left_out, 0, np.arange(len(joints))))]
-    by_flow = _transitions(*_past_gaps(detections, carried), height)
-    by_motion = _transitions(joints[:-1], joints[1:], HEIGHT_M)
-    # A frame's state is that of its detections and that of its pose.
-    own = _disagreement(joints, detections, camera, height)[:, _RELATIVE] + _twist(joints)[:, None]
-    own += _UNLIKELY[:, None] + _UNLIKELY
-    seen, posed = np.divmod(_path(own, by_flow, by_motion), len(_STATES))
-    return _STATES[seen], _STATES[posed]
+    """Detect which LIMB_GROUPS are swapped in the keypoints, and which in the pose."""
+    # An ambiguous frame loses its keypoints, and repeats the pose of the frame before it.
+    is_ambiguous = _find_ambiguous_frames(keypoints, tracks, height_px)
+    keypoints = np.where(is_ambiguous[:, None, None], np.nan, keypoints)
+    joints = joints[np.maximum.accumulate(np.where(is_ambiguous, 0, np.arange(len(joints))))]
+
+    keypoint_transitions = _compute_transition_costs(*_bridge_gaps(keypoints, tracks), height_px)
+    pose_transitions = _compute_transition_costs(joints[:-1], joints[1:], HEIGHT_M)
+    # Axes: frame, state of the keypoints, state of the pose.
+    reprojection_costs = _compute_reprojection_costs(joints, keypoints, camera, height_px)
+    unary_costs = reprojection_costs[:, _RELATIVE_STATE] + _compute_twist_costs(joints)[:, None]
+    unary_costs += _PRIOR_COSTS[:, None] + _PRIOR_COSTS
+
+    path = _run_viterbi(unary_costs, keypoint_transitions, pose_transitions)
+    keypoint_states, pose_states = np.divmod(path, len(_STATES))
+    return _STATES[keypoint_states], _STATES[pose_states]
 
 
-def _left_out(detections: Joints2D, carried: Carried, height: float) -> FrameMask:
-    """Frames that tell nothing about the others: estimators often mix both sides for a moment."""
-    left_out = np.zeros(len(detections), bool)
-    if len(detections) > 2:
-        to_next = _transitions(carried[0, :-1], detections[1:], height).min(1)
-        past_next = _transitions(carried[1, :-2], detections[2:], height).min(1)
-        left_out[1:-1] = to_next[:-1] + to_next[1:] > past_next + _LEFT_OUT
-    return left_out
+def _find_ambiguous_frames(keypoints: Joints2D, tracks: Tracks, height_px: float) -> FrameMask:
+    """Find frames that fit their neighbours in no state: estimators may mix both sides."""
+    is_ambiguous = np.zeros(len(keypoints), bool)
+    if len(keypoints) > 2:
+        to_next = _compute_transition_costs(tracks[0, :-1], keypoints[1:], height_px).min(1)
+        past_next = _compute_transition_costs(tracks[1, :-2], keypoints[2:], height_px).min(1)
+        is_ambiguous[1:-1] = to_next[:-1] + to_next[1:] > past_next + _MAX_DETOUR_COST
+    return is_ambiguous
 
 
-def _past_gaps(detections: Joints2D, carried: Carried) -> tuple[Pixels, Pixels]:
-    """Where the flow leads from the detections, and the next ones. Gaps are filled along it."""
-    position, onward = detections.copy(), carried[0].copy()
-    for gap in range(1, min(len(carried), len(detections))):
-        lacking = np.isnan(position[gap:])
-        position[gap:][lacking] = carried[gap - 1, :-gap][lacking]
-        onward[gap:][lacking] = carried[gap, :-gap][lacking]
-    return onward[:-1], position[1:]
+def _bridge_gaps(keypoints: Joints2D, tracks: Tracks) -> tuple[Pixels, Pixels]:
+    """Return the flow's predictions for frames 1 to T-1 and their keypoints; tracks fill gaps."""
+    keypoints = keypoints.copy()
+    predicted = tracks[0].copy()
+    for gap in range(1, min(len(tracks), len(keypoints))):
+        is_missing = np.isnan(keypoints[gap:])
+        keypoints[gap:][is_missing] = tracks[gap - 1, :-gap][is_missing]
+        predicted[gap:][is_missing] = tracks[gap, :-gap][is_missing]
+    return predicted[:-1], keypoints[1:]
 
 
-def _transitions(
+def _compute_transition_costs(
     before: Float[np.ndarray, "pairs 14 d"], after: Float[np.ndarray, "pairs 14 d"], height: float
-) -> Costs:
-    """The cost of each state relative to that of the frame before: distances between joints.
+) -> _StateCosts:
+    """Sum the distances between the joints of two frames, for each relative state of the second.
 
-    A joint counts only if it and its mirror image are known in both frames. Otherwise the state
+    A joint counts only if it and its mirror image are valid in both frames. Otherwise, the state
     that compares the fewest joints would be the cheapest.
+
+    Returns:
+        The costs as multiples of `height`, which is in the unit of the joints.
     """
-    known = is_finite(before) & is_finite(after)
-    known &= known[:, MIRRORED]
-    return np.stack([_total(before - after[:, order], known, height) for order in _ORDERS], -1)
+    valid = is_finite(before) & is_finite(after)
+    valid &= valid[:, MIRRORED]
+    costs = [_sum_distances(before - after[:, order], valid, height) for order in _PERMUTATIONS]
+    return np.stack(costs, -1)
 
 
-def _disagreement(
-    joints: Joints3D, detections: Joints2D, camera: PinholeCamera, height: float
-) -> Costs:
-    """The distance between pose and detections in each state, with the pose placed to fit best."""
-    known = is_finite(detections)
-    known &= known[:, MIRRORED]
-    cost = np.zeros((len(detections), len(_STATES)))
-    for state, order in enumerate(_ORDERS):
-        pose = joints[:, order]
-        origin = solve_translation(pose, detections, known, camera)
-        off = camera.project(pose + origin[:, None]) - detections
-        cost[:, state] = _total(np.where(np.isnan(off), np.inf, off), known, height)
-    return cost
+def _compute_reprojection_costs(
+    joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera, height_px: float
+) -> _StateCosts:
+    """Sum the reprojection errors for each state of the pose, at the best root translation."""
+    valid = is_finite(keypoints)
+    valid &= valid[:, MIRRORED]
+    costs = np.zeros((len(keypoints), len(_STATES)))
+    for state, order in enumerate(_PERMUTATIONS):
+        swapped = joints[:, order]
+        root = solve_translation(swapped, keypoints, valid, camera)
+        errors = camera.project(swapped + root[:, None]) - keypoints
+        # A pose without a valid translation gets the maximum cost.
+        errors = np.where(np.isnan(errors), np.inf, errors)
+        costs[:, state] = _sum_distances(errors, valid, height_px)
+    return costs
 
 
-def _twist(joints: Joints3D) -> Costs:
-    """The cost of a twisted trunk: shoulders turned by more than 90 degrees to the hips."""
-    shoulders, hips = left_to_right(joints, SHOULDERS), left_to_right(joints, HIPS)
-    longer = np.maximum(norm(shoulders), norm(hips))
-    along = (shoulders * hips).sum(-1) / np.maximum(longer, 1e-9) / HEIGHT_M
-    opposite = np.where(_HIPS != _ARMS, -1, 1)
-    return np.nan_to_num(np.maximum(-along[:, None] * opposite, 0))
+def _compute_twist_costs(joints: Joints3D) -> _StateCosts:
+    """Penalise states in which the shoulders are rotated by more than 90 degrees to the hips."""
+    shoulders = left_to_right(joints, SHOULDERS)
+    hips = left_to_right(joints, HIPS)
+    # The shorter of the two lines, projected onto the longer one. It is negative if they oppose.
+    max_width = np.maximum(norm(shoulders), norm(hips))
+    alignment = (shoulders * hips).sum(-1) / np.maximum(max_width, _MIN_WIDTH_M) / HEIGHT_M
+    sign = np.where(_HIPS_SWAPPED != _ARMS_SWAPPED, -1, 1)
+    return np.nan_to_num(np.maximum(-alignment[:, None] * sign, 0))
 
 
-def _total(
-    off: Float[np.ndarray, "n 14 d"], known: Bool[np.ndarray, "n 14"], height: float
+def _sum_distances(
+    offsets: Float[np.ndarray, "n 14 d"], valid: Bool[np.ndarray, "n 14"], height: float
 ) -> Values:
-    distance = np.minimum(norm(off) / height, _FARTHEST)
-    return np.where(known & np.isfinite(distance), distance, 0).sum(1)
+    """Sum the truncated lengths of the valid offsets of each frame, in heights of the person."""
+    distance = np.minimum(norm(offsets) / height, _MAX_JOINT_DISTANCE)
+    return np.where(valid & np.isfinite(distance), distance, 0).sum(1)
 
 
-def _path(
-    own: Float[np.ndarray, "T 8 8"], by_flow: Costs, by_motion: Costs
+def _run_viterbi(
+    unary_costs: Float[np.ndarray, "T 8 8"],
+    keypoint_transitions: _StateCosts,
+    pose_transitions: _StateCosts,
 ) -> Int[np.ndarray, "T"]:
-    """The cheapest sequence of states (Viterbi 1967); among equal ones, that without exchanges."""
-    total, came_from = own[0].ravel(), []
-    change = _CHANGE * (1 - np.eye(total.size))
-    for cost, seen, posed in zip(own[1:], by_flow, by_motion, strict=True):
-        step = seen[_RELATIVE][:, None, :, None] + posed[_RELATIVE][None, :, None, :]
-        paths = total[:, None] + step.reshape(change.shape) + change
-        came_from.append(paths.argmin(0).astype(np.uint8))
-        total = paths.min(0) + cost.ravel()
-    states = [int(total.argmin())]
-    for before in reversed(came_from):
-        states.append(int(before[states[-1]]))
+    """Find the cheapest sequence of states (Viterbi 1967). Ties go to the one without swaps.
+
+    Returns:
+        For each frame, 8 * state of the keypoints + state of the pose.
+    """
+    path_costs = unary_costs[0].ravel()
+    change_costs = _STATE_CHANGE_COST * (1 - np.eye(path_costs.size))
+    predecessors = []
+    for unary, keypoint_costs, pose_costs in zip(
+        unary_costs[1:], keypoint_transitions, pose_transitions, strict=True
+    ):
+        # Axes: previous state of the keypoints and of the pose, then the next state of both.
+        transitions = (
+            keypoint_costs[_RELATIVE_STATE][:, None, :, None]
+            + pose_costs[_RELATIVE_STATE][None, :, None, :]
+        )
+        candidates = path_costs[:, None] + transitions.reshape(change_costs.shape) + change_costs
+        predecessors.append(candidates.argmin(0).astype(np.uint8))
+        path_costs = candidates.min(0) + unary.ravel()
+
+    states = [int(path_costs.argmin())]
+    for predecessor in reversed(predecessors):
+        states.append(int(predecessor[states[-1]]))
     return np.array(states[::-1])

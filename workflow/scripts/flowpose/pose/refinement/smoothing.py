@@ -1,4 +1,4 @@
-"""Baselines that only smooth the pose over time. Their strength depends only on the frame rate."""
+"""Baselines that only smooth the pose over time. Their widths are in s, for any frame rate."""
 
 import numpy as np
 from scipy.ndimage import gaussian_filter1d
@@ -9,42 +9,72 @@ from flowpose.geometry.frames import frame_rate
 from flowpose.geometry.interpolation import Series, resample_linear
 from flowpose.types.pose import Pose
 
-# Standard deviation of the Gaussian: one frame at 10 Hz.
-_SIGMA_S = 0.1
-# Savitzky-Golay filter: five frames at 10 Hz, the fewest that a parabola smooths.
-_WINDOW_S, _ORDER, _LEAST_WINDOW = 0.5, 2, 5
+# One frame at 10 Hz.
+_GAUSSIAN_SIGMA_S = 0.1
+# Five frames at 10 Hz.
+_SAVGOL_WINDOW_S = 0.5
+# A parabola, which preserves constant acceleration.
+_SAVGOL_ORDER = 2
+# A parabola passes exactly through three frames, so five are the fewest that it smooths.
+_SAVGOL_MIN_WINDOW_FRAMES = 5
 
 
 def filter_gaussian(values: Series, fps: float) -> Series:
-    """Filter over time by a Gaussian of 0.1 s; the first and last value are repeated."""
-    return gaussian_filter1d(values, _SIGMA_S * fps, axis=0, mode="nearest")
+    """Smooth by a Gaussian with a sigma of 0.1 s. The first and the last value are repeated.
+
+    Args:
+        values: Evenly spaced in time, shape (T, ...).
+        fps: Their rate, Hz.
+
+    Returns:
+        The smoothed values, in the same shape.
+    """
+    return gaussian_filter1d(values, _GAUSSIAN_SIGMA_S * fps, axis=0, mode="nearest")
 
 
 def filter_savitzky_golay(values: Series, fps: float) -> Series:
-    """Smooth by the Savitzky-Golay filter (1964): parabolas fitted to 0.5 s."""
+    """Smooth by fitting parabolas to windows of 0.5 s (Savitzky and Golay, Anal. Chem. 1964).
+
+    Args:
+        values: Evenly spaced in time, shape (T, ...).
+        fps: Their rate, Hz.
+
+    Returns:
+        The smoothed values, in the same shape.
+    """
     # Not at the top: this import takes a second.
     from scipy.signal import savgol_filter
 
-    n = len(values)
-    window = max(_LEAST_WINDOW, 2 * round((_WINDOW_S * fps - 1) / 2) + 1)
-    window = min(window, n - (n + 1) % 2)
-    return savgol_filter(values, window, min(_ORDER, window - 1), axis=0)
+    # The window must have an odd length, and fit into the sequence.
+    radius = round((_SAVGOL_WINDOW_S * fps - 1) / 2)
+    max_window = len(values) if len(values) % 2 == 1 else len(values) - 1
+    window = min(max(_SAVGOL_MIN_WINDOW_FRAMES, 2 * radius + 1), max_window)
+    return savgol_filter(values, window, min(_SAVGOL_ORDER, window - 1), axis=0)
 
 
-# By `pose.smooth`.
+# The keys are the values of `pose.smooth` in the config.
 FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
 
 
-def smoothed(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:
-    """A pose whose joints and place in front of the camera are smoothed by one of FILTERS."""
-    # The filters need even times.
-    even, fps = np.linspace(time[0], time[-1], len(time)), frame_rate(time)
+def smooth_pose(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:
+    """Smooth the joints and the root trajectory of a pose over time.
+
+    Args:
+        pose: The pose in T frames.
+        time: The time of each frame, s. The frames need not be evenly spaced.
+        camera: The camera of these frames, which projects the result.
+        filter_name: A key of `FILTERS`.
+
+    Returns:
+        The smoothed pose. Joints that are NaN stay NaN.
+    """
+    fps = frame_rate(time)
+    even_time = np.linspace(time[0], time[-1], len(time))
 
     def smooth(values: Series) -> Series:
-        return resample_linear(
-            FILTERS[filter_name](resample_linear(values, time, even), fps), even, time
-        )
+        filtered = FILTERS[filter_name](resample_linear(values, time, even_time), fps)
+        return resample_linear(filtered, even_time, time)
 
-    # Joints that were never detected may be unknown.
-    joints, origin = smooth(np.nan_to_num(pose.joints_3d)), smooth(pose.root_translation)
-    return pose.with_joints(joints, origin, camera)
+    joints = smooth(np.nan_to_num(pose.joints_3d))
+    root = smooth(pose.root_translation)
+    return pose.with_joints(joints, root, camera)

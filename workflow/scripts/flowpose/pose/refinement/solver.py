@@ -1,4 +1,4 @@
-"""Minimising the energy of a pose by Gauss-Newton steps."""
+"""Minimising the energy of a pose sequence by the Levenberg-Marquardt method."""
 
 from contextlib import suppress
 
@@ -8,94 +8,145 @@ from scipy.linalg import LinAlgError, solveh_banded
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
+from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.pose.refinement.energy import (
     N_VARIABLES,
-    Evidence,
+    Observations,
     PoseEnergy,
     State,
     Variables,
-    split,
+    split_variables,
 )
 
-_MOST_STEPS = 100
-# Stop after a step that lowers the energy by less than this fraction.
-_CONVERGED = 1e-5
-_FIRST_DAMPING, _LEAST_DAMPING, _MOST_DAMPING, _DAMPING_FACTOR = 1e-3, 1e-9, 1e6, 10.0
-# The equations overrate the curvature of the robust loss, so longer steps are often better.
+# Long sequences are solved in windows, so that memory does not grow with their length.
+_WINDOW_FRAMES = 600
+# Neighbouring windows share this many frames, in which one fades into the other.
+_OVERLAP_FRAMES = 60
+
+# Limits the run time in a window that does not converge.
+_MAX_ITERATIONS = 100
+# The solver has converged when a step lowers the energy by less than this fraction.
+_RELATIVE_TOLERANCE = 1e-5
+# The damping is relative to the diagonal of the Hessian. It starts low, as the estimate is close.
+_INITIAL_DAMPING = 1e-3
+# Keeps the equations regular after many successful steps.
+_MIN_DAMPING = 1e-9
+# If no step with less damping lowers the energy, the state is a minimum.
+_MAX_DAMPING = 1e6
+# The damping is divided by this after a successful step, and multiplied after a failed one.
+_DAMPING_FACTOR = 10.0
+# Damps variables that no residual depends on. It is a fraction of the largest diagonal element.
+_MIN_RELATIVE_CURVATURE = 1e-6
+# The reweighted equations overrate the curvature of the Huber loss, so longer steps often win.
 _STEP_LENGTHS = (1, 2, 4)
-# Long sequences are refined in windows of this many frames, which overlap and are blended there, so
-# that memory does not grow with their length.
-WINDOW, OVERLAP = 600, 60
-# Damping of variables that no residual depends on, as a fraction of the largest curvature.
-_LEAST_CURVATURE = 1e-6
 
 
-def minimise(
+def minimise_energy(
     joints: Joints3D,
-    origin: Vectors,
-    evidence: Evidence,
+    root: Vectors,
+    observations: Observations,
     camera: PinholeCamera,
-    trust: Weights,
+    *,
+    prior_weights: Weights,
+    config: EnergyConfig,
     progress: Progress = iter,
 ) -> tuple[Joints3D, Vectors, Values]:
-    """Joints and origin with the least `PoseEnergy`; and the first window's energy at each step."""
-    n = len(joints)
-    total, weights, losses = np.zeros((n, N_VARIABLES)), np.zeros((n, 1)), []
-    for start in progress(range(0, max(n - OVERLAP, 1), WINDOW - OVERLAP)):
-        at = slice(start, min(start + WINDOW, n))
-        energy = PoseEnergy(joints[at], origin[at], evidence.part(at), camera.select_frames(at), trust[at])
-        variables, loss = _least(energy)
-        # From 0 at its ends to 1 after the overlap.
-        rising = np.arange(1, len(variables) + 1)[:, None] / OVERLAP
-        weight = np.minimum(rising, rising[::-1]).clip(max=1)
-        total[at] += weight * variables
-        weights[at] += weight
-        losses.append(loss)
-    return *split(total / weights), losses[0]
+    """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
+
+    Args:
+        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
+        root: The estimated root translation, m, shape (T, 3).
+        observations: The keypoints and the flow.
+        camera: The camera of the T frames.
+        prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
+        config: The sigmas of the energy.
+        progress: Wraps the loop over the windows, like `tqdm`.
+
+    Returns:
+        The refined joints, the refined root translation, and the energy of the first window at
+        the start and after each iteration.
+    """
+    n_frames = len(joints)
+    weighted_sum = np.zeros((n_frames, N_VARIABLES))
+    weight_sum = np.zeros((n_frames, 1))
+    histories = []
+    starts = range(0, max(n_frames - _OVERLAP_FRAMES, 1), _WINDOW_FRAMES - _OVERLAP_FRAMES)
+    for start in progress(starts):
+        window = slice(start, min(start + _WINDOW_FRAMES, n_frames))
+        energy = PoseEnergy(
+            joints[window],
+            root[window],
+            observations.select_frames(window),
+            camera.select_frames(window),
+            prior_weights[window],
+            config,
+        )
+        variables, history = _run_levenberg_marquardt(energy)
+        # The weight rises from almost 0 at both ends of the window to 1 after the overlap.
+        ramp = np.arange(1, len(variables) + 1)[:, None] / _OVERLAP_FRAMES
+        weight = np.minimum(ramp, ramp[::-1]).clip(max=1)
+        weighted_sum[window] += weight * variables
+        weight_sum[window] += weight
+        histories.append(history)
+    joints, root = split_variables(weighted_sum / weight_sum)
+    return joints, root, histories[0]
 
 
-def _least(energy: PoseEnergy) -> tuple[Variables, Values]:
-    """The pose of least energy, and the energies on the way there. Every step lowers it."""
-    state, damping = energy.state(energy.start, Rotation.identity()), _FIRST_DAMPING
-    loss = [state.energy]
-    while len(loss) <= _MOST_STEPS and damping < _MOST_DAMPING:
-        tried = [state]
-        # Equations that are singular to rounding need more damping, too.
+def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, Values]:
+    """Return the variables at the minimum, and the energy at the start and after each iteration."""
+    state = energy.evaluate(energy.initial_variables, Rotation.identity())
+    damping = _INITIAL_DAMPING
+    history = [state.energy]
+    while len(history) <= _MAX_ITERATIONS and damping < _MAX_DAMPING:
+        candidates = [state]
+        # Equations that are numerically singular count as a failed step.
         with suppress(LinAlgError):
-            step, turn = gauss_newton_step(energy, state, damping)
-            for k in _STEP_LENGTHS:
-                turned = Rotation.from_rotvec(k * turn) * state.turn
-                tried.append(energy.state(state.variables + k * step, turned))
-        best = min(tried, key=lambda of: of.energy)
+            step, rotation_step = _compute_step(energy, state, damping)
+            for length in _STEP_LENGTHS:
+                rotation = Rotation.from_rotvec(length * rotation_step) * state.rotation
+                candidates.append(energy.evaluate(state.variables + length * step, rotation))
+        best = min(candidates, key=lambda candidate: candidate.energy)
         if best is state:
             damping *= _DAMPING_FACTOR
             continue
-        state, damping = best, max(damping / _DAMPING_FACTOR, _LEAST_DAMPING)
-        loss.append(state.energy)
-        if loss[-2] - loss[-1] < _CONVERGED * loss[-2]:
+        state = best
+        damping = max(damping / _DAMPING_FACTOR, _MIN_DAMPING)
+        history.append(state.energy)
+        if history[-2] - history[-1] < _RELATIVE_TOLERANCE * history[-2]:
             break
-    return state.variables, np.array(loss)
+    return state.variables, np.array(history)
 
 
-def gauss_newton_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
-    """The step of the variables and of the turn, which `damping` shortens (Levenberg-Marquardt).
+def _compute_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
+    """Compute the damped Gauss-Newton step.
 
-    Residuals beyond 1 get the weight 1 / |residual|: iteratively reweighted least squares. Each
-    spans at most three frames, so the matrix is banded once the turn is eliminated (Schur).
+    It solves (H + damping * diag(H)) step = -J' W e for the residuals e, with H = J' W J. The
+    weights W = 1 / max(|e|, 1) give the Huber loss (iteratively reweighted least squares).
+
+    Returns:
+        The step of the variables, m, and that of the rotation as a rotation vector, rad.
     """
-    rows, residuals = energy.jacobian(state), np.concatenate([*state.residuals.values()], axis=None)
-    weighted = rows.T.tocsr()
-    weighted.data /= np.maximum(np.abs(residuals), 1)[weighted.indices]
-    matrix, gradient = weighted @ rows, weighted @ residuals
-    # The matrix has the blocks [[bands, coupling.T], [coupling, of_turn]].
-    lower, (coupling, of_turn) = sparse.tril(matrix[:-3]), np.hsplit(matrix[-3:].toarray(), [-3])
+    jacobian = energy.compute_jacobian(state)
+    residuals = np.concatenate([*state.residuals.values()], axis=None)
+    weighted_transpose = jacobian.T.tocsr()
+    weighted_transpose.data /= np.maximum(np.abs(residuals), 1)[weighted_transpose.indices]
+    hessian = weighted_transpose @ jacobian
+    gradient = weighted_transpose @ residuals
+
+    # H has the blocks [[A, coupling'], [coupling, rotation_block]]. A belongs to the variables.
+    # It is banded, because a residual spans at most three frames. `bands` has its lower diagonals.
+    lower = sparse.tril(hessian[:-3])
     bands = np.zeros((2 * N_VARIABLES + 1, state.variables.size), order="F")
     bands[lower.row - lower.col, lower.col] = lower.data
-    bands[0] += damping * (bands[0] + _LEAST_CURVATURE * bands[0].max())
+    bands[0] += damping * (bands[0] + _MIN_RELATIVE_CURVATURE * bands[0].max())
+    coupling, rotation_block = np.hsplit(hessian[-3:].toarray(), [-3])
+    rotation_block = rotation_block * (1 + damping * np.eye(3))
+
+    # Eliminate the variables, solve for the rotation (Schur complement), and substitute back.
     solved = solveh_banded(bands, np.c_[gradient[:-3], coupling.T], lower=True, overwrite_ab=True)
-    # The step without a turn, and how a turn changes it.
-    step, by_turn = solved[:, 0], solved[:, 1:]
-    of_turn = of_turn * (1 + damping * np.eye(3))
-    turn = np.linalg.solve(of_turn - coupling @ by_turn, gradient[-3:] - coupling @ step)
-    return (by_turn @ turn - step).reshape(-1, N_VARIABLES), -turn
+    solved_gradient, solved_coupling = solved[:, 0], solved[:, 1:]
+    schur_complement = rotation_block - coupling @ solved_coupling
+    rotation_step = -np.linalg.solve(schur_complement, gradient[-3:] - coupling @ solved_gradient)
+    step = -(solved_coupling @ rotation_step) - solved_gradient
+    return step.reshape(-1, N_VARIABLES), rotation_step
