@@ -68,9 +68,9 @@ def test_changed_key(project, key, value, jobs):
 # Edits (file, old text, new text), and the jobs that they re-run.
 EDITS = [
     (
-        "pose/refinement/energy.py",
-        "BONE_M = 0.01",
-        "BONE_M = 0.02",
+        "config.py",
+        "sigma_bone_m: float = 0.01",
+        "sigma_bone_m: float = 0.02",
         ALL_POSES,
     ),
     (
@@ -108,14 +108,14 @@ EDITS = [
     # Readers: only the sequence that uses them.
     (
         "io/readers/poses.py",
-        "33, 3)",
-        "33, 3) * 2",
+        "len(MEDIAPIPE_33), 3)",
+        "len(MEDIAPIPE_33), 3) * 2",
         OF_ONE_ESTIMATE,
     ),
     (
         "io/readers/paper.py",
-        "return values.reshape(shape)",
-        "return 1.1 * values.reshape(shape)",
+        "return array.reshape(shape)",
+        "return 1.1 * array.reshape(shape)",
         OF_ONE_ESTIMATE,
     ),
     ("datasets/h36m_names.py", '"Photo"', '"Picture"', TABLES),
@@ -137,12 +137,12 @@ def test_edits_that_change_no_result(project):
     """
     for file, old, new in (
         # Comments and docstrings.
-        ("pose/refinement/energy.py", "BONE_M = 0.01", "BONE_M = 0.01  # 1 cm"),
+        ("config.py", "sigma_bone_m: float = 0.01", "sigma_bone_m: float = 0.01  # 1 cm"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("io/readers/keypoints.py", "_BOX, _LINE = 5", "_BOX, _LINE = 4"),
+        ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),
