@@ -1,8 +1,7 @@
-"""What metrics of poses and flows share: their description, their values and storage."""
+"""The description of a metric, its values, and their storage in HDF5."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import Literal
 
 import h5py
@@ -15,17 +14,26 @@ from flowpose.io import hdf5
 
 @dataclass(frozen=True)
 class Metric:
-    """A metric, as tables and pictures show it."""
+    """The description of a metric for tables and figures.
 
-    name: str  # of its column in tables
+    Attributes:
+        name: Its column in CSV files, and its dataset in HDF5 files.
+        title: Its name for readers.
+        unit: The unit of its values.
+        digits: The number of decimals to show.
+        span: The number of consecutive frames that one value needs. None means all frames.
+        better: Whether lower or higher values are better.
+        at_true_joints: Whether it is measured at the joints of the 2D ground truth, which may have
+            another skeleton than the pose.
+    """
+
+    name: str
     title: str
     unit: str
-    digits: int = 1  # number of decimals in tables for people
-    # Number of consecutive frames that a value is computed from. None: all frames.
+    digits: int = 1
     span: int | None = 1
     better: Literal["lower", "higher"] = "lower"
-    # Whether its joints are those of the 2D ground truth, not those of the pose.
-    at_truth: bool = False
+    at_true_joints: bool = False
 
     @property
     def heading(self) -> str:
@@ -35,39 +43,74 @@ class Metric:
 
 @dataclass(frozen=True)
 class MetricValues:
-    """The values of a metric; those that do not count are NaN.
+    """The values of one metric in one sequence.
 
-    Row t is computed from frame t, and maybe later ones. A metric of all frames has one row.
+    Attributes:
+        values: Shape (n,), or (n, J) with a column for each joint or bone; NaN where there is no
+            value. Row t is computed from the frames t to t + `Metric.span` - 1. A metric of the
+            whole sequence has one row.
     """
 
     values: Float[np.ndarray, "n *J"]
 
     @property
     def valid(self) -> Bool[np.ndarray, "n *J"]:
-        """Which values count."""
+        """The mask of the finite values."""
         return np.isfinite(self.values)
 
     def mean(self) -> float:
-        """Mean of all valid values; NaN if there are none."""
+        """Average over all frames and joints.
+
+        Returns:
+            The mean of the valid values; NaN if there are none.
+        """
         return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
     def frame_means(self) -> Values:
-        """The same for each row."""
+        """Average over the joints.
+
+        Returns:
+            The mean of the valid values of each row, shape (n,); NaN if a row has none.
+        """
         return np.array([MetricValues(np.ravel(row)).mean() for row in self.values])
 
 
 def add_metric(
-    group: h5py.Group, metric: Metric, scores: MetricValues, joints: Sequence[str], axes: tuple[str, str]
+    group: h5py.Group,
+    metric: Metric,
+    values: MetricValues,
+    joints: Sequence[str],
+    axes: tuple[str, str],
 ) -> None:
-    """Write the values of a metric for some joints or bones, and `valid_<name>`."""
-    n = scores.values.ndim
-    named, joints = " ".join(axes[:n]), joints if n > 1 else ()
-    hdf5.add(group, metric.name, scores.values, axes=named, unit=metric.unit, joints=joints)
-    hdf5.add(group, f"valid_{metric.name}", scores.valid, axes=named, joints=joints)
+    """Store the values of a metric as the dataset `<name>`, and their mask as `valid_<name>`.
+
+    Args:
+        group: The HDF5 group to add them to.
+        metric: Gives the name and the unit.
+        values: The values.
+        joints: The names of their columns, if they have columns.
+        axes: The names of the axes of rows and columns, such as ("frame", "joint").
+    """
+    ndim = values.values.ndim
+    axis_names = " ".join(axes[:ndim])
+    columns = joints if ndim > 1 else ()
+    hdf5.add(group, metric.name, values.values, axes=axis_names, unit=metric.unit, joints=columns)
+    hdf5.add(group, f"valid_{metric.name}", values.valid, axes=axis_names, joints=columns)
 
 
 def read_metrics(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, MetricValues]:
-    """Read the values of metrics, by their names."""
-    # The files of earlier versions have numbers where a score does not count.
-    read, names = partial(hdf5.read, group), [metric.name for metric in metrics]
-    return {name: MetricValues(np.where(read(f"valid_{name}"), read(name), np.nan)) for name in names}
+    """Read what `add_metric` has stored.
+
+    Args:
+        group: The HDF5 group.
+        metrics: The metrics to read.
+
+    Returns:
+        Their values by name.
+    """
+    results = {}
+    for metric in metrics:
+        # Files of earlier versions have numbers instead of NaN where a value is not valid.
+        valid = hdf5.read(group, f"valid_{metric.name}")
+        results[metric.name] = MetricValues(np.where(valid, hdf5.read(group, metric.name), np.nan))
+    return results

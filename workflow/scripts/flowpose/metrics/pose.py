@@ -45,7 +45,8 @@ POSE_METRICS = (
     Metric("pose_accel_m_s2", "Acceleration", "m/s²", digits=2, span=3),
     Metric("pose_jerk_m_s3", "Jerk", "m/s³", span=4),
 )
-# Datasets of pose_k.h5 that mark where the refinement has changed its input, and what they mean.
+# The repairs that the refinement makes to its input: their datasets in pose_scores.h5, and what
+# each of them flags.
 REPAIR_FLAGS = {
     "repaired": "frames in which left and right were corrected",
     "masked": "frames in which a 2D keypoint was ignored",
@@ -54,106 +55,209 @@ REPAIR_FLAGS = {
 _MM_PER_M = 1000.0
 # With fewer points, the best rotation is not unique.
 _MIN_ALIGNED_JOINTS = 3
-# PCK and AUC are those of Mehta et al. (3DV 2017). AUC is the mean of PCK at several thresholds.
+# The threshold of the percentage of correct keypoints (PCK) in Mehta et al. (3DV 2017).
 _PCK_MM = 150
+# Their area under the curve (AUC) is the mean of PCK at thresholds in steps of this size.
+_AUC_STEP_MM = 5
 # A 2D joint is correct within this fraction of the person's height (Yang and Ramanan, PAMI 2013).
-_PCK_2D = 0.1
+_PCK_2D_FRACTION = 0.1
+# If the true and the detected person differ in size by more than this factor, the ground truth is
+# for images of another resolution.
+_MAX_SIZE_RATIO = 1.33
+_BONE_NAMES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
 
-Errors = Float[np.ndarray, "T J"]  # mm
-# If the true person is larger or smaller in the image than the detected one by more than this
-# factor, the ground truth is for images of another size.
-_OTHER_SIZE = 1.33
-_BONES = tuple(f"{METRO_14.joints[a]}-{METRO_14.joints[b]}" for a, b in LENGTH_BONES)
+Errors = Float[np.ndarray, "T J"]
+
+
+def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
+    """Compute the position error of each joint, relative to the middle of the hips.
+
+    The mean of these errors is the mean per-joint position error (MPJPE), protocol 1 of Human3.6M
+    (Ionescu et al., PAMI 2014).
+
+    Args:
+        predicted: Joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN where missing.
+        true: The ground truth, in the same form.
+
+    Returns:
+        The errors in mm, shape (T, 14); NaN for missing joints, and in frames that lack a hip.
+        `np.nanmean` gives the MPJPE.
+
+    Examples:
+        >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
+        >>> predicted = true + [0, 0, 2]  # a translation is no error
+        >>> predicted[:, 13, 0] += 0.07  # but a head that is 7 cm too far right is
+        >>> errors = mpjpe(predicted, true)
+        >>> print(errors.shape, errors[0, 13].round(1), errors.mean().round(1))
+        (5, 14) 70.0 5.0
+    """
+    return _MM_PER_M * norm(root_relative(predicted).astype(float) - root_relative(true))
+
+
+def n_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
+    """Compute the position error of each joint after the least-squares scaling of each frame.
+
+    The mean of these errors is the normalized MPJPE (Rhodin et al., CVPR 2018).
+
+    Args:
+        predicted: Joints in m, shape (T, 14, 3), in the order of `METRO_14`; NaN where missing.
+        true: The ground truth, in the same form.
+
+    Returns:
+        The errors in mm, shape (T, 14); NaN for missing joints, and in frames that lack a hip.
+
+    Examples:
+        >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
+        >>> print(n_mpjpe(1.2 * true, true).mean().round(1))  # a wrong size is no error
+        0.0
+    """
+    source = mask_points(root_relative(predicted), is_finite(true))
+    target = root_relative(true)
+    squared_norm = np.nansum(source * source, (1, 2), keepdims=True)
+    dot_product = np.nansum(source * target, (1, 2), keepdims=True)
+    return mpjpe(source * dot_product / np.where(squared_norm > 0, squared_norm, 1), true)
+
+
+def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
+    """Compute the position error of each joint after the Procrustes alignment of each frame.
+
+    The alignment is the least-squares rotation, scaling and translation (Umeyama, PAMI 1991). The
+    mean of these errors is the PA-MPJPE, protocol 2 of Human3.6M.
+
+    Args:
+        predicted: Joints of any skeleton in m, shape (T, J, 3); NaN where missing.
+        true: The ground truth, in the same form.
+
+    Returns:
+        The errors in mm, shape (T, J); NaN for missing joints, and in frames with fewer than three
+        joints.
+
+    Examples:
+        >>> true = np.random.default_rng(0).normal(size=(5, 14, 3))
+        >>> rotation = np.array([[0, 0, 1], [0, 1, 0], [-1, 0, 0]])
+        >>> print(pa_mpjpe(1.2 * true @ rotation + [0, 0, 2], true).mean().round(1))
+        0.0
+    """
+    valid = is_finite(predicted) & is_finite(true)
+    valid &= valid.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS
+    # Centre both poses. Missing joints become 0, so that they add nothing to the sums below.
+    source, target = (
+        np.nan_to_num(subtract_mean(mask_points(joints.astype(float), valid), 1))
+        for joints in (predicted, true)
+    )
+    u, singular_values, vt = np.linalg.svd(source.mT @ target)
+    # Flip the last axis where the best orthogonal matrix would be a reflection.
+    signs = np.where(np.linalg.det(u @ vt)[:, None] < 0, [1, 1, -1], 1)
+    squared_norm = (source**2).sum((1, 2))
+    scale = (singular_values * signs).sum(1) / np.where(squared_norm > 0, squared_norm, 1)
+    aligned = scale[:, None, None] * source @ (u * signs[:, None]) @ vt
+    return _MM_PER_M * norm(mask_points(aligned - target, valid))
+
+
+def derivative_magnitude(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
+    """Compute the magnitude of a time derivative of the joints, relative to the hips.
+
+    Args:
+        joints: Positions in m, shape (T, 14, 3).
+        time: The time of each frame, s. The steps may be uneven.
+        order: 1 for the speed, 2 for the acceleration, 3 for the jerk.
+
+    Returns:
+        The magnitudes in m/s^order, shape (T - order, 14). Row t comes from the divided difference
+        of the frames t to t + order.
+    """
+    derivative = root_relative(joints.astype(np.float64))
+    for k in range(1, order + 1):
+        derivative = k * np.diff(derivative, axis=0) / (time[k:] - time[:-k])[:, None, None]
+    return norm(derivative)
 
 
 def compute_3d_metrics(predicted: Points3D, true: Points3D, time: Times) -> dict[str, MetricValues]:
-    """The metrics that need 3D ground truth."""
-    off, errors = predicted.astype(float) - true, mpjpe(predicted, true)
-    # Both paths get the same mean: the distance is not known exactly without the person's size.
-    path = subtract_mean(off[:, HIPS].mean(1, keepdims=True), 0)
-    flexions = (joint_angles(joints)["flexion"] for joints in (predicted, true))
+    """Compute the metrics that need a 3D ground truth.
+
+    Args:
+        predicted: Joints in camera coordinates, m, shape (T, 14, 3); NaN where missing.
+        true: The ground truth, in the same form.
+        time: The time of each frame, s.
+
+    Returns:
+        The values of the metrics, by name.
+    """
+    errors = mpjpe(predicted, true)
+    residuals = predicted.astype(float) - true
+    # A constant offset of the root trajectory is no error, because the distance from the camera
+    # is ambiguous without the person's size.
+    root_residuals = subtract_mean(residuals[:, HIPS].mean(1, keepdims=True), 0)
+    root_errors = np.where(np.isnan(errors), np.nan, _MM_PER_M * norm(root_residuals))
+    time_in_frames = time * frame_rate(time)
+    flexion_errors = angle_differences(
+        joint_angles(predicted)["flexion"], joint_angles(true)["flexion"]
+    )
     return {
         "mpjpe_mm": MetricValues(errors),
         "pa_mpjpe_mm": MetricValues(pa_mpjpe(predicted, true)),
         "n_mpjpe_mm": MetricValues(n_mpjpe(predicted, true)),
-        "accel_mm": MetricValues(_MM_PER_M * derivative_magnitude(off, time * frame_rate(time), 2)),
-        "accel_m_s2": MetricValues(derivative_magnitude(off, time, 2)),
-        "path_mm": MetricValues(np.where(np.isnan(errors), np.nan, _MM_PER_M * norm(path))),
-        "pck_150_percent": _percent_within(errors, _PCK_MM),
-        "auc_150_percent": _percent_within(errors, *range(0, _PCK_MM + 1, 5)),
-        "flexion_deg": MetricValues(angle_differences(*flexions)),
+        "accel_mm": MetricValues(_MM_PER_M * derivative_magnitude(residuals, time_in_frames, 2)),
+        "accel_m_s2": MetricValues(derivative_magnitude(residuals, time, 2)),
+        "path_mm": MetricValues(root_errors),
+        "pck_150_percent": _percent_correct(errors, _PCK_MM),
+        "auc_150_percent": _percent_correct(errors, *range(0, _PCK_MM + 1, _AUC_STEP_MM)),
+        "flexion_deg": MetricValues(flexion_errors),
     }
 
 
-def compute_2d_metrics(predicted: Points2D, true: Points2D, detections: Points2D) -> dict[str, MetricValues]:
-    """The metrics that compare the projected pose with the ground truth and the 2D keypoints."""
-    off = predicted.astype(float) - true
+def compute_2d_metrics(
+    predicted: Points2D, true: Points2D, keypoints: Points2D
+) -> dict[str, MetricValues]:
+    """Compare the projected pose with the 2D ground truth and with the detected keypoints.
+
+    Args:
+        predicted: The projected joints in px, shape (T, 14, 2); NaN where missing.
+        true: The ground truth, in the same form.
+        keypoints: The detected keypoints, in the same form.
+
+    Returns:
+        The values of the metrics, by name.
+    """
+    residuals = predicted.astype(float) - true
+    errors = norm(residuals)
     return {
-        "motion_px": MetricValues(norm(np.diff(off, axis=0))),
-        "error_2d_px": MetricValues(norm(off)),
-        "pck_2d_percent": _percent_within(norm(off), _PCK_2D * person_height(true)),
-        "pose_detections_px": MetricValues(norm(predicted.astype(float) - detections)),
+        "motion_px": MetricValues(norm(np.diff(residuals, axis=0))),
+        "error_2d_px": MetricValues(errors),
+        "pck_2d_percent": _percent_correct(errors, _PCK_2D_FRACTION * person_height(true)),
+        "pose_detections_px": MetricValues(norm(predicted.astype(float) - keypoints)),
     }
 
 
 def compute_plausibility_metrics(joints: Points3D, time: Times) -> dict[str, MetricValues]:
-    """The metrics of a 3D pose alone."""
-    lengths = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(joints.astype(float)))
+    """Measure how constant the bones are and how smooth the motion is, without ground truth.
+
+    Args:
+        joints: Positions in m, shape (T, 14, 3); NaN where missing.
+        time: The time of each frame, s.
+
+    Returns:
+        The values of the metrics, by name.
+    """
+    lengths_mm = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(joints.astype(float)))
+    deviations_mm = np.where(lengths_mm.count(0) > 1, lengths_mm.std(0), np.nan)
     return {
-        "bone_sd_mm": MetricValues(np.where(lengths.count(0) > 1, lengths.std(0), np.nan)[None]),
+        "bone_sd_mm": MetricValues(deviations_mm[None]),
         "pose_accel_m_s2": MetricValues(derivative_magnitude(joints, time, 2)),
         "pose_jerk_m_s3": MetricValues(derivative_magnitude(joints, time, 3)),
     }
 
 
-def mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """Distance of each joint from the ground truth, relative to the hips. The mean is MPJPE."""
-    return _MM_PER_M * norm(root_relative(predicted).astype(float) - root_relative(true))
-
-
-def n_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """The same after the least-squares scale of each frame: N-MPJPE (Rhodin et al., CVPR 2018)."""
-    x, y = mask_points(root_relative(predicted), is_finite(true)), root_relative(true)
-    squares, dot = (np.nansum(x * of, (1, 2), keepdims=True) for of in (x, y))
-    return mpjpe(x * dot / np.where(squares > 0, squares, 1), true)
-
-
-def pa_mpjpe(predicted: Points3D, true: Points3D) -> Errors:
-    """The same after the best rotation, scale and shift of each frame: PA-MPJPE (Umeyama 1991)."""
-    valid = is_finite(predicted) & is_finite(true)
-    valid &= valid.sum(1, keepdims=True) >= _MIN_ALIGNED_JOINTS
-    x, y = (
-        np.nan_to_num(subtract_mean(mask_points(of.astype(float), valid), 1))
-        for of in (predicted, true)
-    )
-    u, singular, vt = np.linalg.svd(x.mT @ y)
-    # The pose must not be mirrored.
-    sign = np.where(np.linalg.det(u @ vt)[:, None] < 0, [1, 1, -1], 1)
-    squares = (x**2).sum((1, 2))
-    scale = (singular * sign).sum(1) / np.where(squares > 0, squares, 1)
-    return _MM_PER_M * norm(
-        mask_points(scale[:, None, None] * x @ (u * sign[:, None]) @ vt - y, valid)
-    )
-
-
-def derivative_magnitude(joints: Points3D, time: Times, order: int) -> Float[np.ndarray, "n 14"]:
-    """Magnitude of a derivative by time of the joints relative to the hips, m/s^order.
-
-    Row t is from the divided difference of frames t to t + order, whose times may be uneven.
-    """
-    change = root_relative(joints.astype(np.float64))
-    for k in range(1, order + 1):
-        change = k * np.diff(change, axis=0) / (time[k:] - time[:-k])[:, None, None]
-    return norm(change)
-
-
-def _percent_within(errors: Errors, *limits: float) -> MetricValues:
-    """100 for errors up to a limit, else 0, as the mean over the limits."""
-    return MetricValues(100 * np.heaviside(np.array(limits) - errors[..., None], 1).mean(-1))
-
-
 def read_repair_flags(path: File, n_frames: int) -> dict[str, FrameMask]:
-    """Which frames of pose_k.h5 have each of MARKS, for any of their joints."""
+    """Read in which frames the refinement has repaired its input.
+
+    Args:
+        path: A pose_k.h5.
+        n_frames: Its number of frames.
+
+    Returns:
+        A mask of the frames for each of REPAIR_FLAGS; all false if the pose was not refined.
+    """
     if repairs := read_repairs(path):
         return {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
     return dict.fromkeys(REPAIR_FLAGS, np.zeros(n_frames, bool))
@@ -162,51 +266,71 @@ def read_repair_flags(path: File, n_frames: int) -> dict[str, FrameMask]:
 def write_pose_metrics(
     path: File,
     poses: Sequence[Pose],
-    marks: Sequence[Mapping[str, FrameMask]],
+    repair_flags: Sequence[Mapping[str, FrameMask]],
     truth: GroundTruth,
-    detections: Points2D,
+    keypoints: Points2D,
     provenance: Provenance,
 ) -> None:
-    """Write pose_scores.h5, with the metrics and `read_repair_flags` of the pose of each cycle.
+    """Compute all POSE_METRICS of every cycle, and write them to pose_scores.h5.
 
-    The joints of the first estimate count. Raises an InputError if a later pose lacks them, or if
-    the ground truth has another number of frames, or is for images of another size.
+    Only the joints that the first estimate has are evaluated, so that the cycles are comparable.
+
+    Args:
+        path: The file to write.
+        poses: The first estimate, and the pose after each refinement.
+        repair_flags: The result of `read_repair_flags` for each pose.
+        truth: The true joints.
+        keypoints: The detected keypoints in px, shape (T, 14, 2); NaN where missing.
+        provenance: Is stored in the new file.
+
+    Raises:
+        InputError: A later pose lacks joints of the first estimate. Or the ground truth has another
+            number of frames, or is for images of another size.
     """
-    there = poses[0].estimated[:, None]
-    estimated = is_finite(poses[0].joints_3d) & there
-    estimated_2d = is_finite(poses[0].joints_2d) & there
+    has_estimate = poses[0].estimated[:, None]
+    estimated_3d = is_finite(poses[0].joints_3d) & has_estimate
+    estimated_2d = is_finite(poses[0].joints_2d) & has_estimate
     for k, pose in enumerate(poses):
-        which = f"the pose of cycle {k}"
+        name = f"the pose of cycle {k}"
         shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
-        problem = f"{which} has the shape {shape}, but the ground truth has {true_shape}"
+        problem = f"{name} has the shape {shape}, but the ground truth has {true_shape}"
         check(shape == true_shape, path, problem)
-        complete = is_finite(pose.joints_2d[estimated_2d]).all()
-        complete &= is_finite(pose.joints_camera[estimated]).all()
-        check(complete, path, f"{which} lacks joints that the first estimate has")
-    known = is_finite(truth.joints_3d) & estimated
+        is_complete = is_finite(pose.joints_2d[estimated_2d]).all()
+        is_complete &= is_finite(pose.joints_camera[estimated_3d]).all()
+        check(is_complete, path, f"{name} lacks joints that the first estimate has")
     true_2d = truth.metro_joints_2d()
-    _check_size(true_2d, detections)
+    _check_person_size(true_2d, keypoints)
+
+    evaluated = is_finite(truth.joints_3d) & estimated_3d
     with hdf5.create(path, provenance) as h5:
-        h5.attrs["has_person"] = there.any()
-        hdf5.add(h5, "scored", np.all(known[:, HIPS], axis=1), axes="frame")
+        h5.attrs["has_person"] = has_estimate.any()
+        hdf5.add(h5, "scored", np.all(evaluated[:, HIPS], axis=1), axes="frame")
         for k, pose in enumerate(poses):
             group = h5.create_group(f"pose_{k}")
-            for mark, frames in marks[k].items():
-                hdf5.add(group, mark, frames, axes="frame")
-            joints = mask_points(pose.joints_camera, estimated)
-            scores = compute_3d_metrics(joints, truth.joints_3d, truth.time)
-            scores |= compute_2d_metrics(mask_points(pose.joints_2d, estimated_2d), true_2d, detections)
-            scores |= compute_plausibility_metrics(joints, truth.time)
+            for flag, frames in repair_flags[k].items():
+                hdf5.add(group, flag, frames, axes="frame")
+            joints_3d = mask_points(pose.joints_camera, estimated_3d)
+            joints_2d = mask_points(pose.joints_2d, estimated_2d)
+            results = compute_3d_metrics(joints_3d, truth.joints_3d, truth.time)
+            results |= compute_2d_metrics(joints_2d, true_2d, keypoints)
+            results |= compute_plausibility_metrics(joints_3d, truth.time)
             for metric in POSE_METRICS:
-                names = METRO_14.joints if metric.span else _BONES
+                columns = METRO_14.joints if metric.span else _BONE_NAMES
                 axes = ("frame", "joint") if metric.span else ("sequence", "bone")
-                add_metric(group, metric, scores[metric.name], names, axes)
+                add_metric(group, metric, results[metric.name], columns, axes)
 
 
-def _check_size(true: Points2D, detected: Points2D) -> None:
+def _percent_correct(errors: Errors, *thresholds: float) -> MetricValues:
+    """For each error, the percentage of the thresholds that it does not exceed; NaN stays NaN."""
+    return MetricValues(100 * np.heaviside(np.array(thresholds) - errors[..., None], 1).mean(-1))
+
+
+def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
     """Raise an InputError if the ground truth is for images of another size than the video's."""
-    both = is_finite(true + detected)
-    ratio = person_height(mask_points(true, both)) / person_height(mask_points(detected, both))
+    in_both = is_finite(true + keypoints)
+    true_height = person_height(mask_points(true, in_both))
+    ratio = true_height / person_height(mask_points(keypoints, in_both))
     problem = f"in the image, the true person is {ratio:.2g} times as large as the detected one"
     remedy = "is it, or its calibration, for a smaller or larger copy of the video?"
-    check(np.isnan(ratio) or 1 / _OTHER_SIZE < ratio < _OTHER_SIZE, "truth", problem, remedy)
+    is_plausible = np.isnan(ratio) or 1 / _MAX_SIZE_RATIO < ratio < _MAX_SIZE_RATIO
+    check(is_plausible, "truth", problem, remedy)

@@ -1,4 +1,4 @@
-"""What tables and pictures say about the metrics, and reading the scores of a sequence."""
+"""All metrics of a sequence: their descriptions, which ones to show, and reading them."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
 # In the order of the table's columns.
 METRICS = (*POSE_METRICS, *FLOW_METRICS)
 METRICS_BY_NAME = {metric.name: metric for metric in METRICS}
-# These texts are not part of the metrics, so that no scores are computed again if they change.
+# These texts are kept apart from the metrics, so that editing them recomputes no values.
 DESCRIPTIONS = {
     "mpjpe_mm": "mean distance of the joints from the ground truth, relative to the hips",
     "pa_mpjpe_mm": "MPJPE after the best rotation, translation and scale of each frame",
@@ -54,7 +54,7 @@ DESCRIPTIONS = {
     "pose_flow_px": "mean distance between the joints' motion in the image and the flow there",
     "pose_flow_height_percent": "the same in percent of the person's height",
 }
-# Tables show these metrics only if the one that they replace is missing for some sequence.
+# Tables show each of these metrics only if some sequence lacks the one that it substitutes for.
 SUBSTITUTE_FOR = {
     "error_2d_px": "mpjpe_mm",
     "pck_2d_percent": "pck_150_percent",
@@ -63,7 +63,7 @@ SUBSTITUTE_FOR = {
     "pose_jerk_m_s3": "accel_mm",
     "pose_flow_height_percent": "epe_height_percent",
 }
-# For each panel of a picture, the metrics that it can show. It shows the first that has values.
+# The candidates for each panel of the figure. A panel shows the first one that has values.
 PANEL_METRICS = (
     (METRICS_BY_NAME["epe_px"], METRICS_BY_NAME["pose_flow_px"]),
     (METRICS_BY_NAME["mpjpe_mm"], METRICS_BY_NAME["error_2d_px"], METRICS_BY_NAME["pose_detections_px"]),
@@ -71,15 +71,29 @@ PANEL_METRICS = (
 )
 
 
-def select_table_metrics(known: Mapping[str, Iterable[object]]) -> list[Metric]:
-    """The metrics that a table shows, given whether each is known in every sequence and cycle."""
-    needless = {name for name, replaced in SUBSTITUTE_FOR.items() if all(known[replaced])}
-    return [metric for metric in METRICS if any(known[metric.name]) and metric.name not in needless]
+def select_table_metrics(available: Mapping[str, Iterable[object]]) -> list[Metric]:
+    """Select the metrics that a table shows.
+
+    Args:
+        available: For the name of each metric, whether it has a value in each sequence and cycle.
+
+    Returns:
+        The metrics that have any value, without the substitutes that are not needed.
+    """
+    redundant = {name for name, original in SUBSTITUTE_FOR.items() if all(available[original])}
+    return [
+        metric for metric in METRICS if any(available[metric.name]) and metric.name not in redundant
+    ]
 
 
 @dataclass(frozen=True)
 class MetricFiles:
-    """The pose_scores.h5 of a sequence, and its flow_scores_k.h5 for each cycle k."""
+    """The files with the metrics of a sequence.
+
+    Attributes:
+        poses: pose_scores.h5.
+        flows: flow_scores_k.h5 for each cycle k.
+    """
 
     poses: File
     flows: Sequence[File]
@@ -88,50 +102,105 @@ class MetricFiles:
 def group_metric_files(
     names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
 ) -> dict[str, MetricFiles]:
-    """Divide the files of several sequences. `flows` has all cycles of one after the other."""
+    """Group the flat lists of a rule's input files by sequence.
+
+    Args:
+        names: The names of the sequences.
+        poses: The pose_scores.h5 of each sequence.
+        flows: The flow_scores_k.h5 of all cycles of the first sequence, then of the second, etc.
+
+    Returns:
+        The files of each sequence, by its name.
+    """
     rows = np.column_stack([poses, np.reshape(flows, (len(poses), -1))]).tolist() if poses else []
-    files = dict(zip(names, rows, strict=True))
-    return {name: MetricFiles(of_poses, of_flows) for name, (of_poses, *of_flows) in files.items()}
+    return {
+        name: MetricFiles(pose_file, flow_files)
+        for name, (pose_file, *flow_files) in zip(names, rows, strict=True)
+    }
 
 
 @dataclass(frozen=True)
 class SequenceMetrics:
-    """The metrics of a sequence, by their names."""
+    """The metrics of all cycles of a sequence.
 
-    scored: FrameMask  # frames that have an error of the 3D pose
-    # Metrics of the first pose estimate, and of the pose after each refinement.
+    Attributes:
+        scored: The frames that have both a 3D estimate and a 3D ground truth.
+        poses: POSE_METRICS by name, for the first estimate and after each refinement.
+        repair_flags: For each of these poses, the frames that have each of REPAIR_FLAGS.
+        flows: FLOW_METRICS by name, for each cycle.
+        has_person: False if nobody was detected.
+    """
+
+    scored: FrameMask
     poses: Sequence[Mapping[str, MetricValues]]
-    # For each of these poses, the frames that have each of `REPAIR_FLAGS`.
-    marks: Sequence[Mapping[str, FrameMask]]
-    flows: Sequence[Mapping[str, MetricValues]]  # metrics of the flow of each cycle
-    has_person: bool = True  # false if nobody was found
+    repair_flags: Sequence[Mapping[str, FrameMask]]
+    flows: Sequence[Mapping[str, MetricValues]]
+    has_person: bool = True
 
-    def cycles(self) -> list[dict[str, MetricValues]]:
-        """The metrics of pose and flow of each cycle."""
-        return [{**self.poses[self.pose_of(k)], **flow} for k, flow in enumerate(self.flows)]
+    def by_cycle(self) -> list[dict[str, MetricValues]]:
+        """Combine the metrics of poses and flows.
 
-    def pose_of(self, cycle: int) -> int:
-        """Index of the pose of a cycle in `poses`. The last cycle may not have refined the pose."""
+        Returns:
+            For each cycle, all metrics by name.
+        """
+        return [{**self.poses[self.pose_index(k)], **flow} for k, flow in enumerate(self.flows)]
+
+    def pose_index(self, cycle: int) -> int:
+        """Find the pose of a cycle. The last cycle may have kept the pose of the one before.
+
+        Args:
+            cycle: The number of the cycle.
+
+        Returns:
+            An index into `poses` and `repair_flags`.
+        """
         return min(cycle, len(self.poses) - 1)
 
     def history(self, metric: Metric) -> list[MetricValues]:
-        """The values of a metric for each pose, or for each flow."""
-        return [of[metric.name] for of in (*self.poses, *self.flows) if metric.name in of]
+        """Follow a metric through the cycles.
 
-    def knows(self, metric: Metric) -> bool:
-        """Whether the metric has a valid value in any cycle."""
-        return any(scores.valid.any() for scores in self.history(metric))
+        Args:
+            metric: A metric of the pose or of the flow.
+
+        Returns:
+            Its values for each pose, or for each flow.
+        """
+        stages = (*self.poses, *self.flows)
+        return [stage[metric.name] for stage in stages if metric.name in stage]
+
+    def has_values(self, metric: Metric) -> bool:
+        """Test whether a metric is available.
+
+        Args:
+            metric: A metric of the pose or of the flow.
+
+        Returns:
+            Whether it has a valid value in any cycle.
+        """
+        return any(values.valid.any() for values in self.history(metric))
 
 
 def read_sequence_metrics(files: MetricFiles) -> SequenceMetrics:
-    """Read the metrics of a sequence."""
+    """Read the metrics of a sequence.
+
+    Args:
+        files: Its files.
+
+    Returns:
+        The metrics of all poses, and of the flows that `files` lists.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
     with hdf5.open_file(files.poses) as h5:
-        scored, has_person = hdf5.read(h5, "scored"), bool(h5.attrs.get("has_person", True))
-        groups = [h5[f"pose_{k}"] for k in range(sum(name.startswith("pose_") for name in h5))]
+        scored = hdf5.read(h5, "scored")
+        has_person = bool(h5.attrs.get("has_person", True))
+        n_poses = len([name for name in h5 if name.startswith("pose_")])
+        groups = [h5[f"pose_{k}"] for k in range(n_poses)]
         poses = [read_metrics(group, POSE_METRICS) for group in groups]
-        marks = [{mark: hdf5.read(group, mark) for mark in REPAIR_FLAGS} for group in groups]
+        repair_flags = [{flag: hdf5.read(group, flag) for flag in REPAIR_FLAGS} for group in groups]
     flows = []
     for path in files.flows:
         with hdf5.open_file(path) as h5:
             flows.append(read_metrics(h5, FLOW_METRICS))
-    return SequenceMetrics(scored, poses, marks, flows, has_person)
+    return SequenceMetrics(scored, poses, repair_flags, flows, has_person)

@@ -18,103 +18,142 @@ from flowpose.metrics.sequence import (
     select_table_metrics,
 )
 
-# Columns with a number of frames, and what they count. The table leaves out _MARKED that are all 0.
-_MARKED = {f"n_{mark}": meaning for mark, meaning in REPAIR_FLAGS.items()}
-COUNTS = {
+# The columns that count frames, and what they count. Counts of repairs are left out if all are 0.
+_REPAIR_COUNTS = {f"n_{flag}": description for flag, description in REPAIR_FLAGS.items()}
+_COUNTS = {
     "n_frames": "frames that are used",
     "n_scored": "frames with a score for the 3D pose; the others lack ground truth or an estimate",
-    **_MARKED,
+    **_REPAIR_COUNTS,
 }
-_BETTER = {"lower": "", "higher": "; higher is better"}
-MEANINGS = COUNTS | {of.name: DESCRIPTIONS[of.name] + _BETTER[of.better] for of in METRICS}
+_DIRECTION_NOTES = {"lower": "", "higher": "; higher is better"}
+_COLUMN_DESCRIPTIONS = _COUNTS | {
+    metric.name: DESCRIPTIONS[metric.name] + _DIRECTION_NOTES[metric.better] for metric in METRICS
+}
 _HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
-_COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *MEANINGS, "missing")
-_TEXTS = ("dataset", "sequence", "subject", "action", "missing")
+_COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *_COLUMN_DESCRIPTIONS, "missing")
+_TEXT_COLUMNS = ("dataset", "sequence", "subject", "action", "missing")
 # table.md begins with the means of these metrics.
-_MAIN = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
+_MAIN_COLUMNS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
     "and the last pose that was refined by then.",
 )
 
 
-def collect(
+def build_table(
     dataset: str,
-    scores: Mapping[str, MetricFiles],
+    files: Mapping[str, MetricFiles],
     *,
     left_out: Mapping[str, str] = MappingProxyType({}),
     recordings: Mapping[str, tuple[str, str]] = MappingProxyType({}),
 ) -> pd.DataFrame:
-    """The mean of each metric for every sequence and cycle; or an InputError if there is none.
+    """Tabulate the mean of each metric for every sequence and cycle.
 
-    `left_out` says why some sequences have no files. `recordings` has their subjects and actions.
+    Args:
+        dataset: The name of the data set.
+        files: The files of each sequence, by its name.
+        left_out: For each sequence without files, the reason.
+        recordings: The subject and the action of the sequences that have them.
+
+    Returns:
+        A row for each sequence and cycle, one for each sequence that is left out, and for each
+        cycle one with the mean over the sequences. docs/results.md describes the columns.
+
+    Raises:
+        InputError: There are no sequences, or a file is missing or damaged.
     """
-    check(scores, dataset, "no sequences", "are the videos where the config says?")
-    rows = []
-    for name, files in scores.items():
-        of = read_sequence_metrics(files)
-        for k, cycle in enumerate(of.cycles()):
-            marks = {"scored": of.scored, **of.marks[of.pose_of(k)]}
-            row = {"sequence": name, "cycle": k, "n_frames": len(of.scored)}
-            row |= {f"n_{mark}": frames.sum() for mark, frames in marks.items()}
-            if not of.has_person:
-                row["missing"] = "nobody was found, so the first flow is kept"
-            rows.append(row | {metric: values.mean() for metric, values in cycle.items()})
-    table = pd.DataFrame(rows)
+    check(files, dataset, "no sequences", "are the videos where the config says?")
+    table = pd.DataFrame([row for name in files for row in _read_rows(name, files[name])])
     shown = select_table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})
-    unknown = [metric.name for metric in METRICS if metric not in shown]
-    how = dict.fromkeys(COUNTS, "sum") | {metric.name: "mean" for metric in METRICS}
-    mean = table.groupby("cycle", as_index=False).agg(how).assign(sequence="mean")
-    missing = pd.DataFrame({"sequence": name, "missing": why} for name, why in left_out.items())
-    table = pd.concat([table, missing, mean], ignore_index=True).assign(dataset=dataset)
+    hidden_columns = [metric.name for metric in METRICS if metric not in shown]
+
+    aggregations = dict.fromkeys(_COUNTS, "sum") | {metric.name: "mean" for metric in METRICS}
+    means = table.groupby("cycle", as_index=False).agg(aggregations).assign(sequence="mean")
+    missing = pd.DataFrame(
+        {"sequence": name, "missing": reason} for name, reason in left_out.items()
+    )
+    table = pd.concat([table, missing, means], ignore_index=True).assign(dataset=dataset)
     if recordings:
-        table[["subject", "action"]] = [recordings.get(of, ("", "")) for of in table["sequence"]]
-    return _tidy(table.drop(columns=[*unknown, *(of for of in _MARKED if not table[of].any())]))
+        names = table["sequence"]
+        table[["subject", "action"]] = [recordings.get(name, ("", "")) for name in names]
+    hidden_columns += [column for column in _REPAIR_COUNTS if not table[column].any()]
+    return _tidy(table.drop(columns=hidden_columns))
 
 
-def _tidy(table: pd.DataFrame) -> pd.DataFrame:
-    """A table with its columns in order, and counts as whole numbers."""
-    table = table.astype({name: "Int64" for name in ("cycle", *COUNTS) if name in table})
-    return table[[name for name in _COLUMNS if name in table]]
+def join_tables(paths: Sequence[File]) -> pd.DataFrame:
+    """Join the tables of several data sets.
 
+    Args:
+        paths: CSV files that `write_table` has written.
 
-def join(paths: Sequence[File]) -> pd.DataFrame:
-    """Join the tables of several data sets; raises an InputError if a file is no such table."""
+    Returns:
+        All their rows, with the union of their columns.
+
+    Raises:
+        InputError: A file is missing, or is not such a table.
+    """
     tables = []
     for path in paths:
         with wrap_read_errors(path):
             # pandas would read a sequence named 007 as a number, and one named NA as missing.
-            tables.append(pd.read_csv(path, converters=dict.fromkeys(_TEXTS, str)))
+            tables.append(pd.read_csv(path, converters=dict.fromkeys(_TEXT_COLUMNS, str)))
         lacking = [name for name in ("dataset", "sequence", "cycle") if name not in tables[-1]]
         problem = f"not a table of flowpose: it lacks the columns {', '.join(lacking)}"
         check(not lacking, path, problem, "move it out of the results, or delete it")
     return _tidy(pd.concat(tables, ignore_index=True).replace({"missing": {"": None}}))
 
 
-def write(table: pd.DataFrame, csv: File, markdown: File) -> None:
+def write_table(table: pd.DataFrame, csv: File, markdown: File) -> None:
     """Write a table as CSV and as Markdown.
 
     The Markdown begins with the means of the main errors, if there is ground truth. A section with
     all columns follows for each data set.
 
     Args:
-        table: the result of `collect` or `join`.
-        csv: path of the CSV file.
-        markdown: path of the Markdown file.
+        table: The result of `build_table` or `join_tables`.
+        csv: The CSV file to write.
+        markdown: The Markdown file to write.
     """
     write_csv(table, csv)
-    parts = []
-    if main := [name for name in _MAIN if name in table]:
-        means = table[table["sequence"] == "mean"].dropna(subset=main, how="all")
-        summary = _format_rows(means[["dataset", "cycle", *main]])
-        parts.append(f"# Main errors\n\nMeans over the sequences; lower is better.\n\n{summary}\n")
+    sections = []
+    if main_columns := [name for name in _MAIN_COLUMNS if name in table]:
+        means = table[table["sequence"] == "mean"].dropna(subset=main_columns, how="all")
+        summary = _format_rows(means[["dataset", "cycle", *main_columns]])
+        sections.append(
+            f"# Main errors\n\nMeans over the sequences; lower is better.\n\n{summary}\n"
+        )
     for dataset, rows in table.groupby("dataset", sort=False):
         # The names of the sequences contain the subject and the action.
         rows = rows.drop(columns=["dataset", "subject", "action"], errors="ignore")
-        parts.append(f"# {dataset}\n\n{_format_rows(rows)}\n")
-    notes = [f"- {_HEADINGS.get(of, of)}: {MEANINGS[of]}" for of in MEANINGS if of in table]
-    write_text(markdown, "\n".join((*parts, *_ABOUT_CYCLES, "", *notes)) + "\n")
+        sections.append(f"# {dataset}\n\n{_format_rows(rows)}\n")
+    notes = [
+        f"- {_HEADINGS.get(column, column)}: {description}"
+        for column, description in _COLUMN_DESCRIPTIONS.items()
+        if column in table
+    ]
+    write_text(markdown, "\n".join((*sections, *_ABOUT_CYCLES, "", *notes)) + "\n")
+
+
+def _read_rows(sequence: str, files: MetricFiles) -> list[dict[str, object]]:
+    """Read the counts of frames and the means of the metrics, as a row for each cycle."""
+    metrics = read_sequence_metrics(files)
+    rows = []
+    for k, cycle in enumerate(metrics.by_cycle()):
+        row: dict[str, object] = {"sequence": sequence, "cycle": k, "n_frames": len(metrics.scored)}
+        flags = {"scored": metrics.scored, **metrics.repair_flags[metrics.pose_index(k)]}
+        row |= {f"n_{flag}": frames.sum() for flag, frames in flags.items()}
+        if not metrics.has_person:
+            row["missing"] = "nobody was found, so the first flow is kept"
+        row |= {name: values.mean() for name, values in cycle.items()}
+        rows.append(row)
+    return rows
+
+
+def _tidy(table: pd.DataFrame) -> pd.DataFrame:
+    """Put the columns in order, and make the counts integers."""
+    table = table.astype({name: "Int64" for name in ("cycle", *_COUNTS) if name in table})
+    return table[[name for name in _COLUMNS if name in table]]
 
 
 def _format_rows(table: pd.DataFrame) -> str:

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from itertools import chain, product
 
 import numpy as np
@@ -24,222 +23,329 @@ from flowpose.metrics.sequence import (
     select_table_metrics,
 )
 
-# The metrics in the table of variants. It has those without ground truth only if no other is known.
+# The metrics in the table of variants, if there is ground truth.
 _WITH_TRUTH = (
-    *("mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "pck_150_percent", "motion_px", "epe_px"),
-    *("epe_person_px", "epe_border_px", "epe_background_px", "network_epe_person_px"),
+    "mpjpe_mm",
+    "pa_mpjpe_mm",
+    "accel_mm",
+    "pck_150_percent",
+    "motion_px",
+    "epe_px",
+    "epe_person_px",
+    "epe_border_px",
+    "epe_background_px",
+    "network_epe_person_px",
 )
+# Its metrics if none of those has a value.
 WITHOUT_TRUTH = (
-    *("pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_flow_px", "photometric_error"),
+    "pose_detections_px",
+    "bone_sd_mm",
+    "pose_accel_m_s2",
+    "pose_flow_px",
+    "photometric_error",
 )
 MAIN_METRICS = tuple(METRICS_BY_NAME[name] for name in (*_WITH_TRUTH, *WITHOUT_TRUTH))
 # Suffixes of a metric's columns: for the mean or difference, and for the bounds of its interval.
-MEAN = ("", "_low", "_high")
-DIFFERENCE = ("_difference", "_difference_low", "_difference_high")
-_OVER_FRAMES, _OVER_ACTIONS = "mean over frames", "mean over actions"
-_LEVEL = 0.95
+_MEAN_SUFFIXES = ("", "_low", "_high")
+_DIFFERENCE_SUFFIXES = ("_difference", "_difference_low", "_difference_high")
+# The two columns that follow those of the actions.
+_OVER_FRAMES = "mean over frames"
+_OVER_ACTIONS = "mean over actions"
+_CONFIDENCE_LEVEL = 0.95
 # With two sequences, the interval would be 13 times as wide as the difference between them.
-_FEWEST_SEQUENCES = 3
+_MIN_SEQUENCES = 3
 # LaTeX tables with more columns are scaled to the width of the page.
-_MOST_COLUMNS = 5
-_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | {"±": r"$\pm$", "²": "$^2$", "³": "$^3$"})
+_MAX_UNSCALED_COLUMNS = 5
+_LATEX_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | {"±": r"$\pm$", "²": "$^2$", "³": "$^3$"})
 
 
 @dataclass(frozen=True)
-class TextStyle:
-    """Formats of ± half the width of an interval, its bounds and bold text; and the minus sign."""
+class _Markup:
+    """How Markdown or LaTeX writes the numbers in a cell.
+
+    Attributes:
+        half_width: The template for ± half the width of an interval.
+        bounds: The template for the two bounds of an interval.
+        bold: The template for bold text.
+        minus: The minus sign.
+    """
 
     half_width: str
     bounds: str
     bold: str
     minus: str
 
-    def means(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
-        """Cells for rows of a mean and its bounds. The best are bold, and NaN is left out."""
+    def format_means(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
+        """Format rows of (mean, low, high) as cells, with the best mean in bold."""
         rounded = pd.Series([mean for mean, _, _ in rows]).round(metric.digits)
         best = rounded.min() if metric.better == "lower" else rounded.max()
         cells = []
         for (mean, low, high), is_best in zip(rows, rounded == best, strict=True):
-            text = self._number(mean, metric)
-            text = self.bold.format(text) if is_best else text
+            text = self._format_number(mean, metric)
+            if is_best:
+                text = self.bold.format(text)
             if not np.isnan(low):
-                text += self.half_width.format(self._number((high - low) / 2, metric))
+                text += self.half_width.format(self._format_number((high - low) / 2, metric))
             cells.append(text)
         return cells
 
-    def differences(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
-        """The same for differences. They are bold if their interval excludes 0."""
+    def format_differences(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
+        """Format rows of (difference, low, high) as cells, in bold if the interval excludes 0."""
         cells = []
         for difference, low, high in rows:
-            text, *bounds = (self._number(value, metric, "+") for value in (difference, low, high))
-            text = self.bold.format(text) if low > 0 or high < 0 else text
-            cells.append(text if np.isnan(low) else text + self.bounds.format(*bounds))
+            text = self._format_number(difference, metric, "+")
+            if low > 0 or high < 0:
+                text = self.bold.format(text)
+            if not np.isnan(low):
+                bounds = (self._format_number(bound, metric, "+") for bound in (low, high))
+                text += self.bounds.format(*bounds)
+            cells.append(text)
         return cells
 
-    def _number(self, value: float, metric: Metric, sign: str = "") -> str:
+    def _format_number(self, value: float, metric: Metric, sign: str = "") -> str:
+        """Round a value to the digits of its metric. NaN becomes an empty text."""
         text = f"{value:{sign}z.{metric.digits}f}"
         return "" if np.isnan(value) else text.replace("-", self.minus)
 
 
-MARKDOWN = TextStyle(" ± {}", " [{}, {}]", "**{}**", "−")
-LATEX = TextStyle(
-    r" {{\scriptsize $\pm$ {}}}", r" {{\scriptsize [{}, {}]}}", r"\textbf{{{}}}", "$-$"
+_MARKDOWN = _Markup(half_width=" ± {}", bounds=" [{}, {}]", bold="**{}**", minus="−")
+_LATEX = _Markup(
+    half_width=r" {{\scriptsize $\pm$ {}}}",
+    bounds=r" {{\scriptsize [{}, {}]}}",
+    bold=r"\textbf{{{}}}",
+    minus="$-$",
 )
-
-
-def latex_table(cells: pd.DataFrame, names: Sequence[str], caption: str, label: str) -> str:
-    """A `table*` for booktabs and graphicx. The caption and the columns `names` are escaped."""
-    cells = cells.assign(**{name: [of.translate(_ESCAPES) for of in cells[name]] for name in names})
-    align = "l" * len(names) + "r" * (cells.shape[1] - len(names))
-    cells.columns = cells.columns.str.translate(_ESCAPES)
-    rows = cells.to_latex(index=False, column_format=align).strip()
-    if cells.shape[1] > _MOST_COLUMNS:
-        rows = r"\resizebox{\textwidth}{!}{%" + f"\n{rows}}}"
-    lines = [r"\begin{table*}[t]", r"\centering", rf"\caption{{{caption.translate(_ESCAPES)}}}"]
-    lines += [rf"\label{{{label}}}", r"\footnotesize\setlength{\tabcolsep}{3pt}", rows]
-    return "\n".join([*lines, r"\end{table*}", ""])
-
-
-def interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]:
-    """Mean over sequences and the bounds of its interval (Student's t), or NaN if they are too few.
-
-    The frames of a sequence are not independent, so they are not the sample.
-    """
-    mean, n = float(means.mean()), len(means)
-    if n < _FEWEST_SEQUENCES:
-        return mean, np.nan, np.nan
-    half = float(stdtrit(n - 1, (1 + _LEVEL) / 2) * means.std(ddof=1) / np.sqrt(n))
-    return mean, mean - half, mean + half
 
 
 @dataclass(frozen=True)
 class Variant:
-    """A variant of the method, which is a row of the table."""
+    """A variant of the method: one row of an ablation table.
+
+    Attributes:
+        name: The name of the row.
+        compared_with: The name of the variant that is its baseline, or None.
+        cycle: The number of the cycle whose pose and flow are evaluated.
+        files: The files of each sequence. Their `flows` have only the file of this cycle.
+    """
 
     name: str
-    compared_with: str | None  # the variant that the differences refer to
-    cycle: int  # number of the cycle whose pose and flow are evaluated
-    # The files of each sequence. `flows` has only the file of this cycle.
+    compared_with: str | None
+    cycle: int
     files: Mapping[str, MetricFiles]
 
 
-def collect_ablation(variants: Sequence[Variant]) -> pd.DataFrame:
-    """A row for each variant, with the columns `MEAN` and `DIFFERENCE` of each metric.
+def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
+    """Tabulate the mean of each variant, and its paired difference from its baseline.
 
-    Differences are paired by sequence. Raises an InputError if no metric is known at all.
+    Args:
+        variants: The rows. All have the same sequences.
+
+    Returns:
+        A row for each variant. Each metric has the columns `<name>` and `<name>_difference`, and
+        for both the bounds of the confidence interval over the sequences: `_low` and `_high`.
+
+    Raises:
+        InputError: No metric has a value.
     """
-    means = {variant.name: _sequence_means(variant) for variant in variants}
-    known = pd.concat(means).notna().any()
-    shown = [name for name in _WITH_TRUTH if known[name]]
-    shown = shown or [name for name in WITHOUT_TRUTH if known[name]]
+    means = {variant.name: _read_sequence_means(variant) for variant in variants}
+    available = pd.concat(means).notna().any()
+    shown = [name for name in _WITH_TRUTH if available[name]]
+    shown = shown or [name for name in WITHOUT_TRUTH if available[name]]
     problem = f"no metric has a value for any variant of {', '.join(variants[0].files)}"
     check(shown, "scores", problem, "add 2D keypoints or ground truth for the frames that are used")
     rows = []
     for variant in variants:
-        own, other = means[variant.name], variant.compared_with
-        row: dict[str, object] = {"variant": variant.name, "compared_with": other}
-        row |= {"n_sequences": len(own), "n_frames": int(own["n_frames"].sum())}
-        samples = {MEAN: own} | ({DIFFERENCE: own - means[other]} if other else {})
-        for name, (ends, sample) in product(shown, samples.items()):
-            if len(values := sample[name].dropna().to_numpy()):
-                row |= {name + end: of for end, of in zip(ends, interval(values), strict=True)}
+        variant_means = means[variant.name]
+        row: dict[str, object] = {
+            "variant": variant.name,
+            "compared_with": variant.compared_with,
+            "n_sequences": len(variant_means),
+            "n_frames": int(variant_means["n_frames"].sum()),
+        }
+        samples = {_MEAN_SUFFIXES: variant_means}
+        if variant.compared_with:
+            samples[_DIFFERENCE_SUFFIXES] = variant_means - means[variant.compared_with]
+        for name, (suffixes, sample) in product(shown, samples.items()):
+            values = sample[name].dropna().to_numpy()
+            if len(values):
+                for suffix, value in zip(suffixes, _mean_with_interval(values), strict=True):
+                    row[name + suffix] = value
         rows.append(row)
     return pd.DataFrame(rows)
 
 
-def _sequence_means(variant: Variant) -> pd.DataFrame:
-    """A row for each sequence, with `n_frames` and the mean of each metric."""
-    rows = []
-    for files in variant.files.values():
-        scores = read_sequence_metrics(files)
-        cycle = {**scores.poses[scores.pose_of(variant.cycle)], **scores.flows[0]}
-        means = {metric.name: cycle[metric.name].mean() for metric in MAIN_METRICS}
-        rows.append({"n_frames": len(scores.scored), **means})
-    return pd.DataFrame(rows, index=list(variant.files))
-
-
-def write_ablation(
+def write_ablation_table(
     table: pd.DataFrame, dataset: str, paths: Sequence[File], title: str = "Ablation"
 ) -> None:
-    """Write the table of variants as CSV, and as two tables in Markdown and in LaTeX."""
+    """Write the table of variants. Markdown and LaTeX get means and differences as two tables.
+
+    Args:
+        table: The result of `build_ablation_table`.
+        dataset: The name of the data set, for the captions.
+        paths: The CSV, the Markdown and the LaTeX file to write.
+        title: The first word of the heading and of the LaTeX labels.
+    """
     csv, markdown, latex = paths
     write_csv(table, csv)
-    n, frames = table[["n_sequences", "n_frames"]].iloc[0]
-    data = f"{dataset}, flowpose {__version__}, {n} sequence{'s' * int(n > 1)}, {frames} frames"
-    of_means = "mean over sequences ± half the width of its 95 % interval. The best value is bold."
+    n_sequences, n_frames = table[["n_sequences", "n_frames"]].iloc[0]
+    noun = "sequences" if n_sequences > 1 else "sequence"
+    source = f"{dataset}, flowpose {__version__}, {n_sequences} {noun}, {n_frames} frames"
+    means_caption = (
+        f"{source}: mean over sequences ± half the width of its 95 % interval. "
+        "The best value is bold."
+    )
     if not any(name in table for name in _WITH_TRUTH):
-        of_means += " Without ground truth, the metrics say only how plausible the poses are."
-    of_differences = (
-        "difference to the variant in the second column on the same frames, and its 95 % interval. "
-        "It is bold if the interval does not contain 0."
+        means_caption += " Without ground truth, the metrics say only how plausible the poses are."
+    differences_caption = (
+        f"{source}: difference to the variant in the second column on the same frames, and its "
+        "95 % interval. It is bold if the interval does not contain 0."
     )
     table = table.rename(columns={"compared_with": "compared with"})
-    paragraphs, environments = [f"# {title} of {dataset}"], []
-    for kind, ends, names, caption in (
-        ("means", MEAN, ["variant"], f"{data}: {of_means}"),
-        ("differences", DIFFERENCE, ["variant", "compared with"], f"{data}: {of_differences}"),
+    paragraphs = [f"# {title} of {dataset}"]
+    latex_tables = []
+    for kind, suffixes, text_columns, caption in (
+        ("means", _MEAN_SUFFIXES, ["variant"], means_caption),
+        ("differences", _DIFFERENCE_SUFFIXES, ["variant", "compared with"], differences_caption),
     ):
-        cells, label = partial(_cells, table, names, ends), f"tab:{title.lower()}-{kind}"
-        paragraphs += [format_markdown_table(cells(MARKDOWN), len(names)), caption]
-        environments.append(latex_table(cells(LATEX), names, caption, label))
+        cells = _format_variant_cells(table, text_columns, suffixes, _MARKDOWN)
+        paragraphs += [format_markdown_table(cells, len(text_columns)), caption]
+        cells = _format_variant_cells(table, text_columns, suffixes, _LATEX)
+        label = f"tab:{title.lower()}-{kind}"
+        latex_tables.append(_format_latex_table(cells, text_columns, caption, label))
     write_text(markdown, "\n\n".join(paragraphs) + "\n")
-    write_text(latex, "\n".join(environments))
+    write_text(latex, "\n".join(latex_tables))
 
 
-def _cells(table: pd.DataFrame, names: list[str], ends: tuple, style: TextStyle) -> pd.DataFrame:
-    """The columns `names`, and the `MEAN` or the `DIFFERENCE` of each metric as text."""
-    cells, written = table[names].dropna(), style.means if ends == MEAN else style.differences
-    for metric in MAIN_METRICS:
-        if metric.name + ends[0] in table:
-            numbers = table.loc[cells.index, [metric.name + end for end in ends]]
-            cells[metric.heading] = written(numbers.to_numpy(), metric)
-    return cells
-
-
-def collect_by_action(
-    scores: Mapping[str, MetricFiles], actions: Mapping[str, str], order: Sequence[str]
+def build_action_table(
+    files: Mapping[str, MetricFiles], actions: Mapping[str, str], order: Sequence[str]
 ) -> pd.DataFrame:
-    """The usual table for Human3.6M: each metric by the sequences' `actions`, before and after.
+    """Tabulate each metric by action, as papers on Human3.6M do.
 
-    An action's mean is over all of its frames. METRO and the authors' code report the mean over all
-    frames. `low` and `high` are the bounds of the interval of the mean over the actions.
+    Args:
+        files: The files of each sequence, by its name.
+        actions: The action of each sequence.
+        order: All actions, in the order of the columns.
+
+    Returns:
+        Two rows for each metric: before and after the method. The column of an action is the mean
+        over all its frames. "mean over frames" is what METRO and the authors' code report. `low`
+        and `high` are the bounds of the confidence interval of "mean over actions".
     """
-    cycles = {name: read_sequence_metrics(files).cycles() for name, files in scores.items()}
-    names = {action: [name for name in cycles if actions[name] == action] for action in order}
-    groups = {action: of for action, of in names.items() if of} | {_OVER_FRAMES: list(cycles)}
-    known = {name: [of[name].valid.any() for of in chain(*cycles.values())] for name in METRICS_BY_NAME}
+    cycles = {name: read_sequence_metrics(files[name]).by_cycle() for name in files}
+    sequences_by_column = {}
+    for action in order:
+        if sequences := [name for name in cycles if actions[name] == action]:
+            sequences_by_column[action] = sequences
+    sequences_by_column[_OVER_FRAMES] = list(cycles)
+    available = {
+        name: [cycle[name].valid.any() for cycle in chain(*cycles.values())]
+        for name in METRICS_BY_NAME
+    }
     rows = []
-    for metric, (when, k) in product(select_table_metrics(known), [("before", 0), ("after", -1)]):
-        means = {}
-        for column, group in groups.items():
-            values = np.concatenate([cycles[of][k][metric.name].values for of in group], axis=None)
-            means[column] = MetricValues(values).mean()
-        means[_OVER_ACTIONS], low, high = interval(np.array(list(means.values())[:-1]))
-        rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
+    for metric in select_table_metrics(available):
+        for when, k in (("before", 0), ("after", -1)):
+            means = {}
+            for column, sequences in sequences_by_column.items():
+                arrays = [cycles[name][k][metric.name].values for name in sequences]
+                means[column] = MetricValues(np.concatenate(arrays, axis=None)).mean()
+            action_means = [mean for column, mean in means.items() if column != _OVER_FRAMES]
+            means[_OVER_ACTIONS], low, high = _mean_with_interval(np.array(action_means))
+            rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
     return pd.DataFrame(rows)
 
 
-def write_by_action(table: pd.DataFrame, dataset: str, paths: Sequence[File]) -> None:
-    """Write the table by action as CSV, Markdown and LaTeX."""
+def write_action_table(table: pd.DataFrame, dataset: str, paths: Sequence[File]) -> None:
+    """Write the table by action.
+
+    Args:
+        table: The result of `build_action_table`.
+        dataset: The name of the data set, for the caption.
+        paths: The CSV, the Markdown and the LaTeX file to write.
+    """
     csv, markdown, latex = paths
     write_csv(table, csv)
     caption = (
         f"{dataset}, flowpose {__version__}: means by action before and after the method. The mean "
         "over actions has ± half the width of its 95 % interval. The better value is bold."
     )
-    names = ["metric", "when"]
-    rows = format_markdown_table(_action_cells(table, MARKDOWN), len(names))
+    text_columns = ["metric", "when"]
+    rows = format_markdown_table(_format_action_cells(table, _MARKDOWN), len(text_columns))
     write_text(markdown, f"{rows}\n\n{caption}\n")
-    write_text(latex, latex_table(_action_cells(table, LATEX), names, caption, "tab:by-action"))
+    cells = _format_action_cells(table, _LATEX)
+    write_text(latex, _format_latex_table(cells, text_columns, caption, "tab:by-action"))
 
 
-def _action_cells(table: pd.DataFrame, style: TextStyle) -> pd.DataFrame:
+def _mean_with_interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]:
+    """The mean and the bounds of its confidence interval (Student's t); NaN bounds if too few.
+
+    The samples are sequences or actions, because the frames of a sequence are not independent.
+    """
+    mean = float(means.mean())
+    n = len(means)
+    if n < _MIN_SEQUENCES:
+        return mean, np.nan, np.nan
+    t_quantile = stdtrit(n - 1, (1 + _CONFIDENCE_LEVEL) / 2)
+    half_width = float(t_quantile * means.std(ddof=1) / np.sqrt(n))
+    return mean, mean - half_width, mean + half_width
+
+
+def _read_sequence_means(variant: Variant) -> pd.DataFrame:
+    """Read a row for each sequence, with `n_frames` and the mean of each metric."""
+    rows = []
+    for files in variant.files.values():
+        metrics = read_sequence_metrics(files)
+        cycle = {**metrics.poses[metrics.pose_index(variant.cycle)], **metrics.flows[0]}
+        means = {metric.name: cycle[metric.name].mean() for metric in MAIN_METRICS}
+        rows.append({"n_frames": len(metrics.scored), **means})
+    return pd.DataFrame(rows, index=list(variant.files))
+
+
+def _format_variant_cells(
+    table: pd.DataFrame, text_columns: list[str], suffixes: tuple[str, ...], markup: _Markup
+) -> pd.DataFrame:
+    """Format the means or the differences of an ablation table, whichever `suffixes` selects."""
+    cells = table[text_columns].dropna()
+    format_rows = markup.format_means if suffixes == _MEAN_SUFFIXES else markup.format_differences
+    for metric in MAIN_METRICS:
+        columns = [metric.name + suffix for suffix in suffixes]
+        if columns[0] in table:
+            cells[metric.heading] = format_rows(table.loc[cells.index, columns].to_numpy(), metric)
+    return cells
+
+
+def _format_action_cells(table: pd.DataFrame, markup: _Markup) -> pd.DataFrame:
+    """Format the table by action. Only the mean over actions gets its interval."""
     cells = table.drop(columns=["low", "high"]).astype(object)
     for name, rows in table.groupby("metric", sort=False):
-        cells.loc[rows.index, "metric"] = METRICS_BY_NAME[name].heading
+        metric = METRICS_BY_NAME[name]
+        cells.loc[rows.index, "metric"] = metric.heading
         for column in cells.columns.drop(["metric", "when"]):
             numbers = rows[[column, "low", "high"]]
             if column != _OVER_ACTIONS:
                 numbers = numbers.assign(low=np.nan, high=np.nan)
-            cells.loc[rows.index, column] = style.means(numbers.to_numpy(), METRICS_BY_NAME[name])
+            cells.loc[rows.index, column] = markup.format_means(numbers.to_numpy(), metric)
     return cells
+
+
+def _format_latex_table(
+    cells: pd.DataFrame, text_columns: Sequence[str], caption: str, label: str
+) -> str:
+    """Format a `table*` for booktabs and graphicx. Caption and text columns are escaped."""
+    cells = cells.assign(
+        **{name: [text.translate(_LATEX_ESCAPES) for text in cells[name]] for name in text_columns}
+    )
+    cells.columns = cells.columns.str.translate(_LATEX_ESCAPES)
+    alignment = "l" * len(text_columns) + "r" * (cells.shape[1] - len(text_columns))
+    tabular = cells.to_latex(index=False, column_format=alignment).strip()
+    if cells.shape[1] > _MAX_UNSCALED_COLUMNS:
+        tabular = r"\resizebox{\textwidth}{!}{%" + f"\n{tabular}}}"
+    lines = [
+        r"\begin{table*}[t]",
+        r"\centering",
+        rf"\caption{{{caption.translate(_LATEX_ESCAPES)}}}",
+        rf"\label{{{label}}}",
+        r"\footnotesize\setlength{\tabcolsep}{3pt}",
+        tabular,
+        r"\end{table*}",
+    ]
+    return "\n".join(lines) + "\n"

@@ -2,7 +2,6 @@
 
 import base64
 from collections.abc import Iterator
-from itertools import compress
 from pathlib import Path
 
 import numpy as np
@@ -15,69 +14,130 @@ from flowpose.io.images_file import ImageReader
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.pose import derivative_magnitude
 from flowpose.metrics.sequence import DESCRIPTIONS, METRICS_BY_NAME, SequenceMetrics
-from flowpose.viz.page import listed, write_page
-from flowpose.viz.palette import COLOURS, ORANGE, WIDTHS, joint_name, label
+from flowpose.viz.page import to_json_list, write_page
+from flowpose.viz.palette import COLOURS, ORANGE, LINE_WIDTHS, format_joint, format_series
 from flowpose.viz.scene import Scene
 
-_ERRORS = ("mpjpe_mm", "error_2d_px", "accel_mm", "motion_px", "epe_px")
-_WITHOUT_TRUTH = ("pose_flow_px", "pose_detections_px", "pose_accel_m_s2")
+# The metrics that get a chart if they have values. The last three need no ground truth.
+_CHART_METRICS = (
+    "mpjpe_mm",
+    "error_2d_px",
+    "accel_mm",
+    "motion_px",
+    "epe_px",
+    "pose_flow_px",
+    "pose_detections_px",
+    "pose_accel_m_s2",
+)
 _MOTION = Metric("motion", "Motion", "px/frame", digits=2)
-_SUMMARIES = DESCRIPTIONS | {"motion": "distance that the projected joints move to the next frame"}
-# For "truth", "before" and "after": the values of METRO_14's joints, and their mean last.
-Curves = dict[str, Float[np.ndarray, "T 15"]]
+_DESCRIPTIONS = DESCRIPTIONS | {
+    "motion": "distance that the projected joints move to the next frame"
+}
+
+# The values of METRO_14's joints in each frame. The last column has their mean.
+JointCurves = Float[np.ndarray, "T 15"]
 
 
 def write_comparison_page(
-    path: File, scene: Scene, scores: SequenceMetrics, frames: ImageReader, title: str, cycles: int
+    path: File,
+    scene: Scene,
+    metrics: SequenceMetrics,
+    frames: ImageReader,
+    title: str,
+    cycles: int,
 ) -> None:
-    """Write comparison.html."""
-    time, index = scene.header.time.tolist(), scene.header.index.tolist()
-    captions = map("{:.2f} s, frame {}, {}".format, time, index, scene.remarks)
+    """Write comparison.html.
+
+    Args:
+        path: The file to write.
+        scene: The poses to compare.
+        metrics: The metrics of the sequence, for the charts.
+        frames: The JPEGs of small_frames.h5, which are embedded in the page.
+        title: The title of the page.
+        cycles: The number of cycles that the method has run, for the legend.
+    """
+    time = scene.header.time.tolist()
+    index = scene.header.index.tolist()
+    captions = [
+        f"{seconds:.2f} s, frame {frame}" + (f", {remark}" if remark else "")
+        for seconds, frame, remark in zip(time, index, scene.remarks, strict=True)
+    ]
+    poses = [
+        {
+            "name": format_series(series, cycles),
+            "colour": COLOURS[series],
+            "width": LINE_WIDTHS[series],
+            "joints3d": to_json_list(scene.joints_3d[series], 6),
+            "joints2d": to_json_list(joints_2d, 4),
+        }
+        for series, joints_2d in scene.joints_2d.items()
+    ]
+    charts = [
+        {
+            "title": metric.heading,
+            "summary": _DESCRIPTIONS[metric.name],
+            "digits": metric.digits,
+            "values": {
+                COLOURS[series]: to_json_list(values.T, metric.digits)
+                for series, values in curves.items()
+            },
+        }
+        for metric, curves in _compute_curves(scene, metrics)
+    ]
+    jpegs = frames.read_jpegs(set(index))
     data = {
         "size": scene.header.view.size,
-        "frames": [base64.b64encode(jpeg.data).decode() for _, jpeg in frames.read_jpegs(set(index))],
+        "frames": [base64.b64encode(jpeg.data).decode() for _, jpeg in jpegs],
         "time": time,
-        "captions": [caption.removesuffix(", ") for caption in captions],
-        "marks": [(at, ORANGE) for at in compress(time, scene.remarks)],
-        "joints": [joint_name(joint) for joint in METRO_14.joints],
+        "captions": captions,
+        "events": [(time[t], ORANGE) for t, remark in enumerate(scene.remarks) if remark],
+        "joints": [format_joint(joint) for joint in METRO_14.joints],
         "bones": LENGTH_BONES,
         "radius": float(np.nanmax([*map(norm, scene.joints_3d.values())], initial=0)),
-        "poses": [
-            {"name": label(who, cycles), "colour": COLOURS[who], "width": WIDTHS[who]}
-            | {"space": listed(scene.joints_3d[who], 6), "picture": listed(picture, 4)}
-            for who, picture in scene.joints_2d.items()
-        ],
-        "curves": [
-            {"title": metric.heading, "summary": _SUMMARIES[metric.name], "digits": metric.digits}
-            | {"values": {COLOURS[who]: listed(of.T, metric.digits) for who, of in curves.items()}}
-            for metric, curves in frame_curves(scene, scores)
-        ],
+        "poses": poses,
+        "curves": charts,
     }
     write_page(path, Path(__file__).with_suffix(".html"), title, data)
 
 
-def frame_curves(scene: Scene, scores: SequenceMetrics) -> Iterator[tuple[Metric, Curves]]:
-    """The curves of all metrics that have values, and then the motion of the joints."""
-    truth, n = scene.truth, len(scene.header.time)
-    true = MetricValues(derivative_magnitude(truth.joints_3d, truth.time, 2))
-    for metric in filter(scores.knows, (METRICS_BY_NAME[name] for name in _ERRORS + _WITHOUT_TRUTH)):
-        first, *later = scores.history(metric)
-        shown = {"before": first} | ({"after": later[-1]} if later else {})
-        if metric.name == "pose_accel_m_s2" and true.valid.any():
-            shown["truth"] = true
-        names = truth.names_2d if metric.at_truth else METRO_14.joints
-        yield metric, {who: _in_frames(of, n, names) for who, of in shown.items()}
-    curves, both = {}, scene.estimated[1:] & scene.estimated[:-1]
-    for who in scene.joints_2d:
-        moved = np.array([norm(scene.motion(who, t)) for t in range(n - 1)])
-        curves[who] = _in_frames(
-            MetricValues(mask_points(moved, both | (who == "truth"))), n, METRO_14.joints
-        )
+def _compute_curves(
+    scene: Scene, metrics: SequenceMetrics
+) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
+    """Yield the curves of each series for every metric with values, then for the joints' motion."""
+    truth = scene.truth
+    n_frames = len(scene.header.time)
+    true_acceleration = MetricValues(derivative_magnitude(truth.joints_3d, truth.time, 2))
+    for name in _CHART_METRICS:
+        metric = METRICS_BY_NAME[name]
+        if not metrics.has_values(metric):
+            continue
+        history = metrics.history(metric)
+        values = {"before": history[0]}
+        if len(history) > 1:
+            values["after"] = history[-1]
+        if name == "pose_accel_m_s2" and true_acceleration.valid.any():
+            values["truth"] = true_acceleration
+        joints = truth.names_2d if metric.at_true_joints else METRO_14.joints
+        yield metric, {series: _to_curves(values[series], n_frames, joints) for series in values}
+
+    curves = {}
+    is_estimated_pair = scene.estimated[1:] & scene.estimated[:-1]
+    for series in scene.joints_2d:
+        displacements = (scene.compute_displacements(series, t) for t in range(n_frames - 1))
+        distances = np.array([norm(displacement) for displacement in displacements])
+        if series != "truth":
+            distances = mask_points(distances, is_estimated_pair)
+        curves[series] = _to_curves(MetricValues(distances), n_frames, METRO_14.joints)
     yield _MOTION, curves
 
 
-def _in_frames(scores: MetricValues, n: int, joints: tuple[str, ...]) -> Float[np.ndarray, "T 15"]:
-    """Scores in n frames. A value of two frames is at the first, of three at the middle one."""
-    values = convert_joints(scores.values[..., None], Skeleton(joints), METRO_14)[..., 0]
-    margins = (n - len(values)) // 2, (n - len(values) + 1) // 2
-    return np.pad(np.c_[values, scores.frame_means()], (margins, (0, 0)), constant_values=np.nan)
+def _to_curves(values: MetricValues, n_frames: int, joints: tuple[str, ...]) -> JointCurves:
+    """Convert the values to METRO_14's joints, append their mean, and pad them to all frames.
+
+    A value of two frames goes to the first one, and a value of three frames to the middle one.
+    """
+    per_joint = convert_joints(values.values[..., None], Skeleton(joints), METRO_14)[..., 0]
+    curves = np.c_[per_joint, values.frame_means()]
+    n_missing = n_frames - len(curves)
+    padding = n_missing // 2, (n_missing + 1) // 2
+    return np.pad(curves, (padding, (0, 0)), constant_values=np.nan)

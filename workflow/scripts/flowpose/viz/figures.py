@@ -1,5 +1,6 @@
 """Matplotlib's figures of a sequence: what the method has changed, and the joint angles."""
 
+import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -23,21 +24,30 @@ from flowpose.kinematics.joint_angles import angle_differences, joint_angles, un
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import PANEL_METRICS, SequenceMetrics
 from flowpose.viz import palette
-from flowpose.viz.palette import COLOURS, SKY_BLUE, WIDTHS, label
+from flowpose.viz.palette import COLOURS, LINE_WIDTHS, SKY_BLUE, format_series
 from flowpose.viz.previews import PreviewPair
 from flowpose.viz.scene import Scene
 
-# The side of the part of a frame that is shown, relative to the extent of the person.
-_MARGIN = 1.35
-# Arrows are enlarged by one of these factors, up to this fraction of that side.
-_ARROW_FACTORS, _ARROW_PART = (1, 2, 5, 10, 20, 50, 100), 0.4
-# Longer curves of scores are averaged to this number of points.
-_MOST_POINTS = 250
-# The smallest range of an axis, degrees, so that small changes do not look large.
-_MIN_RANGE = 30
+# The side of the square that is shown of a frame, relative to the extent of the person.
+_CROP_MARGIN = 1.35
+# Arrows are enlarged by one of these factors, because joints move only a few px.
+_ARROW_FACTORS = (1, 2, 5, 10, 20, 50, 100)
+# An enlarged arrow is at most this long, relative to the side of the square.
+_MAX_ARROW_FRACTION = 0.4
+# Longer curves of metrics are averaged down to this number of points, so that they stay legible.
+_MAX_CURVE_POINTS = 250
+# The colour scale of the change covers this fraction of the pixels. The others are outliers.
+_CHANGE_QUANTILE = 0.995
+# The smallest range of an axis, so that small changes of an angle do not look large.
+_MIN_RANGE_DEG = 30
+# The angles that get a panel for each side, with their joints.
 _LIMB_ANGLES = (
-    *(("elevation", "shoulder"), ("flexion", "elbow"), ("flexion", "hip")),
-    *(("adduction", "hip"), ("flexion", "knee"), ("flexion", "ankle")),
+    ("elevation", "shoulder"),
+    ("flexion", "elbow"),
+    ("flexion", "hip"),
+    ("adduction", "hip"),
+    ("flexion", "knee"),
+    ("flexion", "ankle"),
 )
 _STYLE: dict[Any, Any] = {
     "font.size": 13,
@@ -54,203 +64,267 @@ _STYLE: dict[Any, Any] = {
 }
 
 
-@contextmanager
-def drawing(paths: Sequence[File], title: str, inches: tuple[float, float]) -> Iterator[Figure]:
-    """A figure with 100 px per inch to draw on, which is saved at the end."""
-    with rc_context(_STYLE):
-        figure = Figure(inches, dpi=100, layout="constrained")
-        figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
-        yield figure
-        save(figure, *paths)
-
-
-def save(figure: Figure, *paths: File) -> None:
-    """Write a figure to files, in the formats of their suffixes."""
-    for path in paths:
-        kind = Path(path).suffix[1:]
-        # Without a date, the same figure gives identical files.
-        metadata = {"CreationDate": None} if kind == "pdf" else None
-        with atomic_write(path) as temporary:
-            figure.savefig(temporary, format=kind, metadata=metadata)
-        # Keep the layout of the first file.
-        figure.set_layout_engine("none")
-
-
 def draw_figure(
-    moment: PreviewPair, scene: Scene, scores: SequenceMetrics, *paths: File, title: str
+    preview: PreviewPair, scene: Scene, metrics: SequenceMetrics, *paths: File, title: str
 ) -> None:
-    """Draw the poses and flows of a pair of frames, and below them the scores over time."""
-    image, poses = moment.picture, {who: of[moment.pair] for who, of in scene.joints_2d.items()}
-    whose = "truth" if "truth" in poses and is_finite(poses["truth"]).any() else list(poses)[-1]
-    fields = {"before": moment.flow_before, "after": moment.flow_after}
-    motions = {"truth" if whose == "truth" else "pose": scene.motion(whose, moment.pair)}
-    motions |= {when: sample_flow(flow, poses[whose]) for when, flow in fields.items()}
-    if whose != "truth":
+    """Draw the poses and flows of one pair of frames, and below them the metrics over time.
+
+    Args:
+        preview: The pair of frames.
+        scene: The poses to compare.
+        metrics: The metrics of the sequence.
+        *paths: The files to write, in the formats of their suffixes.
+        title: The beginning of the title.
+    """
+    image = preview.image
+    poses = {series: joints[preview.pair] for series, joints in scene.joints_2d.items()}
+    # The flows are compared with the motion of the true joints, or else with that of the last pose.
+    has_truth = "truth" in poses and is_finite(poses["truth"]).any()
+    baseline = "truth" if has_truth else list(poses)[-1]
+    displacements = {
+        "truth" if has_truth else "pose": scene.compute_displacements(baseline, preview.pair),
+        "before": sample_flow(preview.flow_before, poses[baseline]),
+        "after": sample_flow(preview.flow_after, poses[baseline]),
+    }
+    if not has_truth:
         title += ", where the distance between pose and flow changed most"
-    elif not np.array_equal(moment.flow_before, moment.flow_after):
+    elif not np.array_equal(preview.flow_before, preview.flow_after):
         title += ", where the flow's error changed most"
-    with drawing(paths, title, (16, 10)) as figure:
+
+    with _create_figure(paths, title, (16, 10)) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False).flat
-        of_poses, of_motions, *flows = upper.subplots(1, 4)
-        *curves, change = lower.subplots(1, len(PANEL_METRICS) + 1)
-        rows, columns = part = _draw_poses(of_poses, image, poses)
-        _draw_motions(of_motions, image, poses[whose], motions, max(image[part].shape))
-        for panel in (of_poses, of_motions):
+        pose_panel, arrow_panel, *flow_panels = upper.subplots(1, 4)
+        *metric_panels, change_panel = lower.subplots(1, len(PANEL_METRICS) + 1)
+        rows, columns = crop = _find_person_crop(image, poses)
+        _draw_poses(pose_panel, image, poses)
+        _draw_arrows(arrow_panel, image, poses[baseline], displacements, max(image[crop].shape))
+        for panel in (pose_panel, arrow_panel):
             panel.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
-        before, after = (flow[part] for flow in fields.values())
-        _draw_flows(flows, before, after)
-        draw_change(change, moment, part)
-        for panel, metrics in zip(curves, PANEL_METRICS, strict=True):
-            draw_scores(panel, metrics, scores, scene.header.time, moment.pair)
-        _add_legend(figure, motions, len(scores.flows) - 1)
-
-
-def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
-    names = [who for who in COLOURS if who in shown]
-    lines = [Line2D([], [], color=COLOURS[who], linewidth=4) for who in names]
-    figure.legend(lines, [label(who, cycles) for who in names], loc="outside lower center", ncols=3)
-
-
-def _draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
-    axes.imshow(image, alpha=opacity)
-    axes.set(title=title, xticks=[], yticks=[], anchor="N")
-    axes.spines[:].set(visible=True, color="0.8")
-
-
-def _draw_poses(axes: Axes, picture: Frame, poses: Mapping[str, Pixels]) -> tuple[slice, slice]:
-    """Draw poses; returns the rows and columns of a square around them, limited to the frame."""
-    _draw_image(axes, "Poses", picture, opacity=0.7)
-    for who, joints in poses.items():
-        x, y = joints[np.array(FLOW_BONES)].T
-        axes.plot(x, y, color=COLOURS[who], linewidth=WIDTHS[who], solid_capstyle="round")
-    points, size = np.concatenate(list(poses.values())), np.array(picture.shape[1::-1])
-    if not is_finite(points).any():
-        return slice(0, size[1]), slice(0, size[0])
-    low, high = np.nanmin(points, axis=0), np.nanmax(points, axis=0)
-    sides = np.clip(np.ceil(_MARGIN * (high - low).max()), 2, size).astype(int)
-    left, top = np.clip((low + high - sides) / 2, 0, size - sides).astype(int)
-    return slice(top, top + sides[1]), slice(left, left + sides[0])
-
-
-def _draw_motions(axes: Axes, picture: Frame, start: Pixels, motions: Mapping, side: int) -> None:
-    longest = max(np.nanmax(norm(motion), initial=0) for motion in motions.values())
-    factor = max(f for f in _ARROW_FACTORS if f == 1 or 0 < f * longest <= _ARROW_PART * side)
-    _draw_image(axes, f"Motion of the joints, drawn {factor}x", picture, opacity=0.35)
-    style: dict[str, Any] = {"angles": "xy", "scale_units": "xy", "scale": 1 / factor}
-    style |= {"units": "dots", "path_effects": [withStroke(linewidth=1, foreground="white")]}
-    for who, motion in motions.items():
-        arrows = np.hstack([start, motion])[is_finite(motion)]
-        axes.quiver(*arrows.T, color=COLOURS[who], width=WIDTHS[who], **style)
-
-
-def _draw_flows(axes: Sequence[Axes], *flows: Flow) -> None:
-    rim = float(norm(np.array(flows)).max()) or 1
-    for panel, flow, when in zip(axes, flows, ("before", "after"), strict=True):
-        _draw_image(panel, f"Flow {when}", palette.wheel_colours(flow / rim))
-    _draw_image(axes[1].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.wheel(201))
-    axes[1].set_xlabel(f"rim of the wheel: {rim:.1f} px", loc="right")
-
-
-def draw_change(axes: Axes, moment: PreviewPair, part: tuple[slice, slice]) -> None:
-    """Draw how the error of each pixel has changed; without a true flow, how far its flow has."""
-    before, after, true = moment.flow_before, moment.flow_after, moment.true_flow
-    title, values, colours, low = "Change of the flow", norm(after - before), "Greys", 0
-    if true is not None:
-        values = norm(after - true) - norm(before - true)
-        title, colours, low = "Change of the error: blue is better", "RdBu_r", -1
-    _draw_image(axes, title, values[part])
-    axes.set_facecolor("0.85")
-    # The scale ignores a few outliers.
-    known = np.append(np.abs(values[part][np.isfinite(values[part])]), 0)
-    limit = np.quantile(known, 0.995) or known.max() or 1
-    axes.images[0].set(cmap=colours, clim=(low * limit, limit))
-    below, extend = axes.inset_axes((0, -0.07, 1, 0.03)), "both" if low else "max"
-    axes.figure.colorbar(axes.images[0], below, location="bottom", label="px", extend=extend)
-
-
-def draw_scores(
-    axes: Axes, metrics: Sequence[Metric], scores: SequenceMetrics, time: np.ndarray, mark: int
-) -> None:
-    """Draw the first metric that is known for each pose or flow, and a line at frame `mark`."""
-    metric = next(filter(scores.knows, metrics), metrics[0])
-    axes.set_title(metric.title)
-    if not scores.knows(metric):
-        axes.text(0.5, 0.5, "not known", ha="center", transform=axes.transAxes)
-        axes.set(xticks=[], yticks=[])
-        return
-    history, group = scores.history(metric), -(-len(time) // _MOST_POINTS)
-    for k, of in enumerate(history):
-        who = "before" if k == 0 else "after"
-        colour, name = COLOURS[who], f"{who}: mean {of.mean():.{metric.digits}f}"
-        if 0 < k < len(history) - 1:
-            colour, name = SKY_BLUE, "in between" if k == 1 else ""
-        values = of.frame_means()
-        # A value of two frames is at the first, of three at the middle one.
-        start = ((metric.span or 1) - 1) // 2
-        times = time[start : start + len(values)]
-        _draw_curve(axes, group_means(times, group), group_means(values, group), colour, name)
-    axes.set_xlabel("time (s)" if group == 1 else f"time (s), means of {group} frames")
-    axes.set(ylabel=f"mean over joints ({metric.unit})", ylim=(0, 1.4 * (axes.dataLim.y1 or 1)))
-    axes.set_xlim(time[0], time[-1])
-    axes.axvline(time[mark], color="0.8", linewidth=1, zorder=0)
-    axes.legend(loc="upper left")
-
-
-def group_means(values: Values, size: int) -> Float[np.ndarray, "m"]:
-    """The means of the known values in consecutive groups; NaN if a group has none."""
-    groups = np.pad(values, (0, -len(values) % size), constant_values=np.nan).reshape(-1, size)
-    return np.ma.masked_invalid(groups).mean(1).filled(np.nan)
-
-
-def _draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, name: str = "") -> None:
-    # A known frame between unknown ones has no line, only a dot.
-    width, dot = (1.8, 3) if len(x) <= 100 else (1, 0.9)
-    axes.plot(x, y, "o-", color=colour, label=name, linewidth=width, markersize=dot)
+        _draw_flows(flow_panels, preview.flow_before[crop], preview.flow_after[crop])
+        _draw_change(change_panel, preview, crop)
+        for panel, candidates in zip(metric_panels, PANEL_METRICS, strict=True):
+            _draw_metric(panel, candidates, metrics, scene.header.time, preview.pair)
+        _add_legend(figure, displacements, len(metrics.flows) - 1)
 
 
 def draw_angle_curves(
     pose: PoseComparison, truth: Joints3D, *paths: File, title: str, cycles: int
 ) -> None:
-    """Draw a panel for each angle. The true joints are in the camera's frame; NaN: unknown."""
+    """Draw the joint angles over time, with a panel for each angle.
+
+    Args:
+        pose: The pose before and after the method.
+        truth: The true joints in camera coordinates, m, shape (T, 14, 3); NaN where missing.
+        *paths: The files to write, in the formats of their suffixes.
+        title: The beginning of the title.
+        cycles: The number of cycles that the method has run, for the legend.
+    """
     angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}
     if np.isfinite(truth).any():
-        true = joint_angles(truth)
-        true = {name: np.apply_along_axis(unwrap_degrees, 0, of) for name, of in true.items()}
-        angles = {"truth": true} | angles
+        true_angles = {
+            name: np.apply_along_axis(unwrap_degrees, 0, values)
+            for name, values in joint_angles(truth).items()
+        }
+        angles = {"truth": true_angles} | angles
     shown = [("lean_forward", "neck"), ("lean_right", "neck")]
     shown += [(angle, f"{side}_{joint}") for angle, joint in _LIMB_ANGLES for side in "rl"]
-    with drawing(paths, f"{title}: joint angles (degrees)", (16, 15)) as figure:
+    with _create_figure(paths, f"{title}: joint angles (degrees)", (16, 15)) as figure:
         # An automatic layout of so many panels is slow.
         figure.set_layout_engine("none")
-        places = {"left": 0.05, "right": 0.98, "bottom": 0.06, "top": 0.94, "hspace": 0.32}
-        grid = figure.add_gridspec(len(shown) // 2, 2, wspace=0.06, **places)
+        margins = {"left": 0.05, "right": 0.98, "bottom": 0.06, "top": 0.94}
+        grid = figure.add_gridspec(len(shown) // 2, 2, wspace=0.06, hspace=0.32, **margins)
         panels = grid.subplots(sharex=True, sharey="row", squeeze=False)
         for panel, (name, joint) in zip(panels.flat, shown, strict=True):
-            curves = {who: of[name][:, METRO_14.index[joint]] for who, of in angles.items()}
-            draw_angle(panel, pose.header.time, curves)
-            part = (
-                "trunk (if the camera is level)" if joint == "neck" else palette.joint_name(joint)
-            )
-            angle = "dorsiflexion" if "ankle" in joint else name.replace("_", " ")
-            panel.set_title(f"{part}: {angle}")
+            curves = {series: angles[series][name][:, METRO_14.index[joint]] for series in angles}
+            _draw_angle(panel, pose.header.time, curves)
+            panel.set_title(_format_angle(name, joint))
         for panel in panels[:, 0]:
             low, high = panel.get_ylim()
-            margin = max(0, _MIN_RANGE - (high - low)) / 2
+            margin = max(0, _MIN_RANGE_DEG - (high - low)) / 2
             panel.set_ylim(low - margin, high + margin)
         for panel in panels[-1]:
             panel.set(xlabel="time (s)", xlim=pose.header.time[[0, -1]])
         _add_legend(figure, angles, cycles)
 
 
-def draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> None:
-    """Draw the curves of an angle; the title on the right has their mean errors."""
-    for who, values in curves.items():
-        # Not averaged over frames, which would lower the peaks.
-        _draw_curve(axes, time, values, COLOURS[who])
+@contextmanager
+def _create_figure(
+    paths: Sequence[File], title: str, size_inches: tuple[float, float]
+) -> Iterator[Figure]:
+    """Yield a figure with 100 px per inch, and save it afterwards."""
+    with rc_context(_STYLE):
+        figure = Figure(size_inches, dpi=100, layout="constrained")
+        figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
+        yield figure
+        _save_figure(figure, *paths)
+
+
+def _save_figure(figure: Figure, *paths: File) -> None:
+    """Write a figure to files, in the formats of their suffixes."""
+    for path in paths:
+        file_format = Path(path).suffix[1:]
+        # Without a date, the same figure gives identical files.
+        metadata = {"CreationDate": None} if file_format == "pdf" else None
+        with atomic_write(path) as temporary:
+            figure.savefig(temporary, format=file_format, metadata=metadata)
+        # Keep the layout of the first file.
+        figure.set_layout_engine("none")
+
+
+def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
+    """Add a legend of the series that are shown below the figure."""
+    ordered = [series for series in COLOURS if series in shown]
+    lines = [Line2D([], [], color=COLOURS[series], linewidth=4) for series in ordered]
+    labels = [format_series(series, cycles) for series in ordered]
+    figure.legend(lines, labels, loc="outside lower center", ncols=3)
+
+
+def _find_person_crop(image: Frame, poses: Mapping[str, Pixels]) -> tuple[slice, slice]:
+    """Find the rows and columns of a square around the poses, clipped to the image."""
+    points = np.concatenate(list(poses.values()))
+    size = np.array(image.shape[1::-1])
+    if not is_finite(points).any():
+        return slice(0, size[1]), slice(0, size[0])
+    low, high = np.nanmin(points, axis=0), np.nanmax(points, axis=0)
+    sides = np.clip(np.ceil(_CROP_MARGIN * (high - low).max()), 2, size).astype(int)
+    left, top = np.clip((low + high - sides) / 2, 0, size - sides).astype(int)
+    return slice(top, top + sides[1]), slice(left, left + sides[0])
+
+
+def _draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
+    """Show an image with a thin frame and no ticks."""
+    axes.imshow(image, alpha=opacity)
+    axes.set(title=title, xticks=[], yticks=[], anchor="N")
+    axes.spines[:].set(visible=True, color="0.8")
+
+
+def _draw_poses(axes: Axes, image: Frame, poses: Mapping[str, Pixels]) -> None:
+    """Draw the skeleton of each series on the image."""
+    _draw_image(axes, "Poses", image, opacity=0.7)
+    for series, joints in poses.items():
+        x, y = joints[np.array(FLOW_BONES)].T
+        colour, width = COLOURS[series], LINE_WIDTHS[series]
+        axes.plot(x, y, color=colour, linewidth=width, solid_capstyle="round")
+
+
+def _draw_arrows(
+    axes: Axes, image: Frame, joints: Pixels, displacements: Mapping, crop_side: int
+) -> None:
+    """Draw the displacements of each series as enlarged arrows that start at the joints."""
+    longest = max(np.nanmax(norm(vectors), initial=0) for vectors in displacements.values())
+    max_length = _MAX_ARROW_FRACTION * crop_side
+    factor = max((f for f in _ARROW_FACTORS if 0 < f * longest <= max_length), default=1)
+    _draw_image(axes, f"Motion of the joints, drawn {factor}x", image, opacity=0.35)
+    style: dict[str, Any] = {
+        "angles": "xy",
+        "scale_units": "xy",
+        "scale": 1 / factor,
+        "units": "dots",
+        "path_effects": [withStroke(linewidth=1, foreground="white")],
+    }
+    for series, vectors in displacements.items():
+        arrows = np.hstack([joints, vectors])[is_finite(vectors)]
+        axes.quiver(*arrows.T, color=COLOURS[series], width=LINE_WIDTHS[series], **style)
+
+
+def _draw_flows(panels: Sequence[Axes], before: Flow, after: Flow) -> None:
+    """Draw both flows with the same colour scale, and the colour wheel."""
+    max_magnitude = float(norm(np.array([before, after])).max()) or 1
+    _draw_image(panels[0], "Flow before", palette.flow_to_rgb(before / max_magnitude))
+    _draw_image(panels[1], "Flow after", palette.flow_to_rgb(after / max_magnitude))
+    _draw_image(panels[1].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.render_colour_wheel(201))
+    panels[1].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
+
+
+def _draw_change(axes: Axes, preview: PreviewPair, crop: tuple[slice, slice]) -> None:
+    """Draw how the error of each pixel has changed; without a true flow, how much its flow has."""
+    before, after, true = preview.flow_before, preview.flow_after, preview.true_flow
+    if true is None:
+        change = norm(after - before)[crop]
+        _draw_image(axes, "Change of the flow", change)
+    else:
+        change = (norm(after - true) - norm(before - true))[crop]
+        _draw_image(axes, "Error change (blue: better)", change)
+    axes.set_facecolor("0.85")
+    # The 0 keeps the array from being empty.
+    magnitudes = np.append(np.abs(change[np.isfinite(change)]), 0)
+    limit = np.quantile(magnitudes, _CHANGE_QUANTILE) or magnitudes.max() or 1
+    heatmap = axes.images[0]
+    if true is None:
+        heatmap.set(cmap="Greys", clim=(0, limit))
+    else:
+        heatmap.set(cmap="RdBu_r", clim=(-limit, limit))
+    bar_axes = axes.inset_axes((0, -0.07, 1, 0.03))
+    extend = "max" if true is None else "both"
+    axes.figure.colorbar(heatmap, bar_axes, location="bottom", label="px", extend=extend)
+
+
+def _draw_metric(
+    axes: Axes,
+    candidates: Sequence[Metric],
+    metrics: SequenceMetrics,
+    time: np.ndarray,
+    cursor_frame: int,
+) -> None:
+    """Draw the first candidate that has values, with a curve for each cycle."""
+    metric = next(filter(metrics.has_values, candidates), candidates[0])
+    axes.set_title(metric.title)
+    if not metrics.has_values(metric):
+        axes.text(0.5, 0.5, "not known", ha="center", transform=axes.transAxes)
+        axes.set(xticks=[], yticks=[])
+        return
+    history = metrics.history(metric)
+    bin_size = math.ceil(len(time) / _MAX_CURVE_POINTS)
+    # A value of two frames is drawn at the first one, and a value of three at the middle one.
+    first_frame = ((metric.span or 1) - 1) // 2
+    for k, values in enumerate(history):
+        if 0 < k < len(history) - 1:
+            colour = SKY_BLUE
+            label = "in between" if k == 1 else ""
+        else:
+            series = "before" if k == 0 else "after"
+            colour = COLOURS[series]
+            label = f"{series}: mean {values.mean():.{metric.digits}f}"
+        means = values.frame_means()
+        times = time[first_frame : first_frame + len(means)]
+        _draw_curve(axes, _bin_means(times, bin_size), _bin_means(means, bin_size), colour, label)
+    axes.set_xlabel("time (s)" if bin_size == 1 else f"time (s), means of {bin_size} frames")
+    # Leave room for the legend above the curves.
+    axes.set(ylabel=f"mean over joints ({metric.unit})", ylim=(0, 1.4 * (axes.dataLim.y1 or 1)))
+    axes.set_xlim(time[0], time[-1])
+    axes.axvline(time[cursor_frame], color="0.8", linewidth=1, zorder=0)
+    axes.legend(loc="upper left")
+
+
+def _bin_means(values: Values, bin_size: int) -> Float[np.ndarray, "m"]:
+    """The means of the finite values in consecutive bins; NaN if a bin has none."""
+    padded = np.pad(values, (0, -len(values) % bin_size), constant_values=np.nan)
+    return np.ma.masked_invalid(padded.reshape(-1, bin_size)).mean(1).filled(np.nan)
+
+
+def _draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, label: str = "") -> None:
+    """Draw a line with dots, so that a value between two gaps is visible."""
+    line_width, dot_size = (1.8, 3) if len(x) <= 100 else (1, 0.9)
+    axes.plot(x, y, "o-", color=colour, label=label, linewidth=line_width, markersize=dot_size)
+
+
+def _draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> None:
+    """Draw an angle for each series, with the mean errors as the title on the right."""
+    for series, values in curves.items():
+        # Averaging over frames would lower the peaks.
+        _draw_curve(axes, time, values, COLOURS[series])
     if np.isnan(curves["after"]).all():
         axes.text(0.5, 0.5, "not seen", ha="center", transform=axes.transAxes)
     if "truth" in curves:
-        errors = [angle_differences(curves[who], curves["truth"]) for who in ("before", "after")]
-        if all(np.isfinite(of).any() for of in errors):
-            means = " to ".join(f"{np.nanmean(of):.1f}°" for of in errors)
-            axes.set_title(f"mean error {means}", loc="right", fontsize=12, color="0.3")
+        before = angle_differences(curves["before"], curves["truth"])
+        after = angle_differences(curves["after"], curves["truth"])
+        if np.isfinite(before).any() and np.isfinite(after).any():
+            title = f"mean error {np.nanmean(before):.1f}° to {np.nanmean(after):.1f}°"
+            axes.set_title(title, loc="right", fontsize=12, color="0.3")
+
+
+def _format_angle(angle: str, joint: str) -> str:
+    """Name an angle for the title of its panel, such as "left knee: flexion"."""
+    body_part = "trunk (if the camera is level)" if joint == "neck" else palette.format_joint(joint)
+    name = "dorsiflexion" if "ankle" in joint else angle.replace("_", " ")
+    return f"{body_part}: {name}"

@@ -8,37 +8,57 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.kinematics.measures import Motion, build_tables, describe_motion, format_table
-from flowpose.viz.page import listed, write_page
+from flowpose.viz.page import to_json_list, write_page
 from flowpose.viz.palette import BLACK, SIDE_COLOURS
 
 # A larger video is not copied into the page, and has to stay beside it.
-_MOST_BYTES = 50_000_000
+_MAX_EMBEDDED_BYTES = 50_000_000
 
 
 def write_motion_page(
     path: File, motion: Motion, overlay: Path, *, title: str, slowdown: float
 ) -> None:
-    """Write page.html beside its `overlay`, which plays `slowdown` times slower than real time."""
+    """Write page.html.
+
+    Args:
+        path: The file to write.
+        motion: The angles, repetitions and steps to show.
+        overlay: overlay.mp4, in the same folder as the page.
+        title: The title of the page.
+        slowdown: How many times slower than real time the overlay plays.
+    """
     video = overlay.name
-    if overlay.stat().st_size <= _MOST_BYTES:
+    if overlay.stat().st_size <= _MAX_EMBEDDED_BYTES:
         video = "data:video/mp4;base64," + base64.b64encode(overlay.read_bytes()).decode()
-    # The curves of each kind of angle that was seen, by their colours.
-    panels: dict[str, dict[str, list]] = {}
-    for name, angle in motion.angles.items():
-        if np.isfinite(angle).any():
-            side, _, rest = name.partition(" ")
-            panel = panels.setdefault((rest if side in SIDE_COLOURS else name).capitalize(), {})
-            panel[SIDE_COLOURS.get(side, BLACK)] = listed(angle, 1)
+    # A repetition that the video cuts off has no end. Its band ends at its peak.
+    bands = [
+        [repetition.start, np.fmax(repetition.end, motion.time[repetition.peak_frame])]
+        for repetition in motion.repetitions
+    ]
+    steps = [step for walk in motion.walks for step in walk.steps]
     data = {
         "time": motion.time.round(4).tolist(),
         "slowdown": slowdown,
-        "panels": panels,
-        "bands": [[of.start, np.fmax(of.end, motion.time[of.peak_frame])] for of in motion.repetitions],
-        "marks": [[of.time, SIDE_COLOURS[of.side]] for walk in motion.walks for of in walk.steps],
+        "panels": _group_angles(motion),
+        "bands": bands,
+        "events": [[step.time, SIDE_COLOURS[step.side]] for step in steps],
     }
-    parts = {**SIDE_COLOURS, "video": video, "tables": ""}
-    parts["sentences"] = "".join(f"<li>{html.escape(line)}</li>" for line in describe_motion(motion))
+    sentences = "".join(f"<li>{html.escape(line)}</li>" for line in describe_motion(motion))
+    tables = ""
     for name, table in build_tables(motion).items():
         rows = format_table(table).to_html(index=False, border=0)
-        parts["tables"] += f'<h2>{name.capitalize()}</h2><div class="table">{rows}</div>'
-    write_page(path, Path(__file__).with_suffix(".html"), title, data, **parts)
+        tables += f'<h2>{name.capitalize()}</h2><div class="table">{rows}</div>'
+    fragments = {**SIDE_COLOURS, "video": video, "sentences": sentences, "tables": tables}
+    write_page(path, Path(__file__).with_suffix(".html"), title, data, **fragments)
+
+
+def _group_angles(motion: Motion) -> dict[str, dict[str, list]]:
+    """Group the curves by chart title and colour. Left and right share a chart."""
+    panels: dict[str, dict[str, list]] = {}
+    for name, angle in motion.angles.items():
+        if np.isfinite(angle).any():
+            side, _, name_without_side = name.partition(" ")
+            title = name_without_side if side in SIDE_COLOURS else name
+            curves = panels.setdefault(title.capitalize(), {})
+            curves[SIDE_COLOURS.get(side, BLACK)] = to_json_list(angle, 1)
+    return panels

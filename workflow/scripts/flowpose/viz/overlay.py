@@ -13,43 +13,70 @@ from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_vid
 from flowpose.kinematics.comparison import PoseComparison
 from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines
 
-# The longer side, px. Slow motion has many times as many frames, so they are smaller.
-_LONGEST, _LONGEST_IF_SLOW = 960, 640
-# Frames are left out as long as this many are played per second.
-_LEAST_HZ = 24
+# The longer side of the video. Slow motion has many times as many frames, so they are smaller.
+_MAX_SIDE_PX = 960
+_MAX_SIDE_SLOW_MOTION_PX = 640
+# Frames are skipped as long as the playback keeps this rate, which looks fluid.
+_MIN_PLAYBACK_HZ = 24
+# The width of the lines, relative to the size of the person.
+_LINE_WIDTH_FRACTION = 1 / 120
+
+# Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
 _BONES = (HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2)))
-_COLOURS = {side[0] + "_": colour for side, colour in SIDE_COLOURS.items()}
-# The width of lines, as a part of the person's size.
-_WIDTH = 1 / 120
+# The names of joints begin with "r_" or "l_".
+_COLOURS_BY_PREFIX = {side[0] + "_": colour for side, colour in SIDE_COLOURS.items()}
 
 
 def write_overlay(path: File, video: VideoSource, pose: PoseComparison, *, title: str) -> None:
-    """Write overlay.mp4, with the joints of the refined pose that were seen."""
-    header, info = pose.header, pose.header.video
-    slower = compute_slowdown(info.fps)
-    longest = _LONGEST if slower == 1 else _LONGEST_IF_SLOW
-    width, height = CropTransform.from_video_size(info.size, None, None, longest, info.aspect).size
+    """Write overlay.mp4: the video with the visible joints of the refined pose.
+
+    A video with a high frame rate is played in slow motion.
+
+    Args:
+        path: The file to write.
+        video: The original video.
+        pose: Its pose, which is interpolated between the frames that were used.
+        title: The title in the file's metadata.
+
+    Raises:
+        InputError: The video is missing, or is not the one that the pose was estimated from.
+    """
+    header = pose.header
+    info = header.video
+    slowdown = compute_slowdown(info.fps)
+    max_side = _MAX_SIDE_PX if slowdown == 1 else _MAX_SIDE_SLOW_MOTION_PX
+    width, height = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect).size
+    # H.264 needs even sides.
     size = width - width % 2, height - height % 2
-    step = max(1, int(info.fps / slower / _LEAST_HZ))
+
+    step = max(1, int(info.fps / slowdown / _MIN_PLAYBACK_HZ))
     frames = range(int(header.index[0]), int(header.index[-1]) + 1, step)
     time = np.interp(frames, header.index, header.time)
+    # When each frame begins, and when the last one ends.
+    playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
+    rate = len(time) / playback_time[-1]
+
     joints = resample_cubic(pose.after.joints_2d, header.time, time)
     joints = (joints + 0.5) * size / info.size - 0.5
-    seen = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-    shown = slower * (np.append(time, time[-1] + step / info.fps) - time[0])
-    with create_video(path, size, len(time) / shown[-1], title=title, threads=video.threads) as add:
-        for t, picture in enumerate(video.read_images(info, frames, size)):
-            if seen[t].any():
-                _draw_skeleton(picture, joints[t], seen[t])
-            add(picture, shown[t], shown[t + 1])
+    visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
+    with create_video(path, size, rate, title=title, threads=video.threads) as add_frame:
+        for t, image in enumerate(video.read_images(info, frames, size)):
+            if visible[t].any():
+                _draw_skeleton(image, joints[t], visible[t])
+            add_frame(image, playback_time[t], playback_time[t + 1])
 
 
-def _draw_skeleton(picture: RgbImage, joints: Pixels, seen: Bool[np.ndarray, "J"]) -> None:
-    width = max(2, round(_WIDTH * np.ptp(joints[seen], axis=0).max()))
-    for bone in (list(of) for of in _BONES if max(of) < len(seen) and seen[list(of)].all()):
-        side, other = (WITH_FEET.joints[joint][:2] for joint in bone)
+def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"]) -> None:
+    """Draw the visible joints, and the bones between them in the colour of their side."""
+    width = max(2, round(_LINE_WIDTH_FRACTION * np.ptp(joints[visible], axis=0).max()))
+    for bone in map(list, _BONES):
+        # Not every pose has feet.
+        if max(bone) >= len(visible) or not visible[bone].all():
+            continue
+        prefix, other_prefix = (WITH_FEET.joints[joint][:2] for joint in bone)
+        colour = _COLOURS_BY_PREFIX[prefix] if prefix == other_prefix else WHITE
         # Without an outline, orange is hard to see on skin.
-        draw_lines(picture, joints[None, bone], WHITE, width + 2)
-        draw_lines(picture, joints[None, bone], _COLOURS[side] if side == other else WHITE, width)
-    draw_lines(picture, joints[seen, None], WHITE, 2 * width)
+        draw_lines(image, joints[None, bone], WHITE, width + 2)
+        draw_lines(image, joints[None, bone], colour, width)
+    draw_lines(image, joints[visible, None], WHITE, 2 * width)

@@ -1,4 +1,4 @@
-"""Colours and names in all pictures.
+"""The colours, lines and labels that all figures, videos and pages share.
 
 Lines have the palette of Okabe and Ito, for people with any colour vision. Flow has Middlebury's
 colour wheel (Baker et al., A Database and Evaluation Methodology for Optical Flow, IJCV 2011).
@@ -12,63 +12,136 @@ from jaxtyping import UInt8
 
 from flowpose.arrays import Flow, Pixels, RgbImage
 
-BLACK, GREEN, BLUE, SKY_BLUE = "#000000", "#009E73", "#0072B2", "#56B4E9"
-VERMILION, ORANGE, WHITE = "#D55E00", "#E69F00", "#FFFFFF"
+BLACK = "#000000"
+BLUE = "#0072B2"
+GREEN = "#009E73"
+ORANGE = "#E69F00"
+SKY_BLUE = "#56B4E9"
+VERMILION = "#D55E00"
+WHITE = "#FFFFFF"
 SIDE_COLOURS = {"right": VERMILION, "left": BLUE}
-# In drawing order. Lines that are drawn first are wider, so that they are visible below others.
+# The series that are compared, in drawing order. "pose" is the motion of the estimated pose, which
+# stands in for a missing ground truth.
 COLOURS = {"truth": BLACK, "pose": GREEN, "before": VERMILION, "after": BLUE}
-WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
+# Lines that are drawn first are wider, so that they stay visible below the others.
+LINE_WIDTHS = {"truth": 4.5, "pose": 4.5, "before": 3, "after": 1.8}
 
-# The pure colours, and their positions on the wheel's 55 steps.
-_PURE = np.array([(1, 0, 0), (1, 1, 0), (0, 1, 0), (0, 1, 1), (0, 0, 1), (1, 0, 1), (1, 0, 0)])
-_STEPS = (0, 15, 21, 25, 36, 49, 55)
-# Bins of the speeds of moving pixels, px, in steps of 2 %.
-_SPEEDS = np.geomspace(0.5, 1e4, 500)
+# The pure hues of the colour wheel, and their positions among its 55 steps.
+_HUES = np.array([(1, 0, 0), (1, 1, 0), (0, 1, 0), (0, 1, 1), (0, 0, 1), (1, 0, 1), (1, 0, 0)])
+_HUE_POSITIONS = (0, 15, 21, 25, 36, 49, 55)
+# Flow beyond the largest magnitude of the wheel is darkened by this factor, as in the original.
+_OVERFLOW_BRIGHTNESS = 0.75
+# The histogram of flow magnitudes has steps of 2 %. Pixels below its first bin count as static.
+_MAGNITUDE_BINS_PX = np.geomspace(0.5, 1e4, 500)
+# The wheel covers this fraction of the moving pixels, so that outliers do not make it pale.
+_MAGNITUDE_QUANTILE = 0.98
+# OpenCV draws at fixed-point coordinates with this many fractional bits.
+_SUBPIXEL_BITS = 4
+# Larger coordinates could overflow its 32 bits.
+_MAX_COORDINATE_PX = 1e6
 
 
-def rgb(colour: str) -> tuple[int, ...]:
-    """RGB of a colour, 0 to 255."""
+def to_rgb(colour: str) -> tuple[int, ...]:
+    """Convert a colour for OpenCV.
+
+    Args:
+        colour: "#RRGGBB".
+
+    Returns:
+        Red, green and blue, 0 to 255.
+    """
     return tuple(bytes.fromhex(colour[1:]))
 
 
-def draw_lines(picture: RgbImage, lines: Pixels, colour: str, width: float) -> None:
-    """Draw lines (n, 2 ends, xy) or dots (n, 1, xy). Unknown and very far ones are left out."""
-    # OpenCV takes coordinates of 32 bits, here in units of 1 / 2^4 px.
-    for ends in (2**4 * lines[(np.abs(lines) < 1e6).all((1, 2))]).round().astype(int).tolist():
-        cv2.line(picture, ends[0], ends[-1], rgb(colour), max(1, round(width)), cv2.LINE_AA, 4)
+def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> None:
+    """Draw anti-aliased lines or dots. Those with NaN or huge coordinates are skipped.
+
+    Args:
+        image: Is drawn on in place.
+        lines: The ends of lines in px, shape (n, 2, 2); or dots, shape (n, 1, 2).
+        colour: "#RRGGBB".
+        width: The width of a line or the diameter of a dot, px.
+    """
+    drawable = lines[(np.abs(lines) < _MAX_COORDINATE_PX).all((1, 2))]
+    for ends in (2**_SUBPIXEL_BITS * drawable).round().astype(int).tolist():
+        thickness = max(1, round(width))
+        cv2.line(image, ends[0], ends[-1], to_rgb(colour), thickness, cv2.LINE_AA, _SUBPIXEL_BITS)
 
 
-def label(who: str, cycles: int) -> str:
-    """The name of one of COLOURS in a legend."""
+def format_series(series: str, cycles: int) -> str:
+    """Name a series for a legend.
+
+    Args:
+        series: A key of COLOURS.
+        cycles: The number of cycles that the method has run.
+
+    Returns:
+        A label such as "after 2 cycles".
+    """
     after = f"after {cycles} cycle" + ("s" if cycles > 1 else "")
-    return {"after": after, "pose": "pose's motion"}.get(who, who)
+    return {"after": after, "pose": "pose's motion"}.get(series, series)
 
 
-def joint_name(joint: str) -> str:
-    """A joint in words, such as "left knee"."""
+def format_joint(joint: str) -> str:
+    """Name a joint for readers.
+
+    Args:
+        joint: A name such as "l_knee".
+
+    Returns:
+        A label such as "left knee".
+    """
     return joint.replace("l_", "left ").replace("r_", "right ")
 
 
-def wheel_colours(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
-    """RGB of flow relative to the rim: the hue is its direction, the saturation its speed."""
-    speed, angle = np.hypot(flow[..., 0], flow[..., 1]), np.arctan2(-flow[..., 1], -flow[..., 0])
-    # Red is to the right. As in the original, the last step is not joined to the first.
-    step = (angle / np.pi + 1) / 2 * (_STEPS[-1] - 1)
-    hues = (np.interp(step, _STEPS, channel).astype(np.float32) for channel in _PURE.T)
-    # Motion beyond the rim is darker.
-    channels = [np.where(speed <= 1, 1 - speed * (1 - hue), 0.75 * hue) for hue in hues]
-    return np.stack([np.round(255 * of).astype(np.uint8) for of in channels], -1)
+def flow_to_rgb(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
+    """Colour a flow: the hue shows its direction, and the saturation its magnitude.
+
+    Args:
+        flow: Shape (..., 2), divided by the magnitude that gets the full saturation.
+
+    Returns:
+        The colours, shape (..., 3). Motion to the right is red.
+    """
+    magnitude = np.hypot(flow[..., 0], flow[..., 1])
+    angle = np.arctan2(-flow[..., 1], -flow[..., 0])
+    # As in the original, the last step is not joined to the first.
+    position = (angle / np.pi + 1) / 2 * (_HUE_POSITIONS[-1] - 1)
+    channels = []
+    for hue_channel in _HUES.T:
+        hue = np.interp(position, _HUE_POSITIONS, hue_channel).astype(np.float32)
+        channel = np.where(magnitude <= 1, 1 - magnitude * (1 - hue), _OVERFLOW_BRIGHTNESS * hue)
+        channels.append(np.round(255 * channel).astype(np.uint8))
+    return np.stack(channels, -1)
 
 
-def wheel(side: int) -> RgbImage:
-    """The colour wheel on white."""
-    places = np.dstack(np.meshgrid(*2 * [np.linspace(-1, 1, side)]))
-    return wheel_colours(places * (np.linalg.norm(places, axis=-1, keepdims=True) <= 1))
+def render_colour_wheel(side: int) -> RgbImage:
+    """Render the legend of `flow_to_rgb`.
+
+    Args:
+        side: The width and height of the image, px.
+
+    Returns:
+        The colour wheel on white.
+    """
+    axis = np.linspace(-1, 1, side)
+    flow = np.dstack(np.meshgrid(axis, axis))
+    is_inside = np.linalg.norm(flow, axis=-1, keepdims=True) <= 1
+    return flow_to_rgb(np.where(is_inside, flow, 0))
 
 
-def rim_of(fields: Iterable[Flow]) -> float:
-    """A speed that 2 % of the moving pixels exceed, px. It reads one field at a time."""
-    counts = np.zeros(len(_SPEEDS), int)
-    for field in fields:
-        counts[1:] += np.histogram(np.hypot(*field[::4, ::4].T), _SPEEDS)[0]
-    return float(_SPEEDS[np.searchsorted(np.cumsum(counts), 0.98 * counts.sum())])
+def estimate_max_magnitude(flows: Iterable[Flow]) -> float:
+    """Choose one scale for the colours of many flows.
+
+    Args:
+        flows: The flows, px. Only one is in memory at a time.
+
+    Returns:
+        The magnitude that 2 % of the moving pixels exceed, px.
+    """
+    counts = np.zeros(len(_MAGNITUDE_BINS_PX), int)
+    for flow in flows:
+        # Every fourth row and column is enough for a histogram.
+        counts[1:] += np.histogram(np.hypot(*flow[::4, ::4].T), _MAGNITUDE_BINS_PX)[0]
+    quantile_bin = np.searchsorted(np.cumsum(counts), _MAGNITUDE_QUANTILE * counts.sum())
+    return float(_MAGNITUDE_BINS_PX[quantile_bin])
