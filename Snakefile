@@ -13,7 +13,7 @@ HOME = Path(inspect.getfile(inspect.currentframe())).resolve().parent
 IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
 sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 
-from planning.end_of_run import after_failure, after_success
+from planning.end_of_run import describe_failure, describe_success
 
 STARTED = time.time()
 # Whether videos, or a table of them, are given by --config.
@@ -63,7 +63,7 @@ rule all:
 # `workflow.dag` is internal to Snakemake, but only it knows which results are out of date.
 onsuccess:
     if Path(TABLES).exists():
-        message = after_success(dataset, workflow.dag.jobs)
+        message = describe_success(dataset, workflow.dag.jobs)
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, message, file=sys.stderr)
 
@@ -71,4 +71,4 @@ onsuccess:
 onerror:
     # Snakemake does not say why a job failed: its log does.
     jobs = list(workflow.dag.needrun_jobs())
-    print(after_failure(dataset, jobs, STARTED, rules.table.input), file=sys.stderr)
+    print(describe_failure(dataset, jobs, STARTED, rules.table.input), file=sys.stderr)

@@ -97,7 +97,7 @@ def files_under():
 
 
 @pytest.fixture
-def score_files(tmp_path, provenance):
+def metric_files(tmp_path, provenance):
     """A function that writes the files with the metrics of a sequence.
 
     `poses` and `flows` have an item for each pose and flow: a value for all metrics, or a mapping
@@ -112,11 +112,11 @@ def score_files(tmp_path, provenance):
         def add(group, metrics, mean):
             valid = scored[:, None].repeat(14, 1)
             for metric in metrics:
-                of_metric = mean.get(metric.name, np.nan) if isinstance(mean, dict) else mean
+                value = mean.get(metric.name, np.nan) if isinstance(mean, dict) else mean
                 # A single value, or one for each frame.
-                values = np.where(valid, np.reshape(of_metric, (-1, 1)), np.nan)
-                scores = MetricValues(values)
-                add_metric(group, metric, scores, METRO_14.joints, axes=("frame", "joint"))
+                values = np.where(valid, np.reshape(value, (-1, 1)), np.nan)
+                metric_values = MetricValues(values)
+                add_metric(group, metric, metric_values, METRO_14.joints, axes=("frame", "joint"))
 
         files = MetricFiles(
             tmp_path / name / "pose_scores.h5",
@@ -128,9 +128,9 @@ def score_files(tmp_path, provenance):
             for k, mean in enumerate(poses):
                 group = h5.create_group(f"pose_{k}")
                 add(group, POSE_METRICS, mean)
-                for mark in REPAIR_FLAGS:
-                    n = repaired[k] if repaired and mark == "repaired" else 0
-                    hdf5.add(group, mark, np.arange(n_frames) < n, axes="frame")
+                for flag in REPAIR_FLAGS:
+                    n = repaired[k] if repaired and flag == "repaired" else 0
+                    hdf5.add(group, flag, np.arange(n_frames) < n, axes="frame")
         for path, mean in zip(files.flows, flows, strict=True):
             with hdf5.create(path, provenance) as h5:
                 add(h5, FLOW_METRICS, mean)

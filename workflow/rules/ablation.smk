@@ -1,6 +1,6 @@
 # The table that compares the variants of the config. Their sequences are made by the other rules.
 rule ablation_table:
-    """Mean scores of the variants of the config, and their differences."""
+    """Mean metrics of the variants of the config, and their differences."""
     input:
         # All sequences of a row, then those of the next one. The first two rows have the same poses.
         poses=[

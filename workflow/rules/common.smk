@@ -4,9 +4,9 @@ import json
 import shutil
 
 from planning.code_digest import code_digest
-from planning.configuration import DOWNLOADS, FAST
-from planning.dataset import DETECTOR, Dataset, any_of, errors_for_users
-from planning.given_files import digest
+from planning.configuration import DOWNLOADS, DIS_MODEL
+from planning.dataset import DETECTOR, Dataset, any_of, exit_on_input_error
+from planning.given_files import digest_files
 from planning.human36m import raw_files
 from planning.memory import flow_job_mb
 from planning.sequence import Sequence, first_flow_settings
@@ -16,21 +16,27 @@ if not Path("resources/demo").exists():
     text = json.dumps(config).replace('"resources/demo/', f'"{HOME}/resources/demo/')
     config = json.loads(text)
 
-with errors_for_users():
+with exit_on_input_error():
     dataset = Dataset(config, IS_MODULE)
 # Scripts see the complete config, too.
 config = dataset.config
 
-FOLDER, DATASET = config["results"], config["dataset"]
-TABLES, LABELS, SEQUENCES = dataset.folder, dataset.labels, dataset.sequences
+FOLDER = config["results"]
+DATASET = config["dataset"]
+SEQUENCES = dataset.sequences
+LABELS = dataset.labels
+# The folder of the data set, and within it that of a sequence.
+TABLES = dataset.folder
 RESULTS = f"{TABLES}/{{sequence}}"
 LOGS = f"{RESULTS}/logs"
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/raft.yaml"
-# Many users only need the pose. The ground truth comes next, so that bad labels are found before RAFT runs.
-POSE_PRIORITY, TRUTH_PRIORITY = 10, 1
+# Many users only need the pose, so its jobs run first.
+POSE_PRIORITY = 10
+# The ground truth comes next, so that bad labels are found before RAFT runs.
+TRUTH_PRIORITY = 1
 # The adaptations that train all of RAFT.
-TRAINING_ALL = ("finetune_all", "paper")
+FULL_FINETUNINGS = ("finetune_all", "paper")
 
 if dataset.raft_weights() and not workflow.deployment_settings.deployment_method:
     if importlib.util.find_spec("torch") is None:
@@ -39,13 +45,14 @@ if dataset.raft_weights() and not workflow.deployment_settings.deployment_method
 
 
 wildcard_constraints:
-    sequence=dataset.with_flow(lambda flow: True),
+    sequence=dataset.sequence_pattern(lambda flow: True),
     cycle=r"[1-9]\d*",
     window=r"\.\d+_of_\d+",
     package=any_of(config["downloads"]),
 
 
 def sequence(w):
+    """The `Sequence` of a job."""
     return Sequence(dataset, w.sequence)
 
 
@@ -61,7 +68,7 @@ def kept(kind, path):
 
 def content(*inputs):
     """A parameter that changes with the content of input files."""
-    return dataset.content(flatten(inputs))
+    return dataset.content_digest(flatten(inputs))
 
 
 def with_earlier_runs(files, folder, pattern):
@@ -74,29 +81,30 @@ def video(w):
 
 
 def estimates_for_frames(w):
+    """The estimates that decide which frames are used, and where they are cropped."""
     return sequence(w).files(*sequence(w).frame_readers())
 
 
 def mediapipe_model(w):
-    return sequence(w).given(config["mediapipe_model"])
+    return sequence(w).as_input(config["mediapipe_model"])
 
 
 def onnx_model(w):
-    return [sequence(w).given(config["onnx_model"])] if config["onnx_model"] else []
+    return [sequence(w).as_input(config["onnx_model"])] if config["onnx_model"] else []
 
 
 def depth_network(w):
     """The weights of the network for the depth, if the config has its own."""
     file = refinement(w).get("network")
-    return [sequence(w).given(file)] if isinstance(file, str) else []
+    return [sequence(w).as_input(file)] if isinstance(file, str) else []
 
 
 def raft_weights(w):
     """The weights that a flow job starts from: the config's, or the checkpoint of the cycle before."""
     flow, cycle = sequence(w).config["flow"], int(w.get("cycle", 0))
-    if cycle > 1 and flow["adaptation"] in TRAINING_ALL:
+    if cycle > 1 and flow["adaptation"] in FULL_FINETUNINGS:
         return sequence(w).result(f"flow_{cycle - 1}{w.get('window', '')}.pt")
-    return sequence(w).given(flow["weights"])
+    return sequence(w).as_input(flow["weights"])
 
 
 def guide_files(w):
@@ -109,11 +117,11 @@ def guide_files(w):
     }
 
 
-def reader_environment(*parts):
-    """A function that gives the conda environment for reading these parts of a sequence."""
+def reader_environment(*kinds):
+    """A function that gives the conda environment for reading these inputs of a sequence."""
 
     def choose(w):
-        formats = {sequence(w).entry[part]["format"] for part in parts}
+        formats = {sequence(w).entry[kind]["format"] for kind in kinds}
         # The first two pickle tensors. Human3.6M's labels are projected as VideoPose3D does it.
         needs_torch = formats & {"metro", "phalp", "human36m"}
         return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
@@ -124,20 +132,23 @@ def reader_environment(*parts):
 def check_human36m(w):
     """No files, but ends the run if files of Human3.6M are missing."""
     if config["human36m"] and not config["allow_missing"]:
-        with errors_for_users():
+        with exit_on_input_error():
             dataset.check_human36m()
     return []
 
 
 def poses(w):
+    """The distinct pose files of all cycles."""
     return list(dict.fromkeys(sequence(w).pose(k) for k in sequence(w).cycles))
 
 
 def flows(w):
+    """The distinct flow files of all cycles."""
     return list(dict.fromkeys(sequence(w).flow(k) for k in sequence(w).cycles))
 
 
 def flow_scores(w):
+    """The files with the flow's metrics in each cycle."""
     return [sequence(w).result(f"flow_scores_{k}.h5") for k in sequence(w).cycles]
 
 
@@ -150,8 +161,9 @@ def pose_before_and_after(w):
 
 
 def true_flow(w):
-    known = "true_flow" in sequence(w).entry
-    return [sequence(w).result("true_flow.h5")] if known else []
+    """A list with true_flow.h5, if the sequence has a true flow."""
+    has_true_flow = "true_flow" in sequence(w).entry
+    return [sequence(w).result("true_flow.h5")] if has_true_flow else []
 
 
 def is_paper(w):
@@ -163,7 +175,7 @@ def crops_to_person(w):
 
 
 def allows_nobody(w):
-    """With a true flow, a sequence can be scored even if MediaPipe finds nobody in it."""
+    """With a true flow, a sequence can be evaluated even if MediaPipe finds nobody in it."""
     return bool(true_flow(w)) and not crops_to_person(w) and not is_paper(w)
 
 
@@ -179,7 +191,8 @@ def has_height(w):
 
 
 def raft_mem_mb(w, input, attempt):
+    """The memory for a job with RAFT. It grows with each attempt."""
     flow = sequence(w).config["flow"]
-    trains_all = bool(w.get("cycle")) and flow["adaptation"] in TRAINING_ALL
+    trains_all = bool(w.get("cycle")) and flow["adaptation"] in FULL_FINETUNINGS
     updates = flow["updates"] if trains_all else None
     return attempt * flow_job_mb(input.frames, updates, gpu=FLOW_GPUS > 0)

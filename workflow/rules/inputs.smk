@@ -4,7 +4,7 @@ rule frames:
     input:
         video=video,
         estimates=estimates_for_frames,
-        images=lambda w: sequence(w).kept_images(),
+        images=lambda w: sequence(w).cached_images(),
     output:
         kept("frames", f"{RESULTS}/frames.h5"),
     log:
@@ -20,7 +20,7 @@ rule frames:
         crop=lambda w: sequence(w).entry["crop"],
         fps=lambda w: sequence(w).entry["fps"],
         readers=lambda w: sequence(w).frame_readers(),
-        only_with_person=lambda w: sequence(w).is_found(),
+        only_with_person=lambda w: sequence(w).uses_people_file(),
         # True flow does not contain the motion of a crop.
         follow=lambda w: crops_to_person(w) and not true_flow(w),
         jpeg=is_paper,
@@ -29,7 +29,7 @@ rule frames:
         code=lambda w: code_digest(
             "extract_frames.py",
             *(reader["module"] for reader in sequence(w).frame_readers().values()),
-            *["flowpose.pose.person_crop"] * crops_to_person(w),
+            *(["flowpose.pose.person_crop"] if crops_to_person(w) else []),
         ),
     script:
         "../scripts/extract_frames.py"
@@ -112,7 +112,7 @@ rule estimates:
 
 
 rule people:
-    """Everybody in the video, as MediaPipe Pose sees them, for sequences without estimates."""
+    """Detect and track all people with MediaPipe Pose, for sequences without estimates."""
     input:
         video=video,
         detector=DETECTOR,
@@ -155,7 +155,7 @@ rule labels:
     """The labels of Human3.6M in the format of VideoPose3D, from the original files."""
     input:
         lambda w: [
-            dataset.given(path, LABELS)
+            dataset.as_input(path, LABELS)
             for path in raw_files(config["human36m"]["raw"])
         ],
     output:
@@ -168,7 +168,7 @@ rule labels:
     params:
         raw=lambda w: config["human36m"]["raw"],
         joints_2d=lambda w: config["human36m"]["joints_2d"],
-        content=lambda w: digest(raw_files(config["human36m"]["raw"])),
+        content=lambda w: digest_files(raw_files(config["human36m"]["raw"])),
         code=code_digest("make_labels.py"),
     script:
         "../scripts/make_labels.py"

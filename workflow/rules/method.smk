@@ -13,7 +13,7 @@ WINDOW = "{window}" if len(WINDOWS) > 1 else ""
 
 
 rule flow_fast:
-    """The flow without a network."""
+    """The flow by Dense Inverse Search (DIS), which needs no network."""
     input:
         frames=result("frames.h5"),
     output:
@@ -23,7 +23,7 @@ rule flow_fast:
     benchmark:
         f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["model"] == FAST),
+        sequence=dataset.sequence_pattern(lambda flow: flow["model"] == DIS_MODEL),
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
@@ -43,7 +43,7 @@ use rule flow_fast as flow_for_pose with:
     benchmark:
         f"{LOGS}/flow_fast.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["model"] != FAST),
+        sequence=dataset.sequence_pattern(lambda flow: flow["model"] != DIS_MODEL),
 
 
 rule flow_initial:
@@ -58,7 +58,7 @@ rule flow_initial:
     benchmark:
         f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["model"] != FAST),
+        sequence=dataset.sequence_pattern(lambda flow: flow["model"] != DIS_MODEL),
     conda:
         TORCH_ENVIRONMENT
     threads: 4
@@ -127,7 +127,7 @@ rule crops:
 
 
 rule flow_fast_adapted:
-    """The flow without a network, estimated again on the crops with the pose as a guide."""
+    """The DIS flow, estimated again on the crops with the pose as a guide."""
     input:
         unpack(guide_files),
     output:
@@ -137,7 +137,7 @@ rule flow_fast_adapted:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["model"] == FAST),
+        sequence=dataset.sequence_pattern(lambda flow: flow["model"] == DIS_MODEL),
     conda:
         ENVIRONMENT
     threads: 4
@@ -159,8 +159,8 @@ rule flow_adapted:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(
-            lambda flow: flow["model"] != FAST and flow["adaptation"] == "fuse"
+        sequence=dataset.sequence_pattern(
+            lambda flow: flow["model"] != DIS_MODEL and flow["adaptation"] == "fuse"
         ),
     conda:
         TORCH_ENVIRONMENT
@@ -176,7 +176,7 @@ rule flow_adapted:
 
 
 rule flow_finetuned:
-    """The same, and RAFT finetuned with that flow as its teacher."""
+    """RAFT's flow, adapted to the pose; and RAFT finetuned with that flow as its target."""
     input:
         unpack(guide_files),
         weights=raft_weights,
@@ -190,7 +190,7 @@ rule flow_finetuned:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(
+        sequence=dataset.sequence_pattern(
             lambda flow: flow["adaptation"] in ("finetune", "finetune_all")
         ),
     conda:
@@ -219,7 +219,7 @@ rule flow_paper:
     benchmark:
         f"{LOGS}/flow_{{cycle}}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.with_flow(lambda flow: flow["adaptation"] == "paper"),
+        sequence=dataset.sequence_pattern(lambda flow: flow["adaptation"] == "paper"),
     conda:
         TORCH_ENVIRONMENT
     threads: 4

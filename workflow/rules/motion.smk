@@ -19,7 +19,7 @@ rule motion:
 
 
 rule motions:
-    """The same for all sequences, with a row for each."""
+    """The motion of all sequences, with a row for each."""
     input:
         expand(rules.motion.output.csv, sequence=SEQUENCES),
     output:
@@ -37,7 +37,7 @@ rule motions:
         "../scripts/join_motions.py"
 
 
-# The same with the videos of earlier runs. Only made on request.
+# That table with the videos of earlier runs. Only made on request.
 use rule motions as all_motions with:
     input:
         lambda w: with_earlier_runs(rules.motions.input, TABLES, "*/motion.csv"),

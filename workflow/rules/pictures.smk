@@ -1,7 +1,7 @@
-# Pictures of sequences. They read copies of a few frames and flows (`moment`,
+# Figures, videos and pages of sequences. They read copies of a few frames and flows (`moment`,
 # `small_frames`), as frames.h5 and the flows may be deleted.
 rule moment:
-    """A pair of frames with its flows."""
+    """The pair of frames that the figure shows, with its flows."""
     input:
         frames=result("frames.h5"),
         true_flow=true_flow,
@@ -19,15 +19,15 @@ rule moment:
         "../scripts/take_moment.py"
 
 
-# The pictures of a sequence, and what each shows.
-PICTURES = {
+# The figures of a sequence, and what each shows.
+FIGURES = {
     "figure": "what changed",
     "angles": "joint angles over time",
 }
 
 
 rule figure:
-    """What the method did to a sequence, in two pictures."""
+    """What the method did to a sequence, in two figures."""
     input:
         truth=f"{RESULTS}/truth.h5",
         poses=lambda w: first_and_last(poses(w)),
@@ -42,9 +42,9 @@ rule figure:
                 category="Sequences",
                 labels={"sequence": "{sequence}", "picture": shows},
             )
-            for name, shows in PICTURES.items()
+            for name, shows in FIGURES.items()
         ],
-        pdf=[f"{RESULTS}/{name}.pdf" for name in PICTURES],
+        pdf=[f"{RESULTS}/{name}.pdf" for name in FIGURES],
     log:
         f"{LOGS}/figure.log",
     conda:

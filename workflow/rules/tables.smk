@@ -46,7 +46,7 @@ rule flow_scores:
 
 
 rule table:
-    """Mean scores of every sequence and cycle, and for Human3.6M of every action."""
+    """Mean metrics of every sequence and cycle, and for Human3.6M of every action."""
     input:
         check_human36m,
         poses=expand(f"{RESULTS}/pose_scores.h5", sequence=SEQUENCES),
@@ -121,7 +121,7 @@ use rule current_table as all_runs with:
 
 
 rule summary:
-    """Mean scores of the data set in every cycle, with intervals, for papers."""
+    """Mean metrics of the data set in every cycle, with intervals, for papers."""
     input:
         poses=rules.table.input.poses,
         flows=rules.table.input.flows,

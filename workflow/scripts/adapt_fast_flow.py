@@ -1,4 +1,4 @@
-"""Rule flow_fast_adapted: adapt the flow without a network to a pose."""
+"""Rule flow_fast_adapted: adapt the DIS flow to a pose."""
 
 from jobs import job, progress
 from flowpose.flow.dis_adaptation import adapt_fast_flow

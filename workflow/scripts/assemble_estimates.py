@@ -3,7 +3,7 @@
 from dataclasses import replace
 from importlib import import_module
 
-from jobs import job, read_part, warn
+from jobs import job, read_input, warn
 from flowpose.errors import NobodyFoundError
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
@@ -19,12 +19,16 @@ from flowpose.types.pose import RefinedPose
 
 def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeader):
     """Read the pose and the keypoints. Another tool's keypoints select the person."""
-    detections = read_part(keypoint_reader)
+    detections = read_input(keypoint_reader)
     if pose_reader.get("person") == "largest" and "person" not in keypoint_reader:
-        in_video = convert_detections_to_video(detections, header)
-        person = import_module(pose_reader["module"]).match_person(pose_reader["file"], in_video)
+        video_detections = convert_detections_to_video(detections, header)
+        person = import_module(pose_reader["module"]).match_person(
+            pose_reader["file"], video_detections
+        )
         pose_reader = pose_reader | {"person": person}
-    return assemble_estimates(read_part(pose_reader), detections, header, PinholeCamera.from_header(header))
+    return assemble_estimates(
+        read_input(pose_reader), detections, header, PinholeCamera.from_header(header)
+    )
 
 
 with job(snakemake) as provenance:

@@ -1,4 +1,4 @@
-"""Rule figure: the pictures of a sequence, before and after the method."""
+"""Rule figure: the figures of a sequence, before and after the method."""
 
 from pathlib import Path
 
@@ -11,16 +11,16 @@ from flowpose.viz.scene import read_scene
 
 with job(snakemake):
     title, output = snakemake.wildcards.sequence, snakemake.output
-    # Each picture is a PNG and a PDF.
+    # Each figure is a PNG and a PDF.
     files = {Path(path).stem: (png, path) for png, path in zip(output, output.pdf, strict=False)}
-    scores = read_sequence_metrics(
+    metrics = read_sequence_metrics(
         MetricFiles(snakemake.input.pose_scores, snakemake.input.flow_scores)
     )
-    moment = read_preview(snakemake.input.moment)
+    preview = read_preview(snakemake.input.moment)
     pose = read_exported_pose(snakemake.input.poses[0], snakemake.input.poses[-1])
     scene = read_scene(snakemake.input.poses, snakemake.input.truth)
     truth = scene.truth.joints_3d
-    time, frames, t = pose.header.time, pose.header.index, moment.pair
-    of_pair = f"{title}: {time[t]:.2f} s, frames {frames[t]} to {frames[t + 1]}"
-    draw_figure(moment, scene, scores, *files["figure"], title=of_pair)
-    draw_angle_curves(pose, truth, *files["angles"], title=title, cycles=len(scores.flows) - 1)
+    time, frames, t = pose.header.time, pose.header.index, preview.pair
+    pair_title = f"{title}: {time[t]:.2f} s, frames {frames[t]} to {frames[t + 1]}"
+    draw_figure(preview, scene, metrics, *files["figure"], title=pair_title)
+    draw_angle_curves(pose, truth, *files["angles"], title=title, cycles=len(metrics.flows) - 1)

@@ -1,4 +1,4 @@
-"""Rule flow_fast: the flow without a network."""
+"""Rule flow_fast: the flow by Dense Inverse Search (DIS), which needs no network."""
 
 from jobs import job, progress
 from flowpose._utils.streams import slice_stream

@@ -5,26 +5,28 @@ from functools import partial
 from importlib import import_module
 from pathlib import Path
 
-from jobs import job, progress, read_part
+from jobs import job, progress, read_input
 from flowpose.errors import NobodyFoundError
 from flowpose.io.atomic import write_text
 from flowpose.io.frames_file import read_header
 from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
 
 with job(snakemake) as provenance:
-    params, crop, part = snakemake.params, snakemake.params.crop, None
+    params = snakemake.params
+    crop = params.crop
+    frame_range = None
     if params.readers:
         # Without a person, all frames are used.
         with suppress(NobodyFoundError) if params.allow_nobody else nullcontext():
-            detections = read_part(params.readers["keypoints"])
-            part = detections.frame_range if params.only_with_person else None
+            detections = read_input(params.readers["keypoints"])
+            frame_range = detections.frame_range if params.only_with_person else None
         if crop == "person":
             if "pose" in params.readers and len(detections.crowded_frames):
-                detections = read_part(params.readers["pose"] | {"function": "read_detections"})
+                detections = read_input(params.readers["pose"] | {"function": "read_detections"})
             # By name, so that frames with a given crop do not depend on this code.
-            finder = import_module("flowpose.pose.person_crop")
+            person_crop = import_module("flowpose.pose.person_crop")
             crop = partial(
-                finder.choose_person_crop,
+                person_crop.choose_person_crop,
                 detections,
                 max_side=params.frames["max_side"] if params.follow else None,
             )
@@ -32,7 +34,7 @@ with job(snakemake) as provenance:
         snakemake.output[0],
         params.video,
         provenance,
-        FrameSettings(**params.frames, frame_range=part),
+        FrameSettings(**params.frames, frame_range=frame_range),
         crop=crop,
         fps=params.fps,
         jpeg=params.jpeg,

@@ -35,8 +35,8 @@ if _STANDALONE:
 
     builtins.snakemake = mock_snakemake(_SCRIPT)
 
-# Seconds between two lines of progress in a file.
-_LOG_INTERVAL = 15
+# The time between two lines of progress if the output is a file, which would grow quickly.
+_LOG_INTERVAL_S = 15
 
 
 @contextmanager
@@ -46,16 +46,19 @@ def job(snakemake) -> Iterator[Provenance]:
     An error ends the script, and is the last line of the log. After a success, a record of the job
     is written beside the log.
 
+    Args:
+        snakemake: The job's `snakemake` object.
+
     Yields:
         The provenance, which is stored in HDF5 outputs.
     """
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    signal.signal(signal.SIGTERM, _stopped)
+    signal.signal(signal.SIGTERM, _raise_on_sigterm)
     log = Path(snakemake.log[0])
     lock = _wait_for_same_job(log)
     _start_log(snakemake, log)
     try:
-        provenance = _provenance(snakemake)
+        provenance = _collect_provenance(snakemake)
         yield provenance
         write_record(log.with_suffix(".json"), provenance, snakemake.output)
     except KeyboardInterrupt:
@@ -69,51 +72,68 @@ def job(snakemake) -> Iterator[Provenance]:
         if not isinstance(error, FlowposeError):
             logging.error(traceback.format_exc())
             message = f"{type(error).__name__}: {error} (traceback: {log})"
-        logging.error("failed: %s: %s", title(snakemake), message)
-        sys.exit(f"\n{title(snakemake)}: {message}\n")
+        logging.error("failed: %s: %s", _describe_job(snakemake), message)
+        sys.exit(f"\n{_describe_job(snakemake)}: {message}\n")
     else:
         logging.info("finished")
     finally:
         lock.release()
 
 
-def read_part(part: Mapping[str, Any]) -> Any:
-    """Read a part of a sequence, as its format does.
+def read_input(reader: Mapping[str, Any]) -> Any:
+    """Read an input of a sequence with the reader of its format.
 
     The module is imported by name, so that a job does not depend on the code of other formats.
 
     Args:
-        part: the `module`, its `function`, and the arguments (see `Sequence.reader`).
+        reader: The `module`, its `function`, and the arguments (see `Sequence.reader`).
+
+    Returns:
+        What the function returns.
     """
-    arguments = {key: value for key, value in part.items() if key not in ("module", "function")}
-    return getattr(import_module(part["module"]), part["function"])(**arguments)
+    arguments = {key: value for key, value in reader.items() if key not in ("module", "function")}
+    return getattr(import_module(reader["module"]), reader["function"])(**arguments)
 
 
-def title(snakemake) -> str:
+def _describe_job(snakemake) -> str:
     """The rule of a job and its wildcards, for messages."""
     return " ".join([snakemake.rule, *map(str, snakemake.wildcards)])
 
 
 def warn(snakemake, message: str) -> None:
-    """Write a warning to the log and to the screen."""
+    """Write a warning to the log and to the screen.
+
+    Args:
+        snakemake: The job's `snakemake` object.
+        message: The warning.
+    """
     logging.warning(message)
-    print(f"\n{title(snakemake)}: {message}\n", file=sys.stderr)
+    print(f"\n{_describe_job(snakemake)}: {message}\n", file=sys.stderr)
 
 
-def progress(
-    snakemake, unit: str, total_of_iterator: int | None = None
-) -> Callable[[Iterable], Iterable]:
-    """A function that shows the progress of an iterable."""
+def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iterable], Iterable]:
+    """Make a progress bar for a job.
+
+    Args:
+        snakemake: The job's `snakemake` object.
+        unit: What is counted, such as "frame".
+        n_items: The number of items, for an iterable without a length.
+
+    Returns:
+        A function that wraps an iterable, like `tqdm`.
+    """
 
     def bar(iterable: Iterable) -> Iterable:
-        total = total_of_iterator if not hasattr(iterable, "__len__") else None
-        interval = 0.5 if sys.stderr.isatty() else _LOG_INTERVAL
-        return tqdm(iterable, desc=title(snakemake), unit=unit, total=total, mininterval=interval)
+        total = n_items if not hasattr(iterable, "__len__") else None
+        interval = 0.5 if sys.stderr.isatty() else _LOG_INTERVAL_S
+        return tqdm(
+            iterable, desc=_describe_job(snakemake), unit=unit, total=total, mininterval=interval
+        )
 
     return bar
 
 
-def _stopped(*_: object) -> None:
+def _raise_on_sigterm(*_: object) -> None:
     """End a job that was told to stop. If it is killed instead, its log has no end."""
     raise FlowposeError("stopped, by somebody or at the time limit of a cluster")
 
@@ -132,18 +152,20 @@ def _start_log(snakemake, log: Path) -> None:
         logging.info("%s has reserved GPU %s", platform.node(), gpus)
 
 
-def _provenance(snakemake) -> Provenance:
+def _collect_provenance(snakemake) -> Provenance:
     """The provenance of a job's outputs.
 
     Raises:
-        InputError: an input is a result of another job, and has changed since it was written.
+        InputError: An input is a result of another job, and has changed since it was written.
     """
     inputs = {str(path): sha256(path) for path in snakemake.input if Path(path).exists()}
     for folder in {Path(path).parent for path in inputs}:
         for record in read_records(folder) if (folder / "logs").is_dir() else ():
             for path in record.outputs.keys() & inputs.keys():
-                same = record.outputs[path] == inputs[path]
-                check(same, path, "damaged", "delete it, and run the workflow to make it again")
+                is_intact = record.outputs[path] == inputs[path]
+                check(
+                    is_intact, path, "damaged", "delete it, and run the workflow to make it again"
+                )
     for path in inputs:
         if Path(path).name == FOLDER_MANIFEST:
             check_folder(Path(path))

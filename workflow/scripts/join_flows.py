@@ -22,11 +22,11 @@ with job(snakemake) as provenance, ExitStack() as files:
         progress(snakemake, "pair", n_pairs)(flows),
         provenance,
         lossless=False,
-        precision="fast" if any(of.precision == "fast" for of in windows) else "exact",
-        device=", ".join(sorted({of.device for of in windows})),
+        precision="fast" if any(window.precision == "fast" for window in windows) else "exact",
+        device=", ".join(sorted({window.device for window in windows})),
         loss=(
             None
             if first.loss is None
-            else np.stack([*blend_windows([of.loss.T for of in windows], pairs)], axis=1)
+            else np.stack([*blend_windows([window.loss.T for window in windows], pairs)], axis=1)
         ),
     )

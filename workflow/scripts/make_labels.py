@@ -9,7 +9,7 @@ from flowpose.datasets.h36m_raw import ACTIONS_PER_SUBJECT, read_raw, write_labe
 from flowpose.errors import InputError
 
 
-def complain(error: InputError) -> None:
+def report_bad_file(error: InputError) -> None:
     """Report a bad file, whose action is left out."""
     logging.error(str(error))
     print(f"\nlabels: {error}\n", file=sys.stderr)
@@ -17,13 +17,16 @@ def complain(error: InputError) -> None:
 
 with job(snakemake):
     raw = {
-        subject: read_raw(path, subject, on_bad_file=complain)
+        subject: read_raw(path, subject, on_bad_file=report_bad_file)
         for subject, path in snakemake.params.raw.items()
     }
     for subject, actions in raw.items():
         logging.info(
             "%s: %d of %d actions: %s",
-            *(subject, len(actions), ACTIONS_PER_SUBJECT, ", ".join(sorted(actions))),
+            subject,
+            len(actions),
+            ACTIONS_PER_SUBJECT,
+            ", ".join(sorted(actions)),
         )
     skeleton = SKELETONS[snakemake.params.joints_2d]
     write_labels(snakemake.output.labels_3d, snakemake.output.labels_2d, raw, skeleton)

@@ -12,7 +12,14 @@ from flowpose.io.provenance import Provenance
 
 
 def start_raft(snakemake) -> AbstractContextManager[LoadedRaft]:
-    """Load the job's weights onto its device, which is reserved within a `with`."""
+    """Load the job's weights onto its device.
+
+    Args:
+        snakemake: The job's `snakemake` object.
+
+    Returns:
+        A context manager that gives the network, and reserves the device meanwhile.
+    """
     flow = snakemake.params.flow
     device = choose_device(snakemake.config["device"], snakemake.resources.gpu)
     weights, threads = snakemake.input.weights, snakemake.threads
@@ -23,19 +30,29 @@ def start_raft(snakemake) -> AbstractContextManager[LoadedRaft]:
 def resumable_finetuning(
     snakemake, provenance: Provenance, raft: LoadedRaft
 ) -> Iterator[FinetuneConfig]:
-    """Continue the job's finetuning if it was interrupted. Its checkpoint is deleted at the end."""
-    output, epochs = snakemake.output.flow, snakemake.params.flow["passes"]
+    """Resume the job's finetuning if it was interrupted. Its checkpoint is deleted at the end.
+
+    Args:
+        snakemake: The job's `snakemake` object.
+        provenance: A checkpoint is only used if it has the same one.
+        raft: The network. The checkpoint must also have its device and precision.
+
+    Yields:
+        The settings of the finetuning, which save a checkpoint after each epoch.
+    """
+    output = snakemake.output.flow
+    epochs = snakemake.params.flow["passes"]
     fingerprint = {**asdict(provenance), "precision": raft.precision, "device": raft.device}
-    file = CheckpointFile(output, fingerprint)
-    if checkpoint := file.read():
-        done = f"after pass {len(checkpoint.losses)} of {epochs}"
+    checkpoint_file = CheckpointFile(output, fingerprint)
+    if checkpoint := checkpoint_file.read():
+        done = f"after epoch {len(checkpoint.losses)} of {epochs}"
         warn(snakemake, f"continues {done}, where it was interrupted")
     yield FinetuneConfig(
         epochs,
         resume_from=checkpoint,
-        save=file.write,
+        save=checkpoint_file.write,
         progress=progress(snakemake, "step"),
         output=output,
         memory_mb=snakemake.resources.mem_mb,
     )
-    file.path.unlink(missing_ok=True)
+    checkpoint_file.path.unlink(missing_ok=True)

@@ -22,14 +22,14 @@ _SNAKEFILE = Path(__file__).resolve().parents[2] / "Snakefile"
 _FOLDER = Path("standalone")
 
 # Changes of the config for scripts that the demo does not use.
-_FAST = ["dataset=fast", "flow={model: dis, adaptation: fuse}"]
-_ABLATION = [*_FAST, "ablation={no repair: {pose: {repair: false}}}"]
+_DIS = ["dataset=fast", "flow={model: dis, adaptation: fuse}"]
+_ABLATION = [*_DIS, "ablation={no repair: {pose: {repair: false}}}"]
 _CONFIGS = {
-    "estimate_fast_flow": _FAST,
-    "adapt_fast_flow": _FAST,
+    "estimate_fast_flow": _DIS,
+    "adapt_fast_flow": _DIS,
     "adapt_flow": ["dataset=fused", "flow={adaptation: fuse}"],
     "finetune_paper": ["dataset=paper", "mode=paper"],
-    "join_flows": [*_FAST, "dataset=windows", "windows=2"],
+    "join_flows": [*_DIS, "dataset=windows", "windows=2"],
     "tabulate_ablation": _ABLATION,
 }
 # Wildcards other than the sequence, the cycle and the window, which are the first ones.
@@ -50,8 +50,15 @@ _WITHOUT_EXAMPLE = {
 
 
 def mock_snakemake(script: Path) -> SimpleNamespace:
-    """The object `snakemake` for the job that the command line selects. Its inputs are made."""
-    args = _arguments()
+    """Prepare the job that the command line selects, and make its inputs.
+
+    Args:
+        script: The script that is run.
+
+    Returns:
+        A stand-in for the object `snakemake` that Snakemake would give to the script.
+    """
+    args = _parse_arguments()
     if script.stem in _WITHOUT_EXAMPLE and not args.configfile:
         sys.exit(f"{script.name} needs {_WITHOUT_EXAMPLE[script.stem]}")
     if not args.target:
@@ -82,7 +89,8 @@ def mock_snakemake(script: Path) -> SimpleNamespace:
         )
 
 
-def _arguments() -> argparse.Namespace:
+def _parse_arguments() -> argparse.Namespace:
+    """Read the target and the config from the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument(
         "target",
@@ -90,9 +98,9 @@ def _arguments() -> argparse.Namespace:
         type=os.path.normpath,
         help="an output of a real job, to use instead of the example; its inputs are real results",
     )
-    several = {"nargs": "+", "default": [], "help": "as for Snakemake, after the target"}
-    parser.add_argument("--configfile", type=Path, **several)
-    parser.add_argument("--config", metavar="KEY=VALUE", **several)
+    list_option = {"nargs": "+", "default": [], "help": "as for Snakemake, after the target"}
+    parser.add_argument("--configfile", type=Path, **list_option)
+    parser.add_argument("--config", metavar="KEY=VALUE", **list_option)
     return parser.parse_args()
 
 
@@ -120,8 +128,8 @@ def _make_inputs(job: Job, args: argparse.Namespace) -> None:
     command += ["--configfile", *args.configfile] if args.configfile else []
     command += ["--config", *args.config] if args.config else []
     rules = job.dag.workflow.rules
-    made = [path for path in job.input if any(rule.is_producer(path) for rule in rules)]
-    if made and subprocess.call([*command, "--", *made]):
+    generated = [path for path in job.input if any(rule.is_producer(path) for rule in rules)]
+    if generated and subprocess.call([*command, "--", *generated]):
         sys.exit("Snakemake could not make the inputs.")
 
 
@@ -130,9 +138,11 @@ def _redirect(job: Job, folder: Path) -> tuple[list[str], list[str]]:
     shutil.rmtree(folder, ignore_errors=True)
     common = os.path.commonpath([Path(path).parent for path in [*job.output, *job.log]])
 
-    def moved(path: str) -> str:
+    def redirect_path(path: str) -> str:
         new = folder / Path(path).relative_to(common)
         new.parent.mkdir(parents=True, exist_ok=True)
         return str(new)
 
-    return type(job.output)(job.output, custom_map=moved), type(job.log)(job.log, custom_map=moved)
+    return type(job.output)(job.output, custom_map=redirect_path), type(job.log)(
+        job.log, custom_map=redirect_path
+    )

@@ -9,7 +9,9 @@ with job(snakemake):
     output, member = Path(snakemake.output[0]), Path(snakemake.wildcards.member)
     target = output.parents[len(member.parts) - 1]
     is_folder = member.name == FOLDER_MANIFEST
-    files = extract_member(Path(snakemake.input[0]), str(member.parent if is_folder else member), target)
+    files = extract_member(
+        Path(snakemake.input[0]), str(member.parent if is_folder else member), target
+    )
     if is_folder:
         # Files of an earlier archive, which this one lacks.
         fetched, new = Path(snakemake.input[0]), set(files)

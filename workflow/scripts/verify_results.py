@@ -6,13 +6,13 @@ from pathlib import Path
 import jobs  # noqa: F401 (lets this script run alone)
 from flowpose.io.provenance import find_problems, read_records
 
-found = find_problems(read_records(snakemake.params.folder))
-wrong = sum(map(bool, found.values()))
-lines = [f"{path}: {problem or 'current'}" for path, problem in sorted(found.items())]
-lines.append(f"{len(found)} files, {wrong} damaged or out of date")
-if wrong:
+problems = find_problems(read_records(snakemake.params.folder))
+n_problems = len([problem for problem in problems.values() if problem])
+lines = [f"{path}: {problem or 'current'}" for path, problem in sorted(problems.items())]
+lines.append(f"{len(problems)} files, {n_problems} damaged or out of date")
+if n_problems:
     lines.append("Delete these, and run the workflow to make them again.")
 print(*lines, sep="\n")
 log = Path(snakemake.log[0])
 log.write_text("\n".join(lines) + "\n")
-sys.exit(bool(wrong))
+sys.exit(1 if n_problems else 0)

@@ -15,47 +15,56 @@ def person():
     return person
 
 
-def still(person, occluded=None):
+def static_flow(person, occluded=None):
     return GroundTruthFlow(np.zeros((HEIGHT, WIDTH, 2), np.float32), person, occluded)
 
 
-def errors_of(flows, fields):
-    """The errors that are known, by name."""
-    return {name: s.mean() for name, s in compute_dense_metrics(flows, fields).items() if s.valid.all()}
+def dense_errors(flows, fields):
+    """The errors that have values, by name."""
+    return {
+        name: values.mean()
+        for name, values in compute_dense_metrics(flows, fields).items()
+        if values.valid.all()
+    }
 
 
 def test_the_border_is_two_percent_of_the_height_on_both_sides(person):
-    found = _region_masks(still(person, occluded=person))
-    assert list(found) == ["everywhere", "person", "background", "border", "matched", "unmatched"]
-    border = found["border"]
+    masks = _region_masks(static_flow(person, occluded=person))
+    assert list(masks) == ["everywhere", "person", "background", "border", "matched", "unmatched"]
+    border = masks["border"]
     # Along a row and a column through the middle of the box.
     assert np.flatnonzero(border[60]).tolist() == [28, 29, 30, 31, 58, 59, 60, 61]
     assert np.flatnonzero(border[:, 45]).tolist() == [8, 9, 10, 11, 108, 109, 110, 111]
     assert not border[7].any(), "corners are rounded"
-    assert (found["person"] == person).all() and (found["background"] == ~person).all()
-    assert found["everywhere"].all()
+    assert (masks["person"] == person).all() and (masks["background"] == ~person).all()
+    assert masks["everywhere"].all()
 
 
 def test_a_small_person_has_a_border_of_a_pixel():
     person = np.zeros((HEIGHT, WIDTH), bool)
     person[50:60, 50:54] = True
-    assert np.flatnonzero(_region_masks(still(person))["border"][55]).tolist() == [49, 50, 53, 54]
+    assert np.flatnonzero(_region_masks(static_flow(person))["border"][55]).tolist() == [
+        49,
+        50,
+        53,
+        54,
+    ]
 
 
-def test_the_border_of_the_picture_is_none_of_the_person(person):
+def test_the_edge_of_the_image_is_not_a_border_of_the_person(person):
     person[:, 30:] = True
-    assert not _region_masks(still(person))["border"][:, 40:].any()
+    assert not _region_masks(static_flow(person))["border"][:, 40:].any()
 
 
 def test_each_region_has_the_mean_of_its_pixels(person):
     """The flow is off by 3 px on the person, 1 px elsewhere, and its truth is unknown on top."""
     flow = np.where(person[..., None], np.float32([0, 3]), np.float32([1, 0]))
-    field = still(person)
+    field = static_flow(person)
     field.flow[:40] = np.nan
-    errors = errors_of([flow], [field])
-    share = person[40:].mean()
+    errors = dense_errors([flow], [field])
+    person_fraction = person[40:].mean()
     assert errors["epe_person_px"] == 3 and errors["epe_background_px"] == 1
-    assert errors["epe_everywhere_px"] == pytest.approx(3 * share + 1 - share)
+    assert errors["epe_everywhere_px"] == pytest.approx(3 * person_fraction + 1 - person_fraction)
     # 2 px on each side, but for the corners.
     assert errors["epe_border_px"] == pytest.approx(2, abs=0.05)
 
@@ -64,18 +73,23 @@ def test_pixels_count_equally_in_all_pairs(person):
     """The person has 3,000 px in one pair and 1,000 px in another, as in a benchmark's mean."""
     smaller = person.copy()
     smaller[:, 40:] = False
-    unknown = still(person)
+    unknown = static_flow(person)
     unknown.flow[:] = np.nan
     flows = np.stack([np.full((HEIGHT, WIDTH, 2), (0, px), np.float32) for px in (1, 5, 99, 2)])
-    fields = [still(person), still(smaller), unknown, still(np.zeros_like(person))]
-    errors = errors_of(flows, fields)
+    fields = [
+        static_flow(person),
+        static_flow(smaller),
+        unknown,
+        static_flow(np.zeros_like(person)),
+    ]
+    errors = dense_errors(flows, fields)
     assert errors["epe_person_px"] == pytest.approx((3 * 1 + 1 * 5) / 4)
     assert errors["epe_everywhere_px"] == pytest.approx((1 + 5 + 2) / 3)
 
 
 def test_matched_pixels_are_those_that_the_next_frame_shows(person):
     flow = np.where(person[..., None], np.float32([0, 3]), np.float32([1, 0]))
-    errors = errors_of([flow], [still(None, occluded=person)])
+    errors = dense_errors([flow], [static_flow(None, occluded=person)])
     assert errors["epe_matched_px"] == 1 and errors["epe_unmatched_px"] == 3
     assert "epe_person_px" not in errors
 
@@ -84,7 +98,7 @@ def test_rates_of_small_errors_and_of_outliers():
     """Errors of 0.5, 1, 2.9, 4 and 6 px, where the motion is 100 px: 5 % are 5 px."""
     truth = np.full((1, 5, 2), (100, 0), np.float32)
     flow = truth + np.float32([0.5, 1, 2.9, 4, 6])[None, :, None] * np.float32([0, 1])
-    errors = errors_of([flow], [GroundTruthFlow(truth, None)])
+    errors = dense_errors([flow], [GroundTruthFlow(truth, None)])
     rates = {
         name: errors[name]
         for name in (
@@ -101,11 +115,11 @@ def test_rates_of_small_errors_and_of_outliers():
         "fl_percent": 20,
     }
     slower = GroundTruthFlow(truth - np.float32([50, 0]), None)
-    assert errors_of([flow - np.float32([50, 0])], [slower])["fl_percent"] == 40
+    assert dense_errors([flow - np.float32([50, 0])], [slower])["fl_percent"] == 40
 
 
 def test_without_masks_only_all_pixels_are_measured(person):
-    errors = errors_of(np.ones((1, HEIGHT, WIDTH, 2), np.float32), [still(None)])
+    errors = dense_errors(np.ones((1, HEIGHT, WIDTH, 2), np.float32), [static_flow(None)])
     assert errors["epe_everywhere_px"] == pytest.approx(np.sqrt(2))
     assert list(errors) == [
         "epe_everywhere_px",
@@ -116,5 +130,5 @@ def test_without_masks_only_all_pixels_are_measured(person):
     ]
 
 
-def test_without_a_true_flow_nothing_is_known(person):
-    assert errors_of(np.ones((2, HEIGHT, WIDTH, 2), np.float32), None) == {}
+def test_without_a_true_flow_there_are_no_values(person):
+    assert dense_errors(np.ones((2, HEIGHT, WIDTH, 2), np.float32), None) == {}

@@ -65,10 +65,10 @@ def per_height(flows, joints):
 
 def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
     """In frames of half the width, joints move and flows err by half the px."""
-    scores = per_height(constant_flow(4, -3.5), joints)
+    result = per_height(constant_flow(4, -3.5), joints)
     half = per_height(constant_flow(2, -1.75), joints / 2)
-    assert scores.mean() == pytest.approx(100 * 5 / person_height(joints), rel=1e-5)
-    assert half.mean() == pytest.approx(scores.mean(), rel=1e-5)
+    assert result.mean() == pytest.approx(100 * 5 / person_height(joints), rel=1e-5)
+    assert half.mean() == pytest.approx(result.mean(), rel=1e-5)
 
 
 def test_without_a_height_there_is_no_error_per_height(joints):
@@ -77,53 +77,53 @@ def test_without_a_height_there_is_no_error_per_height(joints):
     assert errors.valid.all() and not per_height(constant_flow(4, -3.5), points).valid.any()
 
 
-def summed(points, motion, flow=FLOW):
+def error_sum(points, motion, flow=FLOW):
     """The sum of the errors of one field."""
     return 32 * paper_end_point_errors(flow[None], np.stack([points, points + motion])).values[0]
 
 
-def test_pixelwise_error_divides_by_32_joints(joints):
+def test_paper_epe_divides_by_32_joints(joints):
     joints[:] = np.arange(14)[:, None] + np.arange(T)[:, None, None] * np.array([1, 0])
     errors = paper_end_point_errors(constant_flow(4, -4), joints)
     np.testing.assert_allclose(errors.values, np.full(T - 1, 14 * 5 / 32))
 
 
-def test_pixelwise_error_is_not_a_number_where_no_joint_counts(joints):
+def test_paper_epe_is_not_a_number_where_no_joint_counts(joints):
     joints[1] = np.nan
     errors = paper_end_point_errors(constant_flow(0, 0), joints)
     np.testing.assert_array_equal(errors.valid, [False, False, True, True, True])
     np.testing.assert_allclose(errors.mean(), np.hypot(1, 0.5) * 14 / 32)
 
 
-def test_pixelwise_error_sums_distances_at_the_nearest_pixels():
+def test_paper_epe_sums_distances_at_the_nearest_pixels():
     flow = FLOW.copy()
     flow[7, 5] = 1, 1
     points = np.array([[4.6, 7.4], [20, 10]])
-    error = summed(points, np.array([[4, 5], [4, 5]]), flow)
+    error = error_sum(points, np.array([[4, 5], [4, 5]]), flow)
     assert error == pytest.approx(5 + np.hypot(4, 5))
 
 
-def test_pixelwise_error_counts_only_the_last_joint_of_a_pixel():
+def test_paper_epe_counts_only_the_last_joint_of_a_pixel():
     points = np.array([[5.0, 7], [5.4, 7.4], [20, 10]])
     motion = np.array([[30, 40], [3, 4], [6, 8]])
-    assert summed(points, motion) == pytest.approx(15)
+    assert error_sum(points, motion) == pytest.approx(15)
 
 
-def test_pixelwise_error_rounds_half_to_even():
+def test_paper_epe_rounds_half_to_even():
     flow = FLOW.copy()
     flow[10, 4] = 3, 4
-    assert summed(np.array([[4.5, 9.5]]), np.zeros((1, 2)), flow) == pytest.approx(5)
+    assert error_sum(np.array([[4.5, 9.5]]), np.zeros((1, 2)), flow) == pytest.approx(5)
 
 
 @pytest.mark.parametrize("point", [(-1, 5), (5, 20)])
-def test_pixelwise_error_leaves_joints_off_the_image_out(point):
+def test_paper_epe_leaves_joints_off_the_image_out(point):
     points = np.array([point, (5, 7)], float)
-    assert summed(points, np.array([[3, 4], [3, 4]])) == pytest.approx(5)
+    assert error_sum(points, np.array([[3, 4], [3, 4]])) == pytest.approx(5)
 
 
 @pytest.mark.parametrize("point", [(0, 0), (29, 19)])
-def test_pixelwise_error_counts_joints_on_the_border(point):
-    assert summed(np.array([point], float), np.array([[3, 4]])) == pytest.approx(5)
+def test_paper_epe_counts_joints_on_the_border(point):
+    assert error_sum(np.array([point], float), np.array([[3, 4]])) == pytest.approx(5)
 
 
 def pose_at(pixels, missing=()):
@@ -144,8 +144,8 @@ def truth(rng):
 
 
 @pytest.fixture
-def written(tmp_path, provenance):
-    """Writes the scores of a flow that is off by (4, 0) px; these."""
+def evaluate(tmp_path, provenance):
+    """Writes and reads the metrics of a flow with an error of (4, 0) px."""
     flows = tmp_path / "flow_0.h5"
     write_flows(
         flows,
@@ -169,7 +169,7 @@ def written(tmp_path, provenance):
     return run
 
 
-def test_the_network_is_scored_apart_from_the_final_flow(tmp_path, provenance, truth):
+def test_the_network_is_evaluated_apart_from_the_final_flow(tmp_path, provenance, truth):
     """The images have a slope of 3 grey levels a px, and move by 1 px to the right."""
     ramps = 3 * np.arange(WIDTH) - 3 * np.arange(T)[:, None] + 50
     frames = np.broadcast_to(ramps[:, None, :, None], (T, HEIGHT, WIDTH, 3)).astype(np.uint8)
@@ -186,70 +186,70 @@ def test_the_network_is_scored_apart_from_the_final_flow(tmp_path, provenance, t
     images = {"frames": frames, "persons": [person] * (T - 1)}
     write_flow_metrics(files[0], files[1], truth, STILL, files[2], provenance, **images)
     with hdf5.open_file(files[0]) as h5:
-        scores = read_metrics(h5, FLOW_METRICS)
+        result = read_metrics(h5, FLOW_METRICS)
     names = ("epe_person_px", "photometric_error")
-    means = [scores[prefix + name].mean() for prefix in ("", "network_") for name in names]
+    means = [result[prefix + name].mean() for prefix in ("", "network_") for name in names]
     np.testing.assert_allclose(means, [1, 3, 2, 6], rtol=1e-5)
 
 
-def test_the_file_has_all_scores(tmp_path, truth, written):
-    scores = written(truth)
-    assert list(scores) == [metric.name for metric in FLOW_METRICS]
-    assert scores["epe_px"].mean() == pytest.approx(4)
-    assert scores["epe_px"].values.shape == (T - 1, 14)
-    assert scores["epe_reference"].values.shape == (T - 1,)
-    assert scores["epe_height_percent"].values.shape == (T - 1, 14)
+def test_the_file_has_all_metrics(tmp_path, truth, evaluate):
+    result = evaluate(truth)
+    assert list(result) == [metric.name for metric in FLOW_METRICS]
+    assert result["epe_px"].mean() == pytest.approx(4)
+    assert result["epe_px"].values.shape == (T - 1, 14)
+    assert result["epe_reference"].values.shape == (T - 1,)
+    assert result["epe_height_percent"].values.shape == (T - 1, 14)
     with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
         assert hdf5.read_text_attribute(h5["epe_px"], "unit") == "px"
         assert hdf5.read_joint_names(h5, "epe_px") == METRO_14.joints
 
 
-def test_the_reference_counts_joints_beyond_the_left_border(truth, written):
+def test_the_paper_counts_joints_beyond_the_left_border(truth, evaluate):
     truth.joints_2d[0, 4, 0] = -3
     per_pair = [
-        written(truth, as_paper=counting)["epe_reference"].values[0] for counting in (False, True)
+        evaluate(truth, as_paper=as_paper)["epe_reference"].values[0] for as_paper in (False, True)
     ]
     assert per_pair[1] > per_pair[0] + 0.1
 
 
-def test_a_mean_of_nothing_is_nan(truth, written):
+def test_a_mean_of_nothing_is_nan(truth, evaluate):
     truth.joints_2d[:] = np.nan
     nowhere = pose_at(np.zeros((T, 14, 2)), missing=tuple(range(T)))
-    means = [scores.mean() for scores in written(truth, pose=nowhere).values()]
+    means = [result.mean() for result in evaluate(truth, pose=nowhere).values()]
     np.testing.assert_array_equal(means, [np.nan] * len(FLOW_METRICS))
 
 
-def test_pose_and_flow_agree_where_the_pose_moves_as_the_flow_says(tmp_path, truth, written):
-    """Whatever the truth; off by (3, 4) px where a joint moves otherwise, in that pair."""
+def test_pose_and_flow_agree_where_the_pose_moves_as_the_flow_says(tmp_path, truth, evaluate):
+    """The truth does not matter. One joint deviates from the flow by (3, 4) px in one pair."""
     pixels = np.tile(np.arange(T)[:, None, None] * np.array([5, 0.5]) + 8, (1, 14, 1))
-    agreeing = written(truth, pose=pose_at(pixels))["pose_flow_px"]
+    agreeing = evaluate(truth, pose=pose_at(pixels))["pose_flow_px"]
     assert agreeing.valid.all() and agreeing.values.max() < 1e-4
     pixels[3:, 2] += [3, 4]
-    scores = written(truth, pose=pose_at(pixels, missing=(0,)))
+    result = evaluate(truth, pose=pose_at(pixels, missing=(0,)))
     expected = np.zeros((T - 1, 14))
     expected[2, 2] = 5
-    np.testing.assert_allclose(scores["pose_flow_px"].values[1:], expected[1:], atol=1e-4)
-    assert not scores["pose_flow_px"].valid[0].any() and scores["pose_flow_px"].valid[1:].all()
+    np.testing.assert_allclose(result["pose_flow_px"].values[1:], expected[1:], atol=1e-4)
+    assert not result["pose_flow_px"].valid[0].any() and result["pose_flow_px"].valid[1:].all()
     # All joints but one are one point: its box is 4 px high from then on.
-    of_height = scores["pose_flow_height_percent"].values[2, 2]
-    assert of_height == pytest.approx(100 * 5 / 4, rel=1e-4)
+    per_person_height = result["pose_flow_height_percent"].values[2, 2]
+    assert per_person_height == pytest.approx(100 * 5 / 4, rel=1e-4)
     with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
         assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 
 
-def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, written):
-    written(GroundTruth(truth.joints_3d, truth.joints_2d[:, :2], ("a", "b"), truth.time))
+def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, evaluate):
+    evaluate(GroundTruth(truth.joints_3d, truth.joints_2d[:, :2], ("a", "b"), truth.time))
     with hdf5.open_file(tmp_path / "flow_scores_0.h5") as h5:
         assert hdf5.read_joint_names(h5, "epe_px") == ("a", "b")
         assert hdf5.read_joint_names(h5, "pose_flow_px") == METRO_14.joints
 
 
-def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, written):
+def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, evaluate):
     short = GroundTruth(truth.joints_3d[:4], truth.joints_2d[:4], truth.names_2d, truth.time[:4])
     with pytest.raises(InputError, match=r"flow_0.h5: 5 flow fields, but .* has 4 frames"):
-        written(short)
+        evaluate(short)
     with pytest.raises(InputError, match=r"the pose has 3 frames, but .* has 6"):
-        written(truth, pose=pose_at(np.zeros((3, 14, 2))))
+        evaluate(truth, pose=pose_at(np.zeros((3, 14, 2))))
     assert not (tmp_path / "flow_scores_0.h5").exists()
 
 
@@ -268,16 +268,16 @@ def true_flow(tmp_path, provenance):
     return run
 
 
-def test_where_the_true_flow_is_known_parts_of_the_picture_are_scored(truth, written, true_flow):
-    scores = written(truth, true_flow=true_flow(T - 1))
-    means = {name: of.mean() for name, of in scores.items()}
+def test_a_true_flow_gives_errors_for_regions_of_the_image(truth, evaluate, true_flow):
+    result = evaluate(truth, true_flow=true_flow(T - 1))
+    means = {name: values.mean() for name, values in result.items()}
     assert means["epe_person_px"] == pytest.approx(3)
     assert means["epe_background_px"] == pytest.approx(0)
     assert means["epe_border_px"] == means["epe_everywhere_px"] == pytest.approx(1.5)
     assert means["epe_px"] == pytest.approx(4)
-    assert np.isnan(written(truth)["epe_person_px"].mean())
+    assert np.isnan(evaluate(truth)["epe_person_px"].mean())
 
 
-def test_a_true_flow_of_another_length_is_refused(truth, written, true_flow):
+def test_a_true_flow_of_another_length_is_refused(truth, evaluate, true_flow):
     with pytest.raises(InputError, match=r"true_flow.h5: 4 flow fields, but .* has 6 frames"):
-        written(truth, true_flow=true_flow(4))
+        evaluate(truth, true_flow=true_flow(4))

@@ -1,4 +1,4 @@
-"""What holds of every metric there is, and of the means of scores."""
+"""Properties of every metric, and the means of their values."""
 
 import numpy as np
 import pytest
@@ -21,7 +21,7 @@ T, HEIGHT, WIDTH = 6, 30, 40
 JOINTS = {"flexion_deg": [1, 2, 3, 4, 7, 10]}
 BEST = {"lower": 0, "higher": 100}
 FPS = 10.0
-each = pytest.mark.parametrize("metric", METRICS, ids=lambda metric: metric.name)
+for_each_metric = pytest.mark.parametrize("metric", METRICS, ids=lambda metric: metric.name)
 
 
 @pytest.fixture
@@ -33,46 +33,52 @@ def joints_2d(rng):
 
 @pytest.fixture
 def glide(body):
-    """The body on its way to the right and to us, stiff."""
+    """A rigid body that moves at a constant velocity."""
     return body + np.arange(T)[:, None, None] * np.array([0.05, 0.01, 0.02])
 
 
-def pose_scores(metric, pose, pose_2d, true, true_2d, known):
+def evaluate_pose(metric, pose, pose_2d, true, true_2d, available):
     time = np.arange(T) / FPS
-    scores = compute_3d_metrics(mask_points(pose, known), true, time) | compute_2d_metrics(pose_2d, true_2d, true_2d)
-    return (scores | compute_plausibility_metrics(mask_points(pose, known), time))[metric.name]
+    result = compute_3d_metrics(mask_points(pose, available), true, time) | compute_2d_metrics(
+        pose_2d, true_2d, true_2d
+    )
+    return (result | compute_plausibility_metrics(mask_points(pose, available), time))[metric.name]
 
 
-def flow_scores(metric, flows, joints, fields):
-    return (compute_joint_metrics(flows, joints, joints, False) | compute_dense_metrics(flows, fields))[metric.name]
+def evaluate_flow(metric, flows, joints, fields):
+    return (
+        compute_joint_metrics(flows, joints, joints, False) | compute_dense_metrics(flows, fields)
+    )[metric.name]
 
 
-def true_field(known, height, width):
+def true_field(available, height, width):
     """All moves by (2, 1) px, the person fills the left half, and the upper one is occluded."""
-    flow = np.full((height, width, 2), np.float32([2, 1]) if known else np.float32(np.nan))
+    flow = np.full((height, width, 2), np.float32([2, 1]) if available else np.float32(np.nan))
     person = np.tile(np.arange(width) < width // 2, (height, 1))
     return GroundTruthFlow(flow, person, np.indices((height, width))[0] < height // 2)
 
 
 @pytest.fixture
-def scored(glide, joints_2d):
-    """Scores a perfect estimate by a metric where some of it and of the truth (T, 14) is known."""
+def evaluate(glide, joints_2d):
+    """Evaluates a perfect estimate, of which only the joints in a mask (T, 14) are available."""
 
-    def run(metric, known) -> MetricValues:
-        true, true_2d = (np.where(known[..., None], x, np.nan) for x in (glide, joints_2d))
+    def run(metric, available) -> MetricValues:
+        true, true_2d = (np.where(available[..., None], x, np.nan) for x in (glide, joints_2d))
         if metric in POSE_METRICS:
-            return pose_scores(metric, glide, joints_2d, true, true_2d, known)
+            return evaluate_pose(metric, glide, joints_2d, true, true_2d, available)
         flows = np.tile(np.float32([2, 1]), (T - 1, HEIGHT, WIDTH, 1))
-        fields = [true_field(known[t : t + 2].any(1).all(), HEIGHT, WIDTH) for t in range(T - 1)]
-        return flow_scores(metric, flows, true_2d, fields)
+        fields = [
+            true_field(available[t : t + 2].any(1).all(), HEIGHT, WIDTH) for t in range(T - 1)
+        ]
+        return evaluate_flow(metric, flows, true_2d, fields)
 
     return run
 
 
-@each
-def test_a_perfect_estimate_has_the_best_value(metric, scored):
-    scores = scored(metric, np.ones((T, 14), bool))
-    values, valid = scores.values, scores.valid
+@for_each_metric
+def test_a_perfect_estimate_has_the_best_value(metric, evaluate):
+    result = evaluate(metric, np.ones((T, 14), bool))
+    values, valid = result.values, result.valid
     if metric.name in JOINTS:
         assert valid.any(0).nonzero()[0].tolist() == JOINTS[metric.name]
         values, valid = values[:, JOINTS[metric.name]], valid[:, JOINTS[metric.name]]
@@ -81,37 +87,37 @@ def test_a_perfect_estimate_has_the_best_value(metric, scored):
 
 
 @pytest.mark.parametrize("metric", [m for m in METRICS if m.span], ids=lambda metric: metric.name)
-def test_what_is_not_known_counts_nowhere(metric, scored):
-    """A value counts where what it is of is known in all frames it needs; else none does."""
-    known = np.ones((T, 14), bool)
-    known[2, 5:] = False
-    scores = scored(metric, known)
+def test_missing_joints_are_ignored(metric, evaluate):
+    """A value is valid only if its joint is available in all frames that it needs."""
+    available = np.ones((T, 14), bool)
+    available[2, 5:] = False
+    result = evaluate(metric, available)
     first, last = max(2 - metric.span + 1, 0), min(2, T - metric.span)
-    if scores.values.ndim > 1:
-        assert not scores.valid[first : last + 1, 5:].any()
+    if result.values.ndim > 1:
+        assert not result.valid[first : last + 1, 5:].any()
         # An angle also needs other joints than its own.
         if metric.name not in JOINTS:
-            assert scores.valid.sum() == scores.valid.size - (last - first + 1) * 9
-    assert scores.mean() == pytest.approx(BEST[metric.better], abs=1e-9)
-    known[2] = False
-    assert not scored(metric, known).valid[first : last + 1].any()
-    assert np.isnan(scored(metric, np.zeros((T, 14), bool)).mean())
+            assert result.valid.sum() == result.valid.size - (last - first + 1) * 9
+    assert result.mean() == pytest.approx(BEST[metric.better], abs=1e-9)
+    available[2] = False
+    assert not evaluate(metric, available).valid[first : last + 1].any()
+    assert np.isnan(evaluate(metric, np.zeros((T, 14), bool)).mean())
 
 
-@each
+@for_each_metric
 def test_a_wrong_estimate_has_a_worse_value(metric, walk, joints_2d, rng):
     if metric in POSE_METRICS:
         wrong = walk + rng.normal(0, 0.2, walk.shape)
         wrong_2d = joints_2d + rng.normal(0, 2, joints_2d.shape)
-        known = np.ones((T, 14), bool)
-        scores = pose_scores(metric, wrong, wrong_2d, walk, joints_2d, known)
+        available = np.ones((T, 14), bool)
+        result = evaluate_pose(metric, wrong, wrong_2d, walk, joints_2d, available)
     else:
         # Off by more than any rate of errors allows.
         flows = np.full((T - 1, HEIGHT, WIDTH, 2), 10, np.float32)
         fields = [true_field(True, HEIGHT, WIDTH)] * (T - 1)
-        scores = flow_scores(metric, flows, joints_2d, fields)
+        result = evaluate_flow(metric, flows, joints_2d, fields)
     better = {"lower": -1, "higher": 1}[metric.better]
-    assert better * scores.mean() < better * BEST[metric.better] - 0.5
+    assert better * result.mean() < better * BEST[metric.better] - 0.5
 
 
 def test_names_and_headings_are_unique():
@@ -122,11 +128,11 @@ def test_names_and_headings_are_unique():
 
 def test_means_leave_out_what_is_not_valid():
     values = np.array([[1.0, 3], [np.nan, 8], [np.nan, np.nan]])
-    scores = MetricValues(values)
-    assert scores.mean() == 4
-    np.testing.assert_array_equal(scores.frame_means(), [2, 8, np.nan])
-    of_frames = MetricValues(values[:, 0])
-    np.testing.assert_array_equal(of_frames.frame_means(), [1, np.nan, np.nan])
+    result = MetricValues(values)
+    assert result.mean() == 4
+    np.testing.assert_array_equal(result.frame_means(), [2, 8, np.nan])
+    per_frame = MetricValues(values[:, 0])
+    np.testing.assert_array_equal(per_frame.frame_means(), [1, np.nan, np.nan])
 
 
 def test_numbers_that_a_file_marks_as_not_valid_are_ignored(tmp_path, provenance):

@@ -27,14 +27,14 @@ def poses(seed, n=1):
     return rng.normal(size=(n, 14, 3)), rng
 
 
-def similar(pose, rng):
-    """A pose turned, scaled and shifted."""
+def random_similarity(pose, rng):
+    """Apply a random rotation, scaling and translation."""
     return np.exp(rng.uniform(-6, 2)) * pose @ Rotation.random(rng=rng).as_matrix() + rng.normal(
         size=3
     )
 
 
-def test_joint_error_is_the_distance_in_millimetres(walk):
+def test_mpjpe_is_the_distance_in_millimetres(walk):
     predicted = walk.copy()
     predicted[:, 13] += [0.03, 0.04, 0]
     expected = np.zeros((6, 14))
@@ -50,42 +50,42 @@ def test_an_error_of_one_hip_moves_the_root_by_half(body):
 
 
 @given(seeds)
-def test_joint_error_ignores_where_the_person_is(seed):
+def test_mpjpe_ignores_where_the_person_is(seed):
     pose, rng = poses(seed)
     assert mpjpe(pose + rng.normal(size=3), pose).max() < 1e-9
 
 
 @given(seeds)
-def test_aligned_error_of_a_turned_scaled_and_shifted_pose_is_zero(seed):
+def test_pa_mpjpe_is_invariant_to_similarity_transforms(seed):
     pose, rng = poses(seed)
-    assert pa_mpjpe(similar(pose, rng), pose).max() < 1e-9
+    assert pa_mpjpe(random_similarity(pose, rng), pose).max() < 1e-9
 
 
 @given(seeds)
-def test_aligned_error_of_a_reflected_pose_is_not_zero(seed):
+def test_pa_mpjpe_of_a_reflected_pose_is_not_zero(seed):
     pose, rng = poses(seed)
-    mirrored = similar(pose * [-1, 1, 1], rng)
+    mirrored = random_similarity(pose * [-1, 1, 1], rng)
     assert pa_mpjpe(mirrored, pose).mean() > 10
 
 
 @given(seeds, st.booleans())
-def test_aligned_error_is_that_after_the_best_rotation_and_scale(seed, mirrored):
+def test_pa_mpjpe_is_that_after_the_best_rotation_and_scale(seed, mirrored):
     """As scipy finds the rotation; a mirrored pose is where reflections must be ruled out."""
     pose, rng = poses(seed)
     true = pose * [-1 if mirrored else 1, 1, 1] + rng.normal(0, 0.3, pose.shape)
     x, y = (points[0] - points[0].mean(0) for points in (pose, true))
-    turned = Rotation.align_vectors(y, x)[0].apply(x)
-    scale = (turned * y).sum() / (x**2).sum()
-    expected = 1000 * np.linalg.norm(scale * turned - y, axis=1)
+    rotated = Rotation.align_vectors(y, x)[0].apply(x)
+    scale = (rotated * y).sum() / (x**2).sum()
+    expected = 1000 * np.linalg.norm(scale * rotated - y, axis=1)
     np.testing.assert_allclose(pa_mpjpe(pose, true)[0], expected, rtol=1e-5)
 
 
 @given(seeds)
-def test_aligned_error_does_not_depend_on_how_the_prediction_lies(seed):
+def test_pa_mpjpe_does_not_depend_on_the_orientation(seed):
     pose, rng = poses(seed)
     true = pose + rng.normal(0, 0.1, pose.shape)
     errors = pa_mpjpe(pose, true)
-    np.testing.assert_allclose(pa_mpjpe(similar(pose, rng), true), errors)
+    np.testing.assert_allclose(pa_mpjpe(random_similarity(pose, rng), true), errors)
 
 
 DEGENERATE = {
@@ -104,19 +104,19 @@ def test_degenerate_poses_have_finite_errors(metric):
         assert (errors.max() < 1e-6) == (true in (predicted, "point")), (predicted, true)
 
 
-def test_aligned_error_of_a_point_is_the_distance_from_the_middle(body):
+def test_pa_mpjpe_of_a_point_is_the_distance_from_the_middle(body):
     errors = pa_mpjpe(np.ones((1, 14, 3)), body[None])[0]
     np.testing.assert_allclose(errors, 1000 * np.linalg.norm(body - body.mean(0), axis=1))
 
 
 @given(seeds)
-def test_scaled_error_of_a_scaled_and_shifted_pose_is_zero(seed):
+def test_n_mpjpe_of_a_scaled_and_shifted_pose_is_zero(seed):
     pose, rng = poses(seed)
     scaled = pose * np.exp(rng.uniform(-6, 2)) + rng.normal(size=3)
     assert n_mpjpe(scaled, pose).max() < 1e-9
 
 
-def test_scaled_error_takes_the_least_squares_scale(body):
+def test_n_mpjpe_takes_the_least_squares_scale(body):
     true = body + np.random.default_rng(0).normal(0, 0.1, (14, 3))
     errors = (n_mpjpe(body[None], true[None]) ** 2).sum()
     x, y = root_relative(body), root_relative(true)
@@ -128,14 +128,14 @@ def test_scaled_error_takes_the_least_squares_scale(body):
 
 @pytest.mark.parametrize("metric", [pa_mpjpe, n_mpjpe])
 @pytest.mark.parametrize("unknown", [1e6, np.nan])
-def test_joints_that_are_not_valid_do_not_turn_or_scale_the_others(metric, unknown, walk, rng):
+def test_invalid_joints_do_not_affect_the_alignment(metric, unknown, walk, rng):
     predicted, valid = walk + rng.normal(0, 0.02, walk.shape), np.ones((6, 14), bool)
     valid[:, [0, 6]] = False
     clean = metric(mask_points(predicted, valid), walk)
     predicted[:, 0] = unknown
-    spoilt = walk.copy()
-    spoilt[:, 6] = unknown
-    errors = metric(predicted, mask_points(spoilt, valid))
+    corrupted = walk.copy()
+    corrupted[:, 6] = unknown
+    errors = metric(predicted, mask_points(corrupted, valid))
     np.testing.assert_allclose(errors[valid], clean[valid])
     assert clean[valid].mean() > 1
 
@@ -151,13 +151,13 @@ def test_joints_that_are_not_valid_are_as_good_as_absent(metric, walk, rng):
 
 def test_acceleration_error_of_a_constant_difference_in_velocity_is_zero(walk):
     drift = np.arange(6)[:, None, None] * np.random.default_rng(0).normal(size=(14, 3))
-    assert scored(walk + drift, walk)["accel_mm"].values.max() < 1e-9
+    assert evaluate(walk + drift, walk)["accel_mm"].values.max() < 1e-9
 
 
 def test_acceleration_error_is_the_second_difference(walk):
     predicted = walk.copy()
     predicted[:, 13, 0] += 0.004 * np.arange(6) ** 2
-    errors = scored(predicted, walk)["accel_mm"].values
+    errors = evaluate(predicted, walk)["accel_mm"].values
     assert errors.shape == (4, 14)
     np.testing.assert_allclose(errors[:, 13], 8)
     np.testing.assert_allclose(errors[:, :13], 0, atol=1e-9)
@@ -171,27 +171,27 @@ def test_a_joint_is_correct_up_to_150_mm_from_the_truth(distance, value):
     expected = np.full((2, 14), 100.0)
     expected[1, 13] = value
     np.testing.assert_array_equal(
-        scored(predicted + [1, 2, 3], true + 5)["pck_150_percent"].values, expected
+        evaluate(predicted + [1, 2, 3], true + 5)["pck_150_percent"].values, expected
     )
 
 
 @pytest.mark.parametrize(
-    ("distance", "share"),
+    ("distance", "n_thresholds"),
     [(0, 31), (0.0049, 30), (0.0051, 29), (0.151, 0)],
 )
-def test_a_joint_is_correct_at_so_many_of_31_thresholds(distance, share):
+def test_a_joint_is_correct_at_so_many_of_31_thresholds(distance, n_thresholds):
     true, predicted = np.zeros((1, 14, 3)), np.zeros((1, 14, 3))
     predicted[0, 13, 2] = distance
-    shares = scored(predicted, true)["auc_150_percent"].values
-    assert shares[0, 13] == pytest.approx(100 * share / 31)
-    assert (shares[0, :13] == 100).all()
+    auc = evaluate(predicted, true)["auc_150_percent"].values
+    assert auc[0, 13] == pytest.approx(100 * n_thresholds / 31)
+    assert (auc[0, :13] == 100).all()
 
 
 def test_auc_is_the_mean_of_pck_over_thresholds(walk, rng):
     predicted = walk + rng.normal(0, 0.05, walk.shape)
     errors = mpjpe(predicted, walk)
     pck = [100 * (errors <= threshold).mean() for threshold in range(0, 151, 5)]
-    assert scored(predicted, walk)["auc_150_percent"].values.mean() == pytest.approx(np.mean(pck))
+    assert evaluate(predicted, walk)["auc_150_percent"].values.mean() == pytest.approx(np.mean(pck))
     assert 20 < np.mean(pck) < 80
 
 
@@ -207,23 +207,23 @@ def test_the_motion_error_ignores_constant_offsets(rng):
     )
 
 
-def scored(predicted, true, estimated=True, fps=10.0, time=None):
-    """The scores of every metric, by name; what is not finite in the truth is not known.
+def evaluate(predicted, true, estimated=True, fps=10.0, time=None):
+    """The values of every metric, by name. Joints that are not finite are missing.
 
-    The picture is x and y in m, seen from far away.
+    The 2D joints are the orthographic projection, in m.
     """
     n = len(true)
     if time is None:
         time = np.arange(n) / fps
     estimated = np.full((n, 14), True) & estimated
-    scores = compute_3d_metrics(mask_points(predicted, estimated), true, time)
-    scores |= compute_2d_metrics(predicted[..., :2], true[..., :2], true[..., :2])
-    return scores | compute_plausibility_metrics(mask_points(predicted, estimated), time)
+    result = compute_3d_metrics(mask_points(predicted, estimated), true, time)
+    result |= compute_2d_metrics(predicted[..., :2], true[..., :2], true[..., :2])
+    return result | compute_plausibility_metrics(mask_points(predicted, estimated), time)
 
 
 def test_the_path_error_ignores_a_constant_offset(walk):
     farther = walk[:2] + [[[0, 0, 3.0]], [[0, 0, 3.1]]]
-    np.testing.assert_allclose(scored(farther, walk[:2])["path_mm"].values, 50)
+    np.testing.assert_allclose(evaluate(farther, walk[:2])["path_mm"].values, 50)
 
 
 def test_acceleration_in_m_s2_does_not_depend_on_the_frame_rate(walk):
@@ -231,40 +231,40 @@ def test_acceleration_in_m_s2_does_not_depend_on_the_frame_rate(walk):
     for fps in (10.0, 25.0, 60.0):
         predicted = walk.copy()
         predicted[:, 13, 0] += 3.0 * (np.arange(6) / fps) ** 2 / 2
-        scores = scored(predicted, walk, fps=fps)["accel_m_s2"]
-        np.testing.assert_allclose(scores.values[:, 13], 3)
-        assert scores.valid.all()
+        result = evaluate(predicted, walk, fps=fps)["accel_m_s2"]
+        np.testing.assert_allclose(result.values[:, 13], 3)
+        assert result.valid.all()
 
 
 def test_a_constant_error_in_velocity_has_no_acceleration_in_uneven_frames_either(walk):
-    """In frames of a phone that films fewer and fewer in the dark."""
+    """A phone lowers its frame rate in the dark."""
     time = np.array([0, 0.03, 0.07, 0.15, 0.3, 0.5])
     predicted = walk.copy()
     predicted[:, 13, 0] += 2.0 * time
-    scores = scored(predicted, walk, time=time)
+    result = evaluate(predicted, walk, time=time)
     for name in ("accel_mm", "accel_m_s2"):
-        assert scores[name].valid.all() and scores[name].values.max() < 1e-9
+        assert result[name].valid.all() and result[name].values.max() < 1e-9
 
 
-def test_each_metric_forgives_what_it_should(walk):
-    """Of a pose that is shifted, scaled and turned about the upright axis."""
-    turned = walk * 1.1 @ np.array([[0.0, 0, 1], [0, 1, 0], [-1, 0, 0]]) + [1, 2, 3]
-    mean = {name: scores.mean() for name, scores in scored(turned, walk).items()}
+def test_each_metric_has_its_invariances(walk):
+    """The pose is translated, scaled and rotated about the vertical axis."""
+    rotated = walk * 1.1 @ np.array([[0.0, 0, 1], [0, 1, 0], [-1, 0, 0]]) + [1, 2, 3]
+    mean = {name: result.mean() for name, result in evaluate(rotated, walk).items()}
     assert mean["pa_mpjpe_mm"] < 1e-9
     assert 100 < mean["n_mpjpe_mm"] < mean["mpjpe_mm"]
     assert 0 < mean["pck_150_percent"] < 100
-    scaled = {name: scores.mean() for name, scores in scored(1.1 * walk, walk).items()}
+    scaled = {name: result.mean() for name, result in evaluate(1.1 * walk, walk).items()}
     assert scaled["n_mpjpe_mm"] < 1e-9
     assert scaled["mpjpe_mm"] > 10
 
 
 @pytest.mark.parametrize("where", ["truth", "pose"])
-def test_an_unknown_joint_counts_nowhere(walk, where):
+def test_a_missing_joint_is_ignored(walk, where):
     true, predicted = walk.copy(), walk + np.random.default_rng(1).normal(0, 0.01, walk.shape)
     (predicted if where == "pose" else true)[2, 13] = np.nan
-    of_all = scored(predicted, true, np.isfinite(predicted).all(-1))
+    results = evaluate(predicted, true, np.isfinite(predicted).all(-1))
     for metric in POSE_METRICS:
-        # What no truth takes is known without, and that of a bone is one of all frames.
+        # Some metrics need no ground truth, and those of bones cover all frames.
         if metric.span is None or (
             metric.name in ("pose_accel_m_s2", "pose_jerk_m_s3") and where == "truth"
         ):
@@ -272,12 +272,12 @@ def test_an_unknown_joint_counts_nowhere(walk, where):
         # The head has no flexion, and is not needed for that of others.
         if metric.name == "flexion_deg":
             continue
-        scores, span = of_all[metric.name], metric.span
+        result, span = results[metric.name], metric.span
         expected = np.ones((6 - span + 1, 14), bool)
         expected[max(0, 3 - span) : 3, 13] = False
-        np.testing.assert_array_equal(scores.valid, expected)
-        assert np.isfinite(scores.values[scores.valid]).all()
-        assert scores.mean() == pytest.approx(scores.values[expected].mean())
+        np.testing.assert_array_equal(result.valid, expected)
+        assert np.isfinite(result.values[result.valid]).all()
+        assert result.mean() == pytest.approx(result.values[expected].mean())
 
 
 def test_flexion_errors_are_of_hips_knees_and_elbows_whose_joints_are_known(body):
@@ -290,23 +290,23 @@ def test_flexion_errors_are_of_hips_knees_and_elbows_whose_joints_are_known(body
     across = np.cross(shank, [1, 0, 0])
     predicted[1, ankle] += np.linalg.norm(shank) * across / np.linalg.norm(across)
     true[2, ankle] = np.nan
-    scores = scored(predicted, true)["flexion_deg"]
+    result = evaluate(predicted, true)["flexion_deg"]
     flexing = [joint[2:] in ("hip", "knee", "elbow") for joint in METRO_14.joints]
     expected = np.tile(flexing, (3, 1))
     expected[2, knee] = False
-    np.testing.assert_array_equal(scores.valid, expected)
-    assert scores.values[1, knee] == pytest.approx(45)
-    assert scores.mean() == pytest.approx(45 / 17)
+    np.testing.assert_array_equal(result.valid, expected)
+    assert result.values[1, knee] == pytest.approx(45)
+    assert result.mean() == pytest.approx(45 / 17)
 
 
 def test_a_frame_without_a_hip_counts_only_after_alignment(walk):
     true = walk.copy()
     true[2, 3] = np.nan
-    scores = scored(walk, true)
+    result = evaluate(walk, true)
     for name in ("mpjpe_mm", "n_mpjpe_mm", "pck_150_percent"):
-        assert np.flatnonzero(~scores[name].valid.any(1)).tolist() == [2]
-    assert scores["pa_mpjpe_mm"].valid[2].sum() == 13
-    assert np.flatnonzero(scores["accel_mm"].valid.any(1)).tolist() == [3]
+        assert np.flatnonzero(~result[name].valid.any(1)).tolist() == [2]
+    assert result["pa_mpjpe_mm"].valid[2].sum() == 13
+    assert np.flatnonzero(result["accel_mm"].valid.any(1)).tolist() == [3]
 
 
 def test_2d_errors_are_distances(body):
@@ -315,22 +315,22 @@ def test_2d_errors_are_distances(body):
     predicted = true.copy()
     predicted[1, 4] += [0.09, 0.12, 7]
     predicted[1, 5] += [0.12, 0.12, 7]
-    scores = scored(predicted, true)
-    assert scores["error_2d_px"].values[1, 4] == pytest.approx(0.15)
-    assert scores["error_2d_px"].values.sum() == pytest.approx(0.15 + 0.12 * 2**0.5)
-    assert np.argwhere(scores["pck_2d_percent"].values == 0).tolist() == [[1, 5]]
-    assert scores["pck_2d_percent"].mean() == pytest.approx(100 * 41 / 42)
+    result = evaluate(predicted, true)
+    assert result["error_2d_px"].values[1, 4] == pytest.approx(0.15)
+    assert result["error_2d_px"].values.sum() == pytest.approx(0.15 + 0.12 * 2**0.5)
+    assert np.argwhere(result["pck_2d_percent"].values == 0).tolist() == [[1, 5]]
+    assert result["pck_2d_percent"].mean() == pytest.approx(100 * 41 / 42)
 
 
-def test_without_a_height_no_joint_is_correct_or_wrong_in_the_picture():
-    scores = scored(np.ones((3, 14, 3)), np.zeros((3, 14, 3)))
-    assert not scores["pck_2d_percent"].valid.any() and scores["error_2d_px"].valid.all()
+def test_without_a_height_there_is_no_2d_pck():
+    result = evaluate(np.ones((3, 14, 3)), np.zeros((3, 14, 3)))
+    assert not result["pck_2d_percent"].valid.any() and result["error_2d_px"].valid.all()
 
 
 @pytest.mark.parametrize(("n_known", "n_counted"), [(2, 0), (3, 3)])
 def test_fewer_than_three_joints_are_not_aligned(walk, n_known, n_counted):
     true = walk.copy()
     true[1, n_known:] = np.nan
-    scores = scored(walk, true)["pa_mpjpe_mm"]
-    assert scores.valid[1].sum() == n_counted
-    assert scores.mean() < 1e-9
+    result = evaluate(walk, true)["pa_mpjpe_mm"]
+    assert result.valid[1].sum() == n_counted
+    assert result.mean() < 1e-9

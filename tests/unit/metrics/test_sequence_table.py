@@ -8,21 +8,26 @@ import pytest
 from flowpose.errors import InputError
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR, MetricFiles, read_sequence_metrics
-from flowpose.metrics.sequence_table import MEANINGS, collect, join, write
+from flowpose.metrics.sequence_table import (
+    _COLUMN_DESCRIPTIONS,
+    build_table,
+    join_tables,
+    write_table,
+)
 
 COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
-# Of which there are columns where all is known: not those that stand in for others.
+# The metrics that get a column if all have values: the substitutes do not.
 SHOWN = [metric for metric in METRICS if metric.name not in SUBSTITUTE_FOR]
 COLUMNS = [*COUNTED, *(metric.name for metric in SHOWN)]
 ROOT = Path(__file__).parents[3]
 
 
-def test_there_is_a_row_a_sequence_and_cycle_and_their_mean(score_files):
+def test_there_is_a_row_per_sequence_and_cycle_and_their_mean(metric_files):
     paths = {
-        "walk": score_files("walk", poses=[4], flows=[4, 2], n_frames=12, n_scored=10),
-        "sit": score_files("sit", poses=[8], flows=[8, 5], n_frames=30, n_scored=30),
+        "walk": metric_files("walk", poses=[4], flows=[4, 2], n_frames=12, n_scored=10),
+        "sit": metric_files("sit", poses=[8], flows=[8, 5], n_frames=30, n_scored=30),
     }
-    table = collect("mine", paths)
+    table = build_table("mine", paths)
     assert list(table.columns) == COLUMNS
     assert table["sequence"].tolist() == ["walk"] * 2 + ["sit"] * 2 + ["mean"] * 2
     assert table["cycle"].tolist() == [0, 1] * 3
@@ -33,12 +38,12 @@ def test_there_is_a_row_a_sequence_and_cycle_and_their_mean(score_files):
     assert set(table["dataset"]) == {"mine"}
 
 
-def test_a_mean_leaves_out_sequences_without_a_metric(score_files):
+def test_a_mean_leaves_out_sequences_without_a_metric(metric_files):
     paths = {
-        "walk": score_files("walk", poses=[4], flows=[4]),
-        "sit": score_files("sit", poses=[np.nan], flows=[6], n_scored=0, n_frames=3),
+        "walk": metric_files("walk", poses=[4], flows=[4]),
+        "sit": metric_files("sit", poses=[np.nan], flows=[6], n_scored=0, n_frames=3),
     }
-    table = collect("mine", paths)
+    table = build_table("mine", paths)
     assert table["mpjpe_mm"].tolist()[::2] == [4, 4]
     assert np.isnan(table["mpjpe_mm"][1])
     assert table["n_frames"].tolist() == [10, 3, 13]
@@ -46,24 +51,25 @@ def test_a_mean_leaves_out_sequences_without_a_metric(score_files):
 
 
 @pytest.mark.parametrize(
-    ("pose", "flow", "known"),
-    [(np.nan, 3, [m.name for m in FLOW_METRICS if m.name not in SUBSTITUTE_FOR]), (np.nan, np.nan, [])],
+    ("pose", "flow", "available"),
+    [
+        (np.nan, 3, [m.name for m in FLOW_METRICS if m.name not in SUBSTITUTE_FOR]),
+        (np.nan, np.nan, []),
+    ],
 )
-def test_a_metric_that_is_known_for_no_sequence_has_no_column(
-    score_files, tmp_path, pose, flow, known
-):
-    table = collect("mine", {"walk": score_files("walk", poses=[pose], flows=[flow])})
-    write(table, tmp_path / "table.csv", tmp_path / "table.md")
-    assert list(pd.read_csv(tmp_path / "table.csv").columns) == [*COUNTED, *known]
+def test_a_metric_without_any_value_has_no_column(metric_files, tmp_path, pose, flow, available):
+    table = build_table("mine", {"walk": metric_files("walk", poses=[pose], flows=[flow])})
+    write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
+    assert list(pd.read_csv(tmp_path / "table.csv").columns) == [*COUNTED, *available]
     readable = (tmp_path / "table.md").read_text()
     for metric in METRICS:
         # In the table and in the notes; the EPE also among the main errors.
-        expected = (3 if metric.name == "epe_px" else 2) if metric.name in known else 0
+        expected = (3 if metric.name == "epe_px" else 2) if metric.name in available else 0
         assert readable.count(metric.heading) == expected
     assert "nan" not in readable.lower()
 
 
-# What is known without a truth, with one in the image only, and with one in space.
+# Values of the metrics that need no ground truth.
 WITHOUT = {
     "pose_detections_px": 1,
     "bone_sd_mm": 2,
@@ -73,32 +79,32 @@ WITHOUT = {
 WITHOUT_FLOW = {"pose_flow_px": 8, "pose_flow_height_percent": 9}
 
 
-def columns_of(table):
+def metric_columns(table):
     return [name for name in table.columns if name not in COUNTED]
 
 
-def test_metrics_without_ground_truth_are_shown_if_one_sequence_has_none(score_files):
+def test_metrics_without_ground_truth_are_shown_if_one_sequence_has_none(metric_files):
     files = {
-        "known": score_files("known", poses=[4], flows=[4]),
-        "not": score_files("not", poses=[WITHOUT], flows=[WITHOUT_FLOW]),
+        "known": metric_files("known", poses=[4], flows=[4]),
+        "not": metric_files("not", poses=[WITHOUT], flows=[WITHOUT_FLOW]),
     }
-    table = collect("mine", files)
-    assert columns_of(table) == [metric.name for metric in METRICS]
+    table = build_table("mine", files)
+    assert metric_columns(table) == [metric.name for metric in METRICS]
     assert table["pose_jerk_m_s3"].tolist() == [4, 4, 4]
     assert table["mpjpe_mm"].tolist()[::2] == [4, 4] and np.isnan(table["mpjpe_mm"][1])
 
 
-def test_tables_of_data_sets_with_and_without_truth_are_joined(score_files, tmp_path):
-    """Each keeps its rows and what it knows, and is told without what it does not."""
+def test_tables_of_data_sets_with_and_without_truth_are_joined(metric_files, tmp_path):
+    """Each keeps its rows and values, and its section has no empty columns."""
     for name, pose, flow in (("known", 4, 4), ("unknown", WITHOUT, WITHOUT_FLOW)):
-        files = {"walk": score_files(name, poses=[pose], flows=[flow])}
-        table = collect(name, files)
-        write(table, tmp_path / f"{name}.csv", tmp_path / f"{name}.md")
+        files = {"walk": metric_files(name, poses=[pose], flows=[flow])}
+        table = build_table(name, files)
+        write_table(table, tmp_path / f"{name}.csv", tmp_path / f"{name}.md")
     paths = [tmp_path / "known.csv", tmp_path / "unknown.csv"]
-    joined = join(paths)
-    write(joined, tmp_path / "table.csv", tmp_path / "table.md")
+    joined = join_tables(paths)
+    write_table(joined, tmp_path / "table.csv", tmp_path / "table.md")
     alone = [pd.read_csv(path) for path in paths]
-    assert columns_of(joined) == [
+    assert metric_columns(joined) == [
         metric.name for metric in METRICS if any(metric.name in table for table in alone)
     ]
     for table in alone:
@@ -112,22 +118,22 @@ def test_tables_of_data_sets_with_and_without_truth_are_joined(score_files, tmp_
     assert ["Jerk (m/s³)" in head for head in heads] == [False, True]
 
 
-def test_repaired_and_masked_frames_are_counted(score_files, tmp_path):
+def test_repaired_and_masked_frames_are_counted(metric_files, tmp_path):
     paths = {
-        "walk": score_files("walk", poses=[4, 4], flows=[4, 2, 1], repaired=[0, 3]),
-        "sit": score_files("sit", poses=[8, 8], flows=[8, 5, 1], repaired=[0, 1]),
+        "walk": metric_files("walk", poses=[4, 4], flows=[4, 2, 1], repaired=[0, 3]),
+        "sit": metric_files("sit", poses=[8, 8], flows=[8, 5, 1], repaired=[0, 1]),
     }
-    table = collect("mine", paths)
+    table = build_table("mine", paths)
     assert table["n_repaired"].tolist() == [0, 3, 3, 0, 1, 1, 0, 4, 4]
     assert "n_masked" not in table
-    write(table, tmp_path / "table.csv", tmp_path / "table.md")
+    write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
     assert "- n_repaired: frames" in (tmp_path / "table.md").read_text()
     assert "n_masked" not in (tmp_path / "table.md").read_text()
 
 
-def test_a_sequence_that_is_left_out_gets_a_row_that_says_why(score_files):
-    paths = {"walk": score_files("walk", poses=[4, 2], flows=[4, 2])}
-    table = collect("mine", paths, left_out={"sit": "no such video"})
+def test_a_sequence_that_is_left_out_gets_a_row_that_says_why(metric_files):
+    paths = {"walk": metric_files("walk", poses=[4, 2], flows=[4, 2])}
+    table = build_table("mine", paths, left_out={"sit": "no such video"})
     row = table[table["sequence"] == "sit"].iloc[0]
     assert row["missing"] == "no such video"
     assert pd.isna(row["mpjpe_mm"])
@@ -139,22 +145,22 @@ def test_a_sequence_that_is_left_out_gets_a_row_that_says_why(score_files):
 
 def test_a_table_of_no_sequences_is_an_error():
     with pytest.raises(InputError, match="mine: no sequences"):
-        collect("mine", {})
+        build_table("mine", {})
 
 
-def test_a_file_of_scores_that_is_not_there_is_named(tmp_path):
+def test_a_missing_file_of_metrics_is_named(tmp_path):
     files = MetricFiles(tmp_path / "none.h5", ())
     with pytest.raises(InputError, match=r"none.h5: no such file"):
-        collect("mine", {"none": files})
+        build_table("mine", {"none": files})
 
 
 @pytest.fixture
-def written(score_files, tmp_path):
+def written(metric_files, tmp_path):
     paths = {
-        "walk": score_files("walk", poses=[4.123456789], flows=[4.123456789], n_scored=8),
+        "walk": metric_files("walk", poses=[4.123456789], flows=[4.123456789], n_scored=8),
     }
-    table = collect("mine", paths, left_out={"sit": "no such video"})
-    write(table, tmp_path / "table.csv", tmp_path / "table.md")
+    table = build_table("mine", paths, left_out={"sit": "no such video"})
+    write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
     return tmp_path
 
 
@@ -171,12 +177,12 @@ def parse_rows(markdown):
     return [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines if "|" in line]
 
 
-def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(score_files, tmp_path):
+def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(metric_files, tmp_path):
     tables = [
-        collect(name, {"walk": score_files(name, poses=[9, after], flows=[9, after])})
+        build_table(name, {"walk": metric_files(name, poses=[9, after], flows=[9, after])})
         for name, after in (("paper", 5), ("ours", 4))
     ]
-    write(pd.concat(tables, ignore_index=True), tmp_path / "table.csv", tmp_path / "table.md")
+    write_table(pd.concat(tables, ignore_index=True), tmp_path / "table.csv", tmp_path / "table.md")
     head, _, *rows = parse_rows((tmp_path / "table.md").read_text().partition("\n# paper\n")[0])
     assert head[:3] == ["dataset", "cycle", "MPJPE (mm)"] and head[7:] == ["EPE (px)"]
     assert [row[:3] for row in rows] == [
@@ -204,18 +210,20 @@ def test_the_documents_explain_the_columns():
     text = (ROOT / "docs" / "results.md").read_text()
     section = text.partition("\n## Metrics\n")[2].partition("\n## ")[0]
     first_cells = " ".join(re.findall(r"^\|(.*?)\|", section, re.MULTILINE))
-    assert sorted(re.findall(r"`(\w+)`", first_cells)) == sorted(MEANINGS)
+    assert sorted(re.findall(r"`(\w+)`", first_cells)) == sorted(_COLUMN_DESCRIPTIONS)
 
 
-def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(score_files):
-    scores = read_sequence_metrics(score_files("walk", poses=[4, 2], flows=[9, 8, 7]))
-    cycles = [{name: scores.mean() for name, scores in cycle.items()} for cycle in scores.cycles()]
+def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(metric_files):
+    metrics = read_sequence_metrics(metric_files("walk", poses=[4, 2], flows=[9, 8, 7]))
+    cycles = [
+        {name: metrics.mean() for name, metrics in cycle.items()} for cycle in metrics.by_cycle()
+    ]
     assert [list(cycle) for cycle in cycles] == [[metric.name for metric in METRICS]] * 3
     assert [cycle["mpjpe_mm"] for cycle in cycles] == [4, 2, 2]
     assert [cycle["epe_px"] for cycle in cycles] == [9, 8, 7]
 
 
-def test_more_than_ten_poses_are_in_their_order(score_files):
+def test_more_than_ten_poses_are_in_their_order(metric_files):
     means = list(range(12))
-    scores = read_sequence_metrics(score_files("walk", poses=means, flows=means))
-    assert [cycle["mpjpe_mm"].mean() for cycle in scores.cycles()] == means
+    metrics = read_sequence_metrics(metric_files("walk", poses=means, flows=means))
+    assert [cycle["mpjpe_mm"].mean() for cycle in metrics.by_cycle()] == means

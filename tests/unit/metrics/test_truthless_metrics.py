@@ -1,4 +1,4 @@
-"""What can be said of a pose without a truth, where it is known by hand."""
+"""The metrics that need no ground truth, in cases that can be computed by hand."""
 
 import numpy as np
 import pytest
@@ -14,7 +14,7 @@ from flowpose.metrics.pose import (
 
 WRIST = METRO_14.index["l_wrist"]
 ALL = np.ones((50, 14), bool)
-# Of a phone: 30 a second, some late.
+# The times of a phone at 30 fps that drops some frames.
 UNEVEN = np.cumsum(np.random.default_rng(0).choice([1, 2, 3], 50)) / 30
 
 
@@ -26,35 +26,35 @@ def swinging(body, time, frequency, amplitude=0.1):
 
 
 @pytest.mark.parametrize("order", [2, 3])
-def test_of_a_sine_the_derivatives_are_those_of_calculus(body, order):
+def test_the_derivatives_of_a_sine_are_the_analytic_ones(body, order):
     """Its amplitude times (2 pi f)^order: 3.95 m/s² and 24.8 m/s³ at 1 Hz and 0.1 m."""
     time = np.arange(400) / 200
-    speeds = derivative_magnitude(swinging(body, time, 1.0), time, order)
-    assert speeds.shape == (400 - order, 14)
+    magnitudes = derivative_magnitude(swinging(body, time, 1.0), time, order)
+    assert magnitudes.shape == (400 - order, 14)
     # The middle of the frames that a value needs.
-    middle = time[: len(speeds)] + order / 2 / 200
+    middle = time[: len(magnitudes)] + order / 2 / 200
     wave = np.sin if order == 2 else np.cos
     expected = 0.1 * (2 * np.pi) ** order * np.abs(wave(2 * np.pi * middle))
-    np.testing.assert_allclose(speeds[:, WRIST], expected, atol=1e-3 * expected.max())
-    assert np.delete(speeds, WRIST, axis=1).max() < 1e-8
+    np.testing.assert_allclose(magnitudes[:, WRIST], expected, atol=1e-3 * expected.max())
+    assert np.delete(magnitudes, WRIST, axis=1).max() < 1e-8
 
 
 @pytest.mark.parametrize("order", [2, 3])
-def test_uneven_frames_have_no_part_in_a_motion_that_is_a_polynomial(body, order):
-    """Of t^order times c the derivative is order! c, whenever the frames are."""
+def test_the_derivative_of_a_polynomial_is_exact_at_uneven_times(body, order):
+    """The derivative of c t^order is order! c, whatever the times of the frames."""
     joints = np.tile(body, (50, 1, 1))
     joints[:, WRIST, 0] += 0.3 * UNEVEN**order - 0.2 * UNEVEN
-    speeds = derivative_magnitude(joints, UNEVEN, order)
-    np.testing.assert_allclose(speeds[:, WRIST], 0.3 * [2, 6][order - 2], rtol=1e-5)
+    magnitudes = derivative_magnitude(joints, UNEVEN, order)
+    np.testing.assert_allclose(magnitudes[:, WRIST], 0.3 * [2, 6][order - 2], rtol=1e-5)
 
 
 def bone_deviations(joints, estimated):
     return compute_plausibility_metrics(mask_points(joints, estimated), UNEVEN)["bone_sd_mm"]
 
 
-def test_a_stiff_body_that_glides_or_turns_has_no_variation_of_bones(body, rng):
-    turned = np.stack([body @ matrix for matrix in Rotation.random(50, rng=rng).as_matrix()])
-    moved = turned + rng.normal(size=(50, 1, 3))
+def test_a_rigid_motion_has_no_variation_of_bones(body, rng):
+    rotated = np.stack([body @ matrix for matrix in Rotation.random(50, rng=rng).as_matrix()])
+    moved = rotated + rng.normal(size=(50, 1, 3))
     assert bone_deviations(moved, ALL).values.max() < 1e-9
     glide = body + UNEVEN[:, None, None] * rng.normal(size=3)
     assert derivative_magnitude(glide, UNEVEN, 2).max() < 1e-8
@@ -86,34 +86,34 @@ def test_a_bone_seen_in_one_frame_does_not_count(body):
     assert np.isnan(deviations).sum() == 2 and deviations.shape == (1, 15)
 
 
-def scored(joints, *, estimated=None, detections=None, time=None):
-    """The scores of every metric here, by name, without any truth."""
+def evaluate(joints, *, estimated=None, detections=None, time=None):
+    """The values of every metric here, by name, without any truth."""
     n = len(joints)
     estimated = ALL[:n] if estimated is None else estimated
     unknown = np.full((n, 14, 2), np.nan)
     projected = np.where(estimated[..., None], joints[..., :2], np.nan)
-    scores = compute_2d_metrics(projected, unknown, unknown if detections is None else detections)
-    return scores | compute_plausibility_metrics(
+    result = compute_2d_metrics(projected, unknown, unknown if detections is None else detections)
+    return result | compute_plausibility_metrics(
         mask_points(joints, estimated), np.arange(n) / 10 if time is None else time
     )
 
 
-def test_what_was_not_estimated_or_detected_counts_nowhere(walk):
+def test_missing_estimates_and_keypoints_are_ignored(walk):
     estimated = np.ones((6, 14), bool)
     estimated[1] = False
     detections = walk[..., :2] + [0.3, 0.4]
     detections[4, 3] = np.nan
-    scores = scored(walk, estimated=estimated, detections=detections)
-    seen = scores["pose_detections_px"]
-    assert np.argwhere(~seen.valid & estimated).tolist() == [[4, 3]]
-    assert not seen.valid[1].any() and seen.mean() == pytest.approx(0.5)
-    assert np.flatnonzero(scores["pose_accel_m_s2"].valid.all(1)).tolist() == [2, 3]
-    assert np.flatnonzero(scores["pose_jerk_m_s3"].valid.all(1)).tolist() == [2]
+    result = evaluate(walk, estimated=estimated, detections=detections)
+    errors = result["pose_detections_px"]
+    assert np.argwhere(~errors.valid & estimated).tolist() == [[4, 3]]
+    assert not errors.valid[1].any() and errors.mean() == pytest.approx(0.5)
+    assert np.flatnonzero(result["pose_accel_m_s2"].valid.all(1)).tolist() == [2, 3]
+    assert np.flatnonzero(result["pose_jerk_m_s3"].valid.all(1)).tolist() == [2]
 
 
 @pytest.mark.parametrize("n", [1, 3])
-def test_of_too_few_frames_there_is_none(walk, n):
-    scores = scored(walk[:n])
-    assert scores["pose_jerk_m_s3"].values.shape == (0, 14)
-    assert len(scores["pose_accel_m_s2"].values) == (1 if n == 3 else 0)
-    assert scores["bone_sd_mm"].valid.all() == (n > 1)
+def test_too_few_frames_give_no_values(walk, n):
+    result = evaluate(walk[:n])
+    assert result["pose_jerk_m_s3"].values.shape == (0, 14)
+    assert len(result["pose_accel_m_s2"].values) == (1 if n == 3 else 0)
+    assert result["bone_sd_mm"].valid.all() == (n > 1)

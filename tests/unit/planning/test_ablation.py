@@ -7,29 +7,29 @@ import pytest
 import yaml
 
 from flowpose.errors import InputError
-from planning.ablation import CONFIGURED, ESTIMATED, variants
+from planning.ablation import CONFIGURED, ESTIMATED, expand_variants
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 SEQUENCE = {"video": "video.mp4", "estimates": RECORDING, "truth": RECORDING}
 
 
 @pytest.fixture
-def given():
+def raw_config():
     return copy.deepcopy(
         {"dataset": "mine", "sequences": {"walk": SEQUENCE}, "flow": {"weights": "raft.pth"}}
     )
 
 
-def rows_of(given, ablation):
-    configs, rows = variants(given | {"ablation": ablation})
+def expand_rows(raw_config, ablation):
+    configs, rows = expand_variants(raw_config | {"ablation": ablation})
     return {row.name: (row, configs[row.variant]) for row in rows}
 
 
-def test_a_variant_is_the_config_with_keys_changed(given):
-    given["pose"] = {"follow_flow": False}
-    before = copy.deepcopy(given)
-    rows = rows_of(
-        given,
+def test_a_variant_is_the_config_with_keys_changed(raw_config):
+    raw_config["pose"] = {"follow_flow": False}
+    before = copy.deepcopy(raw_config)
+    rows = expand_rows(
+        raw_config,
         {
             "no repair": {"cycles": 2, "pose": {"repair": False}},
             "fast": {"flow": {"updates": 6}, "compared_with": "no repair"},
@@ -47,26 +47,26 @@ def test_a_variant_is_the_config_with_keys_changed(given):
     assert own["pose"] == {"network": True, "repair": True, "follow_flow": False, "smooth": None}
     assert rows["no repair"][1]["pose"] == own["pose"] | {"repair": False}
     assert rows["fast"][1]["flow"] == own["flow"] | {"updates": 6}
-    assert given == before
+    assert raw_config == before
 
 
-def test_paper_mode_has_defaults_of_its_own(given):
-    found = rows_of(given, {"paper": {"mode": "paper"}})["paper"][1]
-    assert found["paper"]["weights"]["keypoints"] == 0.01 and found["cycles"] == 2
-    assert found["flow"]["adaptation"] == "finetune"
+def test_paper_mode_has_defaults_of_its_own(raw_config):
+    config = expand_rows(raw_config, {"paper": {"mode": "paper"}})["paper"][1]
+    assert config["paper"]["weights"]["keypoints"] == 0.01 and config["cycles"] == 2
+    assert config["flow"]["adaptation"] == "finetune"
 
 
-def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(given):
-    given |= {"mode": "paper", "paper": {"steps": 9}}
-    rows = rows_of(given, {"own": {"mode": "default"}, "short": {"paper": {"steps": 3}}})
+def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(raw_config):
+    raw_config |= {"mode": "paper", "paper": {"steps": 9}}
+    rows = expand_rows(raw_config, {"own": {"mode": "default"}, "short": {"paper": {"steps": 3}}})
     assert "paper" not in rows["own"][1] and rows["own"][0].cycle == 1
     assert [rows[name][1]["paper"]["steps"] for name in (CONFIGURED, "short")] == [9, 3]
 
 
-def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(given):
+def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
     """config/ablation.yaml, which is added to any config."""
     path = Path(__file__).parents[3] / "config" / "ablation.yaml"
-    rows = rows_of(given, yaml.safe_load(path.read_text())["ablation"])
+    rows = expand_rows(raw_config, yaml.safe_load(path.read_text())["ablation"])
     assert len(rows) == 11
     configs = [str({**config, "ablation": {}}) for name, (_, config) in rows.items()]
     # The config itself is two rows.
@@ -99,15 +99,15 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(given):
         ({"a": {}}, "ablation.a: {} should be non-empty"),
     ],
 )
-def test_refused(given, ablation, line):
+def test_refused(raw_config, ablation, line):
     with pytest.raises(InputError) as error:
-        rows_of(given, ablation)
+        expand_rows(raw_config, ablation)
     assert str(error.value).startswith(line)
 
 
-def test_reference_is_the_former_name_of_the_mode_paper(given):
+def test_reference_is_the_former_name_of_the_mode_paper(raw_config):
     def named(name):
         variant = {"short": {"mode": name, name: {"steps": 3}}}
-        return variants(given | {"mode": name, name: {"steps": 9}, "ablation": variant})
+        return expand_variants(raw_config | {"mode": name, name: {"steps": 9}, "ablation": variant})
 
     assert named("reference") == named("paper")

@@ -203,11 +203,11 @@ def runs(python) -> bool:
     return subprocess.run([python, "--version"], capture_output=True, check=False).returncode == 0
 
 
-FOUND = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
+PYTHONS = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
 
 
 @pytest.mark.parametrize(
-    "python", [sys.executable, *(path for path in FOUND if path and runs(path))]
+    "python", [sys.executable, *(path for path in PYTHONS if path and runs(path))]
 )
 def test_the_digest_is_the_same_in_every_version_of_python(sample, python):
     """The number is part of the test: `make test-pythons` checks it in 3.11 and 3.14."""

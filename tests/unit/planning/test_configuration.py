@@ -196,9 +196,9 @@ def test_the_person_is_that_of_the_sequence(config):
     ],
 )
 def test_a_format_wants_its_own_keys_and_no_others(config, estimates, lines):
-    found = problems(with_estimates(config, **estimates))
-    assert len(found) == len(lines)
-    for line, expected in zip(sorted(found), sorted(lines), strict=True):
+    messages = problems(with_estimates(config, **estimates))
+    assert len(messages) == len(lines)
+    for line, expected in zip(sorted(messages), sorted(lines), strict=True):
         assert line.startswith(f"sequences.walk.estimates.{expected}")
 
 

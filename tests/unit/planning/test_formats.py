@@ -7,21 +7,25 @@ from pathlib import Path
 from planning.formats import FORMATS
 
 PAGE = Path(__file__).parents[3] / "docs" / "own-estimates.md"
-ENTRIES = [(part, name, found) for part, of in FORMATS.items() for name, found in of.items()]
+ENTRIES = [(kind, name, reader) for kind in FORMATS for name, reader in FORMATS[kind].items()]
 
 
 def test_a_reader_takes_the_keys_of_its_format():
-    for _, name, found in ENTRIES:
-        read = getattr(import_module(found.module), found.function)
+    for _, name, reader in ENTRIES:
+        read = getattr(import_module(reader.module), reader.function)
         parameters = inspect.signature(read).parameters
-        assert list(parameters) == list(found.keys), name
-        optional = [key for key, of in parameters.items() if of.default is not of.empty]
-        assert optional == list(found.optional), name
+        assert list(parameters) == list(reader.keys), name
+        optional = [
+            key for key, parameter in parameters.items() if parameter.default is not parameter.empty
+        ]
+        assert optional == list(reader.optional), name
 
 
 def test_the_documentation_has_every_format_with_its_keys():
     rows = PAGE.read_text().splitlines()
-    for part, name, found in ENTRIES:
-        keys = (f"`{key}`" + " (optional)" * (key in found.optional) for key in found.keys)
+    for kind, name, reader in ENTRIES:
+        keys = (
+            f"`{key}` (optional)" if key in reader.optional else f"`{key}`" for key in reader.keys
+        )
         cells = f"| `{name}` | {', '.join(keys)} |"
-        assert any(f"`{part}`" in row.partition(cells)[0] for row in rows if cells in row), cells
+        assert any(f"`{kind}`" in row.partition(cells)[0] for row in rows if cells in row), cells

@@ -6,7 +6,7 @@ from flowpose.errors import InputError
 from flowpose.io.atomic import sha256
 from flowpose.io.provenance import write_record
 from planning import given_files
-from planning.given_files import check_same_video, digest, nearby, was_read
+from planning.given_files import check_same_video, digest_files, suggest_path, was_read
 
 
 @pytest.fixture(autouse=True)
@@ -23,50 +23,50 @@ def forget():
 
 def new_digest(*paths):
     forget()
-    return digest(map(str, paths))
+    return digest_files(map(str, paths))
 
 
 @pytest.mark.parametrize("size", [10, 1_000_000])
 def test_the_digest_is_of_the_content_whatever_the_date(tmp_path, size):
     path = tmp_path / "video.mp4"
-    found = []
+    digests = []
     for content in (bytes(size), b"1" + bytes(size - 1), bytes(size - 1) + b"1", bytes(size + 1)):
         path.write_bytes(content)
         os.utime(path, (1e9, 1e9))
-        found.append(new_digest(path))
-    assert len(set(found)) == 4
+        digests.append(new_digest(path))
+    assert len(set(digests)) == 4
     path.write_bytes(bytes(size))
-    assert new_digest(path) == found[0]
+    assert new_digest(path) == digests[0]
 
 
 def test_a_correction_in_the_middle_of_an_estimate_changes_the_digest(tmp_path):
-    path, found = tmp_path / "pose.npz", []
+    path, digests = tmp_path / "pose.npz", []
     for corrected in (b"0", b"1"):
         path.write_bytes(bytes(500_000) + corrected + bytes(500_000))
         os.utime(path, (1e9, 1e9))
-        found.append(new_digest(path))
-    assert found[0] != found[1]
+        digests.append(new_digest(path))
+    assert digests[0] != digests[1]
 
 
 def test_the_digest_of_a_folder_is_of_all_files_in_it(tmp_path):
     (tmp_path / "deep").mkdir()
     (tmp_path / "deep" / "1.json").write_text("1")
-    found = [new_digest(tmp_path)]
+    digests = [new_digest(tmp_path)]
     (tmp_path / "2.json").write_text("2")
-    found.append(new_digest(tmp_path))
+    digests.append(new_digest(tmp_path))
     (tmp_path / "deep" / "1.json").write_text("3")
-    found.append(new_digest(tmp_path))
-    assert len(set(found)) == 3
+    digests.append(new_digest(tmp_path))
+    assert len(set(digests)) == 3
 
 
 def test_a_path_that_does_not_exist_gets_a_similar_one(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "clips").mkdir()
     (tmp_path / "clips" / "Walk.mp4").touch()
-    assert nearby("clips/wlak.mp4") == "did you mean clips/Walk.mp4?"
-    assert nearby("clip/walk.mov") == "did you mean clips?"
-    assert nearby("clips/Walk.mp4/frames") == f"not in {tmp_path}/clips/Walk.mp4"
-    assert nearby("raft.pth") == f"not in {tmp_path}"
+    assert suggest_path("clips/wlak.mp4") == "did you mean clips/Walk.mp4?"
+    assert suggest_path("clip/walk.mov") == "did you mean clips?"
+    assert suggest_path("clips/Walk.mp4/frames") == f"not in {tmp_path}/clips/Walk.mp4"
+    assert suggest_path("raft.pth") == f"not in {tmp_path}"
 
 
 @pytest.fixture

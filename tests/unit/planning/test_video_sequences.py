@@ -3,8 +3,8 @@
 import pytest
 
 from flowpose.errors import InputError
-from planning.configuration import complete, key_of
-from planning.named_videos import sequence_name, with_sequences
+from planning.configuration import complete, find_config_key
+from planning.named_videos import expand_sequences, sequence_name
 
 REST = {"dataset": "mine", "flow": {"weights": "raft.pth"}}
 MADE = {"format": "people", "file": "results/mine/{}/people.h5", "person": "largest"}
@@ -65,7 +65,7 @@ def test_a_video_is_a_sequence_whose_estimates_are_made():
 
 def test_the_home_folder_may_be_written_in_short(monkeypatch):
     monkeypatch.setenv("HOME", "/home/ada")
-    config = with_sequences({"video": "~/my.mp4"})
+    config = expand_sequences({"video": "~/my.mp4"})
     assert config["sequences"] == {"my": {"video": "/home/ada/my.mp4"}}
 
 
@@ -83,9 +83,9 @@ def test_errors_name_the_key_that_was_typed():
     (line,) = problems(REST | {"video": "{take}.mp4"})
     assert line.startswith("video: '{take}.mp4' does not match")
     assert line.endswith("; allowed: the path of a file, without braces")
-    assert key_of("my.mp4", complete(REST | {"video": "my.mp4"})) == "video"
+    assert find_config_key("my.mp4", complete(REST | {"video": "my.mp4"})) == "video"
     named = complete(REST | {"sequences": {"walk": {"video": "my.mp4"}}})
-    assert key_of("my.mp4", named) == "sequences.walk.video"
+    assert find_config_key("my.mp4", named) == "sequences.walk.video"
 
 
 def test_every_video_in_a_folder_is_a_sequence(tmp_path):

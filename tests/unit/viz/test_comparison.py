@@ -23,23 +23,25 @@ from flowpose.io.video.encoding import VideoSource
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import RefinedPose, Repairs
 from flowpose.viz import comparison_video, palette
-from flowpose.viz.comparison_video import Canvas, between, draw_skeletons
-from flowpose.viz.scene import read_scene, remarks_of
+from flowpose.viz.comparison_video import _Canvas, _interpolate_poses, _draw_skeletons
+from flowpose.viz.scene import _describe_frames, read_scene
 
 WIDTH, HEIGHT, N, FPS = 160, 160, 15, 25
 INDEX = np.array([1, 5, 9, 13])
 CROP = (20, 10, 120, 140)
-# Of the frames that are used; the part is scaled to a half.
+# The frames that are used are this crop at half its size.
 VIEW = CropTransform(CROP, (0.5, 0.5))
 TIMES_LARGER = 4
 GREY = 120
-COLOURS = {who: palette.rgb(palette.COLOURS[who]) for who in ("truth", "before", "after")}
+COLOURS = {
+    series: palette.to_rgb(palette.COLOURS[series]) for series in ("truth", "before", "after")
+}
 WRIST, ANKLE = METRO_14.index["r_wrist"], METRO_14.index["r_ankle"]
 # To the right, and to the left: half way around the wheel of 54 steps, 27.
 RED, CYAN = (255, 0, 0), (0, 209, 255)
 
 
-def place(joints_px):
+def pose_at(joints_px):
     """A pose whose joints are at px of the frames, 14 joints in each of 4 frames."""
     return far_pose(np.dstack([joints_px / 100, np.zeros((4, 14))]), 100, 0)
 
@@ -53,18 +55,22 @@ def body_px():
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory, body_px):
-    """A grey video, and what was made of it: where nothing is known, the truth is not drawn."""
+    """A grey video, and its results. Only the first frame has a ground truth."""
     folder = tmp_path_factory.mktemp("comparison")
     provenance = Provenance("stage", {}, 1, "code", {})
-    pictures = np.full((N, HEIGHT, WIDTH, 3), GREY, np.uint8)
-    write_video(folder / "walk.avi", pictures, "ffv1", fps=FPS)
+    images = np.full((N, HEIGHT, WIDTH, 3), GREY, np.uint8)
+    write_video(folder / "walk.avi", images, "ffv1", fps=FPS)
     header = FramesHeader(INDEX, INDEX / FPS, VideoInfo((WIDTH, HEIGHT), FPS, N), VIEW)
-    poses = [place(body_px), place(body_px + [0, 6])]
-    no = np.zeros((4, 3), bool)
-    masked = np.zeros((4, 14), bool)
-    masked[2, WRIST] = True
+    poses = [pose_at(body_px), pose_at(body_px + [0, 6])]
+    no_swaps = np.zeros((4, 3), bool)
+    outliers = np.zeros((4, 14), bool)
+    outliers[2, WRIST] = True
     write_pose(folder / "pose_0.h5", RefinedPose(poses[0]), provenance, header)
-    write_pose(folder / "pose_1.h5", RefinedPose(poses[1], Repairs(no, no, masked)), provenance)
+    write_pose(
+        folder / "pose_1.h5",
+        RefinedPose(poses[1], Repairs(no_swaps, no_swaps, outliers)),
+        provenance,
+    )
     true = body_px + [0, -6.0]
     true[1:] = np.nan
     truth = GroundTruth(np.full((4, 14, 3), np.nan), true, METRO_14.joints, header.time)
@@ -97,87 +103,87 @@ def draw(files, path, video=None):
 
 @pytest.fixture(scope="module")
 def drawn(files, tmp_path_factory):
-    """The pictures of the comparison as canvases, and their times."""
+    """The frames of the comparison as canvases, and their times."""
     path = tmp_path_factory.mktemp("drawn") / "comparison.mp4"
     draw(files, path)
     with open_video(path) as video:
-        pictures = []
-        for _, picture in video.read_images(range(99)):
-            pictures.append(Canvas((WIDTH, HEIGHT)))
-            pictures[-1].pixels[...] = picture
-        return pictures, video.times
+        images = []
+        for _, image in video.read_images(range(99)):
+            images.append(_Canvas((WIDTH, HEIGHT)))
+            images[-1].pixels[...] = image
+        return images, video.times
 
 
-def at(part, x, y):
+def mean_colour(area, x, y):
     """The mean colour of 3 x 3 px."""
     x, y = round(x), round(y)
-    return part[y - 1 : y + 2, x - 1 : x + 2].reshape(-1, 3).mean(0)
+    return area[y - 1 : y + 2, x - 1 : x + 2].reshape(-1, 3).mean(0)
 
 
 def shown(point):
-    """Where a point of the frames is in the video's picture as it is shown."""
+    """Where a point of the frames is in the video's image as it is shown."""
     return (VIEW.to_video(np.asarray(point, float)) + 0.5) * TIMES_LARGER - 0.5
 
 
 def test_every_frame_from_the_first_used_to_the_last_is_there_in_time(drawn):
-    pictures, times = drawn
-    assert len(pictures) == 13
+    images, times = drawn
+    assert len(images) == 13
     np.testing.assert_allclose(times, np.arange(13) / FPS, atol=1e-5)
 
 
 def test_joints_are_drawn_where_they_are_in_their_colours(drawn, body_px):
-    pictures, _ = drawn
+    images, _ = drawn
     for t, frame in enumerate(INDEX - 1):
         for joint in (WRIST, ANKLE):
-            for who, down in (("before", 0), ("after", 6)):
-                found = at(pictures[frame].picture, *shown(body_px[t, joint] + [0, down]))
-                np.testing.assert_allclose(found, COLOURS[who], atol=40, err_msg=who)
+            for series, down in (("before", 0), ("after", 6)):
+                actual = mean_colour(images[frame].image, *shown(body_px[t, joint] + [0, down]))
+                np.testing.assert_allclose(actual, COLOURS[series], atol=40, err_msg=series)
     # Half way between two frames that are used, half way between the poses.
     middle = body_px[:2, WRIST].mean(0)
-    found = at(pictures[2].picture, *shown(middle))
-    np.testing.assert_allclose(found, COLOURS["before"], atol=40)
+    actual = mean_colour(images[2].image, *shown(middle))
+    np.testing.assert_allclose(actual, COLOURS["before"], atol=40)
 
 
-def test_what_is_not_known_is_not_drawn(drawn, body_px):
-    """The truth of the first frame is known, of the others not, nor of what is in between."""
-    pictures, _ = drawn
+def test_missing_joints_are_not_drawn(drawn, body_px):
+    """Only the first frame has a ground truth, so none can be interpolated."""
+    images, _ = drawn
     true = body_px[:, WRIST] + [0, -6]
-    black = at(pictures[0].picture, *shown(true[0]))
+    black = mean_colour(images[0].image, *shown(true[0]))
     np.testing.assert_allclose(black, COLOURS["truth"], atol=40)
     for frame, point in ((2, true[:2].mean(0)), (4, true[1]), (12, true[3])):
-        np.testing.assert_allclose(at(pictures[frame].picture, *shown(point)), GREY, atol=6)
+        np.testing.assert_allclose(mean_colour(images[frame].image, *shown(point)), GREY, atol=6)
 
 
-def test_the_picture_is_the_videos_own_beside_the_lines(drawn):
-    pictures, _ = drawn
-    beside = pictures[7].picture[60:600, 8:60]
+def test_the_video_is_unchanged_beside_the_lines(drawn):
+    images, _ = drawn
+    beside = images[7].image[60:600, 8:60]
     np.testing.assert_allclose(beside, GREY, atol=6)
-    # The part that is used, a white line between black ones.
+    # The outline of the crop: a white line between black ones.
     x = (CROP[0] - 0.5 + 0.5) * TIMES_LARGER
-    line = pictures[7].picture[300, round(x) - 4 : round(x) + 5].mean(-1)
+    line = images[7].image[300, round(x) - 4 : round(x) + 5].mean(-1)
     assert line.max() > 180 and line.min() < 60
 
 
 def test_flows_have_the_colours_of_their_directions(drawn):
-    pictures, _ = drawn
-    for picture in (pictures[0], pictures[-1]):
-        for panel, colour in zip(picture.panels[:2], (RED, CYAN), strict=True):
-            np.testing.assert_allclose(at(panel, 60, 60), colour, atol=25)
+    images, _ = drawn
+    for image in (images[0], images[-1]):
+        for panel, colour in zip(image.panels[:2], (RED, CYAN), strict=True):
+            np.testing.assert_allclose(mean_colour(panel, 60, 60), colour, atol=25)
 
 
-def test_what_was_left_out_is_marked_where_it_was(drawn):
+def test_frames_with_outliers_get_a_remark(drawn):
     """Frame 9 of the video, and those nearer to it than to 5 and 13."""
-    pictures, _ = drawn
+    images, _ = drawn
     is_marked = [
-        np.allclose(at(picture.foot, -5, 8), (230, 159, 0), atol=12) for picture in pictures
+        np.allclose(mean_colour(image.footer, -5, 8), (230, 159, 0), atol=12) for image in images
     ]
     assert np.flatnonzero(is_marked).tolist() == [6, 7, 8, 9]
 
 
-def test_pictures_and_fields_are_forgotten_when_they_are_drawn(files, tmp_path, monkeypatch):
+def test_images_and_flows_are_freed_after_drawing(files, tmp_path, monkeypatch):
     """However long the video is."""
-    alive = {"pictures": weakref.WeakSet(), "fields": weakref.WeakSet()}
-    most = dict.fromkeys(alive, 0)
+    alive = {"images": weakref.WeakSet(), "fields": weakref.WeakSet()}
+    peak = dict.fromkeys(alive, 0)
 
     class Array(np.ndarray):
         """One that is hashed as the object that it is."""
@@ -188,19 +194,19 @@ def test_pictures_and_fields_are_forgotten_when_they_are_drawn(files, tmp_path, 
     def watched(kind, array):
         array = array.view(Array)
         alive[kind].add(array)
-        most[kind] = max(most[kind], len(alive[kind]))
+        peak[kind] = max(peak[kind], len(alive[kind]))
         return array
 
-    def pictures(video, used, size, decoded=Video.read_images):
-        return ((n, watched("pictures", picture)) for n, picture in decoded(video, used, size))
+    def read_images(video, used, size, decoded=Video.read_images):
+        return ((n, watched("images", image)) for n, image in decoded(video, used, size))
 
     def field(flows, t, read=FlowReader.__getitem__):
         return watched("fields", read(flows, t))
 
-    monkeypatch.setattr(Video, "read_images", pictures)
+    monkeypatch.setattr(Video, "read_images", read_images)
     monkeypatch.setattr(FlowReader, "__getitem__", field)
     draw(files, tmp_path / "comparison.mp4")
-    assert 0 < most["pictures"] <= 3 and 0 < most["fields"] <= 3
+    assert 0 < peak["images"] <= 3 and 0 < peak["fields"] <= 3
 
 
 def test_another_video_is_refused(files, tmp_path):
@@ -217,12 +223,12 @@ def test_another_video_is_refused(files, tmp_path):
 
 @settings(deadline=None, max_examples=30)
 @given(st.integers(16, 4000), st.integers(16, 4000))
-def test_no_parts_overlap_whatever_the_size_of_the_video(width, height):
-    canvas = Canvas((width, height))
+def test_no_areas_overlap_whatever_the_size_of_the_video(width, height):
+    canvas = _Canvas((width, height))
     assert [side % 2 for side in canvas.size] == [0, 0]
-    assert canvas.picture.shape[1::-1] == canvas.view.size
+    assert canvas.image.shape[1::-1] == canvas.view.size
     assert len({panel.shape for panel in canvas.panels}) == 1
-    for a, b in combinations([canvas.head, canvas.picture, *canvas.panels, canvas.foot], 2):
+    for a, b in combinations([canvas.header, canvas.image, *canvas.panels, canvas.footer], 2):
         assert not np.shares_memory(a, b)
 
 
@@ -234,8 +240,8 @@ def test_no_parts_overlap_whatever_the_size_of_the_video(width, height):
         ((128, 96), (640, 480)),
     ],
 )
-def test_pictures_keep_their_pixels_unless_they_are_large_or_small(size, shown):
-    assert Canvas(size).view.size == shown
+def test_only_large_and_small_videos_are_scaled(size, shown):
+    assert _Canvas(size).view.size == shown
 
 
 @pytest.mark.parametrize(
@@ -246,54 +252,54 @@ def test_pictures_keep_their_pixels_unless_they_are_large_or_small(size, shown):
         ((320, 240), 4 / 3, (854, 480)),
     ],
 )
-def test_pictures_have_the_shape_that_players_show(size, aspect, shown):
-    assert Canvas(size, aspect).view.size == shown
+def test_the_pixel_aspect_ratio_is_applied(size, aspect, shown):
+    assert _Canvas(size, aspect).view.size == shown
 
 
-def inked(picture):
+def inked(image):
     """Columns and rows that are not all white."""
-    dark = (picture < 250).any(-1)
+    dark = (image < 250).any(-1)
     return np.flatnonzero(dark.any(0)), np.flatnonzero(dark.any(1))
 
 
-def test_what_is_drawn_later_lies_above_and_leaves_a_rim_of_what_is_below(body):
-    picture = np.full((300, 300, 3), 255, np.uint8)
+def test_later_skeletons_are_thinner_and_on_top(body):
+    image = np.full((300, 300, 3), 255, np.uint8)
     joints = body[:, :2] * 120 + 150
-    draw_skeletons(picture, dict.fromkeys(COLOURS, joints), 3)
+    _draw_skeletons(image, dict.fromkeys(COLOURS, joints), 3)
     # Across the right shin, half way down: black, orange, blue, orange, black.
     x, y = np.round(joints[[0, 1]].mean(0)).astype(int)
-    row = picture[y, x - 12 : x + 13].astype(int)
-    found = [np.abs(row - colour).max(-1) < 40 for colour in COLOURS.values()]
-    order = [who for column in np.transpose(found) for who in np.flatnonzero(column)]
-    assert [who for who, _ in groupby(order)] == [0, 1, 2, 1, 0]
+    row = image[y, x - 12 : x + 13].astype(int)
+    actual = [np.abs(row - colour).max(-1) < 40 for colour in COLOURS.values()]
+    order = [series for column in np.transpose(actual) for series in np.flatnonzero(column)]
+    assert [series for series, _ in groupby(order)] == [0, 1, 2, 1, 0]
     assert (row[[0, -1]] > 250).all()
 
 
-def test_a_joint_that_is_not_known_has_no_bones():
-    picture = np.full((100, 100, 3), 255, np.uint8)
+def test_a_missing_joint_has_no_bones():
+    image = np.full((100, 100, 3), 255, np.uint8)
     joints = np.full((14, 2), np.nan)
     joints[METRO_14.index["l_knee"]] = 30, 40
     joints[METRO_14.index["r_knee"]] = 70, 40
     joints[METRO_14.index["head"]] = 1e12, np.inf
-    draw_skeletons(picture, {"after": joints}, 3)
-    columns, rows = inked(picture)
+    _draw_skeletons(image, {"after": joints}, 3)
+    columns, rows = inked(image)
     assert np.ptp(rows) < 12 and set(columns) <= {*range(22, 39), *range(62, 79)}
     # Joints on the left are hollow.
-    assert (picture[40, 30] > 240).all() and tuple(picture[40, 70]) == COLOURS["after"]
+    assert (image[40, 30] > 240).all() and tuple(image[40, 70]) == COLOURS["after"]
 
 
 @pytest.mark.parametrize(("time", "across"), [(2, 0), (4, -1)])
-def test_the_view_turns_once_in_eight_seconds(time, across):
+def test_the_3d_view_orbits_once_in_eight_seconds(time, across):
     """A joint 0.6 m to the right of the hips, and one 0.6 m to their left."""
     pose = np.full((1, 14, 3), np.nan)
     right, left = METRO_14.index["r_wrist"], METRO_14.index["l_wrist"]
     pose[0, [right, left]] = [[0.6, 0, 0], [-0.6, 0, 0]]
-    canvas = Canvas((1920, 1080))
-    canvas.show_space({"after": pose[0]}, 1, time)
-    picture = canvas.panels[2]
-    middle = picture.shape[1] / 2
-    columns = np.argwhere(np.abs(picture.astype(int) - COLOURS["after"]).max(-1) < 30)[:, 1]
-    px_per_m = 0.48 * len(picture)
+    canvas = _Canvas((1920, 1080))
+    canvas.draw_3d_view({"after": pose[0]}, 1, time)
+    image = canvas.panels[2]
+    middle = image.shape[1] / 2
+    columns = np.argwhere(np.abs(image.astype(int) - COLOURS["after"]).max(-1) < 30)[:, 1]
+    px_per_m = 0.48 * len(image)
     # The right one is full, the left one a ring, of which less is blue.
     reach = np.median(columns) - middle
     assert reach == pytest.approx(0.6 * px_per_m * across, abs=2)
@@ -313,13 +319,13 @@ HEADER = FramesHeader(
 def scene_files(tmp_path, walk, provenance):
     """Writes the files of a sequence, whose truth is the pose a hand's width to the right."""
 
-    def write(header=HEADER, known=True):
+    def write(header=HEADER, has_truth=True):
         paths = [tmp_path / name for name in ("pose_0.h5", "pose_2.h5", "truth.h5")]
         pose = far_pose(walk, 70, [107, 100], (2,))
         write_pose(paths[0], RefinedPose(pose), provenance, header)
         write_pose(paths[1], RefinedPose(replace(pose, joints_3d=walk + 0.01)), provenance)
-        true = walk + [0.08, 0, 0] if known else np.full_like(walk, np.nan)
-        pixels = pose.joints_2d + 9 if known else np.full((T, 14, 2), np.nan)
+        true = walk + [0.08, 0, 0] if has_truth else np.full_like(walk, np.nan)
+        pixels = pose.joints_2d + 9 if has_truth else np.full((T, 14, 2), np.nan)
         write_truth(paths[2], GroundTruth(true, pixels, METRO_14.joints, header.time), provenance)
         return paths[:2], paths[2], pose
 
@@ -332,35 +338,37 @@ def test_joints_are_in_px_of_the_frames_and_relative_to_the_hips(scene_files):
     assert set(scene.joints_2d) == set(scene.joints_3d) == {"before", "after", "truth"}
     np.testing.assert_allclose(scene.joints_2d["before"], pose.joints_2d, rtol=1e-6)
     np.testing.assert_allclose(scene.joints_2d["truth"] - scene.joints_2d["before"], 9, atol=1e-3)
-    for who in ("before", "after", "truth"):
-        np.testing.assert_allclose(scene.joints_3d[who][:, 2:4].mean(1), 0, atol=1e-9)
-        np.testing.assert_allclose(scene.joints_3d[who], scene.joints_3d["before"], atol=1e-6)
+    for series in ("before", "after", "truth"):
+        np.testing.assert_allclose(scene.joints_3d[series][:, 2:4].mean(1), 0, atol=1e-9)
+        np.testing.assert_allclose(scene.joints_3d[series], scene.joints_3d["before"], atol=1e-6)
     assert scene.remarks == ("", "", "no estimate: pose interpolated", "", "", "")
 
 
-def test_what_is_not_known_is_not_there(scene_files):
-    poses, truth, _ = scene_files(known=False)
+def test_missing_series_are_left_out(scene_files):
+    poses, truth, _ = scene_files(has_truth=False)
     assert set(read_scene(poses, truth).joints_2d) == {"before", "after"}
     assert set(read_scene(poses[:1], truth).joints_3d) == {"before"}
 
 
-def test_poses_are_interpolated_and_what_is_not_known_does_not_spread(rng):
+def test_poses_are_interpolated_and_nan_does_not_spread(rng):
     joints = rng.normal(size=(3, 14, 2))
     joints[1, 4] = np.nan
     poses = {"before": joints}
-    np.testing.assert_array_equal(between(poses, 0)["before"], joints[0])
-    np.testing.assert_array_equal(between(poses, 2)["before"], joints[2])
-    half = between(poses, 0.25)["before"]
+    np.testing.assert_array_equal(_interpolate_poses(poses, 0)["before"], joints[0])
+    np.testing.assert_array_equal(_interpolate_poses(poses, 2)["before"], joints[2])
+    half = _interpolate_poses(poses, 0.25)["before"]
     assert np.isnan(half[4]).all() and np.isfinite(np.delete(half, 4, 0)).all()
     np.testing.assert_allclose(half[3], 0.75 * joints[0, 3] + 0.25 * joints[1, 3])
 
 
 def test_remarks_say_what_was_done():
-    no = np.zeros((4, 3), bool)
-    detections, pose, masked = no.copy(), no.copy(), np.zeros((4, 14), bool)
+    no_swaps = np.zeros((4, 3), bool)
+    detections, pose, outliers = no_swaps.copy(), no_swaps.copy(), np.zeros((4, 14), bool)
     detections[1, 1] = detections[2] = pose[2, 2] = True
-    masked[2, [6, 13]] = masked[3, 0] = True
-    remarks = remarks_of(np.array([True, True, True, False]), Repairs(detections, pose, masked))
+    outliers[2, [6, 13]] = outliers[3, 0] = True
+    remarks = _describe_frames(
+        np.array([True, True, True, False]), Repairs(detections, pose, outliers)
+    )
     assert remarks == (
         "",
         "left and right keypoints repaired: legs",
@@ -369,4 +377,4 @@ def test_remarks_say_what_was_done():
         "keypoints ignored: r_wrist, head",
         "no estimate: pose interpolated; keypoints ignored: r_ankle",
     )
-    assert remarks_of(np.ones(2, bool), None) == ("", "")
+    assert _describe_frames(np.ones(2, bool), None) == ("", "")

@@ -1,4 +1,4 @@
-"""The numbers that figures show, and the excerpts from which pictures are drawn."""
+"""The numbers that figures show, and the previews from which they are drawn."""
 
 import numpy as np
 import pytest
@@ -13,7 +13,7 @@ from flowpose.io.images_file import ImageReader
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues, add_metric
 from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
-from flowpose.viz.figures import draw_angle, draw_change, draw_scores, group_means, save
+from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric, _save_figure
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.previews import (
     PreviewPair,
@@ -25,14 +25,14 @@ from flowpose.viz.previews import (
 
 
 @pytest.fixture
-def drawn(score_files):
+def drawn(metric_files):
     """Draws the curves of poses and flows of these means; the panels."""
 
     def run(poses, flows):
         axes = Figure().subplots(1, len(PANEL_METRICS))
-        scores = read_sequence_metrics(score_files("walk", poses=poses, flows=flows, n_frames=12))
+        results = read_sequence_metrics(metric_files("walk", poses=poses, flows=flows, n_frames=12))
         for panel, metrics in zip(axes, PANEL_METRICS, strict=True):
-            draw_scores(panel, metrics, scores, np.arange(14) / 10, mark=3)
+            _draw_metric(panel, metrics, results, np.arange(14) / 10, cursor_frame=3)
         return {metrics[0].name: panel for metrics, panel in zip(PANEL_METRICS, axes, strict=True)}
 
     return run
@@ -42,7 +42,7 @@ def legend(panel):
     return [text.get_text() for text in panel.get_legend().get_texts()]
 
 
-def test_a_metric_that_is_pictured_has_a_curve_a_pose_or_flow(drawn):
+def test_a_panel_has_a_curve_for_each_pose_or_flow(drawn):
     panels = drawn([40, 30], [4, 3, 2])
     assert list(panels) == ["epe_px", "mpjpe_mm", "accel_mm"]
     assert legend(panels["epe_px"]) == ["before: mean 4.000", "in between", "after: mean 2.000"]
@@ -60,7 +60,7 @@ def test_a_value_of_three_frames_is_that_of_the_middle_one(drawn):
     assert first == {"epe_px": 0, "mpjpe_mm": 0, "accel_mm": 0.1}
 
 
-def test_where_nothing_is_known_the_panel_says_so(drawn):
+def test_a_panel_without_values_says_so(drawn):
     panels = drawn([np.nan, np.nan], [4, 3, 2])
     for name in ("mpjpe_mm", "accel_mm"):
         assert [text.get_text() for text in panels[name].texts] == ["not known"]
@@ -69,45 +69,47 @@ def test_where_nothing_is_known_the_panel_says_so(drawn):
 
 
 @pytest.mark.parametrize(
-    ("in_picture", "expected"),
+    ("with_2d_truth", "expected"),
     [
         ({}, ["Pose from flow", "Pose from detections", "Acceleration"]),
         ({"error_2d_px": 5, "epe_px": 4}, ["EPE", "2D error", "Acceleration"]),
     ],
 )
-def test_where_an_error_is_not_known_the_panel_has_what_can_be_said_instead(
-    drawn, in_picture, expected
-):
-    known = {"pose_detections_px": 9, "pose_accel_m_s2": 2, "bone_sd_mm": 1, **in_picture}
-    panels = drawn([known, known], [{"pose_flow_px": 4, **in_picture}] * 2)
+def test_a_panel_falls_back_to_a_metric_that_has_values(drawn, with_2d_truth, expected):
+    available = {"pose_detections_px": 9, "pose_accel_m_s2": 2, "bone_sd_mm": 1, **with_2d_truth}
+    panels = drawn([available, available], [{"pose_flow_px": 4, **with_2d_truth}] * 2)
     assert [panel.get_title(loc="center") for panel in panels.values()] == expected
     assert legend(panels["epe_px"]) == ["before: mean 4.000", "after: mean 4.000"]
     assert panels["accel_mm"].get_ylabel() == "mean over joints (m/s²)"
 
 
 def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
-    def scored(*values, names=("epe_px", "pose_flow_px")):
+    def write_errors(*values, names=("epe_px", "pose_flow_px")):
         path = tmp_path / f"{values}.h5"
         values = np.array(values, float)[:, None]
-        known = MetricValues(values)
+        available = MetricValues(values)
         unknown = MetricValues(np.full_like(values, np.nan))
         with hdf5.create(path, provenance) as h5:
             for metric in FLOW_METRICS:
-                scores = known if metric.name in names else unknown
-                add_metric(h5, metric, scores, ["Head"], axes=("pair", "joint"))
+                results = available if metric.name in names else unknown
+                add_metric(h5, metric, results, ["Head"], axes=("pair", "joint"))
         return path
 
-    assert choose_preview_pair(scored(1, 5, np.nan, 3), scored(2, 1, np.nan, 2)) == 1
-    assert choose_preview_pair(scored(np.nan, np.nan), scored(np.nan, np.nan)) == 0
+    assert choose_preview_pair(write_errors(1, 5, np.nan, 3), write_errors(2, 1, np.nan, 2)) == 1
+    assert choose_preview_pair(write_errors(np.nan, np.nan), write_errors(np.nan, np.nan)) == 0
     # Without a truth, the one in which pose and flow came nearer to each other, or went apart.
-    agreement = [scored(*of, names=("pose_flow_px",)) for of in ((1, 2, 5), (1, 3, 3))]
+    agreement = [
+        write_errors(*errors, names=("pose_flow_px",)) for errors in ((1, 2, 5), (1, 3, 3))
+    ]
     assert choose_preview_pair(*agreement) == 2
 
 
-def test_a_moment_is_read_as_it_was_written(tmp_path, provenance, rng):
-    moment = PreviewPair(7, rng.integers(0, 255, (6, 8, 3), np.uint8), *rng.normal(size=(3, 6, 8, 2)))
-    write_preview(tmp_path / "moment.h5", moment, provenance)
-    np.testing.assert_equal(vars(read_preview(tmp_path / "moment.h5")), vars(moment))
+def test_a_preview_is_read_as_it_was_written(tmp_path, provenance, rng):
+    preview = PreviewPair(
+        7, rng.integers(0, 255, (6, 8, 3), np.uint8), *rng.normal(size=(3, 6, 8, 2))
+    )
+    write_preview(tmp_path / "moment.h5", preview, provenance)
+    np.testing.assert_equal(vars(read_preview(tmp_path / "moment.h5")), vars(preview))
 
 
 def test_an_angle_has_its_curves_and_mean_errors():
@@ -116,24 +118,24 @@ def test_an_angle_has_its_curves_and_mean_errors():
         "before": np.array([-170.0, 20.0, 0.0]),
         "after": np.array([175.0, 10.0, 0.0]),
     }
-    axes, untrue = Figure().subplots(1, 2)
-    draw_angle(axes, np.arange(3), curves)
+    axes, without_truth = Figure().subplots(1, 2)
+    _draw_angle(axes, np.arange(3), curves)
     assert [to_hex(line.get_color()).upper() for line in axes.lines] == [*map(COLOURS.get, curves)]
     np.testing.assert_array_equal(axes.lines[0].get_ydata(), curves["truth"])
     assert axes.get_title(loc="right") == "mean error 15.0° to 2.5°"
     del curves["truth"]
-    draw_angle(untrue, np.arange(3), curves)
-    assert len(untrue.lines) == 2 and not untrue.get_title(loc="right")
+    _draw_angle(without_truth, np.arange(3), curves)
+    assert len(without_truth.lines) == 2 and not without_truth.get_title(loc="right")
 
 
-def test_a_long_curve_has_means_over_frames_that_are_known():
+def test_a_long_curve_is_averaged_over_its_finite_values():
     frames, values = np.arange(1.0, 1001), np.arange(1000.0)
     values[[0, 1, 2]], values[4:8] = np.nan, np.nan
-    at, means = group_means(frames, 4), group_means(values, 4)
-    assert len(at) == 250 and at[:3].tolist() == [2.5, 6.5, 10.5]
+    times, means = _bin_means(frames, 4), _bin_means(values, 4)
+    assert len(times) == 250 and times[:3].tolist() == [2.5, 6.5, 10.5]
     np.testing.assert_array_equal(means[:3], [3, np.nan, 9.5])
-    assert group_means(frames, 3)[-1] == 1000
-    np.testing.assert_array_equal(group_means(values, 1), values)
+    assert _bin_means(frames, 3)[-1] == 1000
+    np.testing.assert_array_equal(_bin_means(values, 1), values)
 
 
 def test_error_maps_are_of_the_true_flow_or_else_of_the_change():
@@ -141,13 +143,13 @@ def test_error_maps_are_of_the_true_flow_or_else_of_the_change():
     before[..., 0], after[..., 1], true[0, 0] = 3, 4, np.nan
     for flow, expected in ((true, [np.nan] + [1] * 19), (None, [5] * 20)):
         axes = Figure().subplots()
-        draw_change(
+        _draw_change(
             axes, PreviewPair(0, np.zeros((4, 5, 3), np.uint8), before, after, flow), np.s_[:, :]
         )
         np.testing.assert_array_equal(axes.images[0].get_array().filled(np.nan).ravel(), expected)
 
 
-def shrunk(frames, folder, provenance):
+def shrink(frames, folder, provenance):
     with hdf5.create(folder / "frames.h5", provenance) as h5:
         hdf5.add(h5, "frames", frames, axes="frame row column rgb")
         add_header(h5, all_frames(np.arange(len(frames)) / 10, frames.shape[2:0:-1]))
@@ -155,34 +157,34 @@ def shrunk(frames, folder, provenance):
     return ImageReader(folder / "small.h5")
 
 
-def test_the_same_picture_is_the_same_file(tmp_path):
+def test_the_same_figure_gives_the_same_file(tmp_path):
     for name in ("a", "b"):
         figure = Figure(figsize=(1, 1))
         figure.subplots().plot([1, 2])
-        save(figure, tmp_path / f"{name}.pdf", tmp_path / f"{name}.png")
+        _save_figure(figure, tmp_path / f"{name}.pdf", tmp_path / f"{name}.png")
     for kind in ("pdf", "png"):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
 
 
 def test_all_frames_are_there_and_look_as_they_were(tmp_path, provenance):
     colours = np.array([[200, 30, 30], [30, 200, 30], [30, 30, 200]], np.uint8)
-    small = shrunk(np.tile(colours[:, None, None], (1, 480, 800, 1)), tmp_path, provenance)
-    for (_, picture), colour in zip(small.read_images(range(3)), colours, strict=True):
-        assert picture.shape == (384, 640, 3)
-        assert np.abs(picture.astype(int) - colour).max() < 6
+    small = shrink(np.tile(colours[:, None, None], (1, 480, 800, 1)), tmp_path, provenance)
+    for (_, image), colour in zip(small.read_images(range(3)), colours, strict=True):
+        assert image.shape == (384, 640, 3)
+        assert np.abs(image.astype(int) - colour).max() < 6
 
 
 def test_the_more_frames_the_smaller_they_are(rng, tmp_path, provenance, monkeypatch):
     frames = np.tile(rng.integers(0, 255, (360, 640, 3), np.uint8), (3, 1, 1, 1))
     for side in (640, 480, 400, 320, 240, 200, 160, 160):
-        small = shrunk(frames, tmp_path, provenance)
+        small = shrink(frames, tmp_path, provenance)
         assert next(small.read_images([0]))[1].shape[1] == side
         n_bytes = sum(len(jpeg) for _, jpeg in small.read_jpegs(range(3)))
         monkeypatch.setattr("flowpose.viz.previews._MAX_BYTES", n_bytes - 1)
 
 
 def test_damaged_small_frames_are_named(rng, tmp_path, provenance):
-    small = shrunk(rng.integers(0, 255, (3, 64, 64, 3), np.uint8), tmp_path, provenance)
+    small = shrink(rng.integers(0, 255, (3, 64, 64, 3), np.uint8), tmp_path, provenance)
     path = tmp_path / "small.h5"
     path.write_bytes(path.read_bytes().replace(b"JFIF", b"JFIG"))
     with pytest.raises(InputError, match=r"small\.h5.*damaged"):

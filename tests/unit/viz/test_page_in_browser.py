@@ -65,7 +65,9 @@ def opened(browser, tmp_path, provenance):
     requests, errors = [], []
     page.on("request", lambda request: requests.append(request.url))
     page.on("pageerror", lambda error: errors.append(str(error)))
-    page.on("console", lambda said: errors.append(said.text) if said.type == "error" else None)
+    page.on(
+        "console", lambda message: errors.append(message.text) if message.type == "error" else None
+    )
     path = tmp_path / "page.html"
 
     def run(joints, true, **more):
@@ -82,44 +84,46 @@ def opened(browser, tmp_path, provenance):
     context.close()
 
 
-def go(page, frame):
+def go_to_frame(page, frame):
     page.locator("#slider").fill(str(frame))
     page.wait_for_function(f"state.frame === {frame}")
 
 
-def said(page, panel):
+def chart_values(page, panel):
     """The values above a chart."""
     return page.locator("#curves > div").nth(panel).locator("span").all_inner_texts()
 
 
-def on_picture(page, point):
+def to_canvas(page, point):
     """Where px of the frames are on the canvas, which is wider than they are."""
-    box = page.locator("#picture").bounding_box()
+    box = page.locator("#view2d").bounding_box()
     scale = box["height"] / HEIGHT
     return (np.add(point, 0.5) * scale + [(box["width"] - scale * WIDTH) / 2, 0]).tolist()
 
 
 def pixel(page, point):
-    read = "(at) => [...picture.getContext('2d').getImageData(...at, 1, 1).data]"
-    return page.evaluate(read, on_picture(page, point))[:3]
+    read = "(at) => [...view2d.getContext('2d').getImageData(...at, 1, 1).data]"
+    return page.evaluate(read, to_canvas(page, point))[:3]
 
 
-def joints_camera(page):
+def joints_in_3d_view(page):
     """The joints of the last pose on the canvas of the 3D view."""
-    return np.array(page.evaluate("posesOn(space).at(-1).points"))
+    return np.array(page.evaluate("posesOn(view3d).at(-1).points"))
 
 
-def test_the_slider_moves_the_skeletons_and_the_picture(opened, walk):
+def test_the_slider_changes_the_skeletons_and_the_image(opened, walk):
     true = walk + [0.3, 0.1, 0.2]
     true[4, WRIST] = np.nan
     page, content = opened(walk, true)
     assert page.title() == 'walk <b>&"1"</b>'
     page.evaluate("state.yaw = state.pitch = 0")
     for frame in (0, 4):
-        go(page, frame)
-        found, expected = (of - of[0] for of in (joints_camera(page), walk[frame, :, :2]))
-        np.testing.assert_allclose(found / np.ptp(found), expected / np.ptp(expected), atol=1e-6)
-        assert (None in page.evaluate("posesOn(space)[0].points")) == (frame == 4)
+        go_to_frame(page, frame)
+        actual, expected = (
+            points - points[0] for points in (joints_in_3d_view(page), walk[frame, :, :2])
+        )
+        np.testing.assert_allclose(actual / np.ptp(actual), expected / np.ptp(expected), atol=1e-6)
+        assert (None in page.evaluate("posesOn(view3d)[0].points")) == (frame == 4)
         np.testing.assert_allclose(pixel(page, (2, 2)), [GREYS[frame]] * 3, atol=3)
         shin = content["scene"].joints_2d["after"][frame][:2].mean(0)
         np.testing.assert_allclose(pixel(page, shin), AFTER, atol=3)
@@ -130,19 +134,19 @@ def test_the_slider_moves_the_skeletons_and_the_picture(opened, walk):
 
 def test_a_picked_joint_shows_its_curves(opened, walk):
     page, content = opened(walk, walk)
-    go(page, 3)
-    x, y = on_picture(page, content["scene"].joints_2d["after"][3, WRIST])
-    page.click("#picture", position={"x": x, "y": y})
-    assert page.input_value("#joint") == str(WRIST) and said(page, 4) == ["3.110", "1.555"]
+    go_to_frame(page, 3)
+    x, y = to_canvas(page, content["scene"].joints_2d["after"][3, WRIST])
+    page.click("#view2d", position={"x": x, "y": y})
+    assert page.input_value("#joint") == str(WRIST) and chart_values(page, 4) == ["3.110", "1.555"]
     curve = "state.charts[4].lines[0].values.slice(0, -1)"
     np.testing.assert_allclose(page.evaluate(curve), EPE[:, WRIST])
     page.select_option("#joint", "14")
     np.testing.assert_allclose(page.evaluate(curve), EPE.mean(1))
 
 
-def test_a_joint_is_picked_and_a_pose_turned_in_space(opened, walk):
+def test_the_3d_view_picks_joints_and_rotates(opened, walk):
     page, _ = opened(walk, walk)
-    before, box = joints_camera(page), page.locator("#space").bounding_box()
+    before, box = joints_in_3d_view(page), page.locator("#view3d").bounding_box()
     x, y = before[WRIST] + [box["x"], box["y"]]
     for expected in (WRIST, 14):
         page.mouse.click(x, y)
@@ -150,7 +154,7 @@ def test_a_joint_is_picked_and_a_pose_turned_in_space(opened, walk):
     page.mouse.down()
     page.mouse.move(x + 10, y, steps=2)
     page.mouse.up()
-    assert np.abs(joints_camera(page) - before).max() > 1 and page.input_value("#joint") == "14"
+    assert np.abs(joints_in_3d_view(page) - before).max() > 1 and page.input_value("#joint") == "14"
 
 
 def test_without_a_truth_nothing_is_made_up(opened, walk):
@@ -159,8 +163,8 @@ def test_without_a_truth_nothing_is_made_up(opened, walk):
     agreement = ["Pose from flow (px)", "Pose from detections (px)"]
     titles = page.locator("#curves b").all_inner_texts()
     assert titles == [*agreement, "Acceleration (m/s²)", "Motion (px/frame)"]
-    go(page, 2)
-    assert said(page, 1) == ["–", "–"] and page.inner_text("#when").endswith("interpolated")
+    go_to_frame(page, 2)
+    assert chart_values(page, 1) == ["–", "–"] and page.inner_text("#when").endswith("interpolated")
     assert not any(word in page.inner_text("body") for word in ("NaN", "undefined", "null"))
 
 
@@ -185,7 +189,9 @@ def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
     """Also on a phone, and in slow motion. The first squat is deepest after 1 s."""
     pose, overlay, path = filmed(*squats(2, fps)), tmp_path / "overlay.mp4", tmp_path / "page.html"
     write_overlay(overlay, VideoSource(black_video(tmp_path, pose)), pose, title="")
-    write_motion_page(path, measure_motion(pose), overlay, title="<b>", slowdown=compute_slowdown(float(fps)))
+    write_motion_page(
+        path, measure_motion(pose), overlay, title="<b>", slowdown=compute_slowdown(float(fps))
+    )
     overlay.unlink()
     page, errors = browser.new_page(viewport={"width": width, "height": 800}, offline=True), []
     page.on("pageerror", lambda error: errors.append(error))

@@ -13,41 +13,50 @@ from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).parents[1]
-# Ignored, as they change no result: they log, check and name types.
-# So is what only these import.
-UNCOUNTED = (
-    *("jobs.py", "flowpose/errors.py", "flowpose/arrays.py", "flowpose/__init__.py"),
-    *(f"flowpose/io/{name}.py" for name in ("provenance", "atomic")),
+# These files change no result: they only log, check and define types. They are ignored, and so is
+# what only they import.
+_IGNORED_FILES = (
+    "jobs.py",
+    "flowpose/errors.py",
+    "flowpose/arrays.py",
+    "flowpose/__init__.py",
+    "flowpose/io/provenance.py",
+    "flowpose/io/atomic.py",
 )
-# A module's other files, such as a network's weights, have its name, and are in the same folder.
-_BESIDE = (".html", ".js", ".npz")
+# A module's data files, such as a network's weights, have its name, and are in the same folder.
+_DATA_SUFFIXES = (".html", ".js", ".npz")
 
 
 @cache
 def code_digest(script: str, *modules: str) -> str:
-    """Digest of a script and of all modules that it imports from this folder, without comments.
+    """Hash a script and all modules that it imports from workflow/scripts.
+
+    Comments, docstrings and formatting do not change the digest.
 
     Args:
-        script: a file of this folder.
-        modules: modules that the script imports by name (`import_module`).
+        script: The name of a file in workflow/scripts.
+        *modules: The modules that the script imports by name, with `import_module`.
+
+    Returns:
+        12 hexadecimal digits.
     """
     digest = hashlib.sha256()
     files = [file for module in modules for file in _module_files(module)]
     for path in sorted(_closure([SCRIPTS / script, *files])):
         digest.update(f"{path.relative_to(SCRIPTS).as_posix()}\n{_parse(path)[0]}\n".encode())
-        for beside in filter(Path.is_file, map(path.with_suffix, _BESIDE)):
-            digest.update(beside.read_bytes())
+        for data_file in filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES)):
+            digest.update(data_file.read_bytes())
     return digest.hexdigest()[:12]
 
 
 def _closure(files: Iterable[Path]) -> set[Path]:
-    """Files and, over any number of steps, what they import from this folder."""
-    uncounted = {SCRIPTS / name for name in UNCOUNTED}
-    found, new = set[Path](), set(files) - uncounted
-    while new:
-        found |= new
-        new = {file for path in new for file in _parse(path)[1]} - found - uncounted
-    return found
+    """The files, and all files of workflow/scripts that they import, directly or not."""
+    ignored = {SCRIPTS / name for name in _IGNORED_FILES}
+    visited, frontier = set[Path](), set(files) - ignored
+    while frontier:
+        visited |= frontier
+        frontier = {file for path in frontier for file in _parse(path)[1]} - visited - ignored
+    return visited
 
 
 @cache
@@ -79,23 +88,23 @@ def _digest_and_imports(source: bytes) -> tuple[str, list[str]]:
             # All imports are absolute; ruff checks that.
             package = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""
             imports += [package + alias.name for alias in node.names]
-    return hashlib.sha256(_text(tree).encode()).hexdigest(), imports
+    return hashlib.sha256(_serialize(tree).encode()).hexdigest(), imports
 
 
-def _text(node: object) -> str:
-    """A syntax tree as text that is the same in every version of Python, unlike `ast.dump`."""
+def _serialize(node: object) -> str:
+    """Write a syntax tree as text. Unlike `ast.dump`, it is the same in every Python version."""
     if isinstance(node, ast.JoinedStr):
         # Python 3.12 adds an empty part to some f-strings.
         node.values = [part for part in node.values if getattr(part, "value", None) != ""]
     if isinstance(node, ast.AST):
         fields = (
-            f"{name}={_text(value)}"
+            f"{name}={_serialize(value)}"
             for name, value in ast.iter_fields(node)
             if value is not None and value != []
         )
         return f"{type(node).__name__}({','.join(fields)})"
     if isinstance(node, list):
-        return f"[{','.join(map(_text, node))}]"
+        return f"[{','.join(map(_serialize, node))}]"
     return repr(node)
 
 

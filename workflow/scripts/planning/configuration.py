@@ -14,28 +14,35 @@ import yaml
 from snakemake.utils import update_config
 
 from flowpose.errors import InputError
-from planning.formats import FORMATS, schema
-from planning.named_videos import SOURCES, with_sequences
+from planning.formats import FORMATS, build_schema
+from planning.named_videos import SOURCES, expand_sequences
 
 _SCHEMA = Path(__file__).parents[2] / "schemas" / "config.schema.yaml"
 # Each of the config's `downloads` has a folder in here.
 DOWNLOADS = "resources/downloads"
 
-# The value of `flow.model` that needs no network.
-FAST = "dis"
+# The value of `flow.model` for Dense Inverse Search, which needs no network.
+DIS_MODEL = "dis"
 # Keys of `frames` of which only one can be set.
 _ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
-_PAPERS_STEP = 5
+# The paper uses every fifth frame. That is the default if neither `step` nor `rate` is set.
+_PAPER_FRAME_STEP = 5
 # Defaults of `mode: paper` that differ from those in the schema.
 _PAPER_DEFAULTS = {"cycles": 2, "flow": {"passes": 8}, "paper": {}}
 
-# The names that lead to a key, and what is wrong with it.
-Keys = tuple[str, ...]
-Problem = tuple[Keys, str]
+Keys = tuple[str, ...]  # the path to a key, such as ("flow", "model")
+Problem = tuple[Keys, str]  # a key, and what is wrong with it
 
 
 def rename_reference(config: Mapping[str, Any]) -> dict[str, Any]:
-    """A config with `paper` in place of `reference`, the former name of that mode and its key."""
+    """Replace `reference`, the former name of the mode `paper` and of its key.
+
+    Args:
+        config: A config as the user wrote it.
+
+    Returns:
+        A copy with the new name, also in the variants of an ablation.
+    """
     renamed = {"paper" if key == "reference" else key: value for key, value in config.items()}
     if renamed.get("mode") == "reference":
         renamed["mode"] = "paper"
@@ -48,16 +55,22 @@ def rename_reference(config: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def complete(config: dict[str, Any]) -> dict[str, Any]:
-    """The config with all defaults, and with `sequences` and their estimates spelled out.
+    """Validate a config, and fill in its defaults.
+
+    Args:
+        config: A config as the user wrote it. It is not changed.
+
+    Returns:
+        The config with all defaults, and with `sequences` and their estimates spelled out.
 
     Raises:
-        InputError: keys are unknown or missing, or values are not allowed; one line for each.
+        InputError: Keys are unknown or missing, or values are not allowed. Each has one line.
     """
-    given: dict[str, Any] = {}
-    update_config(given, _PAPER_DEFAULTS if config.get("mode") == "paper" else {})
-    update_config(given, with_sequences(config))
+    merged: dict[str, Any] = {}
+    update_config(merged, _PAPER_DEFAULTS if config.get("mode") == "paper" else {})
+    update_config(merged, expand_sequences(config))
     root = _schema()
-    filled = _with_defaults(given, root, root)
+    filled = _with_defaults(merged, root, root)
     errors = _Validator(root).iter_errors(filled)
     problems = [problem for error in errors for problem in _explain(error)]
     if not (problems or filled["sequences"] or filled["human36m"]):
@@ -67,16 +80,16 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
         problems.append((("windows",), "must be 1 with mode: paper"))
     if filled["mode"] != "paper" and "paper" in filled:
         problems.append((("paper",), "has no effect without mode: paper"))
-    problems = problems or [*_frames_in_full(filled)]
-    if not problems and filled["flow"]["model"] == FAST:
+    problems = problems or [*_complete_frames(filled)]
+    if not problems and filled["flow"]["model"] == DIS_MODEL:
         if filled["mode"] == "paper":
             problems.append((("flow", "model"), "must be RAFT's with mode: paper"))
         elif filled["flow"]["adaptation"] in ("finetune", "finetune_all"):
-            said = "only RAFT can be finetuned; set it to fuse or none, or set flow.model"
-            problems.append((("flow", "adaptation"), said))
+            problem = "only RAFT can be finetuned; set it to fuse or none, or set flow.model"
+            problems.append((("flow", "adaptation"), problem))
     if problems:
         # jsonschema reports every missing key once for each of them.
-        lines = {f"{_key(path, filled)}: {text}" for path, text in problems}
+        lines = {f"{_format_key(path, filled)}: {text}" for path, text in problems}
         raise InputError("\n".join(sorted(lines)))
     if filled["mode"] == "paper":
         # The authors' code has no alternatives to these.
@@ -85,12 +98,14 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
     filled["results"] = os.path.normpath(filled["results"])
     folder = f"{filled['results']}/{filled['dataset']}"
     for name, sequence in filled["sequences"].items():
-        made = {"format": "people", "file": f"{folder}/{name}/people.h5"}
-        estimates = {"pose": made, "keypoints": made} | _in_full(sequence.get("estimates", {}))
+        people_file = {"format": "people", "file": f"{folder}/{name}/people.h5"}
+        estimates = {"pose": people_file, "keypoints": people_file} | _split_estimates(
+            sequence.get("estimates", {})
+        )
         person = sequence.get("person", filled["person"])
         sequence["estimates"] = {
-            part: {"person": person} | said if said["format"] == "people" else said
-            for part, said in estimates.items()
+            kind: {"person": person} | reader if reader["format"] == "people" else reader
+            for kind, reader in estimates.items()
         }
     return filled
 
@@ -99,12 +114,12 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
 def _schema() -> dict[str, Any]:
     """The schema, with the formats of estimates and ground truth."""
     root = yaml.load(_SCHEMA.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    root["$defs"] |= {part: schema(part) for part in FORMATS}
+    root["$defs"] |= {kind: build_schema(kind) for kind in FORMATS}
     return root
 
 
-def _in_full(estimates: dict[str, Any]) -> dict[str, dict[str, str]]:
-    """Estimates of one tool, split into `pose` and `keypoints`."""
+def _split_estimates(estimates: dict[str, Any]) -> dict[str, dict[str, str]]:
+    """Split the estimates of one tool into `pose` and `keypoints`."""
     if "file" not in estimates:
         return estimates
     if estimates.get("format") == "metro":
@@ -116,36 +131,46 @@ def _in_full(estimates: dict[str, Any]) -> dict[str, dict[str, str]]:
     return {"pose": both, "keypoints": both}
 
 
-def _frames_in_full(filled: dict[str, Any]) -> Iterator[Problem]:
-    """Complete `frames` of the config and of each sequence; yields what is wrong."""
-    parts: dict[Keys, dict[str, Any]] = {("frames",): filled["frames"]}
+def _complete_frames(filled: dict[str, Any]) -> Iterator[Problem]:
+    """Complete `frames` of the config and of each sequence in place, and yield the problems."""
+    sections: dict[Keys, dict[str, Any]] = {("frames",): filled["frames"]}
     for name, sequence in filled["sequences"].items():
-        if (own := sequence.get("frames")) is not None:
+        if (overrides := sequence.get("frames")) is not None:
             # If a sequence sets one of two alternatives, it overrides the config's other one.
-            given = {key for key, value in own.items() if value is not None}
-            replaced = {key: None for pair in _ALTERNATIVES if given & {*pair} for key in pair}
-            sequence["frames"] = filled["frames"] | replaced | own
-            parts["sequences", name, "frames"] = sequence["frames"]
-    for path, frames in parts.items():
+            set_keys = {key for key, value in overrides.items() if value is not None}
+            replaced = {key: None for pair in _ALTERNATIVES if set_keys & {*pair} for key in pair}
+            sequence["frames"] = filled["frames"] | replaced | overrides
+            sections["sequences", name, "frames"] = sequence["frames"]
+    for path, frames in sections.items():
         for one, other in _ALTERNATIVES:
             if frames[one] is not None and frames[other] is not None:
                 both = f"{{{one}: {frames[one]}, {other}: null}}"
                 yield (*path, one), f"{other} is set, too; set one of them to null: frames={both}"
         if frames["step"] is None and frames["rate"] is None:
-            frames["step"] = _PAPERS_STEP
+            frames["step"] = _PAPER_FRAME_STEP
 
 
-def key_of(path: str, config: Mapping[str, Any]) -> str:
-    """The key of a config that names a path, or a folder that it is in."""
-    named = {text: keys for keys, text in _texts(config) if Path(path).is_relative_to(text)}
-    return _key(named[max(named, key=len)], config)
+def find_config_key(path: str, config: Mapping[str, Any]) -> str:
+    """Find the key that a path comes from, for an error message.
+
+    Args:
+        path: A path in the config, or a path inside a folder in the config.
+        config: The complete config.
+
+    Returns:
+        The key, such as `sequences.walk.video`.
+    """
+    keys_by_path = {
+        text: keys for keys, text in _iter_strings(config) if Path(path).is_relative_to(text)
+    }
+    return _format_key(keys_by_path[max(keys_by_path, key=len)], config)
 
 
-def _texts(value: Any, path: Keys = ()) -> Iterator[tuple[Keys, str]]:
-    """Each text in a part of the config, with its key."""
+def _iter_strings(value: Any, path: Keys = ()) -> Iterator[tuple[Keys, str]]:
+    """Yield each string in a section of the config, with its key."""
     if isinstance(value, dict):
         for name, item in value.items():
-            yield from _texts(item, (*path, name))
+            yield from _iter_strings(item, (*path, name))
     elif isinstance(value, str):
         yield path, value
 
@@ -155,7 +180,7 @@ def _with_defaults(value: Any, schema: dict[str, Any], root: dict[str, Any]) -> 
     if "$ref" in schema:
         schema = root["$defs"][schema["$ref"].rpartition("/")[2]]
     if isinstance(value, str):
-        return _from_text(value, schema.get("type", ()))
+        return _parse_string(value, schema.get("type", ()))
     if isinstance(value, list):
         return [_with_defaults(item, schema.get("items", {}), root) for item in value]
     if not isinstance(value, dict):
@@ -166,7 +191,7 @@ def _with_defaults(value: Any, schema: dict[str, Any], root: dict[str, Any]) -> 
     return {k: _with_defaults(item, properties.get(k, others), root) for k, item in filled.items()}
 
 
-def _from_text(text: str, types: str | list[str]) -> Any:
+def _parse_string(text: str, types: str | list[str]) -> Any:
     """The value of a text that should be a number, a list, true, false or null.
 
     The command line and tables leave all of these as text, and YAML 1.1 some numbers (`1e-5`). `~/`
@@ -213,7 +238,7 @@ def _explain(error: jsonschema.ValidationError) -> list[Problem]:
     return [(path, text)]
 
 
-def _key(path: Keys, config: Mapping[str, Any]) -> str:
+def _format_key(path: Keys, config: Mapping[str, Any]) -> str:
     """A key as `a.b.c`. That of a config with a single video is `video`, not one of `sequences`."""
     if path[:1] == ("sequences",) and config.get("video"):
         return "video"

@@ -11,21 +11,25 @@ from snakemake.io import ancient
 
 from flowpose.errors import InputError
 from flowpose.io.manifest import FOLDER_MANIFEST
-from planning.ablation import variants
-from planning.configuration import DOWNLOADS, FAST, key_of
+from planning.ablation import expand_variants
+from planning.configuration import DIS_MODEL, DOWNLOADS, find_config_key
 from planning.formats import FORMATS
-from planning.given_files import digest, nearby, was_read
+from planning.given_files import digest_files, suggest_path, was_read
 from planning.human36m import find_missing_videos, human36m_sequences, locate_estimates
 
-# In the download `mediapipe`, which every config has.
+# MediaPipe's person detector, in the download `mediapipe` that every config has.
 DETECTOR = f"{DOWNLOADS}/mediapipe/mediapipe/modules/pose_detection/pose_detection.tflite"
 # Keys of the config that a sequence inherits, unless it sets them.
 _SHARED_KEYS = ("fps", "crop", "frames", "focal_length", "intrinsics", "height")
 
 
 @contextmanager
-def errors_for_users() -> Iterator[None]:
-    """End the run with the message of an InputError, without a traceback."""
+def exit_on_input_error() -> Iterator[None]:
+    """End the run with the message of an InputError, without a traceback.
+
+    Yields:
+        Nothing.
+    """
     try:
         yield
     except InputError as error:
@@ -36,15 +40,23 @@ def errors_for_users() -> Iterator[None]:
 class Dataset:
     """A config with its defaults, and with the variants of an ablation.
 
+    Args:
+        raw_config: The config as the user wrote it.
+        is_module: Whether another workflow uses this one. Its rules may make the config's files.
+
     Attributes:
-        sequences: the entry of each. It has `pose` and `keypoints` as keys beside `truth`.
-        left_out: other sequences, with the reason.
-        is_module: whether another workflow uses this one. Its rules may make the config's files.
+        config: The complete config.
+        variants: The complete config of each variant by its folder; "" is the config itself.
+        ablation_rows: The rows of the ablation table.
+        folder: The folder of the results.
+        labels: The folder for the labels that are made from the original files of Human3.6M.
+        sequences: The entry of each sequence. It has `pose` and `keypoints` as keys beside `truth`.
+        left_out: The sequences that are skipped, with the reason.
     """
 
-    def __init__(self, given: dict[str, Any], is_module: bool) -> None:
+    def __init__(self, raw_config: dict[str, Any], is_module: bool) -> None:
         self.is_module = is_module
-        self.variants, self.ablation_rows = variants(given)
+        self.variants, self.ablation_rows = expand_variants(raw_config)
         self.config = config = self.variants[""]
         self.folder = f"{config['results']}/{config['dataset']}"
         self.labels = f"{self.folder}/labels"
@@ -53,38 +65,72 @@ class Dataset:
             locate_estimates(config, self.folder)
             entries, self.left_out = human36m_sequences(config["human36m"], labels=self.labels)
         shared = {key: config[key] for key in _SHARED_KEYS}
-        self.sequences = {name: shared | own | own["estimates"] for name, own in entries.items()}
+        self.sequences = {
+            name: shared | entry | entry["estimates"] for name, entry in entries.items()
+        }
         if config["allow_missing"]:
             self._leave_out_missing()
 
-    def given(self, path: str, results: str) -> str:
-        """A path of the config as an input for a folder of results; ends the run if missing."""
+    def as_input(self, path: str, results: str) -> str:
+        """Turn a path of the config into the input of a rule. End the run if it is missing.
+
+        Args:
+            path: A file or folder that the config names.
+            results: The folder of the results that are made from it.
+
+        Returns:
+            The path for Snakemake.
+        """
         if not self.is_module and self._is_missing(path, results):
-            where = f"{key_of(path, self.config)}: {path}"
-            sys.exit(f"{where}: no such file or folder ({nearby(path)})")
-        # Snakemake compares folders only by date; `content` notices changes.
+            where = f"{find_config_key(path, self.config)}: {path}"
+            sys.exit(f"{where}: no such file or folder ({suggest_path(path)})")
+        # Snakemake compares folders only by date; `content_digest` notices changes.
         return ancient(path) if Path(path).is_dir() else path
 
-    def content(self, paths: Iterable[str]) -> str:
-        """A digest of the user's own files among these, as dates do not show every change."""
-        return digest(path for path in paths if not self.is_module and not self._is_made(path))
+    def content_digest(self, paths: Iterable[str]) -> str:
+        """Hash the user's own files, because their dates do not show every change.
+
+        Args:
+            paths: Input files. Those that the workflow makes or downloads are ignored.
+
+        Returns:
+            The digest, as a parameter for a rule.
+        """
+        return digest_files(
+            path for path in paths if not self.is_module and not self._is_generated(path)
+        )
 
     def raft_weights(self) -> list[str]:
-        """The weights of all variants that use RAFT."""
+        """List RAFT's weights.
+
+        Returns:
+            The file of each variant that uses RAFT.
+        """
         flows = (config["flow"] for config in self.variants.values())
-        return [flow["weights"] for flow in flows if flow["model"] != FAST]
+        return [flow["weights"] for flow in flows if flow["model"] != DIS_MODEL]
 
     def downloads(self) -> list[str]:
-        """The downloaded files that the config uses."""
-        named = self.raft_weights()
-        for entry in self.sequences.values():
-            named += [entry["video"], *paths_of(entry, *FORMATS)]
-        if any(Path(path).name == "people.h5" for path in named):
-            named += [DETECTOR, self.config["mediapipe_model"]]
-        return [path for path in dict.fromkeys(named) if Path(path).is_relative_to(DOWNLOADS)]
+        """List the downloads.
 
-    def with_flow(self, condition: Callable[[dict[str, Any]], bool]) -> str:
-        """A regular expression for the sequences of all variants whose `flow` meets a condition."""
+        Returns:
+            The downloaded files that the config uses.
+        """
+        paths = self.raft_weights()
+        for entry in self.sequences.values():
+            paths += [entry["video"], *input_paths(entry, *FORMATS)]
+        if any(Path(path).name == "people.h5" for path in paths):
+            paths += [DETECTOR, self.config["mediapipe_model"]]
+        return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
+
+    def sequence_pattern(self, condition: Callable[[dict[str, Any]], bool]) -> str:
+        """Constrain the wildcard `{sequence}` to some variants.
+
+        Args:
+            condition: Gets the section `flow` of a variant's config, and says whether it matches.
+
+        Returns:
+            A regular expression for the sequences of the matching variants.
+        """
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
         names = (name for name, config in self.variants.items() if condition(config["flow"]))
         folders = [f"{name}/" if name else "" for name in names]
@@ -94,7 +140,7 @@ class Dataset:
         """Check that all files of Human3.6M exist which the workflow cannot download.
 
         Raises:
-            InputError: files are missing. The message names all of them.
+            InputError: Files are missing. The message names all of them.
         """
         human36m = self.config["human36m"]
         missing = find_missing_videos(human36m)
@@ -103,7 +149,7 @@ class Dataset:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
             missing += [path for path in labels if self._is_missing(path, self.folder)]
             for name, entry in self.sequences.items():
-                paths, results = paths_of(entry, "pose", "keypoints"), f"{self.folder}/{name}"
+                paths, results = input_paths(entry, "pose", "keypoints"), f"{self.folder}/{name}"
                 missing += [path for path in paths if self._is_missing(path, results)]
         if missing:
             listing = "".join(f"    {path}\n" for path in missing)
@@ -114,17 +160,21 @@ class Dataset:
             )
 
     def _leave_out_missing(self) -> None:
+        """Move the sequences with missing files to `left_out`."""
         for name, entry in list(self.sequences.items()):
-            paths, results = [entry["video"], *paths_of(entry, *FORMATS)], f"{self.folder}/{name}"
+            paths, results = (
+                [entry["video"], *input_paths(entry, *FORMATS)],
+                f"{self.folder}/{name}",
+            )
             if missing := [path for path in paths if self._is_missing(path, results)]:
                 self.left_out[name] = f"{missing[0]}: no such file or folder"
                 del self.sequences[name]
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
-        return not (self._is_made(path) or Path(path).exists() or was_read(path, results))
+        return not (self._is_generated(path) or Path(path).exists() or was_read(path, results))
 
-    def _is_made(self, path: str) -> bool:
+    def _is_generated(self, path: str) -> bool:
         """Whether the workflow makes or downloads a file."""
         for folder, names in ((self.folder, self.sequences), (DOWNLOADS, self.config["downloads"])):
             if Path(path).is_relative_to(folder):
@@ -134,17 +184,32 @@ class Dataset:
         return False
 
 
-def paths_of(entry: dict[str, Any], *parts: str) -> Iterator[str]:
-    """The paths that the entry of a sequence names for its parts, such as `truth`."""
-    for part in filter(entry.get, parts):
-        said = entry[part]
-        for key, kind in FORMATS[part][said["format"]].keys.items():
-            if key in said and kind in ("path", "folder"):
+def input_paths(entry: dict[str, Any], *kinds: str) -> Iterator[str]:
+    """List the input files of a sequence.
+
+    Args:
+        entry: The entry of the sequence in `Dataset.sequences`.
+        *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
+
+    Yields:
+        The files and folders that the entry names for these inputs.
+    """
+    for kind in filter(entry.get, kinds):
+        reader = entry[kind]
+        for key, key_type in FORMATS[kind][reader["format"]].keys.items():
+            if key in reader and key_type in ("path", "folder"):
                 # Snakemake downloads files, not folders: the manifest represents the folder.
-                has_manifest = kind == "folder" and Path(said[key]).is_relative_to(DOWNLOADS)
-                yield f"{said[key]}/{FOLDER_MANIFEST}" if has_manifest else said[key]
+                has_manifest = key_type == "folder" and Path(reader[key]).is_relative_to(DOWNLOADS)
+                yield f"{reader[key]}/{FOLDER_MANIFEST}" if has_manifest else reader[key]
 
 
 def any_of(names: Iterable[str]) -> str:
-    """A regular expression that matches these names, and nothing if there are none."""
+    """Make a wildcard constraint.
+
+    Args:
+        names: The allowed values.
+
+    Returns:
+        A regular expression that matches these names, and nothing if there are none.
+    """
     return "|".join([re.escape(name) for name in names] or ["(?!)"])

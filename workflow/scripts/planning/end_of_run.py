@@ -9,35 +9,52 @@ from typing import Any
 from planning.dataset import Dataset
 
 # The last lines of the log of a job that was not killed; see `jobs.job`.
-_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
-_KILLED = "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
+_LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
+_KILLED_MESSAGE = (
+    "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
+)
 
 
-def after_success(dataset: Dataset, jobs: Collection[Any]) -> str:
-    """Where the results are. For a single video, also the first lines of its motion.md."""
+def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
+    """Say where the results are.
+
+    Args:
+        dataset: The data set of the run.
+        jobs: All of Snakemake's jobs.
+
+    Returns:
+        The message. For a single video, it begins with the first lines of its motion.md.
+    """
     lines = [f"Results: {dataset.folder} (what is what: docs/results.md)"]
     if len(dataset.sequences) == 1:
         folder = Path(dataset.folder, *dataset.sequences)
     else:
         folder = Path(dataset.folder)
     # Other files may be out of date.
-    made = {str(path) for job in jobs for path in job.output}
-    if f"{folder}/motion.md" in made:
+    outputs = {str(path) for job in jobs for path in job.output}
+    if f"{folder}/motion.md" in outputs:
         lines.insert(0, (folder / "motion.md").read_text(encoding="utf-8").split("\n\n")[1] + "\n")
-    if f"{folder}/page.html" in made:
+    if f"{folder}/page.html" in outputs:
         lines.append(f"Open in a browser: {(folder / 'page.html').resolve().as_uri()}")
     return "\n".join(["", *lines])
 
 
-def after_failure(dataset: Dataset, jobs: Collection[Any], since: float, table_input: Any) -> str:
-    """Why jobs failed. If only some sequences are complete, a table of them is written and named.
+def describe_failure(
+    dataset: Dataset, jobs: Collection[Any], since: float, table_input: Any
+) -> str:
+    """Say why jobs failed. If only some sequences are complete, write a table of them.
 
     Args:
+        dataset: The data set of the run.
         jobs: Snakemake's jobs that are not finished; some may not have begun.
-        since: the start of the run, as `time.time()`.
+        since: The start of the run, as `time.time()`.
+        table_input: The input of the rule `table`.
+
+    Returns:
+        The message, with a line for each failed job.
     """
     logs = sorted(log for job in jobs for log in job.log)
-    errors = {log: error for log in logs if (error := _error(Path(log), since))}
+    errors = {log: error for log in logs if (error := _read_error(Path(log), since))}
     lines = [f"{log}: {error}" for log, error in errors.items()]
     # With --sdm conda, Snakemake's own environment may lack the packages that write a table.
     with suppress(ModuleNotFoundError):
@@ -54,27 +71,29 @@ def _write_partial_table(
     """Write a table of the complete sequences if others are not complete, and return its path."""
     # These take half a second to load, and every job reads the Snakefile.
     from flowpose.metrics.sequence import group_metric_files
-    from flowpose.metrics.sequence_table import collect, write
+    from flowpose.metrics.sequence_table import build_table, write_table
 
     folder, title = dataset.folder, dataset.config["dataset"]
-    scores = group_metric_files(list(dataset.sequences), table_input.poses, table_input.flows)
+    metric_files = group_metric_files(list(dataset.sequences), table_input.poses, table_input.flows)
     complete, missing = {}, {}
-    for name, files in scores.items():
+    for name, files in metric_files.items():
         if outdated.isdisjoint([files.poses, *files.flows]):
             complete[name] = files
         else:
-            own = (error for log, error in errors.items() if log.startswith(f"{folder}/{name}/"))
-            missing[name] = next(own, "not finished")
+            sequence_errors = (
+                error for log, error in errors.items() if log.startswith(f"{folder}/{name}/")
+            )
+            missing[name] = next(sequence_errors, "not finished")
     if f"{folder}/table.csv" in outdated and complete and missing:
         table = f"{folder}/partial_table"
-        write(collect(title, complete, left_out=missing), f"{table}.csv", f"{table}.md")
+        write_table(build_table(title, complete, left_out=missing), f"{table}.csv", f"{table}.md")
         return f"{table}.csv"
     return None
 
 
-def _error(log: Path, since: float) -> str:
-    """The error of a job that failed after a time; or an empty text."""
+def _read_error(log: Path, since: float) -> str:
+    """Read a job's error from its log. It is empty if the job has not failed since that time."""
     text = log.read_text() if log.exists() and log.stat().st_mtime >= since else ""
-    if end := _END.search(text):
+    if end := _LOG_END.search(text):
         return (end[2] or "").strip()
-    return _KILLED if text else ""
+    return _KILLED_MESSAGE if text else ""

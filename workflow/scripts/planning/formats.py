@@ -8,29 +8,30 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-# What a key must be: a definition of the schema.
-Kind = Literal["path", "folder", "text", "person"]
+# The type of a key's value: one of the definitions in the schema.
+KeyType = Literal["path", "folder", "text", "person"]
 
 
 @dataclass(frozen=True)
 class Format:
-    """A format.
+    """A file format and its reader.
 
     Attributes:
-        module: has the `function` that reads it.
-        keys: the keys of the config besides `format`. They are the function's arguments.
-        optional: keys that may be left out.
+        module: The module of the reader.
+        function: The name of the reader.
+        keys: The keys of the config besides `format`. They are the reader's arguments.
+        optional: The keys that may be left out.
     """
 
     module: str
     function: str
-    keys: Mapping[str, Kind] = field(default_factory=dict)
+    keys: Mapping[str, KeyType] = field(default_factory=dict)
     optional: tuple[str, ...] = ()
 
 
-_FILE: dict[str, Kind] = {"file": "path"}
-_CAMERA: dict[str, Kind] = {"file": "path", "camera": "text"}
-_PERSON: dict[str, Kind] = {"file": "path", "person": "person"}
+_FILE: dict[str, KeyType] = {"file": "path"}
+_CAMERA: dict[str, KeyType] = {"file": "path", "camera": "text"}
+_PERSON: dict[str, KeyType] = {"file": "path", "person": "person"}
 POSES = {
     "mediapipe": Format("flowpose.io.readers.poses", "read_mediapipe_joints", _CAMERA),
     "metro": Format("flowpose.io.readers.paper", "read_metro", _FILE),
@@ -79,32 +80,43 @@ TRUE_FLOWS = {
         optional=("persons", "occlusions"),
     ),
 }
-# By the key of a sequence, and the format if none is named.
+# The formats of each kind of input, by its key in a sequence.
 FORMATS = {"pose": POSES, "keypoints": KEYPOINTS, "truth": TRUTHS, "true_flow": TRUE_FLOWS}
+# The format that is assumed if the config names none.
 _DEFAULTS = {"truth": {"default": "multiview"}, "true_flow": {"default": "files"}}
 
 
-def schema(part: str) -> dict[str, Any]:
-    """The JSON Schema of a part of a sequence, which has one of its formats."""
-    names = list(FORMATS[part])
-    key = {"enum": names, "description": " or ".join(names)} | _DEFAULTS.get(part, {})
+def build_schema(kind: str) -> dict[str, Any]:
+    """Build the JSON Schema for an input of a sequence.
+
+    Args:
+        kind: A key of FORMATS.
+
+    Returns:
+        A schema that requires one of its formats, with the keys of that format.
+    """
+    names = list(FORMATS[kind])
+    format_key = {"enum": names, "description": " or ".join(names)} | _DEFAULTS.get(kind, {})
     cases = [
         {
             "if": {"required": ["format"], "properties": {"format": {"const": name}}},
             "then": {
                 "additionalProperties": False,
-                "required": [key for key in found.keys if key not in found.optional],
+                "required": [key for key in reader.keys if key not in reader.optional],
                 "properties": {
                     "format": {},
-                    **{k: {"$ref": f"#/$defs/{of}"} for k, of in found.keys.items()},
+                    **{
+                        key: {"$ref": f"#/$defs/{key_type}"}
+                        for key, key_type in reader.keys.items()
+                    },
                 },
             },
         }
-        for name, found in FORMATS[part].items()
+        for name, reader in FORMATS[kind].items()
     ]
     return {
         "type": "object",
         "required": ["format"],
-        "properties": {"format": key},
+        "properties": {"format": format_key},
         "allOf": cases,
     }

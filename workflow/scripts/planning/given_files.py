@@ -11,24 +11,50 @@ from flowpose.errors import check
 from flowpose.io.atomic import sha256
 from flowpose.io.provenance import read_records
 
-VIDEOS = (
-    *(".3gp", ".avi", ".gif", ".m4v", ".mkv", ".mov"),
-    *(".mp4", ".mpeg", ".mpg", ".mts", ".ts", ".webm", ".wmv"),
+VIDEO_SUFFIXES = (
+    ".3gp",
+    ".avi",
+    ".gif",
+    ".m4v",
+    ".mkv",
+    ".mov",
+    ".mp4",
+    ".mpeg",
+    ".mpg",
+    ".mts",
+    ".ts",
+    ".webm",
+    ".wmv",
 )
-# Of a video, so many bytes are read at the beginning and at the end, where its index is. Estimates
-# are smaller, and may be corrected anywhere.
+# Only this much of a video is hashed, at its beginning and at its end, where its index is. Other
+# files are hashed in full: they are smaller, and may be corrected anywhere.
 _END_BYTES = 2**17
 
 
 @cache
 def was_read(path: str, results: str) -> bool:
-    """Whether the results in a folder were made from a file or folder of this path."""
+    """Test whether an earlier run has read an input, which may have been deleted since.
+
+    Args:
+        path: A file or folder.
+        results: A folder of results.
+
+    Returns:
+        Whether any of these results was made from it.
+    """
     sources = {source for record in read_records(results) for source in record.inputs}
     return any(Path(source).is_relative_to(path) for source in sources)
 
 
-def nearby(path: str) -> str:
-    """A remedy for a path that does not exist: a similar name, or the folder that was searched."""
+def suggest_path(path: str) -> str:
+    """Suggest a remedy for a path that does not exist.
+
+    Args:
+        path: The missing file or folder.
+
+    Returns:
+        A hint with a similar name, or else with the folder that was searched.
+    """
     missing = Path(path)
     while not missing.parent.exists():
         missing = missing.parent
@@ -38,8 +64,15 @@ def nearby(path: str) -> str:
     return f"did you mean {folder / similar[0]}?" if similar else f"not in {folder.absolute()}"
 
 
-def digest(paths: Iterable[str]) -> str:
-    """A digest that changes when a file, also in a folder, is added, removed or replaced."""
+def digest_files(paths: Iterable[str]) -> str:
+    """Hash the names and contents of files.
+
+    Args:
+        paths: Files and folders.
+
+    Returns:
+        A digest that changes when a file, also in a folder, is added, removed or replaced.
+    """
     files = [
         str(file)
         for path in paths
@@ -53,7 +86,7 @@ def digest(paths: Iterable[str]) -> str:
 def _content_digest(path: str) -> str:
     """A digest of a file, or of a video's size and ends; empty if there is no file to read."""
     try:
-        if Path(path).suffix.lower() not in VIDEOS:
+        if Path(path).suffix.lower() not in VIDEO_SUFFIXES:
             return sha256(path)
         with Path(path).open("rb") as stream:
             start = stream.read(_END_BYTES)
@@ -68,16 +101,20 @@ def _content_digest(path: str) -> str:
 def check_same_video(video: str, results: str) -> None:
     """Check that a folder has no results of another video with the same file name.
 
+    Args:
+        video: The video that is about to be processed.
+        results: The folder of its results.
+
     Raises:
-        InputError: it has.
+        InputError: The results of another video would be replaced.
     """
     for record in read_records(results):
-        before = record.parameters.get("video", video)
-        if before != video and Path(video).exists():
+        earlier_video = record.parameters.get("video", video)
+        if earlier_video != video and Path(video).exists():
             check(
-                record.inputs.get(str(before)) == sha256(video),
+                record.inputs.get(str(earlier_video)) == sha256(video),
                 video,
-                f"its results would replace those of {before} in {results}: "
+                f"its results would replace those of {earlier_video} in {results}: "
                 "both videos have the same name",
                 "rename the file, add dataset=NAME to --config, or delete the folder",
             )

@@ -20,11 +20,14 @@ from planning.given_files import was_read
 def human36m_sequences(
     human36m: Mapping[str, Any], *, labels: str
 ) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
-    """A sequence for each video of Human3.6M, and the reasons why others are left out.
+    """Make a sequence for each video of Human3.6M.
 
     Args:
-        human36m: this part of the config.
-        labels: the folder of labels that the workflow makes from the original files.
+        human36m: This section of the config.
+        labels: The folder of labels that the workflow makes from the original files.
+
+    Returns:
+        The entry of each sequence by its name, and the reasons why others are left out.
     """
     labels_3d, labels_2d = human36m["labels_3d"], human36m["labels_2d"]
     if human36m["raw"]:
@@ -37,8 +40,8 @@ def human36m_sequences(
             action, camera = split_video_name(video)
             if camera not in human36m["cameras"]:
                 continue
-            several = len(human36m["cameras"]) > 1
-            name = f"{subject} {action}" + (f" {camera}" if several else "")
+            has_several_cameras = len(human36m["cameras"]) > 1
+            name = f"{subject} {action}" + (f" {camera}" if has_several_cameras else "")
             reason = UNLABELLED_RECORDINGS.get((subject, action))
             if human36m["without_shifted"]:
                 reason = reason or SHIFTED_RECORDINGS.get((subject, action))
@@ -69,9 +72,9 @@ def locate_estimates(config: dict[str, Any], results: str) -> None:
     """Choose between the user's folders of estimates and the downloads `metro` and `dcpose`.
 
     Args:
-        config: the complete config. It gets the folders that are used, and loses the downloads
+        config: The complete config. It gets the folders that are used, and loses the downloads
             that are not needed.
-        results: the folder of the data set's results. Estimates may be deleted after their use.
+        results: The folder of the data set's results. Estimates may be deleted after their use.
     """
     for name in config["downloads"].keys() & {"metro", "dcpose"}:
         folder = config["human36m"][name]
@@ -87,7 +90,7 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
     """Find the subjects and cameras that have no videos.
 
     Args:
-        human36m: this part of the config.
+        human36m: This section of the config.
 
     Returns:
         For each of them, the pattern of the paths that its videos should have.
@@ -99,10 +102,18 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
 
 
 def raw_files(raw: Mapping[str, str]) -> list[str]:
-    """The files that labels are made from: for each subject an archive, or files in a folder."""
-    kinds = [f"{folder}/*{kind}" for folder in RAW_FOLDERS for kind in RAW_SUFFIXES]
-    return [
-        str(file)
-        for path in raw.values()
-        for file in sorted({f for kind in kinds for f in Path(path).glob(kind)}) or [path]
-    ]
+    """List the original files that the labels are made from.
+
+    Args:
+        raw: For each subject, an archive or a folder.
+
+    Returns:
+        The archives, and the relevant files in the folders.
+    """
+    patterns = [f"{folder}/*{suffix}" for folder in RAW_FOLDERS for suffix in RAW_SUFFIXES]
+    files: list[str] = []
+    for path in raw.values():
+        matches = {file for pattern in patterns for file in Path(path).glob(pattern)}
+        # An archive has no matches, and is an input itself.
+        files += map(str, sorted(matches) or [path])
+    return files

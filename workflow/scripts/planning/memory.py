@@ -11,7 +11,7 @@ _MAX_STORED_MB = 4000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 # Height and width of frames whose logs were deleted, px: those of Human3.6M.
-_ASSUMED_SIZE = (1002, 1000)
+_ASSUMED_SHAPE_PX = (1002, 1000)
 
 
 def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) -> int:
@@ -30,7 +30,7 @@ def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) 
     """
     if gpu:
         return _GPU_JOB_MB
-    shape = _read_frame_size(Path(frames))
+    shape = _read_frame_shape(Path(frames))
     tensors_mb = estimate_inference_mb(*shape)
     if training_updates is not None:
         stored_mb, recomputed_mb = (
@@ -41,12 +41,12 @@ def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) 
     return math.ceil(PROCESS_MB + tensors_mb)
 
 
-def _read_frame_size(frames: Path) -> tuple[int, int]:
+def _read_frame_shape(frames: Path) -> tuple[int, int]:
     """Read the height and width that the rule `frames` has noted: Snakemake may lack h5py."""
     # After a FileNotFoundError for an input, Snakemake asks again when the input exists.
     frames.stat()
     try:
         width, height = map(int, (frames.parent / "logs" / "frames.size").read_text().split())
     except (OSError, ValueError):
-        return _ASSUMED_SIZE
+        return _ASSUMED_SHAPE_PX
     return height, width

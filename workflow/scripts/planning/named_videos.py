@@ -11,74 +11,91 @@ from snakemake.utils import update_config
 
 from flowpose.errors import check
 from flowpose.io.video.file_names import is_image_file, natural_sort_key
-from planning.given_files import VIDEOS, nearby
+from planning.given_files import VIDEO_SUFFIXES, suggest_path
 
 # A config has one of these.
 SOURCES = ("video", "videos", "sequences", "human36m")
 
 
-def with_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
-    """A config with `sequences` as an object, also if it gives a video, a folder or a table.
+def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
+    """Turn the video, the folder of videos or the table of a config into `sequences`.
+
+    Args:
+        config: A config as the user wrote it.
+
+    Returns:
+        A copy in which `sequences` has an entry for each video.
 
     Raises:
-        InputError: more than one of these is set, there are no videos, two have the same name, or
+        InputError: More than one source is set, there are no videos, two have the same name, or
             the table is not valid.
     """
     sources = [key for key in SOURCES[:3] if config.get(key)]
     # `human36m: {}` is valid: all its keys have defaults.
     sources += ["human36m"] if config.get("human36m") is not None else []
-    only = f"only one of {', '.join(SOURCES)} may be set"
-    check(len(sources) < 2, " and ".join(sources), only)
-    read = {"video": _one_video, "videos": _in_folder, "sequences": _in_table}
+    problem = f"only one of {', '.join(SOURCES)} may be set"
+    check(len(sources) < 2, " and ".join(sources), problem)
+    readers = {
+        "video": _sequence_from_video,
+        "videos": _sequences_from_folder,
+        "sequences": _sequences_from_table,
+    }
     for source in sources:
         # The schema checks values that are not text.
-        if source in read and isinstance(config[source], str):
+        if source in readers and isinstance(config[source], str):
             path = str(Path(config[source]).expanduser())
-            return {**config, "sequences": read[source](path)}
+            return {**config, "sequences": readers[source](path)}
     return dict(config)
 
 
 def sequence_name(video: str) -> str:
-    """The name of a video's sequence: that of the file, with characters that folders may have."""
+    """Name a video's sequence after its file.
+
+    Args:
+        video: A video, or a folder of images.
+
+    Returns:
+        Its name without the suffix, and with only such characters as are safe for a folder.
+    """
     path = Path(video)
-    name = path.stem if path.suffix.lower() in VIDEOS else path.name
+    name = path.stem if path.suffix.lower() in VIDEO_SUFFIXES else path.name
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
     # The table has a row `mean`.
     return f"video {name}".rstrip() if name in ("", "mean") else name
 
 
-def _one_video(video: str) -> dict[str, dict[str, Any]]:
+def _sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
     """The sequence of a video, or of a folder of images."""
-    pictures = not Path(video).is_dir() or any(map(is_image_file, Path(video).iterdir()))
+    is_video = not Path(video).is_dir() or any(map(is_image_file, Path(video).iterdir()))
     remedy = f"for all videos in it: --config videos={video}"
-    check(pictures, f"video: {video}", "a folder without images", remedy)
+    check(is_video, f"video: {video}", "a folder without images", remedy)
     return {sequence_name(video): {"video": video}}
 
 
-def _in_folder(folder: str) -> dict[str, dict[str, Any]]:
+def _sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
     """A sequence for each video in a folder."""
-    one = f"for one video: video={folder}"
-    check(not Path(folder).is_file(), f"videos: {folder}", "a file, not a folder", one)
-    check(Path(folder).is_dir(), f"videos: {folder}", "no such folder", nearby(folder))
+    remedy = f"for one video: video={folder}"
+    check(not Path(folder).is_file(), f"videos: {folder}", "a file, not a folder", remedy)
+    check(Path(folder).is_dir(), f"videos: {folder}", "no such folder", suggest_path(folder))
     sequences: dict[str, dict[str, Any]] = {}
     for path in sorted(Path(folder).iterdir(), key=natural_sort_key):
-        if path.name.startswith(".") or path.suffix.lower() not in VIDEOS:
+        if path.name.startswith(".") or path.suffix.lower() not in VIDEO_SUFFIXES:
             continue
         name = sequence_name(str(path))
-        both = f"videos: {sequences.get(name, {}).get('video')} and {path}"
-        check(name not in sequences, both, f"both would have the name {name!r}", "rename one")
+        where = f"videos: {sequences.get(name, {}).get('video')} and {path}"
+        check(name not in sequences, where, f"both would have the name {name!r}", "rename one")
         sequences[name] = {"video": str(path)}
-    check(bool(sequences), f"videos: {folder}", f"no videos in it ({', '.join(VIDEOS)})")
+    check(bool(sequences), f"videos: {folder}", f"no videos in it ({', '.join(VIDEO_SUFFIXES)})")
     return sequences
 
 
-def _in_table(table: str) -> dict[str, dict[str, Any]]:
+def _sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     """The sequences of a table, whose columns are keys of a sequence, separated by tabs.
 
     Nested keys have dots: `estimates.file`. Lists are written as in YAML. Empty cells are ignored.
     A sequence without a name gets that of its video.
     """
-    check(Path(table).is_file(), f"sequences: {table}", "no such file", nearby(table))
+    check(Path(table).is_file(), f"sequences: {table}", "no such file", suggest_path(table))
     sequences: dict[str, dict[str, Any]] = {}
     # Spreadsheets begin files with a byte order mark.
     with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:

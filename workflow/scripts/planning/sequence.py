@@ -4,14 +4,16 @@ from typing import Any
 
 from snakemake.exceptions import WorkflowError
 
-from planning.configuration import FAST
-from planning.dataset import Dataset, errors_for_users, paths_of
+from planning.configuration import DIS_MODEL
+from planning.dataset import Dataset, exit_on_input_error, input_paths
 from planning.formats import FORMATS
 from planning.given_files import check_same_video
 from planning.named_videos import sequence_name
 
 # Files that do not depend on the pose or the adaptation of the flow.
 _INPUTS = ("frames.h5", "crops.h5", "truth.h5", "true_flow.h5", "keypoints.h5", "pose_0.h5")
+# Larger frames need more detail than the images that the rule `people` caches.
+_MAX_CACHED_SIDE_PX = 320
 _DEFAULT_MODULES = {
     "estimate_flow": "flowpose.flow.raft.estimation",
     "refine": "flowpose.pose.refinement.refine",
@@ -19,12 +21,31 @@ _DEFAULT_MODULES = {
 
 
 def first_flow_settings(config: dict[str, Any]) -> dict[str, Any]:
-    """The settings on which flow_0.h5 depends."""
+    """Select the settings on which flow_0.h5 depends.
+
+    Args:
+        config: A complete config.
+
+    Returns:
+        These keys of its section `flow`.
+    """
     return {key: config["flow"].get(key) for key in ("model", "weights", "updates", "precision")}
 
 
 class Sequence:
-    """What a wildcard `{sequence}` stands for: `cam01`, or `ablation/no-repair/cam01`."""
+    """The sequence that a value of the wildcard `{sequence}` stands for.
+
+    Args:
+        dataset: The data set of the run.
+        wildcard: A value such as `cam01`, or `ablation/no-repair/cam01` for a variant.
+
+    Attributes:
+        name: The name of the sequence, without the variant.
+        config: The complete config of its variant.
+        folder: The folder of its results.
+        cycles: The numbers of all cycles, from 0.
+        is_paper: Whether its mode is `paper`.
+    """
 
     def __init__(self, dataset: Dataset, wildcard: str) -> None:
         variant, _, self.name = wildcard.rpartition("/")
@@ -35,13 +56,20 @@ class Sequence:
 
     @property
     def entry(self) -> dict[str, Any]:
-        """Its part of the config."""
+        """Its entry in the config's `sequences`."""
         if self.name not in self.dataset.sequences:
             raise WorkflowError(f"The config has no sequence {self.name!r}.")
         return self.dataset.sequences[self.name]
 
     def result(self, name: str) -> str:
-        """The path of a result. A variant uses that of the config itself where it is identical."""
+        """Locate a result. A variant shares those of the config itself that are identical.
+
+        Args:
+            name: The name of the file.
+
+        Returns:
+            Its path.
+        """
         base = self.dataset.config
         identical = name in _INPUTS or (
             name == "flow_0.h5" and first_flow_settings(self.config) == first_flow_settings(base)
@@ -51,68 +79,143 @@ class Sequence:
         return f"{self.folder}/{name}"
 
     def pose(self, cycle: int) -> str:
-        """The pose of a cycle. In mode: paper, the last cycle keeps the previous pose."""
-        return self.result(f"pose_{min(cycle, self.config['cycles'] - self.is_paper)}.h5")
+        """Locate the pose of a cycle. In mode: paper, the last cycle keeps the previous pose.
+
+        Args:
+            cycle: The number of the cycle.
+
+        Returns:
+            The path of a pose_k.h5.
+        """
+        last = self.config["cycles"] - 1 if self.is_paper else self.config["cycles"]
+        return self.result(f"pose_{min(cycle, last)}.h5")
 
     def flow(self, cycle: int) -> str:
-        """The flow of a cycle. Without adaptation, it is always the first."""
-        return self.result(f"flow_{0 if self.config['flow']['adaptation'] == 'none' else cycle}.h5")
+        """Locate the flow of a cycle. Without adaptation, it is always the first.
+
+        Args:
+            cycle: The number of the cycle.
+
+        Returns:
+            The path of a flow_k.h5.
+        """
+        is_adapted = self.config["flow"]["adaptation"] != "none"
+        return self.result(f"flow_{cycle if is_adapted else 0}.h5")
 
     def flow_for_pose(self, cycle: int) -> str:
-        """The flow against which the pose of a cycle is refined."""
+        """Locate the flow against which the pose of a cycle is refined.
+
+        Args:
+            cycle: The number of the cycle.
+
+        Returns:
+            The path of a flow_k.h5, or of flow_fast.h5.
+        """
         if self.is_paper:
             return self.flow(cycle)
-        if cycle == 1 and self.config["pose_first"] and self.config["flow"]["model"] != FAST:
+        if cycle == 1 and self.config["pose_first"] and self.config["flow"]["model"] != DIS_MODEL:
             return self.result("flow_fast.h5")
         return self.flow(cycle - 1)
 
-    def given(self, path: str) -> str:
-        """A path of the config as an input."""
-        return self.dataset.given(path, self.folder)
+    def as_input(self, path: str) -> str:
+        """Turn a path of the config into the input of a rule. End the run if it is missing.
+
+        Args:
+            path: A file or folder that the config names.
+
+        Returns:
+            The path for Snakemake.
+        """
+        return self.dataset.as_input(path, self.folder)
 
     def video(self) -> str:
-        """Its video, or its folder of images."""
+        """Locate the video. End the run if it would replace another video's results.
+
+        Returns:
+            The video or the folder of images, as the input of a rule.
+        """
         video = self.entry["video"]
         # Snakemake calls this whenever it plans a sequence, so earlier results are checked here.
         if self.name == sequence_name(video):
-            with errors_for_users():
+            with exit_on_input_error():
                 check_same_video(video, self.folder)
-        return self.given(video)
+        return self.as_input(video)
 
-    def files(self, *parts: str) -> list[str]:
-        """The files and folders of its parts: `pose`, `keypoints`, `truth` or `true_flow`."""
-        return [self.given(path) for path in dict.fromkeys(paths_of(self.entry, *parts))]
+    def files(self, *kinds: str) -> list[str]:
+        """List input files.
 
-    def reader(self, part: str) -> dict[str, Any]:
-        """The module and the function that read a part, and their arguments."""
-        arguments = dict(sorted(self.entry[part].items()))
-        found = FORMATS[part][arguments.pop("format")]
-        return {"module": found.module, "function": found.function, **arguments}
+        Args:
+            *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
 
-    def reader_modules(self, *parts: str) -> list[str]:
-        """The modules that read these parts."""
-        return [self.reader(part)["module"] for part in parts]
+        Returns:
+            Their files and folders, as the inputs of a rule.
+        """
+        return [self.as_input(path) for path in dict.fromkeys(input_paths(self.entry, *kinds))]
+
+    def reader(self, kind: str) -> dict[str, Any]:
+        """Describe how to read an input, for `jobs.read_input`.
+
+        Args:
+            kind: "pose", "keypoints", "truth" or "true_flow".
+
+        Returns:
+            The `module` and the `function` of its reader, and the arguments.
+        """
+        arguments = dict(sorted(self.entry[kind].items()))
+        reader = FORMATS[kind][arguments.pop("format")]
+        return {"module": reader.module, "function": reader.function, **arguments}
+
+    def reader_modules(self, *kinds: str) -> list[str]:
+        """List the code that reads inputs, for `code_digest`.
+
+        Args:
+            *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
+
+        Returns:
+            The names of the modules.
+        """
+        return [self.reader(kind)["module"] for kind in kinds]
 
     def module(self, step: str) -> str:
-        """The module that does a step of the method, `estimate_flow` or `refine`, in its mode."""
+        """Choose the implementation of a step, which depends on the mode.
+
+        Args:
+            step: "estimate_flow" or "refine".
+
+        Returns:
+            The name of its module.
+        """
         return f"flowpose.paper.{step}" if self.is_paper else _DEFAULT_MODULES[step]
 
-    def is_found(self) -> bool:
-        """Whether MediaPipe finds the person. Estimates of other tools have frames of their own."""
-        formats = {self.entry[part]["format"] for part in ("pose", "keypoints")}
+    def uses_people_file(self) -> bool:
+        """Test whether all estimates come from the rule `people`.
+
+        Returns:
+            False if another tool gives any of them. Such estimates have frames of their own.
+        """
+        formats = {self.entry[kind]["format"] for kind in ("pose", "keypoints")}
         return formats <= {"people", "none"}
 
     def frame_readers(self) -> dict[str, dict[str, Any]]:
-        """The readers of the parts that show which frames are used, and where the person is."""
-        parts = ["keypoints"] if self.is_found() or self.entry["crop"] == "person" else []
-        # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
-        if parts and not self.is_found() and self.entry["pose"]["format"] == "people":
-            parts.append("pose")
-        return {part: self.reader(part) for part in parts}
+        """Choose the inputs that decide which frames are used, and where the person is.
 
-    def kept_images(self) -> list[str]:
-        """The images that the search for people has kept, if they are large enough as frames."""
+        Returns:
+            The `reader` of each, by its kind.
+        """
+        kinds = ["keypoints"] if self.uses_people_file() or self.entry["crop"] == "person" else []
+        # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
+        if kinds and not self.uses_people_file() and self.entry["pose"]["format"] == "people":
+            kinds.append("pose")
+        return {kind: self.reader(kind) for kind in kinds}
+
+    def cached_images(self) -> list[str]:
+        """Find images that save decoding the video again.
+
+        Returns:
+            The images.h5 of the rule `people` if its resolution is enough; or an empty list.
+        """
         entry = self.entry
-        searched = f"{self.folder}/people.h5" in paths_of(entry, "pose", "keypoints")
-        small = entry["crop"] == "person" and 0 < (entry["frames"]["max_side"] or 0) <= 320
-        return [f"{self.folder}/images.h5"] if searched and small else []
+        has_cache = f"{self.folder}/people.h5" in input_paths(entry, "pose", "keypoints")
+        max_side = entry["frames"]["max_side"] or 0
+        is_small = entry["crop"] == "person" and 0 < max_side <= _MAX_CACHED_SIDE_PX
+        return [f"{self.folder}/images.h5"] if has_cache and is_small else []

@@ -46,12 +46,20 @@ DENSE_METRICS = (
 # In the order of the table's columns.
 FLOW_METRICS = (
     Metric("epe_px", "EPE", "px", digits=3, span=2, at_true_joints=True),
-    Metric("epe_height_percent", "EPE per person height", "%", digits=2, span=2, at_true_joints=True),
+    Metric(
+        "epe_height_percent", "EPE per person height", "%", digits=2, span=2, at_true_joints=True
+    ),
     *DENSE_METRICS,
     Metric("photometric_error", "Photometric error", "grey levels", digits=2, span=2),
     Metric("network_epe_px", "Network's own EPE", "px", digits=3, span=2, at_true_joints=True),
     Metric("network_epe_person_px", "Network's own EPE on the person", "px", digits=3, span=None),
-    Metric("network_photometric_error", "Network's own photometric error", "grey levels", digits=2, span=2),
+    Metric(
+        "network_photometric_error",
+        "Network's own photometric error",
+        "grey levels",
+        digits=2,
+        span=2,
+    ),
     Metric("epe_reference", "EPE, reference's count", "px", digits=3, span=2),
     Metric("pose_flow_px", "Pose from flow", "px", digits=3, span=2),
     Metric("pose_flow_height_percent", "Pose from flow per person height", "%", digits=2, span=2),

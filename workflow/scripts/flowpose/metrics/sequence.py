@@ -66,7 +66,11 @@ SUBSTITUTE_FOR = {
 # The candidates for each panel of the figure. A panel shows the first one that has values.
 PANEL_METRICS = (
     (METRICS_BY_NAME["epe_px"], METRICS_BY_NAME["pose_flow_px"]),
-    (METRICS_BY_NAME["mpjpe_mm"], METRICS_BY_NAME["error_2d_px"], METRICS_BY_NAME["pose_detections_px"]),
+    (
+        METRICS_BY_NAME["mpjpe_mm"],
+        METRICS_BY_NAME["error_2d_px"],
+        METRICS_BY_NAME["pose_detections_px"],
+    ),
     (METRICS_BY_NAME["accel_mm"], METRICS_BY_NAME["pose_accel_m_s2"]),
 )
 

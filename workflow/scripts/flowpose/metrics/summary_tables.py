@@ -276,10 +276,8 @@ def write_action_table(table: pd.DataFrame, dataset: str, paths: Sequence[File])
 
 
 def _mean_with_interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]:
-    """The mean and the bounds of its confidence interval (Student's t); NaN bounds if too few.
-
-    The samples are sequences or actions, because the frames of a sequence are not independent.
-    """
+    """The mean and its confidence interval (Student's t), which is NaN for too few samples."""
+    # The samples are sequences or actions, because the frames of a sequence are not independent.
     mean = float(means.mean())
     n = len(means)
     if n < _MIN_SEQUENCES:

@@ -15,7 +15,7 @@ from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.pose import derivative_magnitude
 from flowpose.metrics.sequence import DESCRIPTIONS, METRICS_BY_NAME, SequenceMetrics
 from flowpose.viz.page import to_json_list, write_page
-from flowpose.viz.palette import COLOURS, ORANGE, LINE_WIDTHS, format_joint, format_series
+from flowpose.viz.palette import COLOURS, LINE_WIDTHS, ORANGE, format_joint, format_series
 from flowpose.viz.scene import Scene
 
 # The metrics that get a chart if they have values. The last three need no ground truth.
@@ -132,12 +132,10 @@ def _compute_curves(
 
 
 def _to_curves(values: MetricValues, n_frames: int, joints: tuple[str, ...]) -> JointCurves:
-    """Convert the values to METRO_14's joints, append their mean, and pad them to all frames.
-
-    A value of two frames goes to the first one, and a value of three frames to the middle one.
-    """
+    """Convert the values to METRO_14's joints, append their mean, and pad them to all frames."""
     per_joint = convert_joints(values.values[..., None], Skeleton(joints), METRO_14)[..., 0]
     curves = np.c_[per_joint, values.frame_means()]
+    # A value of two frames goes to the first one, and a value of three frames to the middle one.
     n_missing = n_frames - len(curves)
     padding = n_missing // 2, (n_missing + 1) // 2
     return np.pad(curves, (padding, (0, 0)), constant_values=np.nan)

@@ -18,7 +18,7 @@ from flowpose.geometry.vectors import norm
 from flowpose.io.flow_file import open_flows
 from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_video
 from flowpose.viz import palette
-from flowpose.viz.palette import BLACK, COLOURS, ORANGE, WHITE, LINE_WIDTHS, draw_lines
+from flowpose.viz.palette import BLACK, COLOURS, LINE_WIDTHS, ORANGE, WHITE, draw_lines
 from flowpose.viz.scene import Scene
 
 # The video is scaled so that its longer side is in this range, where text and lines fit.
@@ -82,7 +82,10 @@ def write_comparison_video(
             t = pairs[n]
             if n == 0 or t != pairs[n - 1]:
                 canvas.draw_flows(
-                    [compensate_crop_motion(stream[t], header.view, t) for stream in (before, after)],
+                    [
+                        compensate_crop_motion(stream[t], header.view, t)
+                        for stream in (before, after)
+                    ],
                     max_magnitude,
                 )
             canvas.draw_text(canvas.header, f"{title}: {time[n]:.2f} s, frame {frames[n]}")
