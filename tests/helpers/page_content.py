@@ -43,7 +43,9 @@ def flow_scores(epe):
     return scores
 
 
-def make_page_content(folder, joints, true, provenance, *, missing=(), refined=True, true_3d=None) -> dict:
+def make_page_content(
+    folder, joints, true, provenance, *, missing=(), refined=True, true_3d=None
+) -> dict:
     """The arguments of `write_comparison_page`.
 
     Args:
@@ -87,7 +89,7 @@ def make_page_content(folder, joints, true, provenance, *, missing=(), refined=T
     write_truth(folder / "truth.h5", truth, provenance)
     return {
         "scene": read_scene(files, folder / "truth.h5"),
-        "scores": replace(scores, flows=flows),
+        "metrics": replace(scores, flows=flows),
         "frames": ImageReader(folder / "small.h5"),
         "title": 'walk <b>&"1"</b>',
         "cycles": 2,

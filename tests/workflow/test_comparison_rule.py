@@ -21,12 +21,14 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     assert project.planned(target=TARGET) == {"pose_refined": 1, "comparison": 1}
     project.write_config(config)
     # Code of other pictures and of metrics does not matter.
-    project.edit("workflow/scripts/flowpose/viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
+    project.edit(
+        "workflow/scripts/flowpose/viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5"
+    )
     project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 99")
     assert project.planned(target=TARGET) == {}
     project.edit(
         "workflow/scripts/flowpose/viz/comparison_video.py",
-        "_PERIOD_S, _RAISED = 8.0",
-        "_PERIOD_S, _RAISED = 9.0",
+        "_ORBIT_PERIOD_S = 8.0",
+        "_ORBIT_PERIOD_S = 9.0",
     )
     assert project.planned(target=TARGET) == {"comparison": 1}

@@ -134,7 +134,7 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
     again = project.snakemake(target=target)
     assert again.ok, again.text
     # On a busy machine, the second pass may end before the job is killed.
-    message = r"continues after pass [12] of 3, where it was interrupted"
+    message = r"continues after epoch [12] of 3, where it was interrupted"
     assert re.search(f"flow_finetuned right 1: {message}", again.text), again.text
     assert re.search(message, (folder / "logs" / "flow_1.log").read_text())
     for name in made:

@@ -81,8 +81,8 @@ EDITS = [
     ),
     (
         "metrics/flow.py",
-        "PAPER_JOINTS = 32",
-        "PAPER_JOINTS = 17",
+        "PAPER_N_JOINTS = 32",
+        "PAPER_N_JOINTS = 17",
         {"flow_scores": 6, **TABLES},
     ),
     ("metrics/sequence_table.py", '"frames that are used"', '"frames used"', TABLES),
@@ -140,7 +140,7 @@ def test_edits_that_change_no_result(project):
         ("config.py", "sigma_bone_m: float = 0.01", "sigma_bone_m: float = 0.01  # 1 cm"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
-        ("viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5"),
+        ("viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5"),
         # Readers of estimates and ground truth that no sequence uses.
         ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
@@ -150,7 +150,7 @@ def test_edits_that_change_no_result(project):
         ("io/atomic.py", "the disk is full", "no space is left"),
         ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
         ("__init__.py", '__version__ = "', '__version__ = "1'),
-        ("../jobs.py", "_LOG_INTERVAL = 15", "_LOG_INTERVAL = 16"),
+        ("../jobs.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)
     for file, old, new, _ in EDITS:
@@ -165,7 +165,7 @@ def test_edits_that_change_no_result(project):
 
 
 def test_plot_style(project):
-    project.edit(f"{LIBRARY}/viz/figures.py", "_MARGIN = 1.35", "_MARGIN = 1.5")
+    project.edit(f"{LIBRARY}/viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5")
     assert project.planned(target="all") == {"all": 1, "figure": 2}
 
 

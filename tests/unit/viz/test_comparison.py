@@ -23,7 +23,7 @@ from flowpose.io.video.encoding import VideoSource
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import RefinedPose, Repairs
 from flowpose.viz import comparison_video, palette
-from flowpose.viz.comparison_video import _Canvas, _interpolate_poses, _draw_skeletons
+from flowpose.viz.comparison_video import _Canvas, _draw_skeletons, _interpolate_poses
 from flowpose.viz.scene import _describe_frames, read_scene
 
 WIDTH, HEIGHT, N, FPS = 160, 160, 15, 25

@@ -28,7 +28,7 @@ def curves(tmp_path, provenance):
     def run(joints, true, change=lambda content: content, view=STILL, **more):
         content = change(make_page_content(tmp_path, joints, true, provenance, **more))
         scene = replace(content["scene"], header=replace(content["scene"].header, view=view))
-        return {metric.title: lines for metric, lines in _compute_curves(scene, content["scores"])}
+        return {metric.title: lines for metric, lines in _compute_curves(scene, content["metrics"])}
 
     return run
 
@@ -131,11 +131,11 @@ def test_joints_of_the_truth_are_found_by_name(curves, walk):
                 else metric_values
                 for name, metric_values in flow.items()
             }
-            for flow in content["scores"].flows
+            for flow in content["metrics"].flows
         ]
         return {
             "scene": replace(content["scene"], truth=truth),
-            "scores": replace(content["scores"], flows=flows),
+            "metrics": replace(content["metrics"], flows=flows),
         }
 
     epe = curves(walk, walk, keep_three_joints)["EPE"]["before"][:-1]
