@@ -97,19 +97,19 @@ def test_the_default_method_gives_the_same_as_before(name, needs_lifting):
     """If results should change, store new ones: tests/golden/README.md."""
     refined, flow = golden_method.run(needs_lifting)
     with np.load(golden_method.STORED) as stored:
-        joints, places = stored[f"{name}_joints_m"], stored[f"{name}_flow_px"]
+        joints, stored_flow = stored[f"{name}_joints_m"], stored[f"{name}_flow_px"]
     # Other versions of NumPy round differently, which moves joints by up to 0.2 mm.
     assert np.abs(refined.pose.joints_camera - joints).max() < 5e-4
     # At the outline of a limb, a rounding error can decide which of two motions a pixel has.
-    differs = np.abs(flow[:, ::6, ::6] - places).max(-1) > 0.01
+    differs = np.abs(flow[:, ::6, ::6] - stored_flow).max(-1) > 0.01
     assert differs.mean() < 1e-3
 
 
 def test_the_default_method_finds_all_faults_and_reduces_the_error():
     (scene, *_), (estimate, _) = golden_method.rendered(), golden_method.estimated()
     refined, _ = golden_method.run(False)
-    assert np.flatnonzero(refined.repairs.repaired).tolist() == list(golden_method.CONFUSED)
-    assert np.argwhere(refined.repairs.outliers).tolist() == [list(golden_method.JUMP)]
+    assert np.flatnonzero(refined.repairs.repaired).tolist() == list(golden_method.SWAPS)
+    assert np.argwhere(refined.repairs.outliers).tolist() == [list(golden_method.OUTLIER)]
     joints, hips = scene.errors(refined.pose)
     assert joints < 0.5 * scene.errors(estimate)[0]
     # The distance follows from an assumed height, and is within 3 % of 5 m.

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import numpy as np
 import torch
+from torch.nn.functional import smooth_l1_loss
 
 sys.path.insert(0, str(Path(__file__).parents[2] / "workflow" / "scripts"))
 
@@ -32,12 +33,12 @@ from golden_compare import (
     absolute,
     as_rounded,
     compare_refined,
+    draw_targets,
     epe_sums,
-    mpjpe,
-    refined_as_paper,
+    mpjpe_per_frame,
+    refine_as_paper,
     relative,
-    subsampled,
-    targets,
+    subsample,
 )
 from golden_e2e import check_e2e
 from golden_labels import check_labels
@@ -45,21 +46,14 @@ from golden_labels import check_labels
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
 from flowpose.flow.raft.finetuning import FinetuneConfig
-from flowpose.flow.raft.weights import load_raft, torchvision_key
+from flowpose.flow.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.readers.paper import DCPOSE_17
-from flowpose.paper.adapt import finetune_toward, skeleton_points
+from flowpose.paper.adapt import _sample_bones, finetune_toward
+from flowpose.paper.energy import PaperEnergy, PoseWeights, _compute_bone_lengths
 from flowpose.paper.estimate_flow import estimate_flow
-from flowpose.paper.refine import (
-    FlowSampler,
-    PaperEnergy,
-    PoseWeights,
-    bone_vectors,
-    rounded_lengths,
-    smooth_l1,
-    unpack,
-)
+from flowpose.paper.sampling import FlowSampler
 from flowpose.types.pose import Keypoints, Pose
 
 
@@ -68,7 +62,7 @@ class Case(Mapping):
 
     def __init__(self, path: Path) -> None:
         self.name = path.stem
-        seed = next((part for part in path.stem.split("_") if re.fullmatch(r"s\d+", part)), "s0")
+        seed = next((word for word in path.stem.split("_") if re.fullmatch(r"s\d+", word)), "s0")
         shared = path.with_name(f"inputs_{seed}.npz")
         self._own = np.load(path, allow_pickle=False)
         self._shared = np.load(shared, allow_pickle=False) if shared.is_file() else {}
@@ -86,8 +80,8 @@ class Case(Mapping):
     def pose(self) -> Pose:
         crop = Crop(self["scale"], self["start_pt"].astype(np.float64), int(self["img_size"]))
         camera = WeakCamera(self["cam"], crop)
-        unplaced = np.zeros((len(self["X"]), 3))
-        return Pose(self["X"], unplaced, camera.project(self["X"]), weak_camera=camera)
+        root_translation = np.zeros((len(self["X"]), 3))
+        return Pose(self["X"], root_translation, camera.project(self["X"]), weak_camera=camera)
 
     @property
     def keypoints(self) -> Keypoints:
@@ -100,7 +94,7 @@ def check_unit(case: Case) -> Iterator[Row]:
     """Compare single functions, such as the projection of joints and the lookup of flow."""
     flow, pose, pixels = case["flow"], case.pose, case["project"][:, 0]
     yield absolute("project", pose.joints_2d, pixels, PROJECTION_PX)
-    lengths = rounded_lengths(bone_vectors(pose.joints_3d))
+    lengths = _compute_bone_lengths(torch.tensor(pose.joints_3d)).numpy()
     yield absolute("bone_length", lengths, case["bone_length"], BONE_M)
     points = pixels[:-1].astype(np.float64)
     sampled = FlowSampler(flow, 14)(points)
@@ -109,24 +103,26 @@ def check_unit(case: Case) -> Iterator[Row]:
     yield absolute("x_det", np.nan_to_num(keypoints.joints_2d), case["x_det"][:, 0], EXACT)
     yield absolute("confidence", keypoints.weights(), case["confidence"][:, 0, :, 0], EXACT)
     yield absolute(
-        "skel", np.stack([skeleton_points(frame) for frame in pixels]), case["skel"][:, 0], EXACT
+        "skel", np.stack([_sample_bones(frame) for frame in pixels]), case["skel"][:, 0], EXACT
     )
     target = case["target"][: len(flow)]
-    yield absolute("target", targets(flow, pixels)[: len(target)], target, EXACT)
-    labels = subsampled(case["gt2d_allframes"], len(pixels))
-    ours = sum(epe_sums(flow, labels))
+    yield absolute("target", draw_targets(flow, pixels)[: len(target)], target, EXACT)
+    labels = subsample(case["gt2d_allframes"], len(pixels))
+    actual = sum(epe_sums(flow, labels))
     for cycle in range(3):
-        yield relative(f"epe_sum_cycle{cycle}", ours, case[f"epe_sum_cycle{cycle}"], EXACT)
+        yield relative(f"epe_sum_cycle{cycle}", actual, case[f"epe_sum_cycle{cycle}"], EXACT)
     truth = case["gt3d_cam_allframes"]
     for which, joints in (("optim", case["X_optim"]), ("orig", case["X"])):
-        yield absolute(f"mpjpe_{which}", mpjpe(joints, truth), case[f"mpjpe_{which}"], EXACT)
+        yield absolute(
+            f"mpjpe_{which}", mpjpe_per_frame(joints, truth), case[f"mpjpe_{which}"], EXACT
+        )
 
 
 def check_pose(case: Case) -> Iterator[Row]:
     """Compare the steps of the pose refinement."""
     pose, keypoints, flow = case.pose, case.keypoints, case["flow"]
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
-    energy = PaperEnergy(pose.joints_3d, pose.weak_camera, keypoints, flow, PoseWeights())
+    energy = PaperEnergy(pose.joints_3d, pose.weak_camera.crop, keypoints, flow, PoseWeights())
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)
     )
@@ -135,13 +131,15 @@ def check_pose(case: Case) -> Iterator[Row]:
             yield from check_terms(energy, trace[step], case[f"terms_{step}"], step)
     for i, step in enumerate(case["grad_steps"]):
         if step in trace:
-            gradients = gradient(energy, trace[step])
-            for name, ours in zip(("grad_X", "grad_cam"), gradients, strict=True):
-                theirs = case[name][i].reshape(ours.shape)
-                norm = np.linalg.norm(theirs) or 1.0
-                difference = float(np.linalg.norm(ours - theirs) / norm)
+            variables = as_variables(*trace[step])
+            gradients = torch.autograd.grad(energy(*variables), variables)
+            for name, gradient in zip(("grad_X", "grad_cam"), gradients, strict=True):
+                actual = gradient.numpy()
+                expected = case[name][i].reshape(actual.shape)
+                norm = np.linalg.norm(expected) or 1.0
+                difference = float(np.linalg.norm(actual - expected) / norm)
                 yield Row(f"{name} at step {step}, relative", difference, GRADIENT_RELATIVE)
-    refined = refined_as_paper(pose, keypoints, flow, int(case["pose_steps"]))
+    refined = refine_as_paper(pose, keypoints, flow, int(case["pose_steps"]))
     yield from compare_refined(refined, case["loss"], case["X_optim"], case["camera_optim"])
     stopped_alike = len(refined.loss) == len(case["loss"])
     tolerance = 1e-2 if stopped_alike else 0.5
@@ -150,30 +148,30 @@ def check_pose(case: Case) -> Iterator[Row]:
     )
 
 
-def energy_terms(energy, variables: np.ndarray) -> dict[str, np.ndarray]:
-    """The unweighted terms of each frame, or of each pair of frames."""
-    residuals = energy.residuals(variables)
-    return {name: smooth_l1(of).reshape(len(of), -1).sum(1) for name, of in residuals.items()}
+def energy_terms(energy: PaperEnergy, joints, camera) -> dict[str, np.ndarray]:
+    """Compute the unweighted terms of each frame, or of each pair of frames."""
+    terms = {}
+    for name, residual in energy.residuals(joints, camera).items():
+        losses = smooth_l1_loss(residual, torch.zeros_like(residual), reduction="none")
+        terms[name] = losses.flatten(1).sum(1).detach().numpy()
+    return terms
 
 
 def check_terms(energy, point, golden: np.ndarray, step: int) -> Iterator[Row]:
     """Compare the unweighted terms of the energy. Those between frames start at the second one."""
-    terms = energy_terms(energy, variables(point))
+    terms = energy_terms(energy, *as_variables(*point))
     columns = {"camera": 0, "temporal": 2, "bones": 3, "flow": 4, "keypoints": 5, "prior": 6}
     for name, column in columns.items():
-        ours = terms[name]
-        theirs = golden[len(golden) - len(ours) :, column]
-        scale = np.abs(theirs).max() or 1.0
-        yield absolute(f"term {name} at step {step}", ours / scale, theirs / scale, LOSS_EARLY)
+        actual = terms[name]
+        expected = golden[len(golden) - len(actual) :, column]
+        scale = np.abs(expected).max() or 1.0
+        yield absolute(f"term {name} at step {step}", actual / scale, expected / scale, LOSS_EARLY)
 
 
-def gradient(energy, point) -> tuple[np.ndarray, np.ndarray]:
-    return unpack(energy(variables(point))[1])
-
-
-def variables(point) -> np.ndarray:
-    joints, camera = point
-    return np.hstack([joints.reshape(-1, 42), camera.reshape(-1, 3)], dtype=np.float32)
+def as_variables(joints: np.ndarray, camera: np.ndarray) -> list[torch.Tensor]:
+    """Convert joints and cameras to the arguments of the energy, with gradients."""
+    arrays = joints.reshape(-1, 14, 3), camera.reshape(-1, 3)
+    return [torch.tensor(array, dtype=torch.float32, requires_grad=True) for array in arrays]
 
 
 def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> Iterator[Row]:
@@ -199,17 +197,17 @@ def compare_parameters(model, case: Case) -> Iterator[Row]:
     largest = max(float(case[key]) for key in case if key.startswith("gradnorm/"))
     for key in case:
         kind, _, name = key.partition("/")
-        ours = torchvision_key(name) if name else None
-        if ours is None:
+        own_name = _convert_key(name) if name else None
+        if own_name is None:
             continue
         if kind == "gradnorm" and float(case[key]) > 1e-6 * largest:
-            norm = parameters[ours].grad.double().norm()
+            norm = parameters[own_name].grad.double().norm()
             yield relative(key, float(norm), case[key], GRADIENT_RELATIVE)
         elif kind == "grad" and np.linalg.norm(case[key]) > 1e-6 * largest:
-            difference = np.linalg.norm(parameters[ours].grad.cpu().numpy() - case[key])
+            difference = np.linalg.norm(parameters[own_name].grad.cpu().numpy() - case[key])
             yield Row(key, float(difference / np.linalg.norm(case[key])), GRADIENT_RELATIVE)
         elif kind == "bn_after":
-            yield absolute(key, state[ours].cpu().numpy(), case[key], STATISTICS)
+            yield absolute(key, state[own_name].cpu().numpy(), case[key], STATISTICS)
 
 
 def check_all(folder: Path, weights: Path | None, device: torch.device = CPU) -> Iterator[Row]:

@@ -11,7 +11,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.metrics.flow import PAPER_N_JOINTS, paper_end_point_errors
 from flowpose.metrics.pose import mpjpe
-from flowpose.paper.adapt import skeleton_target
+from flowpose.paper.adapt import draw_skeleton_target
 from flowpose.paper.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
@@ -24,17 +24,23 @@ EXACT_RAFT_PX = 2.5e-5
 FLOW_PX = {1: 2e-3, 2: 1.5e-2}
 EPE_RELATIVE = 3e-5
 EARLY_STEPS = 60
-LOSS_EARLY, LOSS_LATE = 1e-6, 3e-5
-POSE_M, POSE_M_OTHER_STOP, STOP_APART = 1e-5, 3e-4, 12
+LOSS_EARLY = 1e-6
+LOSS_LATE = 3e-5
+POSE_M = 1e-5
+POSE_M_OTHER_STOP = 3e-4
+STOP_DIFFERENCE_STEPS = 12
 BONE_M = 1e-6
 GREY_LEVELS = 2
-LABEL_M, LABEL_PX = 3e-6, 1e-3
+LABEL_M = 3e-6
+LABEL_PX = 1e-3
 GRADIENT_RELATIVE = 1e-3
 STATISTICS = 1e-6
 # Tolerances of RAFT are this many times larger on devices whose convolutions round differently.
 ROUNDING_FACTOR = 10
 CPU = torch.device("cpu")
-STEP, FIRST = 5, 1
+# The authors use every fifth frame, from the second on.
+STEP = 5
+FIRST = 1
 PELVIS = 11
 
 
@@ -55,28 +61,30 @@ class Row:
         return f"{self.name:52} {self.difference:9.2e} {self.tolerance:9.2e}  {verdict}"
 
 
-def absolute(name: str, ours: np.ndarray, theirs: np.ndarray, tolerance: float) -> Row:
-    ours, theirs = np.asarray(ours, np.float64), np.asarray(theirs, np.float64)
-    if ours.shape != theirs.shape:
+def absolute(name: str, actual: np.ndarray, expected: np.ndarray, tolerance: float) -> Row:
+    """Compare by the largest absolute difference. NaN and different shapes fail."""
+    actual, expected = np.asarray(actual, np.float64), np.asarray(expected, np.float64)
+    if actual.shape != expected.shape:
         return Row(f"{name} shape {ours.shape} for {theirs.shape}", np.inf, tolerance)
-    difference = np.abs(ours - theirs).max(initial=0.0)
+    difference = np.abs(actual - expected).max(initial=0.0)
     return Row(name, np.inf if np.isnan(difference) else float(difference), tolerance)
 
 
-def relative(name: str, ours: np.ndarray, theirs: np.ndarray, tolerance: float) -> Row:
-    scale = np.abs(np.asarray(theirs, np.float64))
+def relative(name: str, actual: np.ndarray, expected: np.ndarray, tolerance: float) -> Row:
+    """Compare by the largest difference relative to the expected value."""
+    scale = np.abs(np.asarray(expected, np.float64))
     scale = np.where(scale == 0, 1, scale)
-    return absolute(name, np.asarray(ours) / scale, np.asarray(theirs) / scale, tolerance)
+    return absolute(name, np.asarray(actual) / scale, np.asarray(expected) / scale, tolerance)
 
 
 def as_rounded(rows: Iterable[Row], device: torch.device) -> Iterator[Row]:
     """Adapt the tolerances of RAFT to a device, see tests/golden/README.md."""
-    plain = device.type == "cpu" and torch.cpu.get_capabilities().get("avx512_f", False)
+    rounds_alike = device.type == "cpu" and torch.cpu.get_capabilities().get("avx512_f", False)
     for row in rows:
-        yield row if plain else replace(row, tolerance=ROUNDING_FACTOR * row.tolerance)
+        yield row if rounds_alike else replace(row, tolerance=ROUNDING_FACTOR * row.tolerance)
 
 
-def refined_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> RefinedPose:
+def refine_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: int) -> RefinedPose:
     """The pose as `mode: paper` refines it."""
     n = len(pose.joints_3d)
     camera = PinholeCamera(np.full((n, 2), 1000.0), np.full((n, 2), 500.0))
@@ -86,9 +94,9 @@ def refined_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: 
 def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator[Row]:
     """Compare losses and result of a refinement, which may stop a few steps earlier or later."""
     n = min(len(refined.loss), len(loss))
-    apart = abs(len(refined.loss) - len(loss))
+    step_difference = abs(len(refined.loss) - len(loss))
     early = slice(0, min(n, EARLY_STEPS))
-    yield Row(f"{prefix}steps to the stop, apart", apart, STOP_APART)
+    yield Row(f"{prefix}difference in the number of steps", step_difference, STOP_DIFFERENCE_STEPS)
     yield relative(
         f"{prefix}loss, first {EARLY_STEPS} steps",
         refined.loss[early],
@@ -96,7 +104,7 @@ def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator
         LOSS_EARLY if not prefix else LOSS_LATE,
     )
     yield relative(f"{prefix}loss", refined.loss[:n], loss[:n], LOSS_LATE)
-    tolerance = POSE_M if not apart else POSE_M_OTHER_STOP
+    tolerance = POSE_M if not step_difference else POSE_M_OTHER_STOP
     yield absolute(f"{prefix}X_optim (m)", refined.pose.joints_3d, joints[:, 0], tolerance)
     yield absolute(
         f"{prefix}camera_optim",
@@ -106,23 +114,25 @@ def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator
     )
 
 
-def targets(flow: np.ndarray, pixels: np.ndarray) -> np.ndarray:
+def draw_targets(flow: np.ndarray, pixels: np.ndarray) -> np.ndarray:
+    """Draw the motion of the joints over each flow."""
     return np.stack(
-        [skeleton_target(field, pixels[t], pixels[t + 1]) for t, field in enumerate(flow)]
+        [draw_skeleton_target(field, pixels[t], pixels[t + 1]) for t, field in enumerate(flow)]
     )
 
 
-def subsampled(labels: np.ndarray, n: int) -> np.ndarray:
+def subsample(labels: np.ndarray, n: int) -> np.ndarray:
     """Labels of the n frames that are used; 0 where they are missing (docs/paper.md, B15)."""
     used = labels[FIRST::STEP][:n].astype(np.float64)
     return np.concatenate([used, np.zeros((n - len(used), *used.shape[1:]))])
 
 
 def epe_sums(flow: np.ndarray, labels: np.ndarray) -> np.ndarray:
+    """Sum the end-point errors of each pair over the joints, as the authors' code does."""
     return PAPER_N_JOINTS * paper_end_point_errors(flow, labels, as_paper=True).values
 
 
-def mpjpe(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:
+def mpjpe_per_frame(joints: np.ndarray, truth: np.ndarray) -> np.ndarray:
     """MPJPE of each frame that has a label and a pose, mm."""
     # Subtract the pelvis first. Otherwise labels in float32, metres from the camera, lose digits.
     truth = truth - truth[:, PELVIS, None]

@@ -20,12 +20,12 @@ from golden_compare import (
     Row,
     absolute,
     compare_refined,
+    draw_targets,
     epe_sums,
-    mpjpe,
-    refined_as_paper,
+    mpjpe_per_frame,
+    refine_as_paper,
     relative,
-    subsampled,
-    targets,
+    subsample,
 )
 from video_files import decode
 
@@ -81,7 +81,7 @@ class Run:
         n = len(self._frames)
         detections = workspace / "dcpose_estimates_h36m" / subject / f"result_{video}.json"
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
-        header, pictures = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
+        header, images = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
         self._metro, self._keypoints = assemble_estimates(
             read_metro(estimates),
             read_dcpose(detections),
@@ -89,11 +89,11 @@ class Run:
             PinholeCamera.from_header(header),
         )
         labels = read_pickled(h36m / "data_2d_h36m_gt.npz", "positions_2d")[subject]
-        self._labels = subsampled(labels[video.rpartition(".")[0]][CAMERA], n)
+        self._labels = subsample(labels[video.rpartition(".")[0]][CAMERA], n)
         truth = read_pickled(workspace / "data" / "data_3d_h36m.npz", "positions_3d")[subject]
         self._truth = truth[video]
         # The authors' code stores frames as JPEG.
-        self._decoded = np.stack([jpeg_round_trip(picture) for picture in pictures])
+        self._decoded = np.stack([jpeg_round_trip(image) for image in images])
 
     def check(self) -> Iterator[Row]:
         """Compare two cycles of flow, and the refinement of the pose between them."""
@@ -118,10 +118,10 @@ class Run:
         trained, finetuned = CYCLES[cycle]
         base = self._flows(model, training=True)
         yield from self._compare_flow(trained, base, FLOW_PX[1] if cycle else RAFT_PX)
-        wanted = targets(base, pose.joints_2d)
+        targets = draw_targets(base, pose.joints_2d)
         golden_loss = self._golden(f"flow{cycle}/loss")
         config = FinetuneConfig(len(golden_loss))
-        loss = finetune_toward(model, self._frames, wanted.__getitem__, config, updates=UPDATES)
+        loss = finetune_toward(model, self._frames, targets.__getitem__, config, updates=UPDATES)
         tolerance = FLOW_PX[cycle + 1]
         yield relative(f"{self._prefix}flow{cycle}/loss", loss, golden_loss, tolerance)
         flow = self._flows(model)
@@ -134,29 +134,29 @@ class Run:
 
     def _refine(self, flow: np.ndarray) -> RefinedPose:
         steps = int(self._case["pose_steps"])
-        return refined_as_paper(self._metro, self._keypoints, flow, steps)
+        return refine_as_paper(self._metro, self._keypoints, flow, steps)
 
     def _golden(self, name: str) -> np.ndarray:
         return self._case[self._prefix + name]
 
-    def _row(self, name: str, ours, theirs, tolerance: float) -> Row:
-        return absolute(self._prefix + name, ours, theirs, tolerance)
+    def _row(self, name: str, actual, expected, tolerance: float) -> Row:
+        return absolute(self._prefix + name, actual, expected, tolerance)
 
     def _compare_flow(self, name: str, flow: np.ndarray, tolerance: float) -> Iterator[Row]:
         """Compare the flow at the stored pixels, and the target that is made from their flow."""
-        theirs = self._golden(name)
+        expected = self._golden(name)
         stride = int(self._case["flow_stride"]) if "flow_stride" in self._case else 1
-        yield self._row(f"{name} (px)", flow[:, ::stride, ::stride], theirs, tolerance)
+        yield self._row(f"{name} (px)", flow[:, ::stride, ::stride], expected, tolerance)
         target = f"{name.partition('/')[0]}/target"
         if name in (trained for trained, _ in CYCLES) and self._prefix + target in self._case:
             pose = "pose0" if name.startswith("flow0") else "pose1"
-            ours = targets(theirs, self._golden(f"{pose}/joints_optim")[:, 0])
-            yield self._row(target, ours, self._golden(target)[: len(ours)], EXACT)
+            actual = draw_targets(expected, self._golden(f"{pose}/joints_optim")[:, 0])
+            yield self._row(target, actual, self._golden(target)[: len(actual)], EXACT)
 
     def _compare_epe(self, cycle: int, flow: np.ndarray) -> Row:
         name = f"epe_sum_cycle{cycle}"
-        ours = sum(epe_sums(flow, self._labels))
-        return relative(self._prefix + name, ours, self._golden(name), EPE_RELATIVE)
+        actual = sum(epe_sums(flow, self._labels))
+        return relative(self._prefix + name, actual, self._golden(name), EPE_RELATIVE)
 
     def _compare_poses(self, pose: Pose) -> Iterator[Row]:
         """Compare the MPJPE of our refined pose, and the MPJPE computed for the authors' poses."""
@@ -165,5 +165,5 @@ class Run:
             ("mpjpe of X_optim", "mpjpe_optim", self._golden("pose1/X_optim")[:, 0], EXACT),
             ("mpjpe_orig", "mpjpe_orig", self._metro.joints_3d, EXACT),
         ):
-            ours = mpjpe(joints, self._truth)
-            yield self._row(f"{which} (mm)", ours, self._golden(name), tolerance)
+            actual = mpjpe_per_frame(joints, self._truth)
+            yield self._row(f"{which} (mm)", actual, self._golden(name), tolerance)

@@ -22,17 +22,19 @@ def check_labels(path: Path) -> Iterator[Row]:
         camera = H36mCamera(subject, CAMERAS[int(index)])
         skeleton = H36M_32 if kind.endswith("_32") else H36M_17
         kept = [H36M_32.index[joint] for joint in skeleton.joints]
-        seen = camera.from_world(case[f"pos3d/{subject}/{action}"][:, kept])
+        joints_camera = camera.from_world(case[f"pos3d/{subject}/{action}"][:, kept])
         if kind == "cam3d_32":
-            yield absolute(f"{key} (m)", seen, case[key], LABEL_M)
+            yield absolute(f"{key} (m)", joints_camera, case[key], LABEL_M)
         else:
-            yield absolute(f"{key} (px)", camera.project(seen), case[key], LABEL_PX)
+            yield absolute(f"{key} (px)", camera.project(joints_camera), case[key], LABEL_PX)
 
 
 def _compare_camera(case, subject: str, index: int) -> Iterator[Row]:
     name = f"cam/{subject}/{index}/"
     camera = H36mCamera(subject, CAMERAS[index])
-    intrinsic = np.concatenate([camera.focal_length, camera.principal_point, camera.radial, camera.tangential])
+    intrinsic = np.concatenate(
+        [camera.focal_length, camera.principal_point, camera.radial, camera.tangential]
+    )
     yield absolute(f"{name}res", camera.size, case[f"{name}res"], 0)
     yield absolute(f"{name}orientation", camera.orientation, case[f"{name}orientation"], 0)
     yield absolute(f"{name}translation", camera.position, case[f"{name}translation"], 0)

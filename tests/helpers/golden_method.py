@@ -29,10 +29,10 @@ HEIGHT = 1.8
 T = 16
 # Every fifth frame of a video of 50 Hz.
 _FRAMES = range(0, 5 * T, 5)
-# Where left and right are exchanged: of everything, the shins, or the arms (see `swap_permutations`).
-CONFUSED = {5: (1, 1, 1), 6: (1, 1, 1), 10: (0, 1, 0), 13: (0, 0, 1)}
-# The frame and the joint of a detection that jumps.
-JUMP = 8, METRO_14.index["l_wrist"]
+# Left/right swaps by frame: of all limbs, the shins, or the arms (see `swap_permutations`).
+SWAPS = {5: (1, 1, 1), 6: (1, 1, 1), 10: (0, 1, 0), 13: (0, 0, 1)}
+# The frame and the joint of an outlier among the detections.
+OUTLIER = 8, METRO_14.index["l_wrist"]
 # Forward-backward error of the flow where pixels are covered in the next frame, px.
 _FB_ERROR_PX = 20.0
 
@@ -49,7 +49,7 @@ class _Camera(body.Camera):
 
 @cache
 def rendered() -> tuple[Scene, list[Float[np.ndarray, "H W 2"]], Float[np.ndarray, "T-1 H W"]]:
-    """A man who walks past, the true flow of his pictures, and its forward-backward errors, px."""
+    """A man who walks past, the true flow of his images, and its forward-backward errors, px."""
     joints = walking(_FRAMES)
     doll = Doll(_Camera((1, 0, 0, 0), (0, 0, 0)), np.random.default_rng(0))
     motions = [doll.motion(*joints[t : t + 2]) for t in range(T - 1)]
@@ -59,21 +59,21 @@ def rendered() -> tuple[Scene, list[Float[np.ndarray, "H W 2"]], Float[np.ndarra
 
 @cache
 def estimated() -> tuple[Pose, Keypoints]:
-    """An estimate with errors, of which some are exchanged sides and a detection that jumps."""
+    """An estimate with errors, which include left/right swaps and an outlier."""
     scene, *_ = rendered()
     rng = np.random.default_rng(1)
-    parts = np.zeros((T, 3), bool)
-    parts[list(CONFUSED)] = list(CONFUSED.values())
-    order = swap_permutations(parts)
-    places = scene.pixels + rng.normal(0, 0.7, scene.pixels.shape)
-    places[JUMP] += 25
+    swaps = np.zeros((T, 3), bool)
+    swaps[list(SWAPS)] = list(SWAPS.values())
+    order = swap_permutations(swaps)
+    points_2d = scene.pixels + rng.normal(0, 0.7, scene.pixels.shape)
+    points_2d[OUTLIER] += 25
     noise = pose_noise(scene.joints.shape, rng)
     joints_3d = np.take_along_axis(
         scene.estimate(lambda joints: 0.93 * joints + noise).joints_3d, order[..., None], axis=1
     )
-    confidence = rng.uniform(0.4, 1, places.shape[:2])
+    confidence = rng.uniform(0.4, 1, points_2d.shape[:2])
     keypoints = Keypoints(
-        np.take_along_axis(places, order[..., None], axis=1),
+        np.take_along_axis(points_2d, order[..., None], axis=1),
         np.take_along_axis(confidence, order, axis=1),
     )
     return scene.estimate(lambda _: joints_3d, missing=(3,)), keypoints
@@ -96,12 +96,12 @@ def run(needs_lifting: bool) -> tuple[RefinedPose, Float[np.ndarray, "T-1 H W 2"
 
 def results() -> dict[str, Float[np.ndarray, "..."]]:
     """What is stored: joints in front of the camera, m, and every sixth pixel of the flow, px."""
-    found = {}
+    arrays = {}
     for name, needs_lifting in (("accurate", False), ("rough", True)):
         refined, flow = run(needs_lifting)
-        found[f"{name}_joints_m"] = refined.pose.joints_camera.astype(np.float32)
-        found[f"{name}_flow_px"] = flow[:, ::6, ::6].astype(np.float32)
-    return found
+        arrays[f"{name}_joints_m"] = refined.pose.joints_camera.astype(np.float32)
+        arrays[f"{name}_flow_px"] = flow[:, ::6, ::6].astype(np.float32)
+    return arrays
 
 
 def main() -> None:

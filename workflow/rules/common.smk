@@ -129,6 +129,11 @@ def reader_environment(*kinds):
     return choose
 
 
+def refinement_environment(w):
+    """The conda environment of the pose refinement. Only the paper's needs PyTorch."""
+    return TORCH_ENVIRONMENT if sequence(w).is_paper else ENVIRONMENT
+
+
 def check_human36m(w):
     """No files, but ends the run if files of Human3.6M are missing."""
     if config["human36m"] and not config["allow_missing"]:

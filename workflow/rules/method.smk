@@ -92,7 +92,7 @@ rule pose_refined:
         f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
-        ENVIRONMENT
+        refinement_environment
     resources:
         mem_mb=lambda w, input, attempt: attempt * (1000 + input.size_mb // 2),
     params:

@@ -4,6 +4,7 @@ import json
 
 import numpy as np
 import pytest
+import torch
 from scipy.optimize import approx_fprime
 
 from flowpose.geometry.camera import PinholeCamera
@@ -11,9 +12,9 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.io.pose_file import read_pose, write_pose
 from flowpose.io.readers.paper import DCPOSE_17, read_dcpose
-from flowpose.paper import refine as reference
-from flowpose.paper.adapt import joints_target
-from flowpose.paper.refine import FlowSampler, PoseWeights, joints_energy
+from flowpose.paper import refine as paper
+from flowpose.paper.adapt import _draw_keypoint_target
+from flowpose.paper.energy import PaperEnergy2D, PoseWeights
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.refinement import refine as method
 from flowpose.pose.refinement.smoothing import FILTERS
@@ -34,8 +35,12 @@ def moving():
     return np.stack([joints, joints + MOTION]), flow
 
 
-def energy_of(joints, start, flow, *, seen=True):
-    return joints_energy(joints, start, np.array([seen]), FlowSampler(flow, joints.shape[1]), PAPER)
+def compute_energy(joints, keypoints, flow, *, has_person=True):
+    """Compute the energy of 2D joints, and its gradient."""
+    variables = torch.tensor(joints, requires_grad=True)
+    loss = PaperEnergy2D(keypoints, np.array([True, has_person]), flow, PAPER)(variables)
+    loss.backward()
+    return loss.item(), variables.grad.numpy()
 
 
 @pytest.mark.parametrize(
@@ -56,57 +61,62 @@ def energy_of(joints, start, flow, *, seen=True):
 def test_joints_should_move_with_the_flow(moving, before, after, expected):
     joints, flow = moving
     joints[:, WRIST] = before, after
-    assert energy_of(joints, joints, flow)[0] == pytest.approx(expected / 2)
-    assert energy_of(joints, joints, flow, seen=False)[0] == 0
+    assert compute_energy(joints, joints, flow)[0] == pytest.approx(expected / 2)
+    assert compute_energy(joints, joints, flow, has_person=False)[0] == 0
 
 
 def test_joints_should_stay_where_they_were_detected(moving):
     joints, flow = moving
-    moved = joints + [[[0, 0.5]], [[0, 0.5]]]
-    assert energy_of(moved, joints, flow)[0] == pytest.approx(400 * 15 * 0.125)
+    perturbed = joints + [[[0, 0.5]], [[0, 0.5]]]
+    assert compute_energy(perturbed, joints, flow)[0] == pytest.approx(400 * 15 * 0.125)
 
 
 def test_gradient_is_that_of_the_energy(moving, rng):
     joints, flow = moving
-    moved = joints + rng.normal(0, 1, joints.shape)
+    perturbed = joints + rng.normal(0, 1, joints.shape)
 
     def value(flat):
-        return energy_of(flat.reshape(joints.shape), joints, flow)[0]
+        return compute_energy(flat.reshape(joints.shape), joints, flow)[0]
 
-    gradient = energy_of(moved, joints, flow)[1]
-    np.testing.assert_allclose(gradient.ravel(), approx_fprime(moved.ravel(), value), atol=1e-3)
+    gradient = compute_energy(perturbed, joints, flow)[1]
+    np.testing.assert_allclose(gradient.ravel(), approx_fprime(perturbed.ravel(), value), atol=1e-3)
 
 
 def test_flow_and_detections_are_balanced_by_their_weights(moving):
     """A joint jumps by 10 px more than the flow. Each end gives way until 400 d = 300."""
     joints, flow = moving
     joints[1, WRIST, 0] += 10
-    scored = np.dstack([joints, np.ones((2, 15))]).astype(np.float32)
-    scored[0, 3, 2] = scored[1, 5, 2] = 0  # not detected
-    pose, keypoints = unplaced(scored)
+    detections = np.dstack([joints, np.ones((2, 15))]).astype(np.float32)
+    detections[0, 3, 2] = detections[1, 5, 2] = 0  # not detected
+    pose, keypoints = as_pose_and_keypoints(detections)
     camera = PinholeCamera(np.full((2, 2), 100.0), np.full((2, 2), 50.0))
     weights = {"flow": 300, "prior": 400}
-    refined = reference.refine_pose(
+    refined = paper.refine_pose(
         pose, keypoints, flow, camera, np.arange(2) / 10, weights=weights, learning_rate=0.1
     )
     expected = np.zeros((2, 15, 3))
     expected[:, WRIST, 0] = 0.75, -0.75
-    np.testing.assert_allclose(refined.pose.keypoints_with_confidence - scored, expected, atol=1e-3)
-    moved = refined.pose.joints_2d - pose.joints_2d
-    np.testing.assert_allclose(moved, expected[:, :14, :2], atol=1e-3)
+    np.testing.assert_allclose(
+        refined.pose.keypoints_with_confidence - detections, expected, atol=1e-3
+    )
+    correction = refined.pose.joints_2d - pose.joints_2d
+    np.testing.assert_allclose(correction, expected[:, :14, :2], atol=1e-3)
     assert 20 < len(refined.loss) < 1500
 
 
-def unplaced(scored):
+def as_pose_and_keypoints(detections):
     """2D joints as a pose, and as keypoints."""
-    unknown = np.full((len(scored), 14, 3), np.nan)
+    unknown = np.full((len(detections), 14, 3), np.nan)
     pose = Pose(
-        unknown, unknown[:, 0], scored[:, :14, :2].astype(float), keypoints_with_confidence=scored
+        unknown,
+        unknown[:, 0],
+        detections[:, :14, :2].astype(float),
+        keypoints_with_confidence=detections,
     )
-    return pose, Keypoints(scored[:, :14, :2], scored[:, :14, 2])
+    return pose, Keypoints(detections[:, :14, :2], detections[:, :14, 2])
 
 
-def test_sure_bones_are_drawn_as_blocks_of_6_px():
+def test_confident_bones_are_drawn_as_blocks_of_6_px():
     """From the nose to the neck and the left shoulder, which is beyond the right border."""
     joints = np.zeros((15, 3))
     joints[:, 2] = 0.6
@@ -116,17 +126,17 @@ def test_sure_bones_are_drawn_as_blocks_of_6_px():
     for column in (*range(14, 35), *range(35, WIDTH, 8)):
         drawn[37:43, column - 3 : column + 3] = True
     flow = np.ones((HEIGHT, WIDTH, 2), np.float32)
-    target = joints_target(flow, joints, joints + [5, -2, 0])
+    target = _draw_keypoint_target(flow, joints, joints + [5, -2, 0])
     np.testing.assert_allclose(target, np.where(drawn[..., None], [5, -2], 1), atol=1e-5)
-    less_sure = joints - [0, 0, 0.02]
-    np.testing.assert_array_equal(joints_target(flow, joints, less_sure), flow)
+    less_confident = joints - [0, 0, 0.02]
+    np.testing.assert_array_equal(_draw_keypoint_target(flow, joints, less_confident), flow)
 
 
 @pytest.fixture
 def estimates(body, tmp_path):
-    """Joints of DCPose in five frames, (5, 17, 3). The left shin is below the picture."""
+    """Joints of DCPose in five frames, (5, 17, 3). The left shin is below the image."""
     names = [name.removesuffix("_posetrack") for name in DCPOSE_17.joints]
-    joints = {name: place[:2] for name, place in zip(METRO_14.joints, body, strict=True)}
+    joints = {name: position[:2] for name, position in zip(METRO_14.joints, body, strict=True)}
     joints["nose"] = joints["l_ear"] = joints["r_ear"] = [0.02, -0.7]
     points = np.array([[*(40 * np.array(joints[name]) + [60, 40]), 0.7] for name in names])
     points = np.tile(points, (5, 1, 1))
@@ -138,7 +148,7 @@ def estimates(body, tmp_path):
     return points
 
 
-def assembled(points, folder):
+def assemble(points, folder):
     """The pose, the keypoints, the camera and the times."""
     info = [
         {"image_path": f"{t}.jpg", "keypoints": joints.tolist()} for t, joints in enumerate(points)
@@ -146,7 +156,9 @@ def assembled(points, folder):
     (folder / "dcpose.json").write_text(json.dumps({"Info": info}))
     time = np.arange(5) / 10
     video = VideoInfo((WIDTH, HEIGHT), 10, 5)
-    header = FramesHeader(np.arange(5), time, video, CropTransform.from_video_size(video.size, None, None))
+    header = FramesHeader(
+        np.arange(5), time, video, CropTransform.from_video_size(video.size, None, None)
+    )
     camera = PinholeCamera.from_header(header)
     return (
         *assemble_estimates(None, read_dcpose(folder / "dcpose.json"), header, camera),
@@ -156,13 +168,13 @@ def assembled(points, folder):
 
 
 def test_detections_alone_become_a_pose(estimates, tmp_path, provenance, body):
-    write_pose(tmp_path / "pose.h5", RefinedPose(assembled(estimates, tmp_path)[0]), provenance)
+    write_pose(tmp_path / "pose.h5", RefinedPose(assemble(estimates, tmp_path)[0]), provenance)
     pose = read_pose(tmp_path / "pose.h5")
     joints = dict(zip(METRO_14.joints, pose.joints_2d.transpose(1, 0, 2), strict=True))
-    place = {name: estimates[:, j, :2] for j, name in enumerate(DCPOSE_17.joints)}
-    np.testing.assert_allclose(joints["l_hip"][0], place["l_hip_posetrack"][0], atol=1e-4)
-    # It moves from its place in frame 1 to that in frame 4.
-    expected = place["l_wrist"][0] + [[0, 0], [0, 0], [8 / 3] * 2, [16 / 3] * 2, [8, 8]]
+    position = {name: estimates[:, j, :2] for j, name in enumerate(DCPOSE_17.joints)}
+    np.testing.assert_allclose(joints["l_hip"][0], position["l_hip_posetrack"][0], atol=1e-4)
+    # It moves from its position in frame 1 to that in frame 4.
+    expected = position["l_wrist"][0] + [[0, 0], [0, 0], [8 / 3] * 2, [16 / 3] * 2, [8, 8]]
     np.testing.assert_allclose(joints["l_wrist"], expected, atol=1e-4)
     assert np.isnan(joints["l_ankle"]).all()
     unknown = np.isnan(pose.joints_3d).all(-1)
@@ -171,39 +183,39 @@ def test_detections_alone_become_a_pose(estimates, tmp_path, provenance, body):
     np.testing.assert_allclose(pose.keypoints_with_confidence[:, NOSE], estimates[:, 0], atol=1e-5)
 
 
-def test_2d_joints_alone_become_a_pose_in_space(estimates, tmp_path, rng):
-    """In still flow, joints that tremble by 1 px do so by less than half as much afterwards.
+def test_2d_joints_alone_become_a_3d_pose(estimates, tmp_path, rng):
+    """In still flow, joints that jitter by 1 px do so by less than half as much afterwards.
 
     This includes the wrist, which was not detected in two of the five frames.
     """
     noise = rng.normal(0, 1, estimates[..., :2].shape)
     estimates[..., :2] += np.where(estimates[..., 2:] > 0, noise, 0)
-    pose, keypoints, camera, time = assembled(estimates, tmp_path)
+    pose, keypoints, camera, time = assemble(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
     refined = method.refine_pose(pose, keypoints, flow, camera, time).pose
     before, after = pose.joints_2d, refined.joints_2d
     np.testing.assert_array_equal(np.isnan(after), np.isnan(before))
     np.testing.assert_array_equal(np.isnan(refined.joints_3d[..., 0]), np.isnan(before[..., 0]))
-    trembling = [np.diff(of, axis=0).std((0, 2)) for of in (before, after)]
-    assert np.nanmean(trembling[0]) > 1 and np.nanmax(trembling[1]) < 0.55
+    jitter = [np.diff(points, axis=0).std((0, 2)) for points in (before, after)]
+    assert np.nanmean(jitter[0]) > 1 and np.nanmax(jitter[1]) < 0.55
     np.testing.assert_allclose(
         camera.project(refined.joints_camera)[:, :4], after[:, :4], atol=1e-6
     )
 
 
 def test_joints_that_were_never_detected_change_no_others(estimates, tmp_path):
-    """They have no place in the image, so the flow in its corner does not count."""
-    inputs = assembled(estimates, tmp_path)
+    """They have no position in the image, so the flow in its corner does not count."""
+    inputs = assemble(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
     expected = method.refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
     flow[:, :9, :9] = 4
-    found = method.refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
-    np.testing.assert_array_equal(found, expected)
+    actual = method.refine_pose(*inputs[:2], flow, *inputs[2:]).pose.joints_2d
+    np.testing.assert_array_equal(actual, expected)
 
 
 @pytest.mark.parametrize("name", FILTERS)
 def test_joints_that_were_never_detected_are_not_smoothed(estimates, tmp_path, name):
-    pose, keypoints, camera, time = assembled(estimates, tmp_path)
+    pose, keypoints, camera, time = assemble(estimates, tmp_path)
     flow = np.zeros((4, HEIGHT, WIDTH, 2), np.float32)
     smoothed = method.refine_pose(pose, keypoints, flow, camera, time, smooth=name).pose
     np.testing.assert_array_equal(np.isnan(smoothed.joints_3d), np.isnan(pose.joints_3d))

@@ -1,26 +1,28 @@
 """The authors' energy of a pose, and its minimisation. tests/test_golden.py has their numbers."""
 
 import math
-from functools import partial
 
 import numpy as np
 import pytest
 import torch
 from far_poses import whole_image
-from golden_check import energy_terms
+from golden_check import as_variables, energy_terms
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import LENGTH_BONES
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.paper.refine import AdamOptions, PaperEnergy, PoseWeights, minimise, refine_pose
+from flowpose.paper.energy import PaperEnergy, PoseWeights
+from flowpose.paper.refine import AdamOptions, _minimize, refine_pose
 from flowpose.types.pose import Keypoints, Pose
 
-T, HEIGHT, WIDTH = 5, 40, 60
-NOTHING = dict.fromkeys(vars(PoseWeights()), 0)
-# Where it places the refined pose in space is tested with `pose.camera`.
-CAMERA, TIME = PinholeCamera(np.full((T, 2), 50.0), np.full((T, 2), 25.0)), np.arange(T) / 10
+T = 5
+HEIGHT, WIDTH = 40, 60
+ZERO_WEIGHTS = dict.fromkeys(vars(PoseWeights()), 0)
+# The camera only gives the root translation, which the tests of `geometry.camera` cover.
+CAMERA = PinholeCamera(np.full((T, 2), 50.0), np.full((T, 2), 25.0))
+TIME = np.arange(T) / 10
 
 
 def h(a, b):
@@ -89,7 +91,7 @@ class NaiveEnergy:
 
 @pytest.fixture
 def problem(walk, rng):
-    """A pose partly off the image, its camera, detections with gaps, their weights, and flow."""
+    """A pose partly outside the image, its camera, detections with gaps, weights, and flow."""
     crop = Crop(rng.uniform(4.5, 5.5, T), rng.uniform(100, 140, (T, 2)), 224)
     camera = rng.uniform([0.7, -0.2, -0.2], [0.9, 0.2, 0.2], (T, 3)).astype(np.float32)
     joints, camera = walk[:T].astype(np.float32), WeakCamera(camera, crop)
@@ -100,46 +102,50 @@ def problem(walk, rng):
     return joints, camera, keypoints, weights, flow
 
 
-def energy_of(joints, camera, points, detected, flow, weights):
-    return PaperEnergy(joints, camera, Keypoints(points, detected), flow, weights)
+def make_energy(joints, camera, points, detected, flow, weights):
+    return PaperEnergy(joints, camera.crop, Keypoints(points, detected), flow, weights)
 
 
 @pytest.fixture
-def moved(problem, rng):
-    """Variables a little off the pose, where every term of the energy is above 0."""
-    start = energy_of(*problem, PoseWeights()).start
-    return start + rng.normal(0, 0.03, start.shape).astype(np.float32)
+def perturbed(problem, rng):
+    """Joints and cameras near those of the problem, where every term of the energy is above 0."""
+    joints, camera, *_ = problem
+    noise = rng.normal(0, 0.03, (T, 45)).astype(np.float32)
+    return as_variables(joints + noise[:, :42].reshape(T, 14, 3), camera.parameters + noise[:, 42:])
 
 
-def tensors(variables):
-    joints, camera = torch.tensor(variables).double().split([42, 3], dim=1)
-    return joints.reshape(-1, 14, 3).requires_grad_(), camera.contiguous().requires_grad_()
+def in_float64(variables):
+    return [variable.detach().double().requires_grad_() for variable in variables]
 
 
-def test_energy_and_gradient_are_those_of_the_specification(problem, moved):
-    exact = tensors(moved)
+def flat_gradient(loss, variables):
+    return torch.cat([gradient.flatten() for gradient in torch.autograd.grad(loss, variables)])
+
+
+def test_energy_and_gradient_are_those_of_the_specification(problem, perturbed):
+    exact = in_float64(perturbed)
     naive = NaiveEnergy(*problem, PoseWeights())(*exact)
-    value, gradient = energy_of(*problem, PoseWeights())(moved)
-    assert value == pytest.approx(naive.item(), rel=1e-5)
-    expected = torch.cat([g.flatten(1) for g in torch.autograd.grad(naive, exact)], 1).numpy()
-    assert np.linalg.norm(gradient - expected) <= 1e-5 * np.linalg.norm(expected)
+    loss = make_energy(*problem, PoseWeights())(*perturbed)
+    assert loss.item() == pytest.approx(naive.item(), rel=1e-5)
+    gradient, expected = flat_gradient(loss, perturbed), flat_gradient(naive, exact)
+    assert (gradient - expected).norm() <= 1e-5 * expected.norm()
 
 
-def test_each_term_is_weighted_and_averaged_over_all_frames(problem, moved):
-    naive = NaiveEnergy(*problem, PoseWeights()).terms(*tensors(moved))
-    for name in NOTHING:
-        energy = energy_of(*problem, PoseWeights(**NOTHING | {name: 7}))
+def test_each_term_is_weighted_and_averaged_over_all_frames(problem, perturbed):
+    naive = NaiveEnergy(*problem, PoseWeights()).terms(*in_float64(perturbed))
+    for name in ZERO_WEIGHTS:
+        energy = make_energy(*problem, PoseWeights(**ZERO_WEIGHTS | {name: 7}))
         expected = [frame[name].item() for frame in naive if name in frame]
-        terms = energy_terms(energy, moved)
+        terms = energy_terms(energy, *perturbed)
         np.testing.assert_allclose(terms[name], expected, rtol=1e-4, err_msg=name)
-        assert energy(moved)[0] == pytest.approx(7 * sum(expected) / T, rel=1e-5)
+        assert energy(*perturbed).item() == pytest.approx(7 * sum(expected) / T, rel=1e-5)
 
 
-def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, moved):
-    energy = energy_of(*problem, PoseWeights())
-    terms = energy_terms(energy, moved)
+def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, perturbed):
+    energy = make_energy(*problem, PoseWeights())
+    terms = energy_terms(energy, *perturbed)
     assert {name for name, term in terms.items() if term.dtype == np.float64} == {"keypoints"}
-    assert energy(moved)[1].dtype == np.float32
+    assert flat_gradient(energy(*perturbed), perturbed).dtype == torch.float32
 
 
 def standing_still(body, shift=(0, 0)):
@@ -151,14 +157,14 @@ def standing_still(body, shift=(0, 0)):
     return pose, Keypoints(pixels + np.float32(shift), np.ones((T, 14)))
 
 
-def refined(pose, keypoints, motion=(0, 0), *, weights=NOTHING, **options):
+def refine(pose, keypoints, motion=(0, 0), *, weights=ZERO_WEIGHTS, **options):
     flow = np.broadcast_to(np.float32(motion), (T - 1, HEIGHT, WIDTH, 2))
     return refine_pose(pose, keypoints, flow, CAMERA, TIME, weights=weights, **options)
 
 
 def test_a_pose_that_agrees_with_everything_does_not_change(body):
     pose, keypoints = standing_still(body)
-    result = refined(pose, keypoints, weights={})
+    result = refine(pose, keypoints, weights={})
     np.testing.assert_array_equal(result.loss, np.zeros(11))
     np.testing.assert_array_equal(result.pose.joints_3d, np.float32(pose.joints_3d))
     weak = result.pose.weak_camera
@@ -170,14 +176,14 @@ def test_a_pose_that_agrees_with_everything_does_not_change(body):
 def test_estimates_without_such_a_camera_get_one_that_fits(body):
     pose, keypoints = standing_still(body)
     other = Pose(pose.joints_3d, pose.root_translation, pose.joints_2d)
-    result = refined(other, keypoints, weights={}, steps=1, learning_rate=1e-9)
+    result = refine(other, keypoints, weights={}, steps=1, learning_rate=1e-9)
     assert result.loss[0] < 1e-6
     np.testing.assert_allclose(result.pose.joints_2d, pose.joints_2d, atol=1e-3)
 
 
 def test_joints_move_as_the_flow_does(body):
-    pose = refined(
-        *standing_still(body), [1.5, -0.5], weights=NOTHING | {"flow": 1}, steps=400
+    pose = refine(
+        *standing_still(body), [1.5, -0.5], weights=ZERO_WEIGHTS | {"flow": 1}, steps=400
     ).pose
     motion = np.diff(pose.joints_2d, axis=0)
     np.testing.assert_allclose(motion, np.broadcast_to([1.5, -0.5], motion.shape), atol=0.05)
@@ -189,48 +195,46 @@ def test_joints_go_to_where_they_were_detected(body):
     keypoints.confidence[1, 2:] = 0.1
     keypoints.confidence[1, :2] = 0
     keypoints.joints_2d[1, :2] = np.nan
-    result = refined(pose, keypoints, weights=NOTHING | {"keypoints": 1}, steps=400).pose
-    away = result.joints_2d - keypoints.joints_2d
-    assert np.isnan(away[1, :2]).all()
-    assert np.nanmax(np.abs(away)) < 0.05
+    result = refine(pose, keypoints, weights=ZERO_WEIGHTS | {"keypoints": 1}, steps=400).pose
+    residual = result.joints_2d - keypoints.joints_2d
+    assert np.isnan(residual[1, :2]).all()
+    assert np.nanmax(np.abs(residual)) < 0.05
     np.testing.assert_allclose(result.joints_camera[..., 2].mean(1), 3.3, atol=0.1)
 
 
-def squared(start, variables):
-    """A sphere around `start` + 1, with the loss and the gradient that Adam needs."""
-    away = variables - start - 1
-    return float((away**2).sum()), 2 * away
+def paraboloid(x):
+    """A loss with its minimum at 1."""
+    return ((x - 1) ** 2).sum()
 
 
 @pytest.mark.parametrize(("patience", "steps"), [(0, 20), (3, 4)])
 def test_minimisation_stops_after_equal_losses_or_all_steps(patience, steps):
     options = AdamOptions(steps=20, stop_patience=patience)
-    _, losses = minimise(np.ones(3), lambda x: (5.0, 0 * x), options)
+    _, losses = _minimize(lambda x: 5 + 0 * x.sum(), [np.ones(3)], options)
     assert losses.tolist() == steps * [5]
 
 
 @pytest.mark.parametrize(("decimals", "patience"), [(0, 3), (1, 6)])
 def test_minimisation_stops_if_the_rounded_loss_does_not_change(decimals, patience):
-    start = np.zeros(3)
-    sphere = partial(squared, start)
-    losses = minimise(start, sphere, AdamOptions(200, 0.1, stop_patience=0))[1]
+    initial = [np.zeros(3)]
+    losses = _minimize(paraboloid, initial, AdamOptions(200, 0.1, stop_patience=0))[1]
     rounded = [f"{loss:.{decimals}f}" for loss in losses]
     stop = next(n for n in range(patience, 200) if len(set(rounded[n - patience : n + 1])) == 1)
     options = AdamOptions(200, 0.1, decimals, patience)
-    assert len(minimise(start, sphere, options)[1]) == stop + 1 < 200
+    assert len(_minimize(paraboloid, initial, options)[1]) == stop + 1 < 200
 
 
 def test_steps_are_those_of_pytorchs_adam(rng):
     start, scale = rng.normal(size=(2, 4, 3))
-    theirs = torch.tensor(start, requires_grad=True)
-    adam = torch.optim.Adam([theirs], lr=0.02)
+    expected = torch.tensor(start, requires_grad=True)
+    adam = torch.optim.Adam([expected], lr=0.02)
     for _ in range(30):
         adam.zero_grad()
-        (torch.tensor(scale) * theirs**2).sum().backward()
+        (torch.tensor(scale) * expected**2).sum().backward()
         adam.step()
     options = AdamOptions(30, 0.02, stop_patience=0)
-    ours, _ = minimise(start, lambda x: (float((scale * x**2).sum()), 2 * scale * x), options)
-    np.testing.assert_allclose(ours, theirs.detach().numpy(), rtol=1e-9)
+    (actual,), _ = _minimize(lambda x: (torch.tensor(scale) * x**2).sum(), [start], options)
+    np.testing.assert_allclose(actual, expected.detach().numpy(), rtol=1e-9)
 
 
 def test_an_energy_that_grows_without_limit_is_an_error(body):
@@ -239,4 +243,4 @@ def test_an_energy_that_grows_without_limit_is_an_error(body):
         np.errstate(all="ignore"),
         pytest.raises(InputError, match=r"not finite at step 2.*lower paper.learning_rate"),
     ):
-        refined(pose, keypoints, weights={}, learning_rate=1e30)
+        refine(pose, keypoints, weights={}, learning_rate=1e30)

@@ -11,7 +11,7 @@ from torchvision.models.optical_flow import raft_large, raft_small
 from flowpose.flow.raft.finetuning import FinetuneConfig
 from flowpose.flow.raft.padding import as_images
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
-from flowpose.paper.adapt import adapt, finetune_toward, skeleton_target
+from flowpose.paper.adapt import adapt, draw_skeleton_target, finetune_toward
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.types.pose import Pose
 
@@ -20,14 +20,14 @@ HEAD = METRO_14.index["head"]
 
 
 def flow_field():
-    """A field whose every value is another, and none a motion of these tests."""
+    """A flow whose values all differ from each other, and from the motions in these tests."""
     return 1000 + np.arange(HEIGHT * WIDTH * 2, dtype=np.float64).reshape(HEIGHT, WIDTH, 2)
 
 
 def drawn(point, radius):
     """Rows and columns in which a skeleton that is one point has drawn its motion (3, -2)."""
     joints = np.tile(np.float64(point), (14, 1))
-    target = skeleton_target(flow_field(), joints, joints + [3, -2], radius=radius)
+    target = draw_skeleton_target(flow_field(), joints, joints + [3, -2], radius=radius)
     changed = (target != flow_field()).any(-1)
     np.testing.assert_allclose(target[changed] - [3, -2], 0, atol=1e-12)
     rows, columns = np.flatnonzero(changed.any(1)), np.flatnonzero(changed.any(0))
@@ -35,9 +35,9 @@ def drawn(point, radius):
     return rows.tolist(), columns.tolist()
 
 
-def covered(middle, radius, length):
-    """docs/paper.md, 8, B11: what [middle - radius, middle + radius) covers of an axis."""
-    start, stop = middle - radius, middle + radius
+def covered(center, radius, length):
+    """docs/paper.md, 8, B11: what [center - radius, center + radius) covers of an axis."""
+    start, stop = center - radius, center + radius
     if start < 0:
         start = max(start + length, 0)
     if stop < 0:
@@ -67,25 +67,27 @@ def test_points_are_rounded_half_to_even(x, column):
 def test_blocks_follow_slices(x, y, radius):
     assume(0 not in (x, y, x + 3, y - 2))
     rows, columns = drawn((x, y), radius)
-    wanted_rows = list(covered(round(y), radius, HEIGHT))
-    wanted_columns = list(covered(round(x), radius, WIDTH))
-    empty = not wanted_rows or not wanted_columns
-    assert (rows, columns) == (([], []) if empty else (wanted_rows, wanted_columns))
+    expected_rows = list(covered(round(y), radius, HEIGHT))
+    expected_columns = list(covered(round(x), radius, WIDTH))
+    empty = not expected_rows or not expected_columns
+    assert (rows, columns) == (([], []) if empty else (expected_rows, expected_columns))
 
 
 def test_a_whole_skeleton_is_drawn_as_specified(rng):
     joints = rng.uniform(-15, 55, (14, 2))
-    moved = joints + rng.normal(0, 4, (14, 2))
-    target = skeleton_target(flow_field(), joints, moved, radius=3)
-    np.testing.assert_allclose(target, draw_naively(flow_field(), joints, moved, 3), atol=1e-9)
+    next_joints = joints + rng.normal(0, 4, (14, 2))
+    target = draw_skeleton_target(flow_field(), joints, next_joints, radius=3)
+    np.testing.assert_allclose(
+        target, draw_naively(flow_field(), joints, next_joints, 3), atol=1e-9
+    )
 
 
 @pytest.mark.parametrize("motion", [(-20, 5), (5, -20)])
 def test_points_with_a_zero_coordinate_are_left_out(motion):
     joints = np.tile([20.0, 20.0], (14, 1))
     for before, after in ((joints, joints + motion), (joints + motion, joints)):
-        # Of this radius blocks draw something even where they wrap.
-        target = skeleton_target(flow_field(), before, after, radius=30)
+        # Blocks of this radius draw something even where they wrap.
+        target = draw_skeleton_target(flow_field(), before, after, radius=30)
         np.testing.assert_array_equal(target, flow_field())
 
 
@@ -94,9 +96,9 @@ def test_bones_of_an_unknown_joint_are_left_out(frame):
     joints = np.tile([[20.0, 20.0]], (2, 14, 1))
     joints[1] += [3, -2]
     joints[:, HEAD] += [20, 0]
-    with_head = skeleton_target(flow_field(), *joints, radius=2)
+    with_head = draw_skeleton_target(flow_field(), *joints, radius=2)
     joints[frame, HEAD] = np.nan
-    without = skeleton_target(flow_field(), *joints, radius=2)
+    without = draw_skeleton_target(flow_field(), *joints, radius=2)
     np.testing.assert_allclose(without[20, 20], [3, -2])
     np.testing.assert_allclose(with_head[20, 40], [3, -2])
     np.testing.assert_array_equal(without[:, 22:], flow_field()[:, 22:])
@@ -104,7 +106,7 @@ def test_bones_of_an_unknown_joint_are_left_out(frame):
 
 def test_drawing_leaves_the_estimated_flow_alone():
     flow, joints = flow_field().astype(np.float32), np.tile([20.0, 20.0], (14, 1))
-    assert skeleton_target(flow, joints, joints + 1).dtype == np.float64
+    assert draw_skeleton_target(flow, joints, joints + 1).dtype == np.float64
     np.testing.assert_array_equal(flow, flow_field().astype(np.float32))
 
 
@@ -113,7 +115,7 @@ def frames():
     return np.random.default_rng(0).integers(0, 255, (3, SIDE, SIDE, 3), np.uint8)
 
 
-def test_finetuning_takes_a_step_of_adam_a_pair(frames, device):
+def test_finetuning_takes_one_step_of_adam_per_pair(frames, device):
     """As a plain loop over torchvision's forward pass takes them."""
     torch.manual_seed(0)
     model = raft_small().eval().to(device)
@@ -135,7 +137,7 @@ def test_finetuning_takes_a_step_of_adam_a_pair(frames, device):
 def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     """The first loss is the distance of that flow from itself with the skeleton over it.
 
-    BatchNorm learns in a forward pass to estimate the flow, and in one of each pass.
+    BatchNorm learns in a forward pass to estimate the flow, and in one for each epoch.
     """
     torch.manual_seed(0)
     model = raft_large().eval().to(device)
@@ -145,10 +147,10 @@ def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     other = copy.deepcopy(model).train()
     losses, flows = adapt(model, frames[:2], pose, FinetuneConfig(2), updates=1)
     (flow,) = estimate_flow(other, frames[:2], updates=1)
-    distance = np.abs(skeleton_target(flow, *joints) - flow)
+    distance = np.abs(draw_skeleton_target(flow, *joints) - flow)
     expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()
     assert losses.shape == (2, 1)
     assert losses[0, 0] == pytest.approx(expected, rel=1e-3)
     assert len(list(flows)) == 1
-    seen = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
-    assert seen == {1 + 2}
+    batch_counts = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
+    assert batch_counts == {1 + 2}

@@ -33,7 +33,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         ),
         *(f"flowpose.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),
-        *("flowpose.pose.refinement.refine", "flowpose.paper.refine"),
+        "flowpose.pose.refinement.refine",
         # Who needs only poses can do without PyTorch: `make pose`.
         *("flowpose.pose.estimation.people", "flowpose.flow.dis"),
         *("flowpose.adaptation.composing", "flowpose.viz.comparison_video"),

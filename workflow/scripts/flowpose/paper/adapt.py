@@ -18,70 +18,21 @@ from flowpose.geometry.vectors import mask_points
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.types.pose import Pose
 
+# The authors' settings.
 _LEARNING_RATE = 1e-5
-POINTS_PER_BONE = 22
-RADIUS_PX = 15
-# Bones of 2D joints alone, in the order in which they are drawn.
+_POINTS_PER_BONE = 22
+# Half the side of the block that each point draws.
+_BLOCK_RADIUS_PX = 15
+# For 2D keypoints without a 3D pose, they use smaller blocks, and other bones in this order.
+_BLOCK_RADIUS_2D_PX = 3
 _BONES_2D = METRO_AND_NOSE.bones(
-    *("head nose neck l_shoulder l_elbow l_wrist", "neck r_shoulder r_elbow r_wrist"),
-    *("l_shoulder l_hip l_knee l_ankle", "r_shoulder r_hip r_knee r_ankle"),
+    "head nose neck l_shoulder l_elbow l_wrist",
+    "neck r_shoulder r_elbow r_wrist",
+    "l_shoulder l_hip l_knee l_ankle",
+    "r_shoulder r_hip r_knee r_ankle",
 )
-_RADIUS_2D_PX = 3
-# They are drawn only if the scores of both ends are higher.
-_LEAST_SCORE = 0.6
-
-
-def skeleton_points(
-    joints: Float[np.ndarray, "J 2"], bones: tuple[tuple[int, int], ...] = FLOW_BONES
-) -> Float64[np.ndarray, "{22*len(bones)} 2"]:
-    """POINTS_PER_BONE points along each bone, from end to end, bone after bone.
-
-    The ends and their difference are in the precision of the joints, and what is between them in
-    float64, as NumPy 1 promoted them.
-    """
-    start, end = (joints[list(ends), None] for ends in zip(*bones, strict=True))
-    step = np.arange(POINTS_PER_BONE, dtype=np.float64)[:, None]
-    points = start + step * ((end - start).astype(np.float64) / (POINTS_PER_BONE - 1))
-    points[:, -1:] = end
-    return points.reshape(-1, 2)
-
-
-def skeleton_target(
-    flow: Flow, joints: Pixels, next_joints: Pixels, radius: int = RADIUS_PX
-) -> Flow:
-    """The flow with the motion of METRO_14 joints over it, see `with_blocks`."""
-    return with_blocks(flow, skeleton_points(joints), skeleton_points(next_joints), radius)
-
-
-def joints_target(
-    flow: Flow, joints: Float[np.ndarray, "15 3"], next_joints: Float[np.ndarray, "15 3"]
-) -> Float32[np.ndarray, "H W 2"]:
-    """The flow with the motion of METRO_AND_NOSE joints (x, y in px, and score) over it.
-
-    Points beyond the right or lower border are not drawn, see `with_blocks` for the others.
-    """
-    sure = (mask_points(of[:, :2], of[:, 2] > _LEAST_SCORE) for of in (joints, next_joints))
-    points, next_points = (skeleton_points(of, _BONES_2D) for of in sure)
-    beyond = (np.round(points) >= flow.shape[1::-1]).any(-1)
-    points[beyond] = np.nan
-    return with_blocks(flow, points, next_points, _RADIUS_2D_PX).astype(np.float32)
-
-
-def with_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -> Flow:
-    """The flow with blocks that move as points do, drawn as the reference does.
-
-    A block reaches from `radius` px above and left of the rounded point to `radius - 1` px below
-    and right of it; later points overwrite earlier ones. Points with a 0 or a NaN are left
-    out. A block that sticks out above or left is lost, or lies at the opposite border if all of it
-    is outside: indices below 0 count from there.
-    """
-    ends = np.concatenate([points, next_points], axis=1)
-    target = flow.astype(np.float64)
-    for index in np.flatnonzero((ends != 0).all(1) & np.isfinite(ends).all(1)):
-        column, row = (round(float(coordinate)) for coordinate in points[index])
-        block = slice(row - radius, row + radius), slice(column - radius, column + radius)
-        target[block] = next_points[index] - points[index]
-    return target
+# Such a bone is drawn only if both of its keypoints have a higher confidence.
+_MIN_CONFIDENCE = 0.6
 
 
 def adapt(
@@ -105,15 +56,14 @@ def adapt(
     estimated = estimate_flow(model.train(), frames, updates=updates)
     flows = spool(({"flow": flow} for flow in estimated), len(frames) - 1, config)["flow"]
 
-    def target(t: int) -> Flow:
-        if pose.keypoints_with_confidence is not None:
-            return joints_target(
-                flows[t], pose.keypoints_with_confidence[t], pose.keypoints_with_confidence[t + 1]
-            )
-        return skeleton_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
+    def draw_target(t: int) -> Flow:
+        keypoints = pose.keypoints_with_confidence
+        if keypoints is not None:
+            return _draw_keypoint_target(flows[t], keypoints[t], keypoints[t + 1])
+        return draw_skeleton_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
 
-    loss = finetune_toward(model, frames, target, config, updates=updates)
-    return loss, estimate_flow(model, frames, updates=updates)
+    losses = finetune_toward(model, frames, draw_target, config, updates=updates)
+    return losses, estimate_flow(model, frames, updates=updates)
 
 
 def finetune_toward(
@@ -136,8 +86,9 @@ def finetune_toward(
     Returns:
         The loss before each step, px.
     """
-    device, size = next(model.parameters()).device, frames[0].shape[:2]
-    recompute = should_recompute(device, size, updates=updates, memory_mb=config.memory_mb)
+    device = next(model.parameters()).device
+    image_shape = frames[0].shape[:2]
+    recompute = should_recompute(device, image_shape, updates=updates, memory_mb=config.memory_mb)
 
     def load_pair(t: int) -> tuple[Tensor, Tensor, Tensor]:
         return (
@@ -149,13 +100,79 @@ def finetune_toward(
     def compute_loss(frame: Tensor, next_frame: Tensor, target: Float[Tensor, "H W 2"]) -> Tensor:
         images = as_images(torch.stack([frame, next_frame]))
         flow = predict_flow(model, images, updates=updates, recompute=recompute)
-        return smooth_l1_loss(unpad(flow, size).to(target.dtype), target.permute(2, 0, 1)[None])
+        flow = unpad(flow, image_shape).to(target.dtype)
+        return smooth_l1_loss(flow, target.permute(2, 0, 1)[None])
 
     # The fused version rounds differently.
     adam = torch.optim.Adam(model.parameters(), _LEARNING_RATE, fused=False)
     n_pairs = len(frames) - 1
-    loss = train(
+    losses = train(
         model.train(), adam, config, n_pairs, load_pair=load_pair, compute_loss=compute_loss
     )
     model.eval()
-    return loss
+    return losses
+
+
+def draw_skeleton_target(
+    flow: Flow, joints: Pixels, next_joints: Pixels, radius: int = _BLOCK_RADIUS_PX
+) -> Flow:
+    """Draw the motion of a skeleton over a flow, as square blocks along its bones.
+
+    Args:
+        flow: The estimated flow, px. It is not changed.
+        joints: The METRO_14 joints in the first frame, px, shape (14, 2).
+        next_joints: Those in the second frame.
+        radius: Half the side of a block, px.
+
+    Returns:
+        The target of the finetuning, px, in float64.
+    """
+    return _draw_blocks(flow, _sample_bones(joints), _sample_bones(next_joints), radius)
+
+
+def _draw_keypoint_target(
+    flow: Flow, keypoints: Float[np.ndarray, "15 3"], next_keypoints: Float[np.ndarray, "15 3"]
+) -> Float32[np.ndarray, "H W 2"]:
+    """Draw the motion of METRO_AND_NOSE keypoints (x, y in px, and confidence) over a flow."""
+
+    def sample_confident_bones(detections: Float[np.ndarray, "15 3"]) -> Pixels:
+        confident = mask_points(detections[:, :2], detections[:, 2] > _MIN_CONFIDENCE)
+        return _sample_bones(confident, _BONES_2D)
+
+    points, next_points = sample_confident_bones(keypoints), sample_confident_bones(next_keypoints)
+    # The authors check only the right and the lower border.
+    height, width = flow.shape[:2]
+    points[(np.round(points) >= (width, height)).any(-1)] = np.nan
+    return _draw_blocks(flow, points, next_points, _BLOCK_RADIUS_2D_PX).astype(np.float32)
+
+
+def _sample_bones(
+    joints: Float[np.ndarray, "J 2"], bones: tuple[tuple[int, int], ...] = FLOW_BONES
+) -> Float64[np.ndarray, "{22*len(bones)} 2"]:
+    """Space points evenly along each bone, from end to end, bone after bone.
+
+    The ends and their difference have the precision of the joints. The points between them are in
+    float64, as with the authors' NumPy 1 (docs/paper.md, B27).
+    """
+    start, end = (joints[list(indices), None] for indices in zip(*bones, strict=True))
+    step = (end - start).astype(np.float64) / (_POINTS_PER_BONE - 1)
+    points = start + np.arange(_POINTS_PER_BONE, dtype=np.float64)[:, None] * step
+    points[:, -1:] = end
+    return points.reshape(-1, 2)
+
+
+def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -> Flow:
+    """Write the motion of each point into a square block around it, in a copy of the flow.
+
+    Later points overwrite earlier ones. Points with a coordinate of 0 or NaN are left out. Negative
+    indices wrap around, so a block that crosses the upper or left border is lost, and one beyond it
+    appears at the opposite border (docs/paper.md, B11).
+    """
+    coordinates = np.concatenate([points, next_points], axis=1)
+    is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)
+    target = flow.astype(np.float64)
+    for index in np.flatnonzero(is_valid):
+        column, row = (round(float(coordinate)) for coordinate in points[index])
+        block = slice(row - radius, row + radius), slice(column - radius, column + radius)
+        target[block] = next_points[index] - points[index]
+    return target

@@ -1,4 +1,4 @@
-"""RAFT's flow by torchvision's own operations, which round like the reference."""
+"""Estimating the flow with torchvision's own operations, which round like the authors' code."""
 
 from collections.abc import Iterator
 
@@ -14,17 +14,23 @@ from flowpose.flow.raft.training import predict_flow
 def estimate_flow(
     model: RAFT, frames: Frames, *, updates: int, precision: Precision = "exact"
 ) -> Iterator[Flow]:
-    """Flow of each frame to the next, in px, without forward-backward errors.
+    """Estimate the flow from each frame to the next, without forward-backward errors.
 
-    If the model is in training mode, BatchNorm updates its statistics, as in the reference before
-    the finetuning (docs/paper.md, B9).
+    Args:
+        model: RAFT. In training mode, BatchNorm updates its statistics, as in the authors' code
+            before a finetuning (docs/paper.md, B9).
+        frames: The T frames of the sequence, RGB.
+        updates: Number of recurrent updates.
+        precision: Must be "exact", which is float32.
+
+    Yields:
+        The T-1 flows, px.
     """
     assert precision == "exact"
-    device, size = next(model.parameters()).device, frames[0].shape[:2]
+    device = next(model.parameters()).device
+    image_shape = frames[0].shape[:2]
     for t in range(len(frames) - 1):
-        images = as_images(
-            torch.stack([pad_image(frames[t], device), pad_image(frames[t + 1], device)])
-        )
+        pair = torch.stack([pad_image(frames[t], device), pad_image(frames[t + 1], device)])
         with torch.no_grad():
-            flow = predict_flow(model, images, updates=updates)
-        yield as_array(unpad(flow, size))
+            flow = predict_flow(model, as_images(pair), updates=updates)
+        yield as_array(unpad(flow, image_shape))

@@ -1,5 +1,4 @@
-"""The authors' lookup of the flow."""
-
+"""Reading the flow at points as the authors' code does (docs/paper.md, B6 and B7)."""
 
 import numpy as np
 from jaxtyping import Int
@@ -7,48 +6,92 @@ from jaxtyping import Int
 from flowpose.arrays import Flows, Points2D
 from flowpose.errors import check
 
+# The default margin is the longer side of the frames divided by this. Most joints move less.
+_MARGINS_PER_SIDE = 40
+
 
 class FlowSampler:
-    """The authors' lookup of the flow, in a square of each field around each point.
+    """Interpolates a sequence of flows at points that move a little between calls.
 
-    For 1,000 fields of 1000 x 1000 px and 14 joints, this takes 300 MB instead of 8 GB. If a point
-    moves by more than `margin` px, its field is read again. Most move less than the default.
+    It caches only a square patch of each flow around each point. For 1,000 flows of 1000 x 1000 px
+    and 14 joints, this takes 300 MB instead of 8 GB. If a point leaves its patch, that flow is read
+    again.
+
+    Args:
+        flows: The flows, px.
+        n_points: Number of points in each of them.
+        margin: How far a point can move within its patch, px. None is 1/40 of the longer side.
+
+    Attributes:
+        size: Width and height of the flows, px.
     """
 
     def __init__(self, flows: Flows, n_points: int, margin: int | None = None) -> None:
-        self.size, self._flows = np.array(flows[0].shape[1::-1]), flows
-        self._margin = round(self.size.max() / 40) if margin is None else margin
-        shape, side = (len(flows), n_points), 2 * self._margin + 2
-        # The upper left corners. At first, no point is in its square.
-        self._origin = np.full((*shape, 2), -2 * side)
-        self._values = np.empty((*shape, side, side, 2), np.float32)
+        height, width = flows[0].shape[:2]
+        self.size = np.array([width, height])
+        self._flows = flows
+        self._margin = round(max(width, height) / _MARGINS_PER_SIDE) if margin is None else margin
+        self._side = 2 * self._margin + 2
+        self._patches = np.empty((len(flows), n_points, self._side, self._side, 2), np.float32)
+        # Far outside the image, so that the first call loads all patches.
+        self._top_left = np.full((len(flows), n_points, 2), -2 * self._side)
 
     def __call__(self, points: Points2D) -> Points2D:
-        """The flow at points; raises an InputError where the authors' code fails.
+        """Interpolate each flow bilinearly at its points, with two quirks of the authors' code.
 
-        Indices are clipped before the weights are computed, so a point on the last row or column,
-        or outside, gets 0. A point whose coordinates are both whole numbers below the width and
-        height reads that pixel, and negative ones count from the opposite border.
+        Indices are clipped before the weights are computed. So a point outside the image, or in its
+        last row or column, gets 0. But a point whose coordinates are integers below the width and
+        height reads that pixel, and negative integers count from the opposite border.
+
+        Args:
+            points: The points in the first frame of each pair, px.
+
+        Returns:
+            The flow at these points, px, in their precision.
+
+        Raises:
+            InputError: The numbers of flows and of pairs differ, or an integer coordinate is so
+                far below 0 that the authors' code fails.
         """
-        n, size, exact = len(self._flows), self.size, points.astype(np.float64)
-        check(n == len(points), "flow", f"{n} fields for {len(points)} pairs of frames")
-        low = np.floor(exact)
-        whole = ((low == exact) & (exact < size)).all(-1, keepdims=True)
+        n_flows = len(self._flows)
+        check(n_flows == len(points), "flow", f"{n_flows} fields for {len(points)} pairs of frames")
+        xy = points.astype(np.float64)
+        floor = np.floor(xy)
+        is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
         problem = "a joint is too far outside the image for the reference's lookup of the flow"
-        check(not (whole & (low < -size)).any(), "pose", problem, "use mode: default")
-        a, b, c, d = self._corners(np.where(whole, low % size, low.clip(-1, size - 1)).astype(int))
-        left, up = np.split(np.clip(low + 1, 0, size - 1) - exact, 2, -1)
-        right, down = np.split(exact - np.clip(low, 0, size - 1), 2, -1)
-        value = a * (left * up) + b * (right * up) + c * (left * down) + d * (right * down)
-        return np.where(whole, a, value).astype(points.dtype)
+        check(not (is_integer & (floor < -self.size)).any(), "pose", problem, "use mode: default")
 
-    def _corners(self, pixels: Int[np.ndarray, "T J 2"]) -> list[Points2D]:
-        """The flow at pixels, right of them, below them, and both. The border is repeated."""
-        side, local = self._values.shape[2], pixels - self._origin
-        for t in np.flatnonzero(((local < 0) | (local > side - 2)).any((1, 2))).tolist():
-            self._origin[t], local[t] = pixels[t] - self._margin, self._margin
-            along = np.clip(self._origin[t, :, None] + np.arange(side)[:, None], 0, self.size - 1)
-            self._values[t] = self._flows[t][along[:, :, None, 1], along[:, None, :, 0]]
-        # One index into all values is faster than one for each axis.
-        at = np.arange(local.size // 2).reshape(local.shape[:2]) * side**2 + local @ [1, side]
-        return [self._values.reshape(-1, 2).take(at + by, axis=0) for by in (0, 1, side, side + 1)]
+        last = self.size - 1
+        pixels = np.where(is_integer, floor % self.size, floor.clip(-1, last)).astype(int)
+        top_left, top_right, bottom_left, bottom_right = self._read_corners(pixels)
+        left_weight, top_weight = np.split(np.clip(floor + 1, 0, last) - xy, 2, -1)
+        right_weight, bottom_weight = np.split(xy - np.clip(floor, 0, last), 2, -1)
+        interpolated = (
+            top_left * (left_weight * top_weight)
+            + top_right * (right_weight * top_weight)
+            + bottom_left * (left_weight * bottom_weight)
+            + bottom_right * (right_weight * bottom_weight)
+        )
+        return np.where(is_integer, top_left, interpolated).astype(points.dtype)
+
+    def _read_corners(self, pixels: Int[np.ndarray, "T J 2"]) -> list[Points2D]:
+        """Read the flow in the 2 x 2 px whose top left corners are `pixels`, row by row."""
+        side = self._side
+        in_patch = pixels - self._top_left
+        has_left_patch = ((in_patch < 0) | (in_patch > side - 2)).any((1, 2))
+        for t in np.flatnonzero(has_left_patch).tolist():
+            self._load_patches(t, pixels[t])
+            in_patch[t] = self._margin
+        # One flat index is faster than one for each axis.
+        n_flows, n_points = pixels.shape[:2]
+        patch_starts = np.arange(n_flows * n_points).reshape(n_flows, n_points) * side**2
+        indices = patch_starts + in_patch @ [1, side]
+        values = self._patches.reshape(-1, 2)
+        return [values.take(indices + offset, axis=0) for offset in (0, 1, side, side + 1)]
+
+    def _load_patches(self, t: int, centers: Int[np.ndarray, "J 2"]) -> None:
+        """Cut patches out of flow t. Beyond the image, its border is repeated."""
+        self._top_left[t] = centers - self._margin
+        xy = self._top_left[t, :, None] + np.arange(self._side)[:, None]
+        columns, rows = np.moveaxis(np.clip(xy, 0, self.size - 1), -1, 0)
+        self._patches[t] = self._flows[t][rows[:, :, None], columns[:, None, :]]

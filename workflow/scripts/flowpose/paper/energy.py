@@ -1,0 +1,179 @@
+"""The paper's energy of a pose, as a loss for PyTorch (docs/paper.md, 4, 5 and 12)."""
+
+from dataclasses import dataclass
+
+import numpy as np
+import torch
+from jaxtyping import Bool, Float
+from torch import Tensor
+from torch.nn.functional import pairwise_distance, smooth_l1_loss
+
+from flowpose.arrays import Flows, Joints3D, Points2D
+from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
+from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
+from flowpose.paper.sampling import FlowSampler
+from flowpose.types.pose import Keypoints
+
+_BONE_STARTS, _BONE_ENDS = torch.tensor(LENGTH_BONES).T
+
+JointsTensor = Float[Tensor, "T 14 3"]  # m
+CameraTensor = Float[Tensor, "T 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
+Scalar = Float[Tensor, ""]
+
+
+@dataclass(frozen=True)
+class PoseWeights:
+    """Weights of the terms of the energy. The defaults are the paper's.
+
+    Attributes:
+        prior: Keeps the joints near the first estimate.
+        temporal: Penalises the motion of the joints between frames.
+        bones: Keeps the lengths of the bones constant.
+        camera: Penalises changes of the camera between frames.
+        keypoints: Pulls the projected joints to the detected keypoints.
+        flow: Makes the projected joints move with the optical flow.
+    """
+
+    prior: float = 400.0
+    temporal: float = 300.0
+    bones: float = 10000.0
+    camera: float = 0.1
+    keypoints: float = 0.01
+    flow: float = 0.01
+
+
+class PaperEnergy:
+    """The energy of 3D joints with a weak-perspective camera.
+
+    It is the weighted sum of six smooth L1 losses, divided by the number of frames. `residuals`
+    defines them. As in the authors' code, the keypoint term is in float64 and the rest in float32.
+
+    Args:
+        initial_joints: The first estimate of the joints, which is the prior, m.
+        crop: The crops of the person that the cameras refer to.
+        keypoints: The detections, px.
+        flows: The T-1 flows, px.
+        weights: The weight of each term.
+    """
+
+    def __init__(
+        self,
+        initial_joints: Joints3D,
+        crop: Crop,
+        keypoints: Keypoints,
+        flows: Flows,
+        weights: PoseWeights,
+    ) -> None:
+        self._initial_joints = torch.tensor(initial_joints, dtype=torch.float32)
+        self._keypoints = torch.tensor(np.nan_to_num(keypoints.joints_2d), dtype=torch.float64)
+        self._is_detected = torch.tensor(keypoints.weights(), dtype=torch.float64)[..., None]
+        self._crop_center = torch.tensor(crop.start, dtype=torch.float32)[:, None]
+        self._crop_half_size = crop.size // 2
+        self._crop_inverse_scale = torch.tensor(crop.inverse_scale)
+        self._flow_sampler = FlowSampler(flows, len(METRO_14))
+        self._weights = weights
+
+    def __call__(self, joints: JointsTensor, camera: CameraTensor) -> Scalar:
+        """Compute the energy.
+
+        Args:
+            joints: The 3D joints, m.
+            camera: The parameters s, tx, ty of each frame.
+
+        Returns:
+            The energy per frame, in float64.
+        """
+        terms = [
+            getattr(self._weights, name) * _smooth_l1(residual)
+            for name, residual in self.residuals(joints, camera).items()
+        ]
+        return torch.stack(terms).sum() / len(joints)
+
+    def residuals(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Tensor]:
+        """Compute what each term of the energy wants to be zero.
+
+        Args:
+            joints: The 3D joints, m.
+            camera: The parameters s, tx, ty of each frame.
+
+        Returns:
+            The residuals, by the names of `PoseWeights`. They have a row for each frame, or for
+            each pair of frames if they are differences over time.
+        """
+        joints_2d = self._project(joints, camera)
+        joint_flow = _sample_flow(self._flow_sampler, joints_2d[:-1])
+        return {
+            "keypoints": self._is_detected * (joints_2d - self._keypoints),
+            "prior": joints - self._initial_joints,
+            "temporal": joints.diff(dim=0),
+            "camera": camera.diff(dim=0),
+            "bones": _compute_bone_lengths(joints).diff(dim=0),
+            "flow": joints_2d.diff(dim=0) - joint_flow,
+        }
+
+    def _project(self, joints: JointsTensor, camera: CameraTensor) -> Float[Tensor, "T 14 2"]:
+        """Project joints to px of the frames, like `Crop.project`, but with gradients."""
+        scale, shift = camera[:, None, :1], camera[:, None, 1:]
+        normalized = scale * (joints[..., :2] + shift)
+        in_crop = (normalized + 1) * 0.5 * CROP_SIZE
+        return (in_crop + self._crop_center - self._crop_half_size) * self._crop_inverse_scale
+
+
+class PaperEnergy2D:
+    """The energy of 2D joints without a 3D pose, which the authors used for Sintel.
+
+    It has only the prior and the flow term, in float64. The flow term leaves out joints at (0, 0),
+    which were not detected, and joints beyond the right or lower border.
+
+    Args:
+        keypoints: The detections, which are the prior, px.
+        has_person: The frames with any detection. The flow term needs both frames of a pair.
+        flows: The T-1 flows, px.
+        weights: The weights `prior` and `flow`.
+    """
+
+    def __init__(
+        self,
+        keypoints: Points2D,
+        has_person: Bool[np.ndarray, "T"],
+        flows: Flows,
+        weights: PoseWeights,
+    ) -> None:
+        self._keypoints = torch.tensor(keypoints, dtype=torch.float64)
+        self._pair_has_person = torch.tensor(has_person[:-1] & has_person[1:])[:, None]
+        self._flow_sampler = FlowSampler(flows, keypoints.shape[1])
+        self._image_size = torch.tensor(self._flow_sampler.size)
+        self._weights = weights
+
+    def __call__(self, joints_2d: Float[Tensor, "T J 2"]) -> Scalar:
+        """Compute the energy.
+
+        Args:
+            joints_2d: The joints, px.
+
+        Returns:
+            The energy per frame.
+        """
+        starts = joints_2d[:-1]
+        has_flow = (starts < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
+        flow_residual = joints_2d.diff(dim=0) - _sample_flow(self._flow_sampler, starts)
+        prior_term = self._weights.prior * _smooth_l1(joints_2d - self._keypoints)
+        flow_term = self._weights.flow * _smooth_l1(flow_residual[has_flow])
+        return (prior_term + flow_term) / len(joints_2d)
+
+
+def _compute_bone_lengths(joints: JointsTensor) -> Float[Tensor, "T 15"]:
+    """Compute the lengths of LENGTH_BONES, m. PyTorch adds 1e-6 to each component of a bone."""
+    return pairwise_distance(
+        joints.index_select(1, _BONE_STARTS), joints.index_select(1, _BONE_ENDS)
+    )
+
+
+def _sample_flow(sampler: FlowSampler, points: Float[Tensor, "n J 2"]) -> Float[Tensor, "n J 2"]:
+    """Read the flow at points, px. As in the authors' code, it is a constant without gradient."""
+    return torch.from_numpy(sampler(points.detach().numpy()))
+
+
+def _smooth_l1(residual: Tensor) -> Scalar:
+    """Sum r² / 2 over the residuals up to 1, and |r| - 1/2 over the larger ones."""
+    return smooth_l1_loss(residual, torch.zeros_like(residual), reduction="sum").double()
