@@ -25,22 +25,21 @@ sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
 from bench_baseline import baseline_rows  # noqa: E402
 from bench_flow import flow_rows  # noqa: E402
-from measure import in_turns, row  # noqa: E402
+from measure import make_row, time_alternately  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.geometry.camera import PinholeCamera  # noqa: E402
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
 from flowpose.paper.refine import refine_pose  # noqa: E402
-from flowpose.types.pose import (  # noqa: E402
-    Keypoints,
-    Pose,
-)
+from flowpose.types.pose import Keypoints, Pose  # noqa: E402
 
-SIDE = 256
-OUR_STEPS, THEIR_STEPS = 100, 2
+SIDE_PX = 256
+# Steps of Adam in a measurement. Those of the authors' code take much longer.
+FLOWPOSE_STEPS = 100
+AUTHORS_STEPS = 2
 
 
-def moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
+def make_moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
     """Synthetic inputs of the refinement: pose, 2D keypoints, and flow.
 
     The joints move along sinusoids. The pose has errors of 2 cm, the keypoints of 2 px. The flow is
@@ -50,62 +49,70 @@ def moving_person(n_frames: int) -> tuple[Pose, Keypoints, np.ndarray]:
     t = np.arange(n_frames)[:, None, None]
     speed, phase = rng.uniform(0.05, 0.3, (14, 3)), rng.uniform(0, 2 * np.pi, (14, 3))
     true = rng.uniform(-0.5, 0.5, (14, 3)) + 0.08 * np.sin(speed * t + phase)
-    crop = Crop(np.full(n_frames, CROP_SIZE / SIDE), np.full((n_frames, 2), CROP_SIZE / 2))
+    crop = Crop(np.full(n_frames, CROP_SIZE / SIDE_PX), np.full((n_frames, 2), CROP_SIZE / 2))
     camera = WeakCamera(np.tile([0.8, 0, 0], (n_frames, 1)), crop)
     pixels = camera.project(true)
-    flow = np.stack([flow_around(*pair, rng) for pair in itertools.pairwise(pixels)])
+    flow = np.stack([make_flow(*pair, rng) for pair in itertools.pairwise(pixels)])
     joints = true + rng.normal(0, 0.02, true.shape)
     pose = Pose(joints, np.zeros((n_frames, 3)), camera.project(joints), weak_camera=camera)
     keypoints = pixels + rng.normal(0, 2, pixels.shape)
     return pose, Keypoints(keypoints, np.ones((n_frames, 14))), flow
 
 
-def flow_around(points: np.ndarray, after: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    rows, columns = np.indices((SIDE, SIDE))
-    squares = (columns[..., None] - points[:, 0]) ** 2 + (rows[..., None] - points[:, 1]) ** 2
-    near = np.exp(-squares / (2 * 12**2))
-    error = cv2.resize(rng.normal(0, 1, (9, 9, 2)), (SIDE, SIDE), interpolation=cv2.INTER_CUBIC)
-    flow = near @ (after - points) / (near.sum(-1, keepdims=True) + 0.02) + error
+def make_flow(points: np.ndarray, next_points: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Make a flow that follows the points near them, with a smooth error of 1 px."""
+    rows, columns = np.indices((SIDE_PX, SIDE_PX))
+    squared_distances = (columns[..., None] - points[:, 0]) ** 2 + (
+        rows[..., None] - points[:, 1]
+    ) ** 2
+    weights = np.exp(-squared_distances / (2 * 12**2))
+    error = cv2.resize(
+        rng.normal(0, 1, (9, 9, 2)), (SIDE_PX, SIDE_PX), interpolation=cv2.INTER_CUBIC
+    )
+    flow = weights @ (next_points - points) / (weights.sum(-1, keepdims=True) + 0.02) + error
     return flow.astype(np.float32)
 
 
-def pose_step(n_frames: int) -> dict[str, object]:
+def time_pose_step(n_frames: int) -> dict[str, object]:
     """Time of a step of Adam in `mode: paper`, compared with the authors' code, on one core."""
-    inputs = moving_person(n_frames)
-    square = np.full((n_frames, 2), SIDE)
-    options = {"weights": {}, "steps": OUR_STEPS, "stop_patience": 0}
-    ours, theirs = in_turns(
+    inputs = make_moving_person(n_frames)
+    image_size = np.full((n_frames, 2), SIDE_PX)
+    options = {"weights": {}, "steps": FLOWPOSE_STEPS, "stop_patience": 0}
+    flowpose_s, authors_s = time_alternately(
         lambda: refine_pose(
-            *inputs, PinholeCamera(square, square / 2), np.arange(n_frames) / 10, **options
+            *inputs, PinholeCamera(image_size, image_size / 2), np.arange(n_frames) / 10, **options
         ),
-        lambda: refine_frame_by_frame(*inputs, THEIR_STEPS),
+        lambda: refine_frame_by_frame(*inputs, AUTHORS_STEPS),
     )
-    value, baseline = 1000 * ours / OUR_STEPS, 1000 * theirs / THEIR_STEPS
-    return row(f"pose step, {n_frames} frames", value, "ms", baseline)
+    value, baseline = 1000 * flowpose_s / FLOWPOSE_STEPS, 1000 * authors_s / AUTHORS_STEPS
+    return make_row(f"pose step, {n_frames} frames", value, "ms", baseline)
 
 
-def all_rows(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
+def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
+    """Yield the rows of the table that the command line asks for."""
     if arguments.baseline:
         yield from baseline_rows(arguments.baseline, arguments.video)
         return
     torch.set_num_threads(1)
-    yield from map(pose_step, arguments.frames)
+    yield from map(time_pose_step, arguments.frames)
     torch.set_num_threads(len(os.sched_getaffinity(0)))
     for side in arguments.sides:
         yield from flow_rows(side, arguments.device)
 
 
 def main() -> None:
+    """Run the benchmarks, and print and write their table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     parser.add_argument("--baseline", default="", help="only compare with this commit")
     parser.add_argument("--video", default="", help="an own video for that comparison")
     parser.add_argument("--frames", type=int, nargs="+", default=[50, 1000], help="of the pose")
     parser.add_argument("--sides", type=int, nargs="+", default=[256, 512], help="of the flow, px")
-    arguments, rows = parser.parse_args(), []
-    for line in all_rows(arguments):
-        print(" ".join(f"{v:.4g}" if isinstance(v, float) else str(v) for v in line.values()))
-        rows.append(line)
+    arguments = parser.parse_args()
+    rows = []
+    for row in run_benchmarks(arguments):
+        print(" ".join(f"{v:.4g}" if isinstance(v, float) else str(v) for v in row.values()))
+        rows.append(row)
     table = pd.DataFrame(rows)
     path = ROOT / "results" / "bench.csv"
     path.parent.mkdir(exist_ok=True)

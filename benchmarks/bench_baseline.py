@@ -1,7 +1,7 @@
 """Compare the working tree with another commit: `make bench BASELINE=<commit> [VIDEO=my.mp4]`.
 
-Both run in turns on two cores, with the same downloads; the table has the medians. They compute
-the own video, or else a few frames of the demo. CPU time is that of all processes of a run. The
+Both run alternately on two cores, with the same downloads; the table has the medians. They compute
+your video, or else a few frames of the demo. CPU time is that of all processes of a run. The
 working tree includes uncommitted changes, but not untracked files.
 """
 
@@ -20,41 +20,48 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import torch
-from measure import TURNS, row
+from measure import REPEATS, make_row
 
 from flowpose._utils.devices import resolve_precision
 
 ROOT = Path(__file__).parents[1]
 # Without the instructions for bfloat16, oneDNN computes in float32, as on most laptops.
 WITHOUT_BFLOAT16 = {"ONEDNN_MAX_CPU_ISA": "AVX512_CORE"}
-MEASURED = {"until the pose": "s", "CPU time of all": "s", "refinement": "s", "memory": "MB"}
+UNITS = {"until the pose": "s", "CPU time of all": "s", "refinement": "s", "memory": "MB"}
 
 
 def baseline_rows(commit: str, video: str) -> Iterator[dict[str, object]]:
     """The rows for each precision of this machine. The baseline always has the first setting."""
     settings = {"demo": ["frames={count: 9}", "exports=[pose.csv]"]}
     if video:
-        own = f"video={Path(video).resolve()}"
-        settings = {f"{rate} Hz": [own, f"frames={{rate: {rate}}}"] for rate in (10, 30)}
+        video_setting = f"video={Path(video).resolve()}"
+        settings = {f"{rate} Hz": [video_setting, f"frames={{rate: {rate}}}"] for rate in (10, 30)}
     with tempfile.TemporaryDirectory() as name:
-        this, baseline = Path(name, "this"), Path(name, "baseline")
-        _unpack(_git("stash", "create").decode().strip() or "HEAD", this)
+        current, baseline = Path(name, "this"), Path(name, "baseline")
+        _unpack(_git("stash", "create").decode().strip() or "HEAD", current)
         _unpack(commit, baseline)
-        runs = [(this, config) for config in settings.values()]
+        runs = [(current, config) for config in settings.values()]
         runs.insert(0, (baseline, runs[0][1]))
         for folder, config in runs[:2]:
             # The first run downloads and compiles.
             _measure(folder, config, "auto")
         for precision in sorted({"exact", resolve_precision(torch.device("cpu"), "auto")}):
-            turns = [[_measure(*run, precision) for run in runs] for _ in range(TURNS)]
-            theirs, *ours = np.median(turns, axis=0)
-            for setting, values in zip(settings, ours, strict=True):
-                for what, value, other in zip(MEASURED, values, theirs, strict=True):
-                    yield row(f"{setting}, {precision}: {what}", value, MEASURED[what], other)
+            repeats = [[_measure(*run, precision) for run in runs] for _ in range(REPEATS)]
+            baseline_values, *current_values = np.median(repeats, axis=0)
+            for setting, values in zip(settings, current_values, strict=True):
+                for quantity, value, baseline_value in zip(
+                    UNITS, values, baseline_values, strict=True
+                ):
+                    yield make_row(
+                        f"{setting}, {precision}: {quantity}",
+                        value,
+                        UNITS[quantity],
+                        baseline_value,
+                    )
 
 
 def _measure(folder: Path, config: list[str], precision: str) -> list[float]:
-    """Run the whole workflow, and return what MEASURED names."""
+    """Run the whole workflow, and return the quantities in UNITS."""
     results = folder / "results"
     shutil.rmtree(results, ignore_errors=True)
     command = [sys.executable, "-m", "snakemake", "--cores", "2", "--quiet", "all", "--config"]
@@ -79,6 +86,7 @@ def _read_usage(results: Path) -> Iterator[tuple[str, tuple[float, float]]]:
 
 
 def _cpu_time() -> float:
+    """Return the CPU time of all finished child processes, s."""
     return os.times().children_user + os.times().children_system
 
 
@@ -91,4 +99,5 @@ def _unpack(commit: str, folder: Path) -> None:
 
 
 def _git(*arguments: str) -> bytes:
+    """Run git in the repository, and return its output."""
     return subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout

@@ -7,14 +7,14 @@ from unittest.mock import patch
 import cv2
 import numpy as np
 import torch
-from measure import in_turns, row
-from reference_flow import UPDATES, finetune_step_by_step, flows_pair_by_pair
+from measure import make_row, time_alternately
+from reference_flow import UPDATES, estimate_pair_by_pair, finetune_step_by_step
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
 from flowpose.flow.raft.estimation import estimate_flow
 from flowpose.flow.raft.finetuning import FinetuneConfig
-from flowpose.flow.raft.weights import place_raft
+from flowpose.flow.raft.weights import move_raft
 from flowpose.paper.adapt import finetune_toward
 
 N_PAIRS = 4
@@ -23,24 +23,35 @@ N_PAIRS = 4
 def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
     """Times for a pair of square frames. flowpose's flow includes the backward flow."""
     frames = moving_frames((side, side), N_PAIRS + 1)
-    theirs = network("exact", device)
+    authors_model = make_model("exact", device)
     for precision in sorted({"exact", resolve_precision(device, "auto")}):
-        flow, their_flow = in_turns(
-            partial(estimated, network(precision, device), frames, precision),
-            partial(as_the_authors, flows_pair_by_pair, theirs, frames[:2]),
+        flow_s, authors_flow_s = time_alternately(
+            partial(run_inference, make_model(precision, device), frames, precision),
+            partial(call_with_torch_defaults, estimate_pair_by_pair, authors_model, frames[:2]),
         )
-        yield row(f"flow of a pair, {side}x{side}, {precision}", flow / N_PAIRS, "s", their_flow)
-    ours = network("exact", device)
-    stored, recomputed, their_step = in_turns(
-        partial(train_step, ours, frames, recompute=False),
-        partial(train_step, ours, frames, recompute=True),
-        partial(as_the_authors, finetune_step_by_step, theirs, frames[:2], no_flow(frames)),
+        yield make_row(
+            f"flow of a pair, {side}x{side}, {precision}", flow_s / N_PAIRS, "s", authors_flow_s
+        )
+    model = make_model("exact", device)
+    stored_s, recomputed_s, authors_step_s = time_alternately(
+        partial(train_step, model, frames, recompute=False),
+        partial(train_step, model, frames, recompute=True),
+        partial(
+            call_with_torch_defaults,
+            finetune_step_by_step,
+            authors_model,
+            frames[:2],
+            zero_flows(frames),
+        ),
     )
-    yield row(f"the paper's training step, {side}x{side}", stored, "s", their_step)
-    yield row("the same with recomputed activations, against stored ones", recomputed, "s", stored)
+    yield make_row(f"the paper's training step, {side}x{side}", stored_s, "s", authors_step_s)
+    yield make_row(
+        "the same with recomputed activations, against stored ones", recomputed_s, "s", stored_s
+    )
 
 
-def estimated(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
+def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
+    """Estimate the flows as the default method does, px."""
     configure_torch(torch.get_num_threads(), fast=precision == "fast")
     flows = estimate_flow(model, frames, updates=UPDATES, precision=precision)
     return np.stack([flow for flow, _ in flows])
@@ -50,11 +61,11 @@ def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
     """Take one step as `mode: paper` does, toward a flow of zeros. Returns the loss."""
     configure_torch(torch.get_num_threads())
     with patch("flowpose.paper.adapt.should_recompute", return_value=recompute):
-        target = no_flow(frames).__getitem__
+        target = zero_flows(frames).__getitem__
         return finetune_toward(model, frames[:2], target, FinetuneConfig(1), updates=UPDATES).item()
 
 
-def as_the_authors(function, *arguments) -> None:
+def call_with_torch_defaults(function, *arguments) -> None:
     """Call a function with the default settings of PyTorch."""
     torch.backends.cudnn.deterministic = False
     torch.backends.cudnn.allow_tf32 = True
@@ -62,13 +73,14 @@ def as_the_authors(function, *arguments) -> None:
     function(*arguments)
 
 
-def network(precision: str, device: torch.device) -> RAFT:
+def make_model(precision: str, device: torch.device) -> RAFT:
     """RAFT with random weights, on which its speed does not depend."""
     torch.manual_seed(0)
-    return place_raft(raft_large().eval(), device, precision=precision)
+    return move_raft(raft_large().eval(), device, precision=precision)
 
 
-def no_flow(frames: np.ndarray) -> np.ndarray:
+def zero_flows(frames: np.ndarray) -> np.ndarray:
+    """Make a flow of zeros for each pair of frames."""
     return np.zeros_like(frames[1:, ..., :2], np.float32)
 
 

@@ -21,7 +21,7 @@ ROOT = Path(__file__).parents[1]
 for folder in ("workflow/scripts", "tests/helpers", "tests/golden"):
     sys.path.insert(0, str(ROOT / folder))
 
-from bench_flow import estimated, flow_rows, moving_frames, network, train_step  # noqa: E402
+from bench_flow import flow_rows, make_model, moving_frames, run_inference, train_step  # noqa: E402
 from golden_check import check_all  # noqa: E402
 from guided_scene import make_scene  # noqa: E402
 from random_raft import write_random_raft  # noqa: E402
@@ -33,13 +33,14 @@ from flowpose.flow.raft.finetuning import FinetuneConfig  # noqa: E402
 
 REPORT = ROOT / "results" / "gpu-check.md"
 # The side of the paper's frames, and of those that are used without a GPU, px.
-SIDE = {"cuda": 1000, "cpu": 128}
-# What was found, and whether it is as expected; None if nothing is expected.
+SIDE_PX = {"cuda": 1000, "cpu": 128}
+# A description of the result, and whether it is as expected; None if nothing is expected.
 Check = tuple[str, bool | None]
 
 
-def at_most(what: str, value: float, limit: float) -> Check:
-    return f"{what}: {value:.3g} (at most {limit:g})", bool(value <= limit)
+def at_most(description: str, value: float, limit: float) -> Check:
+    """Check that a value does not exceed a limit."""
+    return f"{description}: {value:.3g} (at most {limit:g})", bool(value <= limit)
 
 
 def tests(device: torch.device) -> Iterator[Check]:
@@ -67,7 +68,7 @@ def golden(device: torch.device) -> Iterator[Check]:
 def finetune(layers: str, precision: str, side: int, device: torch.device) -> np.ndarray:
     """The flow after an epoch of flowpose's own finetuning, of the heads or of all layers."""
     configure_torch(torch.get_num_threads(), fast=precision == "fast")
-    model, scene = network(precision, device), make_scene(3, (side, side))
+    model, scene = make_model(precision, device), make_scene(3, (side, side))
     options = {"config": FinetuneConfig(1), "updates": 6, "precision": precision}
     if layers == "heads":
         _, results = finetune_heads(model, scene.make_guide(), **options)
@@ -80,30 +81,39 @@ def repeats(device: torch.device) -> Iterator[Check]:
     """Two runs give the same flow: to the last digit, unless all of RAFT is trained."""
     frames = moving_frames((128, 128), 3)
     for precision in ("exact", "fast"):
-        first, second = (estimated(network(precision, device), frames, precision) for _ in range(2))
-        yield at_most(f"flow twice, {precision}, px apart", np.abs(first - second).max(), 0)
+        first, second = (
+            run_inference(make_model(precision, device), frames, precision) for _ in range(2)
+        )
+        yield at_most(f"flow twice, {precision}, difference in px", np.abs(first - second).max(), 0)
         for layers, limit in (("heads", 0), ("all", 0.05)):
             first, second = (finetune(layers, precision, 128, device) for _ in range(2))
-            what = f"{layers} finetuned twice, {precision}, mean px apart"
-            yield at_most(what, np.abs(first - second).mean(), limit)
+            description = f"{layers} finetuned twice, {precision}, mean difference in px"
+            yield at_most(description, np.abs(first - second).mean(), limit)
     losses = [
         [train_step(model, frames, recompute=recompute) for _ in range(2)]
-        for recompute, model in ((flag, network("exact", device)) for flag in (False, True))
+        for recompute, model in ((flag, make_model("exact", device)) for flag in (False, True))
     ]
     difference = abs(losses[0][1] / losses[1][1] - 1)
-    yield at_most("the paper's second loss with and without recomputing, apart", difference, 0.01)
+    yield at_most(
+        "the paper's second loss with and without recomputing, relative difference",
+        difference,
+        0.01,
+    )
 
 
 def workflow(device: torch.device) -> Iterator[Check]:
     """The toy project of the tests has the same errors as on a CPU."""
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
-    for cycle, apart in percent.iterrows():
+    for cycle, difference in percent.iterrows():
         # Finetuning amplifies rounding.
-        yield at_most(f"EPE of cycle {cycle}, % apart", apart["epe_px"], 1 if cycle else 0.05)
-        yield at_most(f"MPJPE of cycle {cycle}, % apart", apart["mpjpe_mm"], 0.5)
+        yield at_most(
+            f"EPE of cycle {cycle}, difference in %", difference["epe_px"], 1 if cycle else 0.05
+        )
+        yield at_most(f"MPJPE of cycle {cycle}, difference in %", difference["mpjpe_mm"], 0.5)
 
 
 def toy_errors(device: str) -> pd.DataFrame:
+    """Run the toy project on a device, and return its mean EPE and MPJPE in each cycle."""
     config = CONFIG | {"device": device, "flow": CONFIG["flow"] | {"precision": "exact"}}
     with tempfile.TemporaryDirectory() as folder:
         project = new_project(Path(folder), config)
@@ -118,12 +128,12 @@ def toy_errors(device: str) -> pd.DataFrame:
 
 def memory(device: torch.device) -> Iterator[Check]:
     """The peak memory with frames as large as in the paper. It must fit a card of 8 GB."""
-    side = SIDE[device.type]
+    side = SIDE_PX[device.type]
     frames = moving_frames((side, side), 3)
     runs = {
-        "inference": lambda: estimated(network("exact", device), frames, "exact"),
+        "inference": lambda: run_inference(make_model("exact", device), frames, "exact"),
         "heads": lambda: finetune("heads", "exact", side, device),
-        "the paper's step": lambda: train_step(network("exact", device), frames, recompute=True),
+        "the paper's step": lambda: train_step(make_model("exact", device), frames, recompute=True),
     }
     for name, run in runs.items():
         if device.type == "cuda":
@@ -137,27 +147,30 @@ def memory(device: torch.device) -> Iterator[Check]:
 
 def speed(device: torch.device) -> Iterator[Check]:
     """Times with frames of 512 px. The authors' way needs more than 16 GB for the paper's."""
-    side = min(SIDE[device.type], 512)
+    side = min(SIDE_PX[device.type], 512)
     for row in flow_rows(side, device):
         yield "{name}: {value:.3g} {unit}, baseline {baseline:.3g}".format(**row), None
 
 
-PARTS = {part.__name__: part for part in (tests, golden, repeats, workflow, memory, speed)}
+SECTIONS = {
+    section.__name__: section for section in (tests, golden, repeats, workflow, memory, speed)
+}
 
 
-def checks_of(part: str, device: torch.device) -> Iterator[Check]:
-    """An error is a failed check, and does not stop other parts."""
+def run_section(section: str, device: torch.device) -> Iterator[Check]:
+    """An error is a failed check, and does not stop other sections."""
     try:
-        yield from PARTS[part](device)
+        yield from SECTIONS[section](device)
     except Exception as error:
         traceback.print_exc()
         yield f"ended with {error!r:.300}", False
 
 
 def main() -> int:
+    """Run the checks and write the report. Return the exit status."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--device", choices=SIDE, default="cuda")
-    parser.add_argument("--only", choices=PARTS, nargs="+", default=list(PARTS))
+    parser.add_argument("--device", choices=SIDE_PX, default="cuda")
+    parser.add_argument("--only", choices=SECTIONS, nargs="+", default=list(SECTIONS))
     arguments = parser.parse_args()
     on_gpu = arguments.device == "cuda"
     if on_gpu and not torch.cuda.is_available():
@@ -165,14 +178,14 @@ def main() -> int:
         return 1
     name = torch.cuda.get_device_name() if on_gpu else "a CPU (nothing was measured on a GPU)"
     lines = [f"# flowpose on {name}, PyTorch {torch.__version__}", ""]
-    lines += ["| part | check | |", "|---|---|---|"]
+    lines += ["| section | check | |", "|---|---|---|"]
     REPORT.parent.mkdir(exist_ok=True)
     failed = False
-    for part in arguments.only:
-        for found, ok in checks_of(part, torch.device(arguments.device)):
+    for section in arguments.only:
+        for description, ok in run_section(section, torch.device(arguments.device)):
             failed |= ok is False
             verdict = {True: "ok", False: "**not ok**", None: ""}[ok]
-            lines.append(f"| {part} | {found} | {verdict} |")
+            lines.append(f"| {section} | {description} | {verdict} |")
             print(lines[-1], flush=True)
             REPORT.write_text("\n".join(lines) + "\n")
     return int(failed)

@@ -20,7 +20,7 @@ def finetune_step_by_step(model: RAFT, frames: np.ndarray, targets: np.ndarray) 
     losses = []
     for t in range(len(frames) - 1):
         adam.zero_grad()
-        flow = flow_of_pair(model, frames, t)
+        flow = _estimate_pair(model, frames, t)
         target = torch.tensor(targets[t], device=flow.device)
         loss = smooth_l1_loss(flow[0].permute(1, 2, 0), target)
         loss.backward()
@@ -29,12 +29,13 @@ def finetune_step_by_step(model: RAFT, frames: np.ndarray, targets: np.ndarray) 
     return losses
 
 
-def flows_pair_by_pair(model: RAFT, frames: np.ndarray) -> list[np.ndarray]:
+def estimate_pair_by_pair(model: RAFT, frames: np.ndarray) -> list[np.ndarray]:
+    """Estimate the flow of each pair of frames, px, without gradients."""
     with torch.no_grad():
-        return [flow_of_pair(model, frames, t).cpu().numpy() for t in range(len(frames) - 1)]
+        return [_estimate_pair(model, frames, t).cpu().numpy() for t in range(len(frames) - 1)]
 
 
-def flow_of_pair(model: RAFT, frames: np.ndarray, t: int) -> Tensor:
+def _estimate_pair(model: RAFT, frames: np.ndarray, t: int) -> Tensor:
     """The flow after the last update. The sides of the frames must be multiples of 8."""
     device = next(model.parameters()).device
     pair = torch.tensor(frames[t : t + 2], device=device).permute(0, 3, 1, 2).float()

@@ -1,7 +1,7 @@
 """Synthetic sequences with the errors that real estimates have, and with ground truth.
 
 A doll moves along sinusoids. Its pose and 2D keypoints are the ground truth with noise like that of
-MediaPipe or METRO. In some frames they also have faults, for example left and right exchanged. The
+MediaPipe or METRO. In some frames they also have faults, for example left and right swapped. The
 flow is exact. There are no images. A sequence takes milliseconds:
 
     for seed in range(1000):
@@ -25,11 +25,12 @@ from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.skeletons import HIPS, LIMB_GROUPS, METRO_14, MIRRORED
 from flowpose.types.pose import Keypoints, Pose
 
-N_FRAMES, FPS = 16, 10
+N_FRAMES = 16
+FPS = 10
 SIDE = 96  # width and height of the frames, px
 _PERSON_PX = 64.0
 _STEP = body.FPS // FPS
-# The joints of the limbs that may jump.
+# The joints of the limbs that may be outliers.
 LIMBS = tuple(
     tuple(METRO_14.index[f"{side}_{joint}"] for joint in joints)
     for side in "lr"
@@ -71,10 +72,10 @@ class Rates:
     """How often faults happen: the probability in each frame that one begins there.
 
     Attributes:
-        swap_all, swap_legs, swap_shins, swap_arms: left and right are exchanged for one to four
+        swap_all, swap_legs, swap_shins, swap_arms: left and right are swapped for one to four
             frames: everywhere, in hips and legs, only below the hips, or in the arms. This affects
             less than a third of the frames.
-        outlier: one forearm or shank is detected in a wrong place for one or two frames. The
+        outlier: one forearm or shank is detected at a wrong position for one or two frames. The
             probability is that of each of the four.
         missing: the person is not found in one or two frames, but always in the first and last one.
     """
@@ -92,10 +93,10 @@ class Faults:
     """The faults of a sequence.
 
     Attributes:
-        detections_swapped: frames in which each of `LIMB_GROUPS` of the 2D keypoints has left and right
-            exchanged.
+        detections_swapped: frames in which each of `LIMB_GROUPS` of the 2D keypoints has left and
+            right swapped.
         pose_swapped: the same for the 3D pose.
-        outliers: 2D keypoints in a wrong place. Joints have their indices from before the exchange.
+        outliers: 2D keypoints at a wrong position. Joints have their indices from before the swap.
         missed: frames in which the person was not found. The pose is interpolated there.
     """
 
@@ -132,18 +133,18 @@ def noisy_sequence(seed: int, noise: Noise, rates: Rates) -> NoisySequence:
     noise_rng, fault_rng = (np.random.default_rng([seed, kind]) for kind in (1, 2))
     joints, pixels, flow, camera = _moving_doll(seed)
     truth, true_2d = joints[:, files.METRO_14], pixels[:, files.METRO_14]
-    faults = _faults(fault_rng, noise, rates)
-    points, confidence = _detections(true_2d, noise, faults, noise_rng, fault_rng)
+    faults = _draw_faults(fault_rng, noise, rates)
+    points, confidence = _draw_detections(true_2d, noise, faults, noise_rng, fault_rng)
     relative = truth - truth[:, HIPS].mean(1, keepdims=True)
-    estimate = _exchanged(_wrong_pose(relative, noise, noise_rng), faults.pose_swapped)
-    estimate = _interpolated(estimate, faults.missed)
+    estimate = _swap_sides(_add_pose_noise(relative, noise, noise_rng), faults.pose_swapped)
+    estimate = _interpolate(estimate, faults.missed)
     points[faults.missed], confidence[faults.missed] = np.nan, 0
-    origin = solve_translation(estimate, points, confidence, camera)
-    origin = _interpolated(origin, faults.missed)
+    root_translation = solve_translation(estimate, points, confidence, camera)
+    root_translation = _interpolate(root_translation, faults.missed)
     pose = Pose(
         estimate,
-        origin,
-        camera.project(estimate + origin[:, None]),
+        root_translation,
+        camera.project(estimate + root_translation[:, None]),
         tuple(np.flatnonzero(faults.missed).tolist()),
     )
     return NoisySequence(pose, Keypoints(points, confidence), flow, camera, truth, faults)
@@ -179,46 +180,46 @@ def _moving_doll(
     )
     px_per_m = scale * camera.focal_px.mean() / joints[..., 2]
     flow = StripFlow(pixels, joints[..., 2], px_per_m, SIDE)
-    every = np.ones((N_FRAMES, 1))
-    return joints, pixels, flow, PinholeCamera(every * scale * camera.focal_px, every * centre)
+    ones = np.ones((N_FRAMES, 1))
+    return joints, pixels, flow, PinholeCamera(ones * scale * camera.focal_px, ones * centre)
 
 
-def _faults(rng: np.random.Generator, noise: Noise, rates: Rates) -> Faults:
+def _draw_faults(rng: np.random.Generator, noise: Noise, rates: Rates) -> Faults:
     def swapped() -> Bool[np.ndarray, "T 3"]:
         while True:
-            parts = np.zeros((N_FRAMES, len(LIMB_GROUPS)), bool)
-            parts |= _runs(rng, rates.swap_all, 4)[:, None]
-            parts[:, :2] |= _runs(rng, rates.swap_legs, 4)[:, None]
-            parts[:, 2] |= _runs(rng, rates.swap_arms, 4)
+            swaps = np.zeros((N_FRAMES, len(LIMB_GROUPS)), bool)
+            swaps |= _draw_runs(rng, rates.swap_all, 4)[:, None]
+            swaps[:, :2] |= _draw_runs(rng, rates.swap_legs, 4)[:, None]
+            swaps[:, 2] |= _draw_runs(rng, rates.swap_arms, 4)
             if rates.swap_shins:
-                parts[:, 1] |= _runs(rng, rates.swap_shins, 4)
-            if (parts.sum(0) < N_FRAMES / 3).all():
-                return parts
+                swaps[:, 1] |= _draw_runs(rng, rates.swap_shins, 4)
+            if (swaps.sum(0) < N_FRAMES / 3).all():
+                return swaps
 
-    of_detections = swapped()
-    of_pose = of_detections if noise.one_network else swapped()
+    detections_swapped = swapped()
+    pose_swapped = detections_swapped if noise.one_network else swapped()
     outliers = np.zeros((N_FRAMES, len(METRO_14)), bool)
     for limb in LIMBS:
-        outliers[:, limb] = _runs(rng, rates.outlier, 2)[:, None]
-    missed = _runs(rng, rates.missing, 2)
+        outliers[:, limb] = _draw_runs(rng, rates.outlier, 2)[:, None]
+    missed = _draw_runs(rng, rates.missing, 2)
     missed[[0, -1]] = False
-    return Faults(of_detections, of_pose.copy(), outliers & ~missed[:, None], missed)
+    return Faults(detections_swapped, pose_swapped.copy(), outliers & ~missed[:, None], missed)
 
 
-def _runs(rng: np.random.Generator, rate: float, longest: int) -> Bool[np.ndarray, "T"]:
+def _draw_runs(rng: np.random.Generator, rate: float, longest: int) -> Bool[np.ndarray, "T"]:
     """Mark runs of frames. One begins in each frame with probability `rate`.
 
     Their lengths are uniformly distributed from 1 to `longest` frames.
     """
     begins = rng.random(N_FRAMES) < rate
     lengths = rng.integers(1, longest + 1, N_FRAMES)
-    marked = np.zeros(N_FRAMES, bool)
+    mask = np.zeros(N_FRAMES, bool)
     for start in np.flatnonzero(begins):
-        marked[start : start + lengths[start]] = True
-    return marked
+        mask[start : start + lengths[start]] = True
+    return mask
 
 
-def _detections(
+def _draw_detections(
     true_2d: Float[np.ndarray, "T 14 2"],
     noise: Noise,
     faults: Faults,
@@ -226,32 +227,32 @@ def _detections(
     fault_rng: np.random.Generator,
 ) -> tuple[Float[np.ndarray, "T 14 2"], Float[np.ndarray, "T 14"]]:
     height = float(np.median(np.ptp(true_2d, axis=1).max(-1)))
-    drift = _slow(true_2d.shape, noise_rng) * noise.drift_2d * height
+    drift = _draw_drift(true_2d.shape, noise_rng) * noise.drift_2d * height
     jitter = noise_rng.standard_normal(true_2d.shape) * noise.jitter_2d * height
     confidence = noise_rng.uniform(0.5, 0.95, true_2d.shape[:2])
     points = true_2d + drift + jitter
     for t in range(N_FRAMES):
         for limb in LIMBS:
-            angle, way = fault_rng.uniform(0, 2 * np.pi), fault_rng.uniform(0.25, 0.6) * height
+            angle, distance = fault_rng.uniform(0, 2 * np.pi), fault_rng.uniform(0.25, 0.6) * height
             if faults.outliers[t, limb[0]]:
-                points[t, list(limb)] += way * np.array([np.cos(angle), np.sin(angle)])
+                points[t, list(limb)] += distance * np.array([np.cos(angle), np.sin(angle)])
     return (
-        _exchanged(points, faults.detections_swapped),
-        _exchanged(confidence, faults.detections_swapped),
+        _swap_sides(points, faults.detections_swapped),
+        _swap_sides(confidence, faults.detections_swapped),
     )
 
 
-def _exchanged(
+def _swap_sides(
     values: Float[np.ndarray, "T 14 *d"], swapped: Bool[np.ndarray, "T 3"]
 ) -> Float[np.ndarray, "T 14 *d"]:
-    """Exchange left and right in the frames where `swapped` says so, for each of `LIMB_GROUPS`."""
+    """Swap left and right in the frames where `swapped` says so, for each of `LIMB_GROUPS`."""
     out = values.copy()
     for joints, frames in zip(LIMB_GROUPS.values(), swapped.T, strict=True):
         out[np.ix_(frames, joints)] = values[np.ix_(frames, np.array(MIRRORED)[joints])]
     return out
 
 
-def _wrong_pose(
+def _add_pose_noise(
     relative: Float[np.ndarray, "T 14 3"], noise: Noise, rng: np.random.Generator
 ) -> Float[np.ndarray, "T 14 3"]:
     """Add errors of bone lengths, drift and jitter to a pose relative to the hips."""
@@ -264,25 +265,25 @@ def _wrong_pose(
             factor *= np.exp(noise.legs) if name in ("knee", "ankle") else 1
             bone = relative[:, joint] - relative[:, parent]
             out[:, joint] = out[:, parent] + factor * bone
-    drift = _slow(relative.shape, rng) * noise.drift_m
+    drift = _draw_drift(relative.shape, rng) * noise.drift_m
     drift[:, HIPS] *= 0.4  # estimates of the hips are the most accurate
     return out + drift + rng.standard_normal(relative.shape) * noise.jitter_m
 
 
-def _slow(shape: tuple[int, ...], rng: np.random.Generator) -> Float[np.ndarray, "T *n"]:
+def _draw_drift(shape: tuple[int, ...], rng: np.random.Generator) -> Float[np.ndarray, "T *n"]:
     """Errors with a standard deviation of 1: the sum of a constant and a sinusoid of 2 s."""
     time = np.arange(shape[0]).reshape(-1, *[1] * (len(shape) - 1)) / FPS
-    stays, sways = rng.standard_normal((2, *shape[1:]))
+    bias, amplitude = rng.standard_normal((2, *shape[1:]))
     phase = rng.uniform(0, 2 * np.pi, shape[1:])
-    return (stays + np.sqrt(2) * sways * np.sin(np.pi * time + phase)) / np.sqrt(2)
+    return (bias + np.sqrt(2) * amplitude * np.sin(np.pi * time + phase)) / np.sqrt(2)
 
 
-def _interpolated(
+def _interpolate(
     values: Float[np.ndarray, "T *d"], missed: Bool[np.ndarray, "T"]
 ) -> Float[np.ndarray, "T *d"]:
-    known, frames = np.flatnonzero(~missed), np.arange(len(values))
+    valid, frames = np.flatnonzero(~missed), np.arange(len(values))
     flat = values.reshape(len(values), -1).T
-    return np.stack([np.interp(frames, known, row[known]) for row in flat], -1).reshape(
+    return np.stack([np.interp(frames, valid, row[valid]) for row in flat], -1).reshape(
         values.shape
     )
 

@@ -33,7 +33,10 @@ def write_network(path, side=224, outputs=("joints_2d", "joints_3d"), **metadata
         "fake",
         [tensor("image", 3, side, side), tensor("cliff_cond", 3)],
         [tensor(name, 70, int(name[-2])) for name in outputs],
-        [numpy_helper.from_array(np.float32(of)[None], name) for name, of in constants.items()],
+        [
+            numpy_helper.from_array(np.float32(value)[None], name)
+            for name, value in constants.items()
+        ],
     )
     model = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 17)], ir_version=8)
     helper.set_model_props(model, metadata)

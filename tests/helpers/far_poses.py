@@ -1,4 +1,4 @@
-"""Poses whose places in the image are easy to compute."""
+"""Poses whose positions in the image are easy to compute."""
 
 import numpy as np
 

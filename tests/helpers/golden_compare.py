@@ -65,7 +65,7 @@ def absolute(name: str, actual: np.ndarray, expected: np.ndarray, tolerance: flo
     """Compare by the largest absolute difference. NaN and different shapes fail."""
     actual, expected = np.asarray(actual, np.float64), np.asarray(expected, np.float64)
     if actual.shape != expected.shape:
-        return Row(f"{name} shape {ours.shape} for {theirs.shape}", np.inf, tolerance)
+        return Row(f"{name} shape {actual.shape} for {expected.shape}", np.inf, tolerance)
     difference = np.abs(actual - expected).max(initial=0.0)
     return Row(name, np.inf if np.isnan(difference) else float(difference), tolerance)
 

@@ -169,7 +169,7 @@ def _write(folder: Path, recording: Recording, n_frames: int, doll: render.Doll)
     """Write all files of a recording. Returns the MPJPE of METRO's estimates, mm."""
     subject, name, truth = recording.subject, recording.name, Truth.of(recording, n_frames)
     video = _videos(folder, subject) / f"{name}.mp4"
-    render.write_video(video, map(doll.picture, truth.camera), body.Camera.size)
+    render.write_video(video, map(doll.render, truth.camera), body.Camera.size)
     files.write_labels(_labels(folder, subject) / f"{recording.action}.cdf", truth.world)
     rng = np.random.default_rng(_seed(f"{subject} {name}"))
     people, error = _metro(recording, truth, rng)

@@ -22,7 +22,7 @@ _LEG = (0.132, 0.443, 0.452, 0.155, 0.075)
 _ARM = (0.257, 0.151, 0.279, 0.252, 0.0, 0.1, 0.09, 0.0)
 _LENGTHS = np.array([0, *_LEG, *_LEG, 0, 0.233, 0.257, 0.121, 0.115, *_ARM, *_ARM])
 _PELVIS_HEIGHT = 0.96
-_TURN = 0.12  # rotation of hips and shoulders in opposite directions while walking, rad
+_TWIST_RAD = 0.12  # rotation of hips and shoulders in opposite directions while walking, rad
 
 
 @dataclass(frozen=True)
@@ -58,8 +58,8 @@ class Motion:
         cos, sin = np.cos(self.heading), np.sin(self.heading)
         joints = joints @ np.array([[cos, sin, 0], [-sin, cos, 0], [0, 0, 1]])
         bounce = 0.015 * np.cos(4 * np.pi * self.cadence * time)
-        way = self.speed * time
-        x, y = self.start[0] + way * cos, self.start[1] + way * sin
+        distance = self.speed * time
+        x, y = self.start[0] + distance * cos, self.start[1] + distance * sin
         return joints + np.stack([x, y, _PELVIS_HEIGHT + bounce], axis=-1)[:, None]
 
     def _directions(self, phase: Float[np.ndarray, "F"]) -> Float[np.ndarray, "F 32 3"]:
@@ -71,8 +71,8 @@ class Motion:
         left_arm, right_arm = self.arms[:2], self.arms[2:]
         for side, leg, arm, angles in ((1, 6, 17, left_arm), (-1, 1, 25, right_arm)):
             swing = side * np.sin(phase)
-            turn = side * _TURN * np.sin(phase) * (self.stride > 0.1)
-            out[:, leg] = _bone(np.pi / 2 - turn, side * np.pi / 2 - side * abs(turn))
+            twist = side * _TWIST_RAD * np.sin(phase) * (self.stride > 0.1)
+            out[:, leg] = _bone(np.pi / 2 - twist, side * np.pi / 2 - side * abs(twist))
             thigh = self.stride * swing + 0.3 * self.stride
             bend = self.stride * (1 - side * np.cos(phase))
             out[:, leg + 1] = _bone(thigh, 0.03 * side)

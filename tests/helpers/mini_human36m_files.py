@@ -115,8 +115,8 @@ class _Storage:
         stream = io.BytesIO()
         sizes = {"short": 2, "int": 4, "long": 4}
         system = {"protocol_version": _LEGACY_PROTOCOL, "little_endian": True, "type_sizes": sizes}
-        for part in (_LEGACY_MAGIC, _LEGACY_PROTOCOL, system, self, ["0"]):
-            _StoragePickler(stream, protocol=2).dump(part)
+        for item in (_LEGACY_MAGIC, _LEGACY_PROTOCOL, system, self, ["0"]):
+            _StoragePickler(stream, protocol=2).dump(item)
         stream.write(np.int64(self._array.size).tobytes() + self._array.tobytes())
         return torch.storage._load_from_bytes, (stream.getvalue(),)
 
@@ -152,16 +152,16 @@ def write_kitti_flow(path: Path, flow: Float[np.ndarray, "h w 2"]) -> None:
     It contains x and y, in units of 1/64 px and with an offset of 2^15, and a mask of known pixels.
     """
     stored = np.clip(np.rint(flow * 64) + 2**15, 0, 2**16 - 1).astype(np.uint16)
-    known = np.ones(flow.shape[:2], np.uint16)
+    valid = np.ones(flow.shape[:2], np.uint16)
     # OpenCV's order is blue, green, red.
-    _write_png(path, np.dstack([known, stored[..., 1], stored[..., 0]]))
+    _write_png(path, np.dstack([valid, stored[..., 1], stored[..., 0]]))
 
 
 def write_mask(path: Path, mask: Bool[np.ndarray, "h w"]) -> None:
-    """Write a mask as a picture, which is white where the mask is true."""
+    """Write a mask as an image, which is white where the mask is true."""
     _write_png(path, np.where(mask, 255, 0).astype(np.uint8))
 
 
-def _write_png(path: Path, picture: np.ndarray) -> None:
-    if not cv2.imwrite(str(path), picture):
+def _write_png(path: Path, image: np.ndarray) -> None:
+    if not cv2.imwrite(str(path), image):
         raise OSError(f"{path} cannot be written")

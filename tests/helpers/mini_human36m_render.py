@@ -1,7 +1,7 @@
 """Renders the videos of the synthetic Human3.6M data set: a doll in front of a wall.
 
 Every bone is a flat strip between two joints, and every joint is a ball. All have textures, so that
-the picture around a joint moves like the joint. The true flow is known for every pixel.
+the image around a joint moves like the joint. The true flow is known for every pixel.
 """
 
 from collections.abc import Iterable
@@ -13,7 +13,7 @@ import mini_human36m_body as body
 import numpy as np
 from jaxtyping import Bool, Float, Int, UInt8
 
-Picture = UInt8[np.ndarray, "h w 3"]
+Image = UInt8[np.ndarray, "h w 3"]
 _ROOM = -1  # index of pixels that belong to no layer
 _PX_PER_M = 256  # resolution of the textures, about that of a person in the middle of the room
 # Strips: first joint, second joint, half width, m, and a distance that is added to the depth of the
@@ -61,17 +61,17 @@ class Doll:
         width, height = camera.size
         self._room = _texture(height, width, rng, np.array([96, 104, 100]), contrast=18)
 
-    def picture(self, joints: Float[np.ndarray, "32 3"]) -> Picture:
-        """Render the person with these joints, in camera coordinates, m. The picture is BGR."""
-        picture = self._room.copy()
+    def render(self, joints: Float[np.ndarray, "32 3"]) -> Image:
+        """Render the person with these joints, in camera coordinates, m. The image is BGR."""
+        image = self._room.copy()
         for layer in self._from_far_to_near(joints):
-            layer.paint(picture)
-        return picture
+            layer.paint(image)
+        return image
 
     def motion(
         self, joints: Float[np.ndarray, "32 3"], next_joints: Float[np.ndarray, "32 3"]
     ) -> "Motion":
-        """Compute the true flow between the pictures of two poses.
+        """Compute the true flow between the images of two poses.
 
         A pixel belongs to the nearest layer that covers at least half of it, and moves like the
         texture of that layer. The room does not move.
@@ -80,10 +80,10 @@ class Doll:
         owner, next_owner = self._owner(joints), self._owner(next_joints)
         height, width = owner.shape
         flow = np.zeros((height, width, 2))
-        for index, (layer, moved) in enumerate(zip(layers, next_layers, strict=True)):
+        for index, (layer, next_layer) in enumerate(zip(layers, next_layers, strict=True)):
             rows, columns = np.nonzero(owner == index)
             points = np.stack([columns, rows], -1)
-            flow[rows, columns] = moved.to_picture(layer.to_texture(points)) - points
+            flow[rows, columns] = next_layer.to_image(layer.to_texture(points)) - points
         goals = np.rint(np.indices((width, height)).T + flow).astype(int)
         columns, rows = np.moveaxis(goals, -1, 0)
         inside = (rows >= 0) & (rows < height) & (columns >= 0) & (columns < width)
@@ -94,8 +94,8 @@ class Doll:
         """The index of the layer to which each pixel belongs."""
         owner = np.full(self._room.shape[:2], _ROOM)
         for layer in self._from_far_to_near(joints):
-            part, covered = layer.covered(owner.shape)
-            owner[part][covered[..., 3] >= 0.5] = layer.index
+            box, covered = layer.covered(owner.shape)
+            owner[box][covered[..., 3] >= 0.5] = layer.index
         return owner
 
     def _from_far_to_near(self, joints: Float[np.ndarray, "32 3"]) -> list["_Layer"]:
@@ -123,12 +123,12 @@ class Doll:
 
 @dataclass(frozen=True)
 class Motion:
-    """The motion of each pixel from one picture to the next.
+    """The motion of each pixel from one image to the next.
 
     Attributes:
         flow: the true flow, px.
         person: pixels that belong to the person.
-        occluded: pixels that are covered or outside in the next picture.
+        occluded: pixels that are covered or outside in the next image.
     """
 
     flow: Float[np.ndarray, "h w 2"]
@@ -138,7 +138,7 @@ class Motion:
 
 @dataclass(frozen=True)
 class _Layer:
-    """The texture of a strip or ball, with its place in a picture.
+    """The texture of a strip or ball, with its position in an image.
 
     Attributes:
         index: number of the strip or ball.
@@ -159,7 +159,7 @@ class _Layer:
         height, width = self.patch.shape[:2]
         return np.array([(width - 1) / 2, (height - 1) / 2])
 
-    def to_picture(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
+    def to_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
         """Convert points from px of the texture to px of the image."""
         return (points - self._half) @ self.matrix.T + self.middle
 
@@ -173,7 +173,7 @@ class _Layer:
     def covered(
         self, size: tuple[int, int]
     ) -> tuple[tuple[slice, slice], Float[np.ndarray, "h w 4"]]:
-        """The part of a picture that the layer may cover, and its BGR and alpha there.
+        """The part of an image that the layer may cover, and its BGR and alpha there.
 
         Args:
             size: height and width of the image, px.
@@ -181,25 +181,25 @@ class _Layer:
         reach = np.abs(self.matrix) @ self._half + 1
         low = np.maximum(np.floor(self.middle - reach), 0).astype(int)
         high = np.minimum(np.ceil(self.middle + reach) + 1, size[::-1]).astype(int)
-        part = slice(low[1], max(low[1], high[1])), slice(low[0], max(low[0], high[0]))
+        box = slice(low[1], max(low[1], high[1])), slice(low[0], max(low[0], high[0]))
         if (high <= low).any():
-            return part, np.zeros((*np.maximum(high - low, 0)[::-1], 4), np.float32)
+            return box, np.zeros((*np.maximum(high - low, 0)[::-1], 4), np.float32)
         offset = self.middle - low - self.matrix @ self._half
         affine = np.column_stack([self.matrix, offset])
-        return part, cv2.warpAffine(self.patch, affine, tuple(int(n) for n in high - low))
+        return box, cv2.warpAffine(self.patch, affine, tuple(int(n) for n in high - low))
 
-    def paint(self, picture: Picture) -> None:
-        """Paint the layer over a picture."""
-        part, covering = self.covered(picture.shape[:2])
-        below = picture[part]
+    def paint(self, image: Image) -> None:
+        """Paint the layer over an image."""
+        box, covering = self.covered(image.shape[:2])
+        below = image[box]
         below[:] = np.rint(below * (1 - covering[..., 3:]) + covering[..., :3])
 
 
-def write_video(path: Path, pictures: Iterable[Picture], size: tuple[int, int]) -> None:
-    """Encode BGR pictures as an MPEG-4 video. `size` is their width and height, px."""
+def write_video(path: Path, images: Iterable[Image], size: tuple[int, int]) -> None:
+    """Encode BGR images as an MPEG-4 video. `size` is their width and height, px."""
     writer = cv2.VideoWriter(str(path), cv2.VideoWriter_fourcc(*"mp4v"), body.FPS, size)
-    for picture in pictures:
-        writer.write(picture)
+    for image in images:
+        writer.write(image)
     writer.release()
 
 
@@ -226,7 +226,7 @@ def _patch(
 
 def _texture(
     height: int, width: int, rng: np.random.Generator, colour: np.ndarray, contrast: float
-) -> Picture:
+) -> Image:
     """A texture of random spots around a colour, some a few px wide, some a few tens of px."""
     total = np.zeros((height, width), np.float32)
     for sigma, share in ((1.5, 1.0), (5.0, 0.7)):

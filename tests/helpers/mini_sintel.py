@@ -6,7 +6,7 @@
 The folder data/mini-sintel gets, for each scene,
 
     training/final/<scene>/frame_0001.png, ...
-    training/flow/<scene>/frame_0001.flo, ...         one fewer than pictures
+    training/flow/<scene>/frame_0001.flo, ...         one fewer than images
     training/occlusions/<scene>/frame_0001.png, ...   as many as flows
 
 and what MPI-Sintel lacks: estimates/<scene>.npz, an estimate of the pose in 3D and in 2D, and
@@ -40,7 +40,7 @@ _NOISE_PX = 2.0
 
 
 class _Camera(body.Camera):
-    """The camera of the mini Human3.6M data set, with pictures of Sintel's size."""
+    """The camera of the mini Human3.6M data set, with images of Sintel's size."""
 
     size = (1024, 436)
     focal_px = np.array([800.0, 800.0])
@@ -79,26 +79,26 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
 
 
 def write_scenes(folder: Path | str, n_frames: int, scenes: Sequence[str] = SCENES) -> None:
-    """Write scenes of `n_frames` pictures each, the same every time."""
+    """Write scenes of `n_frames` images each, the same every time."""
     for scene in scenes:
         _write_scene(Path(folder), scene, n_frames, np.random.default_rng([*scene.encode()]))
 
 
 def _write_scene(folder: Path, scene: str, n_frames: int, rng: np.random.Generator) -> None:
     kinds = ("final", "flow", "occlusions")
-    pictures, flows, occlusions = (folder / "training" / kind / scene for kind in kinds)
+    images, flows, occlusions = (folder / "training" / kind / scene for kind in kinds)
     persons = folder / "persons" / scene
-    for made in (pictures, flows, occlusions, persons, folder / "estimates"):
+    for made in (images, flows, occlusions, persons, folder / "estimates"):
         made.mkdir(parents=True, exist_ok=True)
     recording = mini.RECORDINGS[SCENES.index(scene)]
-    place = body.CAMERAS[recording.subject]
-    camera = _Camera(place.orientation, place.position)
+    h36m_camera = body.CAMERAS[recording.subject]
+    camera = _Camera(h36m_camera.orientation, h36m_camera.position)
     doll = render.Doll(camera, rng)
     joints = camera.to_camera(recording.motion.joints_world(_STEP * n_frames)[::_STEP])
     for t in range(n_frames):
         motion = doll.motion(joints[t], joints[min(t + 1, n_frames - 1)])
         name = f"frame_{t + 1:04}"
-        cv2.imwrite(str(pictures / f"{name}.png"), doll.picture(joints[t]))
+        cv2.imwrite(str(images / f"{name}.png"), doll.render(joints[t]))
         files.write_mask(persons / f"{name}.png", motion.person)
         if t + 1 < n_frames:
             cv2.writeOpticalFlow(str(flows / f"{name}.flo"), motion.flow)

@@ -27,18 +27,18 @@ GREYS = 40 + 30 * np.arange(N)
 EPE = np.arange(N - 1)[:, None] + np.arange(14) / 100
 
 
-def pose_of(joints, missing=()):
+def centered_pose(joints, missing=()):
     """A pose in the middle of the frames, with 100 px per metre."""
     return far_pose(joints, 100, [WIDTH / 2, HEIGHT / 2], missing)
 
 
 def flow_scores(epe):
     """Metrics of a flow: its EPE, and half of that as distance from the pose. Others are NaN."""
-    known = {"epe_px": epe, "pose_flow_px": epe / 2}
+    available = {"epe_px": epe, "pose_flow_px": epe / 2}
     unknown = np.full_like(epe, np.nan)
     scores = {}
     for metric in FLOW_METRICS:
-        values = known.get(metric.name, unknown)
+        values = available.get(metric.name, unknown)
         scores[metric.name] = MetricValues(values)
     return scores
 
@@ -56,17 +56,17 @@ def make_page_content(
     """
     shift = np.zeros((14, 3))
     shift[:, 0] = np.arange(1, 15) / 100
-    poses = [pose_of(joints + shift, missing), pose_of(joints, missing)][: 1 + refined]
-    true_2d = pose_of(true).joints_2d
+    poses = [centered_pose(joints + shift, missing), centered_pose(joints, missing)][: 1 + refined]
+    true_2d = centered_pose(true).joints_2d
     truth = GroundTruth(true if true_3d is None else true_3d, true_2d, METRO_14.joints, TIME)
-    marks = [{"repaired": np.arange(N) == k, "masked": np.zeros(N, bool)} for k in (1, 3)]
+    flags = [{"repaired": np.arange(N) == k, "masked": np.zeros(N, bool)} for k in (1, 3)]
     path = folder / "pose_scores.h5"
-    write_pose_metrics(path, poses, marks, truth, poses[-1].joints_2d, provenance)
+    write_pose_metrics(path, poses, flags, truth, poses[-1].joints_2d, provenance)
     scores = read_sequence_metrics(MetricFiles(path, []))
     epe = np.where(np.isfinite(np.diff(true_2d, axis=0)).all(-1), EPE, np.nan)
     flows = [flow_scores(epe), flow_scores(epe / 2)]
-    for of in flows if np.isnan(epe).all() else ():
-        of["pose_flow_px"] = MetricValues(EPE)
+    for metrics in flows if np.isnan(epe).all() else ():
+        metrics["pose_flow_px"] = MetricValues(EPE)
     video = VideoInfo((WIDTH, HEIGHT), 50.0, 5 * N)
     header = FramesHeader(np.arange(N) * 5, TIME, video, CropTransform((0, 0, WIDTH, HEIGHT)))
     with hdf5.create(folder / "small.h5", provenance) as h5:
@@ -74,15 +74,15 @@ def make_page_content(
         for t, grey in enumerate(GREYS):
             images.add(5 * t, np.full((HEIGHT, WIDTH, 3), grey, np.uint8), 1)
         images.finish(header)
-    files, exchanged = (
+    files, swapped = (
         [folder / f"pose_{k}.h5" for k in range(len(poses))],
         np.zeros((2, N, 3), bool),
     )
-    exchanged[0, 3, 1] = True
+    swapped[0, 3, 1] = True
     for file, pose in zip(files, poses, strict=True):
         write_pose(
             file,
-            RefinedPose(pose, Repairs(*exchanged, np.zeros((N, 14), bool))),
+            RefinedPose(pose, Repairs(*swapped, np.zeros((N, 14), bool))),
             provenance,
             header,
         )

@@ -10,7 +10,8 @@ from flowpose.kinematics.comparison import compare_poses
 from flowpose.pose.feet import add_feet
 from flowpose.types.pose import Keypoints, Pose
 
-SIZE, BONE_M = (320, 240), 0.42
+SIZE = 320, 240
+BONE_M = 0.42
 
 
 def puppet(hip, knee, ankle=0):
@@ -20,16 +21,20 @@ def puppet(hip, knee, ankle=0):
     def down(angle):
         return BONE_M * np.stack([np.sin(angle), np.cos(angle), 0 * angle], -1)
 
-    at = {"hip": 0 * down(hip) + [[0, 0, -0.1], [0, 0, 0.1]]}
-    at["knee"] = at["hip"] + down(hip)
-    at["ankle"] = at["knee"] + down(hip - knee)
+    position = {"hip": 0 * down(hip) + [[0, 0, -0.1], [0, 0, 0.1]]}
+    position["knee"] = position["hip"] + down(hip)
+    position["ankle"] = position["knee"] + down(hip - knee)
     for name, ahead in (("heel", -0.105), ("toe", 0.415)):
         foot = hip - knee + ankle
-        at[name] = at["ankle"] + 0.17 * down(foot) + ahead * down(foot + np.pi / 2)
+        position[name] = position["ankle"] + 0.17 * down(foot) + ahead * down(foot + np.pi / 2)
     for name, x, y in (("shoulder", 0, -0.5), ("elbow", 0.05, -0.2), ("wrist", 0.3, -0.2)):
-        at[name] = 2 * at["hip"] + [x, y, 0]
-    joints = {f"{side}_{name}": of[:, n] for name, of in at.items() for n, side in enumerate("rl")}
-    joints["neck"] = at["shoulder"].mean(1)
+        position[name] = 2 * position["hip"] + [x, y, 0]
+    joints = {
+        f"{side}_{name}": pair[:, n]
+        for name, pair in position.items()
+        for n, side in enumerate("rl")
+    }
+    joints["neck"] = position["shoulder"].mean(1)
     joints["head"] = 1.4 * joints["neck"]
     return np.stack([joints[name] for name in WITH_FEET.joints], axis=1)
 
@@ -46,21 +51,23 @@ def detected(joints, time, confidence=1.0):
     """Pose, keypoints and header of somebody 4 m from a camera, where a metre is 100 px."""
     fps = float((len(time) - 1) / time[-1])
     video = VideoInfo(SIZE, fps, len(time), focal_length="400 px")
-    header = FramesHeader(np.arange(len(time)), time, video, CropTransform.from_video_size(SIZE, None, None))
-    origin = np.tile([0.0, 0, 4], (len(time), 1))
-    pixels = PinholeCamera.from_header(header).project(joints + origin[:, None])
-    found = np.dstack([pixels, np.broadcast_to(confidence, pixels.shape[:2])])
-    keypoints = Keypoints(pixels[:, :14], found[:, :14, 2], found[:, 14:])
-    return Pose(joints[:, :14], origin, pixels[:, :14]), keypoints, header
+    header = FramesHeader(
+        np.arange(len(time)), time, video, CropTransform.from_video_size(SIZE, None, None)
+    )
+    root_translation = np.tile([0.0, 0, 4], (len(time), 1))
+    pixels = PinholeCamera.from_header(header).project(joints + root_translation[:, None])
+    detections = np.dstack([pixels, np.broadcast_to(confidence, pixels.shape[:2])])
+    keypoints = Keypoints(pixels[:, :14], detections[:, :14, 2], detections[:, 14:])
+    return Pose(joints[:, :14], root_translation, pixels[:, :14]), keypoints, header
 
 
 def filmed(joints, time, confidence=1.0):
-    """The exported pose of the same."""
+    """The pose of `detected`, with feet, as it is exported."""
     pose, keypoints, header = detected(joints, time, confidence)
     pose = add_feet(pose, keypoints, PinholeCamera.from_header(header), time)
     return compare_poses(pose, pose, header)
 
 
 def black_video(folder, pose):
-    pictures = np.zeros((pose.header.video.n_frames, *SIZE[::-1], 3), np.uint8)
-    return write_video(folder / "black.mp4", pictures, "libx264", fps=round(pose.header.video.fps))
+    images = np.zeros((pose.header.video.n_frames, *SIZE[::-1], 3), np.uint8)
+    return write_video(folder / "black.mp4", images, "libx264", fps=round(pose.header.video.fps))

@@ -178,11 +178,11 @@ def write_metro_and_dcpose(folder: Path, world: np.ndarray, pixels: np.ndarray) 
         crop = {"scale": 1.0, "start_pt": np.array([SIDE // 2, SIDE // 2]), "img_size": 224}
         record = {"pred_3d_joints_from_smpl": joints[t], "pred_camera": camera}
         people[t] = {0: record | {"proc_param": crop}}
-        seen = [
+        keypoints = [
             pixels[t, named[joint]].tolist() + [0.9] if joint in named else [0, 0, 0]
             for joint in DCPOSE_17.joints
         ]
-        entries.append({"image_path": f"{t:08}.jpg", "keypoints": seen})
+        entries.append({"image_path": f"{t:08}.jpg", "keypoints": keypoints})
     np.savez(folder / "metro.npz", results=np.array(people, object))
     (folder / "dcpose.json").write_text(json.dumps({"Info": entries}))
 

@@ -19,7 +19,7 @@ _ONE = 1 << 16
 
 def write_video(
     path: Path,
-    pictures: np.ndarray,
+    images: np.ndarray,
     codec: str,
     *,
     pixels: str = "yuv420p",
@@ -33,26 +33,26 @@ def write_video(
     """Write a video.
 
     Args:
-        pictures: RGB pictures, (n, height, width, 3).
+        images: RGB images, (n, height, width, 3).
         pixels: pixel format of the video.
-        times_ms: time of each picture, ms. None: the frame rate is constant.
+        times_ms: time of each image, ms. None: the frame rate is constant.
         options: options of the encoder.
         container: options of the file format.
         aspect: aspect ratio of a pixel that the file states.
         tags: metadata of the file.
     """
     unit = Fraction(1, fps) if times_ms is None else Fraction(1, 1000)
-    times = range(len(pictures)) if times_ms is None else times_ms
+    times = range(len(images)) if times_ms is None else times_ms
     with av.open(str(path), "w", options=container or {}) as file:
         file.metadata.update(tags or {})
         stream = file.add_stream(codec, rate=fps, options=options or {})
-        stream.height, stream.width = pictures.shape[1:3]
+        stream.height, stream.width = images.shape[1:3]
         stream.pix_fmt = pixels
         stream.codec_context.time_base = unit
         if aspect is not None:
             stream.codec_context.sample_aspect_ratio = aspect
-        for picture, time in zip(pictures, times, strict=True):
-            frame = av.VideoFrame.from_ndarray(picture, format="rgb24").reformat(format=pixels)
+        for image, time in zip(images, times, strict=True):
+            frame = av.VideoFrame.from_ndarray(image, format="rgb24").reformat(format=pixels)
             frame.pts, frame.time_base = time, unit
             file.mux(stream.encode(frame))
         file.mux(stream.encode())
@@ -63,15 +63,15 @@ def set_rotation(path: Path, degrees: int, *, mirrored: bool = False) -> None:
     """Write a clockwise rotation into the header of an MP4 file, like a phone.
 
     Args:
-        mirrored: exchange left and right after it, like the camera of a selfie.
+        mirrored: swap left and right after it, like the camera of a selfie.
     """
     a, b = {0: (_ONE, 0), 90: (0, _ONE), 180: (-_ONE, 0), 270: (0, -_ONE)}[degrees]
     side = -1 if mirrored else 1
     content = path.read_bytes()
     upright = struct.pack(">9i", _ONE, 0, 0, 0, _ONE, 0, 0, 0, 1 << 30)
     start = content.index(upright, content.index(b"tkhd"))
-    turned = struct.pack(">9i", side * a, b, 0, -side * b, a, 0, 0, 0, 1 << 30)
-    path.write_bytes(content[:start] + turned + content[start + len(turned) :])
+    rotated = struct.pack(">9i", side * a, b, 0, -side * b, a, 0, 0, 0, 1 << 30)
+    path.write_bytes(content[:start] + rotated + content[start + len(rotated) :])
 
 
 def add_sound(source: Path, path: Path, seconds: float) -> Path:
@@ -111,10 +111,10 @@ def copy_stream(source: Path, path: Path, *, later: Fraction = Fraction(0), **co
 def decode(path: Path, used: range) -> tuple[FramesHeader, np.ndarray]:
     """Decode some frames of a video without cropping or scaling. Returns their header and them."""
     with open_video(path) as source:
-        index, pictures = zip(*source.read_images(used), strict=True)
+        index, images = zip(*source.read_images(used), strict=True)
         view = CropTransform.from_video_size(source.size, None, None)
         times = source.times[list(index)]
-        return FramesHeader(np.array(index), times, source.info, view), np.stack(pictures)
+        return FramesHeader(np.array(index), times, source.info, view), np.stack(images)
 
 
 def all_frames(times, size, aspect=1.0, pictures=()) -> FramesHeader:

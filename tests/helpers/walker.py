@@ -24,9 +24,7 @@ class JointFlow:
     def __init__(
         self, pixels: Float[np.ndarray, "T 14 2"], size: tuple[int, int] = SIZE, error: object = 0.0
     ) -> None:
-        """Args:
-        error: added to the motion of each joint, (T-1, 14, 2) or less.
-        """
+        """`error` is added to the motion of the joints, and must broadcast to (T-1, 14, 2)."""
         self.pixels, self.size = pixels, size
         self.motion = np.diff(pixels, axis=0) + error
 
@@ -40,7 +38,7 @@ class JointFlow:
 
 
 class AffineFlow:
-    """The linear function of the place that is nearest to the motion of the joints, px.
+    """The linear function of the position that is nearest to the motion of the joints, px.
 
     Unlike `JointFlow`, it is exactly the same motion in frames of another size.
     """
@@ -52,8 +50,8 @@ class AffineFlow:
         return len(self.pixels) - 1
 
     def __getitem__(self, t: int) -> Float[np.ndarray, "H W 2"]:
-        places = np.column_stack([self.pixels[t], np.ones(14)])
-        motion = np.linalg.lstsq(places, self.pixels[t + 1] - self.pixels[t], rcond=None)[0]
+        homogeneous = np.column_stack([self.pixels[t], np.ones(14)])
+        motion = np.linalg.lstsq(homogeneous, self.pixels[t + 1] - self.pixels[t], rcond=None)[0]
         y, x = np.indices(self.size[::-1])
         return (np.stack([x, y, np.ones_like(x)], -1) @ motion).astype(np.float32)
 
@@ -95,10 +93,12 @@ class Scene:
         return refine_pose(estimate, keypoints, flow, self.camera, self.time, **options)
 
     def errors(self, pose: Pose) -> tuple[float, float]:
-        """Mean error of the joints relative to the hips, and of the place of the hips, m."""
-        off = pose.joints_camera - self.joints
-        hips = off[:, HIPS].mean(1, keepdims=True)
-        return tuple(float(np.linalg.norm(of, axis=-1).mean()) for of in (off - hips, hips))
+        """Mean error of the joints relative to the hips, and of the root translation, m."""
+        errors = pose.joints_camera - self.joints
+        hips = errors[:, HIPS].mean(1, keepdims=True)
+        return tuple(
+            float(np.linalg.norm(error, axis=-1).mean()) for error in (errors - hips, hips)
+        )
 
 
 def walking(frames=range(0, 100, 5), speed: float = 1.0) -> Float[np.ndarray, "T 32 3"]:

@@ -1,4 +1,4 @@
-"""An interrupted finetuning goes on where it was, with the same numbers to the last bit."""
+"""An interrupted finetuning is resumed with the same numbers, to the last bit."""
 
 import logging
 import random
@@ -17,7 +17,7 @@ from flowpose.flow.raft.finetuning import (
     CheckpointFile,
     FinetuneConfig,
 )
-from flowpose.flow.raft.weights import place_raft
+from flowpose.flow.raft.weights import move_raft
 from flowpose.paper.adapt import adapt
 
 N_PAIRS = 2
@@ -27,22 +27,22 @@ BUILDERS = {"small": raft_small, "large": raft_large}
 
 
 class InterruptionError(Exception):
-    """As a job that is killed."""
+    """Stands for a job that is killed."""
 
 
-def finetune(way, model, config, precision):
+def finetune(method, model, config, precision):
     """The losses of a finetuning."""
-    if way == "paper":
+    if method == "paper":
         return adapt(model, SCENE.frames, SCENE.pose, config, updates=1)[0]
     guide, options = SCENE.make_guide(), {"updates": 1, "precision": precision}
-    if way == "heads":
+    if method == "heads":
         return finetune_heads(model, guide, config, **options)[0]
     return finetune_all(model, SCENE.frames, guide, config, **options)[0]
 
 
 def network(device, size="small", precision="exact"):
     torch.manual_seed(0)
-    return place_raft(BUILDERS[size]().eval(), device, precision=precision)
+    return move_raft(BUILDERS[size]().eval(), device, precision=precision)
 
 
 class Steps:
@@ -65,30 +65,30 @@ class Steps:
 
 
 @pytest.mark.parametrize(
-    ("way", "precision"),
+    ("method", "precision"),
     [("heads", "exact"), ("heads", "fast"), ("all", "exact"), ("paper", "exact")],
 )
-def test_going_on_gives_what_no_interruption_gives(tmp_path, device, way, precision):
+def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, method, precision):
     """Interrupted in the second of three epochs."""
     # On a GPU, the gradients of RAFT's lookups are summed in any order.
-    tolerance = 0.02 if device.type == "cuda" and way != "heads" else 0
+    tolerance = 0.02 if device.type == "cuda" and method != "heads" else 0
 
-    def run(steps, **how):
+    def run(steps, **options):
         model = network(device, "large", precision)
-        losses = finetune(way, model, FinetuneConfig(3, progress=steps, **how), precision)
+        losses = finetune(method, model, FinetuneConfig(3, progress=steps, **options), precision)
         flows = estimate_flow(model, SCENE.frames, updates=1, precision=precision)
         return model.state_dict(), losses, np.stack([flow for flow, _ in flows])
 
     whole = run(Steps())
-    file = CheckpointFile(tmp_path / "passes", FINGERPRINT)
+    file = CheckpointFile(tmp_path / "flow_1.h5", FINGERPRINT)
     with pytest.raises(InterruptionError):
         run(Steps(interrupted=N_PAIRS + 1), save=file.write)
     checkpoint = file.read()
     assert checkpoint.losses.shape == (1, N_PAIRS)
-    left = Steps()
-    resumed = run(left, resume_from=checkpoint, save=file.write)
-    assert left.n == 2 * N_PAIRS
-    # What was kept last is all of it: nothing but the flow is left to be done then.
+    remaining = Steps()
+    resumed = run(remaining, resume_from=checkpoint, save=file.write)
+    assert remaining.n == 2 * N_PAIRS
+    # The last checkpoint has all epochs, so only the flow remains to be computed.
     last = file.read()
     assert last.losses.shape == (3, N_PAIRS)
     again = run(Steps(interrupted=0), resume_from=last)
@@ -99,73 +99,75 @@ def test_going_on_gives_what_no_interruption_gives(tmp_path, device, way, precis
 
 
 @pytest.fixture
-def kept(tmp_path):
-    """A file with the passes of a network of one weight."""
+def checkpoint_path(tmp_path):
+    """The checkpoint of a network with one parameter."""
     weight = torch.nn.Parameter(torch.linspace(0, 1, 50))
     adam = torch.optim.Adam([weight], fused=True)
     weight.sum().backward()
     adam.step()
-    file = CheckpointFile(tmp_path / "passes", FINGERPRINT)
+    file = CheckpointFile(tmp_path / "flow_1.h5", FINGERPRINT)
     file.write(Checkpoint({"weight": weight.detach()}, adam.state_dict(), torch.rand(2, 3)))
     return file.path
 
 
-def test_passes_are_of_use_to_the_same_finetuning_only(kept, caplog):
-    assert CheckpointFile(kept.with_name("passes"), FINGERPRINT).read() is not None
+def test_a_checkpoint_with_another_fingerprint_is_ignored(checkpoint_path, caplog):
+    assert CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read() is not None
     with caplog.at_level(logging.INFO):
         for other in ({**FINGERPRINT, "threads": 2}, {"threads": 1}, {}):
-            assert CheckpointFile(kept.with_name("passes"), other).read() is None
+            assert CheckpointFile(checkpoint_path.with_name("flow_1.h5"), other).read() is None
             assert "was made with other inputs, settings or code" in caplog.messages[-1]
 
 
-def test_damage_is_never_gone_on_from(kept, caplog):
-    """Truncated anywhere, or with any byte flipped: as it was, or not used, and the log says so."""
-    whole = kept.read_bytes()
-    expected = CheckpointFile(kept.with_name("passes"), FINGERPRINT).read()
+def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
+    """A truncated file or a flipped bit either changes nothing, or is rejected and logged."""
+    whole = checkpoint_path.read_bytes()
+    expected = CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read()
     rng = random.Random(0)
     damaged = [whole[: rng.randrange(len(whole))] for _ in range(20)]
-    for place in [*rng.sample(range(len(whole)), 200), *range(len(whole) - 100, len(whole))]:
+    for offset in [*rng.sample(range(len(whole)), 200), *range(len(whole) - 100, len(whole))]:
         flipped = bytearray(whole)
-        flipped[place] ^= 1 << rng.randrange(8)
+        flipped[offset] ^= 1 << rng.randrange(8)
         damaged.append(bytes(flipped))
-    refused = 0
+    n_rejected = 0
     for content in damaged:
-        kept.write_bytes(content)
+        checkpoint_path.write_bytes(content)
         caplog.clear()
-        found = CheckpointFile(kept.with_name("passes"), FINGERPRINT).read()
-        if found is None:
-            refused += 1
-            assert str(kept) in caplog.messages[-1]
+        checkpoint = CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read()
+        if checkpoint is None:
+            n_rejected += 1
+            assert str(checkpoint_path) in caplog.messages[-1]
         else:
-            assert torch.equal(found.weights["weight"], expected.weights["weight"])
-            assert torch.equal(found.losses, expected.losses)
-            assert found.optimizer["param_groups"] == expected.optimizer["param_groups"]
+            assert torch.equal(checkpoint.weights["weight"], expected.weights["weight"])
+            assert torch.equal(checkpoint.losses, expected.losses)
+            assert checkpoint.optimizer["param_groups"] == expected.optimizer["param_groups"]
             for name, value in expected.optimizer["state"][0].items():
-                assert torch.equal(found.optimizer["state"][0][name], value)
-    assert refused > 20
+                assert torch.equal(checkpoint.optimizer["state"][0][name], value)
+    assert n_rejected > 20
 
 
-def test_code_in_the_file_is_not_run(kept, tmp_path, caplog):
+def test_code_in_the_file_is_not_run(checkpoint_path, tmp_path, caplog):
     class Evil:
         def __reduce__(self):
             return (tmp_path.joinpath("made").touch, ())
 
-    torch.save({"weights": Evil()}, kept)
-    assert CheckpointFile(kept.with_name("passes"), FINGERPRINT).read() is None
+    torch.save({"weights": Evil()}, checkpoint_path)
+    assert CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read() is None
     assert not (tmp_path / "made").exists()
 
 
 @pytest.mark.parametrize("error", [OSError(28, "No space left on device"), RuntimeError("write")])
-def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(kept, monkeypatch, caplog, error):
-    file = CheckpointFile(kept.with_name("passes"), FINGERPRINT)
-    done = file.read()
+def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
+    checkpoint_path, monkeypatch, caplog, error
+):
+    file = CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT)
+    checkpoint = file.read()
 
     def refuse(*_):
         raise error
 
     monkeypatch.setattr(finetuning.torch, "save", refuse)
-    file.write(done)
+    file.write(checkpoint)
     assert "an interruption would lose the passes so far" in caplog.text
-    # Those of the pass before are still there.
-    assert torch.equal(file.read().losses, done.losses)
-    assert list(kept.parent.iterdir()) == [kept]
+    # The previous checkpoint is still there.
+    assert torch.equal(file.read().losses, checkpoint.losses)
+    assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]

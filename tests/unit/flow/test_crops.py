@@ -52,9 +52,9 @@ def test_a_flow_in_crops_that_move_and_zoom():
 
 def test_the_true_flow_has_no_photometric_error(rng):
     image = rng.integers(0, 200, (40, 50, 3), np.uint8)
-    flow, moved = np.full((40, 50, 2), np.float32([3, 2])), np.roll(image, (2, 3), (0, 1))
-    np.testing.assert_array_equal(photometric_error(image, moved, flow)[:-2, :-3], 0)
-    brighter = moved + np.uint8([30, 0, 6])
+    flow, next_image = np.full((40, 50, 2), np.float32([3, 2])), np.roll(image, (2, 3), (0, 1))
+    np.testing.assert_array_equal(photometric_error(image, next_image, flow)[:-2, :-3], 0)
+    brighter = next_image + np.uint8([30, 0, 6])
     np.testing.assert_allclose(photometric_error(image, brighter, flow)[:-2, :-3], 12, rtol=1e-6)
 
 

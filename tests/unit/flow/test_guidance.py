@@ -68,8 +68,8 @@ def test_without_a_pose_the_flow_is_unchanged(scene, rng):
 
 
 def test_a_window_has_the_flows_of_its_pairs(scene):
-    (part,) = adapted(scene.make_guide(pairs=range(1, 2)))
-    np.testing.assert_array_equal(part, adapted(scene.make_guide())[1])
+    (window_flow,) = adapted(scene.make_guide(pairs=range(1, 2)))
+    np.testing.assert_array_equal(window_flow, adapted(scene.make_guide())[1])
 
 
 BAR = np.s_[40:90, 40:60]

@@ -12,8 +12,8 @@ from flowpose.flow.raft.estimation import estimate_flow
 from flowpose.flow.raft.inference import Encoded, apply_heads, run_updates
 from flowpose.flow.raft.padding import as_images
 from flowpose.flow.raft.training import predict_flow
-from flowpose.flow.raft.weights import load_raft, save_raft, torchvision_key
-from flowpose.paper.estimate_flow import estimate_flow as reference_flow
+from flowpose.flow.raft.weights import _convert_key, load_raft, save_raft
+from flowpose.paper.estimate_flow import estimate_flow as estimate_paper_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 
@@ -65,7 +65,7 @@ def saved(tmp_path):
 
 
 def test_princeton_names_become_torchvision_names():
-    assert {key: torchvision_key(key) for key in KEYS} == KEYS
+    assert {key: _convert_key(key) for key in KEYS} == KEYS
 
 
 def test_saved_checkpoints_load(tmp_path):
@@ -139,24 +139,24 @@ def test_weights_that_are_not_finite_are_named(saved):
         load_raft(saved(state), "raft_small")
 
 
-def flow_of_pair(model, images, updates, precision="exact", start=None):
+def flow_of_pair(model, images, updates, precision="exact", initial_flow=None):
     with torch.no_grad():
         with inference._autocast(precision, images.device):
             pair = [
-                Encoded(model.feature_encoder(of), model.context_encoder(of))
-                for of in images.split(1)
+                Encoded(model.feature_encoder(image), model.context_encoder(image))
+                for image in images.split(1)
             ]
-        state = run_updates(model, *pair, updates, precision, start)
+        state = run_updates(model, *pair, updates, precision, initial_flow)
     return apply_heads(model, *state, precision)
 
 
-def checked_flows(model, frames, updates):
+def estimate_with_errors(model, frames, updates):
     flows, fb_errors = zip(*estimate_flow(model, frames, updates=updates), strict=True)
     return list(flows), fb_errors
 
 
 def estimate_flows(model, frames, updates):
-    return checked_flows(model, frames, updates)[0]
+    return estimate_with_errors(model, frames, updates)[0]
 
 
 def random_images(height, width, device, seed=0):
@@ -189,11 +189,11 @@ def gradients(flow, parameters):
 
 
 def assert_same_gradients(flow, other, parameters):
-    ours, theirs = gradients(flow, parameters), gradients(other, parameters)
+    actual, expected = gradients(flow, parameters), gradients(other, parameters)
     # Biases in front of a norm have no true gradient.
-    noise = 1e-14 * sum(gradient.norm() for gradient in theirs)
-    for gradient, wanted in zip(ours, theirs, strict=True):
-        assert (gradient - wanted).norm() <= 1e-10 * wanted.norm() + noise
+    noise = 1e-14 * sum(gradient.norm() for gradient in expected)
+    for gradient, expected_gradient in zip(actual, expected, strict=True):
+        assert (gradient - expected_gradient).norm() <= 1e-10 * expected_gradient.norm() + noise
 
 
 @pytest.mark.parametrize("size", BUILDERS)
@@ -201,8 +201,8 @@ def test_gradient_is_that_of_torchvision(in_float64, device, size):
     model = random_model(size, device).double()
     images = random_images(128, 136, device).double()
     flow = predict_flow(model, images, updates=3)
-    theirs = model(images[:1], images[1:], num_flow_updates=3)[-1]
-    assert_same_gradients(flow, theirs, list(model.parameters()))
+    expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
+    assert_same_gradients(flow, expected, list(model.parameters()))
 
 
 def test_fast_precision_is_near_exact(device):
@@ -213,7 +213,7 @@ def test_fast_precision_is_near_exact(device):
     for precision in ("exact", "fast"):
         flow[precision] = flow_of_pair(model, images, updates=2, precision=precision)
         gradient[precision] = torch.cat(
-            [part.flatten() for part in gradients(flow[precision], parameters)]
+            [tensor.flatten() for tensor in gradients(flow[precision], parameters)]
         )
     assert flow["fast"].dtype == torch.float32
     difference = (flow["fast"] - flow["exact"]).abs().mean()
@@ -257,13 +257,13 @@ def test_flow_is_estimated_for_every_pair_in_order(frames, device):
 
 
 @pytest.mark.parametrize(("train_mode", "batches"), [(False, 0), (True, 2)])
-def test_the_reference_lets_batch_norm_learn_only_in_training(frames, device, train_mode, batches):
+def test_the_paper_mode_lets_batch_norm_learn_only_in_training(frames, device, train_mode, batches):
     model = random_model("raft_large", device)
     plain = list(estimate_flows(model, frames, updates=1))
-    flows = list(reference_flow(model.train(train_mode), frames, updates=1))
+    flows = list(estimate_paper_flow(model.train(train_mode), frames, updates=1))
     assert np.allclose(flows, plain, atol=1e-4) != train_mode
-    seen = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
-    assert seen == {batches}
+    batch_counts = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
+    assert batch_counts == {batches}
 
 
 def test_frames_become_images_from_minus_one_to_one():
@@ -289,15 +289,15 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
     assert flow.shape == (1, 2, 128, 136)
 
 
-def test_a_checked_flow_comes_with_the_miss_of_the_flow_back(frames, device):
-    """As NumPy and OpenCV have it, of a flow back that is estimated by itself."""
+def test_the_flow_comes_with_its_forward_backward_error(frames, device):
+    """It is compared with one from OpenCV, whose backward flow is estimated separately."""
     model = random_model("raft_small", device)
-    (flow, _), fb_errors = checked_flows(model, frames, updates=2)
+    (flow, _), fb_errors = estimate_with_errors(model, frames, updates=2)
     assert np.shape(fb_errors) == (2, 16, 16)
     images = as_images(torch.as_tensor(frames[[1, 0]]).permute(0, 3, 1, 2)).to(device)
-    start = torch.as_tensor(-flow).permute(2, 0, 1)[None].to(device)
-    back = (
-        flow_of_pair(model, images, updates=2, start=start)[0]
+    initial_flow = torch.as_tensor(-flow).permute(2, 0, 1)[None].to(device)
+    backward = (
+        flow_of_pair(model, images, updates=2, initial_flow=initial_flow)[0]
         .detach()
         .cpu()
         .permute(1, 2, 0)
@@ -305,33 +305,30 @@ def test_a_checked_flow_comes_with_the_miss_of_the_flow_back(frames, device):
     )
     y, x = np.mgrid[:128, :128].astype(np.float32)
     ends = x + flow[..., 0], y + flow[..., 1]
-    back = cv2.remap(back, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    expected = np.linalg.norm(flow + back, axis=-1).reshape(16, 8, 16, 8).mean((1, 3))
-    # OpenCV rounds the places between pixels to 1/32.
+    backward = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    expected = np.linalg.norm(flow + backward, axis=-1).reshape(16, 8, 16, 8).mean((1, 3))
+    # OpenCV rounds the positions between pixels to 1/32.
     np.testing.assert_allclose(fb_errors[0], expected, rtol=0.02, atol=0.02)
 
 
 @pytest.mark.usefixtures("two_threads")
 def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(frames, monkeypatch):
-    """Frames of more px in all threads than allowed are computed one after the other."""
+    """Above a total area of the frames in all threads, pairs are computed one by one."""
     model = random_model("raft_large", "cpu")
-    monkeypatch.setattr(inference, "_MOST_PX", 0)
-    expected = checked_flows(model, frames, updates=4)
-    monkeypatch.setattr(inference, "_MOST_PX", 2 * 128 * 128)
-    found = checked_flows(model, frames, updates=4)
-    for fields, others in zip(found, expected, strict=True):
+    monkeypatch.setattr(inference, "_MAX_PARALLEL_AREA_PX", 0)
+    expected = estimate_with_errors(model, frames, updates=4)
+    monkeypatch.setattr(inference, "_MAX_PARALLEL_AREA_PX", 2 * 128 * 128)
+    actual = estimate_with_errors(model, frames, updates=4)
+    for fields, others in zip(actual, expected, strict=True):
         for field, other in zip(fields, others, strict=True):
             np.testing.assert_allclose(field, other, atol=1e-4)
 
 
 @pytest.mark.usefixtures("two_threads")
-@pytest.mark.parametrize(("side", "same_time"), [(128, True), (1000, False)])
-def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, same_time):
-    """Large ones would need too much memory. Afterwards, threads and model are as before."""
-    model = random_model("raft_small", "cpu")
-    before = [len(vars(module)) for module in model.modules()]
-    with inference.parallel_map(model, side**2, "exact") as mapped:
-        assert (mapped is not map) == same_time
-        assert torch.get_num_threads() == (1 if same_time else 2)
+@pytest.mark.parametrize(("side", "is_parallel"), [(128, True), (1000, False)])
+def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, is_parallel):
+    """Large ones would need too much memory. Afterwards, the number of threads is as before."""
+    with inference._parallel_map(torch.device("cpu"), side**2) as parallel_map:
+        assert (parallel_map is not map) == is_parallel
+        assert torch.get_num_threads() == (1 if is_parallel else 2)
     assert torch.get_num_threads() == 2
-    assert [len(vars(module)) for module in model.modules()] == before

@@ -40,7 +40,7 @@ def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
 
 def test_a_gpu_check_goes_on_after_an_error_and_fails(tmp_path, monkeypatch):
     parts = {"one": lambda _: 1 / 0, "two": lambda _: [gpu_check.at_most("px", 1, 2)]}
-    monkeypatch.setattr(gpu_check, "PARTS", parts)
+    monkeypatch.setattr(gpu_check, "SECTIONS", parts)
     monkeypatch.setattr(gpu_check, "REPORT", tmp_path / "report.md")
     monkeypatch.setattr(sys, "argv", ["gpu_check.py", "--device", "cpu"])
     assert gpu_check.main() == 1

@@ -6,11 +6,11 @@ from flowpose.arrays import Flow
 from flowpose.geometry.warping import forward_backward_error
 from flowpose.types.flow import FlowWithError
 
-# Forward-backward errors are means over cells of this size, px, like those of RAFT.
-_CELL = 8
+# Forward-backward errors are means over cells of this size, like those of RAFT.
+_CELL_PX = 8
 
 
-def check_flow(forward: Flow, backward: Flow) -> FlowWithError:
+def add_fb_error(forward: Flow, backward: Flow) -> FlowWithError:
     """Add the forward-backward error to a flow, in the form in which it is stored.
 
     Args:
@@ -21,6 +21,6 @@ def check_flow(forward: Flow, backward: Flow) -> FlowWithError:
         The forward flow, and its mean error in cells of 8 x 8 px.
     """
     height, width = forward.shape[:2]
-    size = max(width // _CELL, 1), max(height // _CELL, 1)
+    size = max(width // _CELL_PX, 1), max(height // _CELL_PX, 1)
     error = forward_backward_error(forward, backward)
     return forward, cv2.resize(error, size, interpolation=cv2.INTER_AREA)

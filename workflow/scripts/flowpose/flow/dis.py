@@ -11,16 +11,28 @@ import numpy as np
 
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Frame, Frames
-from flowpose.flow.consistency import check_flow
+from flowpose.flow.consistency import add_fb_error
 from flowpose.types.flow import FlowWithError
 
 
 def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[FlowWithError]:
-    """Estimate the flow from each frame to the next, px, and its forward-backward error."""
+    """Estimate the flow from each frame to the next by dense inverse search (DIS).
+
+    Args:
+        frames: The T frames of the sequence, RGB.
+        threads: Number of pairs of frames that are computed at the same time.
+
+    Returns:
+        For each of the T-1 pairs, the flow and its forward-backward error, px. The error has 1/8 of
+        the resolution. They are computed while they are read.
+    """
 
     def estimate(pair: tuple[Frame, Frame]) -> FlowWithError:
-        no_motion = np.zeros((*pair[0].shape[:2], 2), np.float32)
-        return check_flow(search_flow(*pair, no_motion), search_flow(*pair[::-1], no_motion))
+        frame, next_frame = pair
+        zero_flow = np.zeros((*frame.shape[:2], 2), np.float32)
+        forward = search_flow(frame, next_frame, zero_flow)
+        backward = search_flow(next_frame, frame, zero_flow)
+        return add_fb_error(forward, backward)
 
     return prefetch_map(estimate, pairwise(frames[t] for t in range(len(frames))), threads)
 

@@ -11,32 +11,45 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.types.pose import Keypoints, Pose
 
-POINTS_PER_LIMB = 22
-# Avoids a division by 0 for limbs that point at the camera, px squared.
-_POINT = 1e-9
-# Half widths in m: three quarters of the mean radii of men's limbs (circumference / 2 pi: thigh
-# 90 mm, calf 58, upper arm 54, forearm 46, head 95), so that drawn limbs stay within the person.
+# Each pixel of a limb moves like the nearest of this many points on its axis, as in the paper.
+_POINTS_PER_LIMB = 22
+# Avoids a division by 0 for limbs that point at the camera.
+_MIN_SQUARED_LENGTH_PX2 = 1e-9
+# Start, end and radius in m. The radii are 3/4 of the mean for men (circumference / 2 pi:
+# thigh 90 mm, calf 58, upper arm 54, forearm 46, head 95), so that limbs stay within the person.
 _LIMBS = (
-    *((f"{side}_hip", f"{side}_knee", 0.068) for side in "rl"),
-    *((f"{side}_knee", f"{side}_ankle", 0.044) for side in "rl"),
-    *((f"{side}_shoulder", f"{side}_elbow", 0.040) for side in "rl"),
-    *((f"{side}_elbow", f"{side}_wrist", 0.035) for side in "rl"),
+    ("r_hip", "r_knee", 0.068),
+    ("l_hip", "l_knee", 0.068),
+    ("r_knee", "r_ankle", 0.044),
+    ("l_knee", "l_ankle", 0.044),
+    ("r_shoulder", "r_elbow", 0.040),
+    ("l_shoulder", "l_elbow", 0.040),
+    ("r_elbow", "r_wrist", 0.035),
+    ("l_elbow", "l_wrist", 0.035),
     ("neck", "head", 0.071),
 )
-# The torso consists of strips from the line of the shoulders to that of the hips.
-_STRIPS, _STRIP = 5, 0.06
-HALF_WIDTHS = np.array([_STRIP] * _STRIPS + [half_width for *_, half_width in _LIMBS])
-# A limb occludes another one if it is nearer by at least this, m. Neighbours differ by less.
+# The torso consists of overlapping capsules from the line of the shoulders to that of the hips.
+_N_TORSO_CAPSULES = 5
+_TORSO_RADIUS_M = 0.06
+_RADII_M = np.array([_TORSO_RADIUS_M] * _N_TORSO_CAPSULES + [radius for *_, radius in _LIMBS])
+# A limb occludes another one if it is nearer by at least this. Neighbours differ by less.
 _MIN_DEPTH_GAP_M = 0.1
 
 
 class RenderedLimbs(NamedTuple):
-    """The limbs in the first frame of a pair."""
+    """The limbs in the first frame of a pair.
 
-    mask: Mask  # the pixels that show a limb
-    flow: Flow  # their motion, px; 0 elsewhere
-    occluded: Mask  # those of them that another limb covers in the second frame
-    px_per_m: float  # the scale of the person
+    Attributes:
+        mask: The pixels that show a limb.
+        flow: Their motion, px; 0 elsewhere.
+        occluded: Those of them that another limb covers in the second frame.
+        px_per_m: The scale of the person.
+    """
+
+    mask: Mask
+    flow: Flow
+    occluded: Mask
+    px_per_m: float
 
 
 class Body:
@@ -54,10 +67,8 @@ class Body:
         # Without a person nothing is drawn, and any scale will do.
         self._px_per_m = pose.px_per_m if pose.estimated.any() else np.ones(len(self._joints))
         keypoints = self._joints if pose.fused_2d is None else pose.fused_2d
-        self._keypoints, self._joints_3d = (
-            mask_points(keypoints, is_finite(self._joints)),
-            pose.joints_3d,
-        )
+        self._keypoints = mask_points(keypoints, is_finite(self._joints))
+        self._joints_3d = pose.joints_3d
 
     def render(self, t: int, shape: tuple[int, int]) -> RenderedLimbs:
         """Draw the person in frame t, with the motion to frame t + 1.
@@ -69,22 +80,26 @@ class Body:
         Returns:
             The limbs whose joints are known in both frames.
         """
-        motion = limb_points(self._joints[t + 1]) - limb_points(self._joints[t])
-        points, next_points = self._draw(t, shape), self._draw(t + 1, shape)
-        mask = (points >= 0) & is_finite(motion)[points]
-        points = points[mask]
-        flow, occluded = np.zeros((*shape, 2), np.float32), np.zeros(shape, bool)
-        flow[mask] = motion[points]
+        point_motion = _sample_limbs(self._joints[t + 1]) - _sample_limbs(self._joints[t])
+        index_map, next_index_map = self._draw(t, shape), self._draw(t + 1, shape)
+        mask = (index_map >= 0) & is_finite(point_motion)[index_map]
+        points = index_map[mask]
+        flow = np.zeros((*shape, 2), np.float32)
+        flow[mask] = point_motion[points]
 
-        ends = np.rint(np.argwhere(mask) + motion[points, ::-1]).astype(int)
-        covering = next_points[tuple(np.clip(ends, 0, np.array(shape) - 1).T)]
-        depth = limb_points(self._joints_3d[t + 1])[:, 2]
-        occluded[mask] = (covering >= 0) & (depth[covering] < depth[points] - _MIN_DEPTH_GAP_M)
+        # A pixel becomes occluded if the next frame shows a nearer point where it arrives.
+        destinations = np.rint(np.argwhere(mask) + point_motion[points, ::-1]).astype(int)
+        rows, columns = np.clip(destinations, 0, np.array(shape) - 1).T
+        occluders = next_index_map[rows, columns]
+        depth = _sample_limbs(self._joints_3d[t + 1])[:, 2]
+        occluded = np.zeros(shape, bool)
+        occluded[mask] = (occluders >= 0) & (depth[occluders] < depth[points] - _MIN_DEPTH_GAP_M)
         return RenderedLimbs(mask, flow, occluded, float(self._px_per_m[t]))
 
     def _draw(self, t: int, shape: tuple[int, int]) -> Int16[np.ndarray, "H W"]:
+        """Rasterise the limbs of frame t."""
         depth = self._joints_3d[t, :, 2]
-        return visible_limbs(self._keypoints[t], depth, shape, float(self._px_per_m[t]))
+        return _rasterize_limbs(self._keypoints[t], depth, shape, float(self._px_per_m[t]))
 
 
 def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) -> Stream[Mask]:
@@ -102,46 +117,53 @@ def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) 
     return LazyStream(lambda t: body.render(t, shape).mask, range(len(pose.joints_2d) - 1))
 
 
-def _limb_ends(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "14 2 dim"]:
-    """Start and end of the strips of the torso, and of the other limbs."""
-    at = dict(zip(METRO_14.joints, points, strict=True))
-    right, left = (np.stack([at[f"{side}_shoulder"], at[f"{side}_hip"]]) for side in "rl")
-    strips = [right + strip / (_STRIPS - 1) * (left - right) for strip in range(_STRIPS)]
-    return np.array([*strips, *((at[start], at[end]) for start, end, _ in _LIMBS)])
+def _find_limb_ends(joints: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "14 2 dim"]:
+    """Find the start and end of each capsule: first those of the torso, then the other limbs."""
+    position = dict(zip(METRO_14.joints, joints, strict=True))
+    right = np.stack([position["r_shoulder"], position["r_hip"]])
+    left = np.stack([position["l_shoulder"], position["l_hip"]])
+    torso = [right + n / (_N_TORSO_CAPSULES - 1) * (left - right) for n in range(_N_TORSO_CAPSULES)]
+    limbs = [(position[start], position[end]) for start, end, _ in _LIMBS]
+    return np.array([*torso, *limbs])
 
 
-def limb_points(points: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308 dim"]:
-    """POINTS_PER_LIMB points along each limb, from end to end, limb after limb."""
-    starts, ends = np.split(_limb_ends(points), 2, axis=1)
-    share = np.linspace(0, 1, POINTS_PER_LIMB, dtype=points.dtype)[:, None]
-    return (starts + share * (ends - starts)).reshape(-1, points.shape[-1])
+def _sample_limbs(joints: Float[np.ndarray, "14 dim"]) -> Float[np.ndarray, "308 dim"]:
+    """Space points evenly along each limb, from end to end, limb after limb."""
+    starts, ends = np.split(_find_limb_ends(joints), 2, axis=1)
+    fractions = np.linspace(0, 1, _POINTS_PER_LIMB, dtype=joints.dtype)[:, None]
+    return (starts + fractions * (ends - starts)).reshape(-1, joints.shape[-1])
 
 
-def visible_limbs(
-    joints: Pixels, depth: Values, size: tuple[int, int], px_per_m: float
+def _rasterize_limbs(
+    joints: Pixels, depth: Values, shape: tuple[int, int], px_per_m: float
 ) -> Int16[np.ndarray, "H W"]:
-    """For each pixel, the index of the nearest `limb_points` of the limb that it shows; -1: none.
+    """Draw the limbs with a z-buffer, from joints in px and their depths in m.
 
-    Where limbs overlap, the one whose surface is nearest to the camera is visible. Limbs with an
-    end that is not finite are left out. The joints and the size (height, width) are in px, the
-    depth in m.
+    Each pixel gets the index in `_sample_limbs` of the nearest point of the limb that it shows, or
+    -1 for the background. Limbs with an end that is not finite are left out.
     """
-    shown, nearest = np.full(size, -1, np.int16), np.full(size, np.inf)
-    for limb, (start, end) in enumerate(_limb_ends(np.column_stack([joints, depth]))):
+    index_map = np.full(shape, -1, np.int16)
+    z_buffer = np.full(shape, np.inf)
+    for limb, (start, end) in enumerate(_find_limb_ends(np.column_stack([joints, depth]))):
         if not np.isfinite([start, end]).all():
             continue
-        radius, bone = HALF_WIDTHS[limb] * px_per_m, (end - start)[:2]
-        low = np.floor(np.minimum(start, end)[:2] - radius).astype(int)
-        high = np.ceil(np.maximum(start, end)[:2] + radius).astype(int) + 1
-        (left, top), (right, bottom) = np.clip([low, high], 0, size[::-1])
-        part = slice(top, bottom), slice(left, right)
-        rows, columns = np.ogrid[part]
+        radius_px = _RADII_M[limb] * px_per_m
+        top_left = np.floor(np.minimum(start, end)[:2] - radius_px).astype(int)
+        bottom_right = np.ceil(np.maximum(start, end)[:2] + radius_px).astype(int) + 1
+        (left, top), (right, bottom) = np.clip([top_left, bottom_right], 0, shape[::-1])
+        box = slice(top, bottom), slice(left, right)
+
+        # Project each pixel of the box onto the limb's axis.
+        rows, columns = np.ogrid[box]
         x, y = columns - start[0], rows - start[1]
-        along = np.clip((x * bone[0] + y * bone[1]) / max(bone @ bone, _POINT), 0, 1)
-        away = np.hypot(x - along * bone[0], y - along * bone[1])
-        surface = start[2] + along * (end[2] - start[2]) - HALF_WIDTHS[limb]
-        visible = (away <= radius) & (surface < nearest[part])
-        point = POINTS_PER_LIMB * limb + np.rint(along * (POINTS_PER_LIMB - 1))
-        shown[part][visible] = point[visible]
-        nearest[part][visible] = surface[visible]
-    return shown
+        axis = (end - start)[:2]
+        squared_length = max(axis @ axis, _MIN_SQUARED_LENGTH_PX2)
+        fraction = np.clip((x * axis[0] + y * axis[1]) / squared_length, 0, 1)
+        distance = np.hypot(x - fraction * axis[0], y - fraction * axis[1])
+
+        surface_depth = start[2] + fraction * (end[2] - start[2]) - _RADII_M[limb]
+        visible = (distance <= radius_px) & (surface_depth < z_buffer[box])
+        point = _POINTS_PER_LIMB * limb + np.rint(fraction * (_POINTS_PER_LIMB - 1))
+        index_map[box][visible] = point[visible]
+        z_buffer[box][visible] = surface_depth[visible]
+    return index_map

@@ -211,9 +211,11 @@ def _estimate_on_crops(
     def estimate(t: int, crop: Encoded, next_crop: Encoded) -> _CropEstimate:
         pair = guide[t]
         initial_flow = pad_image(pair.propose(), device)[None]
-        hidden, cell_flow = run_updates(model, crop, next_crop, updates, precision, initial_flow)
-        forward = as_array(unpad(apply_heads(model, hidden, cell_flow, precision), shape))
-        state = torch.cat([hidden.float(), cell_flow], 1).cpu().numpy()
+        hidden_state, cell_flow = run_updates(
+            model, crop, next_crop, updates, precision, initial_flow
+        )
+        forward = as_array(unpad(apply_heads(model, hidden_state, cell_flow, precision), shape))
+        state = torch.cat([hidden_state.float(), cell_flow], 1).cpu().numpy()
 
         initial_flow = pad_image(pair.invert(forward), device)[None]
         back = run_updates(model, next_crop, crop, BACKWARD_UPDATES, precision, initial_flow)

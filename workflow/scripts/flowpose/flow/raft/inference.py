@@ -20,28 +20,44 @@ from flowpose._utils.streams import Result, prefetch_map
 from flowpose.arrays import Frames
 from flowpose.flow.raft.padding import CELL_PX, as_images, pad_image
 
-# Each pair needs memory. If all would have more px together, they are computed one after the other.
-_MOST_PX = 768_000
-# Kernel and stride of the convolutions that Winograd's algorithm makes faster.
-_FITTING = ((3, 3), (1, 1))
-Hidden = Float[Tensor, "1 k r c"]
-CellFlow = Float[Tensor, "1 2 r c"]
+# Each pair needs memory. Pairs run in parallel only if their frames have at most this area in all.
+_MAX_PARALLEL_AREA_PX = 768_000
+
+# These have a row and a column for each cell of 8 x 8 px.
+HiddenState = Float[Tensor, "1 k r c"]
+CellFlow = Float[Tensor, "1 2 r c"]  # in units of cells
 
 
 class Encoded(NamedTuple):
-    """The output of RAFT's two encoders for a frame."""
+    """The output of RAFT's two encoders for a frame, at 1/8 of its resolution.
+
+    Attributes:
+        features: What is correlated with the features of the other frame.
+        context: The initial hidden state and the context features, before their activations.
+    """
 
     features: Float[Tensor, "1 c _ _"]
     context: Float[Tensor, "1 k _ _"]
 
 
 def map_pairs(
-    work: Callable[[int, Encoded, Encoded], Result],
+    function: Callable[[int, Encoded, Encoded], Result],
     model: RAFT,
     frames: Frames,
     precision: Precision,
 ) -> Iterator[Result]:
-    """Yield `work(t, frame, next_frame)` for each frame t but the last. Each is encoded once."""
+    """Encode each frame once, and call a function on each pair of consecutive frames.
+
+    Args:
+        function: Takes the number t of a pair, and its two encoded frames. It runs without
+            gradients, and on a CPU in several threads at once.
+        model: RAFT in evaluation mode.
+        frames: The T frames, RGB.
+        precision: "exact" is float32, and "fast" is bfloat16.
+
+    Yields:
+        The T-1 results, in order.
+    """
     device = next(model.parameters()).device
 
     @torch.no_grad()
@@ -50,10 +66,16 @@ def map_pairs(
         with _autocast(precision, device):
             return Encoded(model.feature_encoder(image), model.context_encoder(image))
 
-    images = prefetch_map(lambda t: pad_image(frames[t], device), range(len(frames)), threads=1)
-    with parallel_map(model, pad_image(frames[0], device)[0].numel(), precision) as mapped:
-        pairs = ((t, *pair) for t, pair in enumerate(pairwise(mapped(encode, images))))
-        yield from mapped(torch.no_grad()(lambda pair: work(*pair)), pairs)
+    @torch.no_grad()
+    def process(numbered_pair: tuple[int, tuple[Encoded, Encoded]]) -> Result:
+        t, (frame, next_frame) = numbered_pair
+        return function(t, frame, next_frame)
+
+    padded = prefetch_map(lambda t: pad_image(frames[t], device), range(len(frames)), threads=1)
+    _, height, width = pad_image(frames[0], device).shape
+    with _parallel_map(device, height * width) as parallel_map:
+        encoded = parallel_map(encode, padded)
+        yield from parallel_map(process, enumerate(pairwise(encoded)))
 
 
 def run_updates(
@@ -62,92 +84,128 @@ def run_updates(
     next_frame: Encoded,
     updates: int,
     precision: Precision,
-    start: Float[Tensor, "1 2 h w"] | None = None,
-) -> tuple[Hidden, CellFlow]:
-    """The hidden state after the last recurrent update, and the flow before it, in cells.
+    initial_flow: Float[Tensor, "1 2 h w"] | None = None,
+) -> tuple[HiddenState, CellFlow]:
+    """Run RAFT's recurrent updates, up to the flow head of the last one.
 
-    The updates begin with the flow `start` (px), or with 0.
+    This is the loop of torchvision's `RAFT.forward`, with a warm start and a faster GRU.
+    `apply_heads` completes it, so that the heads can be finetuned without running it again.
+
+    Args:
+        model: RAFT in evaluation mode.
+        frame: The first frame.
+        next_frame: The second frame.
+        updates: Number of recurrent updates.
+        precision: "exact" is float32, and "fast" is bfloat16.
+        initial_flow: The padded flow to start from, px. None is zero flow.
+
+    Returns:
+        The hidden state after the last update, and the flow before it, in cells.
     """
-    block, device = model.update_block, frame.features.device
-    # A copy, as it stores the correlations, and several pairs may be computed at the same time.
-    correlation = copy(model.corr_block)
-    correlation.build_pyramid(frame.features.float(), next_frame.features.float())
-    origin = make_coords_grid(1, *frame.features.shape[2:], device)
-    flow = torch.zeros_like(origin) if start is None else avg_pool2d(start, CELL_PX) / CELL_PX
+    update_block = model.update_block
+    device = frame.features.device
+    # A copy, because it stores the correlation pyramid, and several pairs may run at once.
+    corr_block = copy(model.corr_block)
+    corr_block.build_pyramid(frame.features.float(), next_frame.features.float())
+    coords0 = make_coords_grid(1, *frame.features.shape[2:], device)
+    if initial_flow is None:
+        flow = torch.zeros_like(coords0)
+    else:
+        flow = avg_pool2d(initial_flow, CELL_PX) / CELL_PX
     with _autocast(precision, device):
-        hidden = frame.context[:, : block.hidden_state_size].tanh()
-        context = frame.context[:, block.hidden_state_size :].relu()
-        units = [unit for unit in block.modules() if isinstance(unit, ConvGRU)]
-        gates = [_joined([unit.convz, unit.convr], context) for unit in units]
-        candidates = [_joined([unit.convq], context) for unit in units]
+        hidden_state = frame.context[:, : update_block.hidden_state_size].tanh()
+        context = frame.context[:, update_block.hidden_state_size :].relu()
+        grus = [
+            _FusedGRU(gru, context) for gru in update_block.modules() if isinstance(gru, ConvGRU)
+        ]
         for update in range(updates):
-            if update:
-                flow = flow + block.flow_head(hidden)
-            seen = correlation.index_pyramid(centroids_coords=origin + flow)
-            motion = block.motion_encoder(flow.to(hidden.dtype), seen.to(hidden.dtype))
-            for gate, candidate in zip(gates, candidates, strict=True):
-                share, reset = gate(hidden, motion).sigmoid_().chunk(2, 1)
-                hidden = torch.lerp(hidden, candidate(reset * hidden, motion).tanh_(), share)
-    return hidden, flow
+            if update > 0:
+                flow = flow + update_block.flow_head(hidden_state)
+            corr_features = corr_block.index_pyramid(centroids_coords=coords0 + flow)
+            motion_features = update_block.motion_encoder(
+                flow.to(hidden_state.dtype), corr_features.to(hidden_state.dtype)
+            )
+            for gru in grus:
+                hidden_state = gru(hidden_state, motion_features)
+    return hidden_state, flow
 
 
 def apply_heads(
-    model: RAFT, hidden: Hidden, flow: CellFlow, precision: Precision
+    model: RAFT, hidden_state: HiddenState, flow: CellFlow, precision: Precision
 ) -> Float[Tensor, "1 2 h w"]:
-    """RAFT's last layers, after `run_updates`: apply the last update and upsample the flow, px."""
+    """Complete the last update with the flow head, and upsample the flow.
+
+    Args:
+        model: RAFT.
+        hidden_state: The first result of `run_updates`.
+        flow: Its second result, in cells.
+        precision: "exact" is float32, and "fast" is bfloat16.
+
+    Returns:
+        The flow between the padded frames, px, in float32.
+    """
     with _autocast(precision, flow.device):
-        flow = flow + model.update_block.flow_head(hidden)
-        mask = None if model.mask_predictor is None else model.mask_predictor(hidden).float()
-    return upsample_flow(flow, up_mask=mask)
+        flow = flow + model.update_block.flow_head(hidden_state)
+        mask_predictor = model.mask_predictor
+        up_mask = None if mask_predictor is None else mask_predictor(hidden_state).float()
+    return upsample_flow(flow, up_mask=up_mask)
+
+
+class _FusedGRU:
+    """A `ConvGRU` of torchvision for one pair of frames, with one convolution for both gates."""
+
+    def __init__(self, gru: ConvGRU, context: Float[Tensor, "1 c h w"]) -> None:
+        self._gates = _fuse_convolutions([gru.convz, gru.convr], context)
+        self._candidate = _fuse_convolutions([gru.convq], context)
+
+    def __call__(self, hidden_state: HiddenState, motion_features: Tensor) -> HiddenState:
+        update_gate, reset_gate = self._gates(hidden_state, motion_features).sigmoid_().chunk(2, 1)
+        candidate = self._candidate(reset_gate * hidden_state, motion_features).tanh_()
+        return torch.lerp(hidden_state, candidate, update_gate)
+
+
+def _fuse_convolutions(
+    convs: list[nn.Conv2d], context: Float[Tensor, "1 c h w"]
+) -> Callable[[Tensor, Tensor], Tensor]:
+    """Stack convolutions of (hidden state, context, motion features) into one without the context.
+
+    They are linear, and the context is the same in every update. So its term is computed once.
+    """
+    weight = torch.cat([conv.weight for conv in convs])
+    bias = torch.cat([conv.bias for conv in convs if conv.bias is not None])
+    padding = convs[0].padding
+    hidden_size = convs[0].out_channels
+    splits = hidden_size, hidden_size + context.shape[1]
+    hidden_weight, context_weight, motion_weight = weight.tensor_split(splits, 1)
+    recurrent_weight = torch.cat([hidden_weight, motion_weight], 1).to(context.dtype)
+    context_term = conv2d(context, context_weight, bias, padding=padding)
+
+    def convolve(hidden_state: Tensor, motion_features: Tensor) -> Tensor:
+        inputs = torch.cat([hidden_state, motion_features], 1)
+        return conv2d(inputs, recurrent_weight, padding=padding).add_(context_term)
+
+    return convolve
 
 
 def _autocast(precision: Precision, device: torch.device) -> torch.autocast:
+    """Compute in bfloat16 within a `with`, if the precision is "fast"."""
     return torch.autocast(device.type, torch.bfloat16, enabled=precision == "fast")
 
 
-def _joined(convolutions: list[nn.Conv2d], context: Float[Tensor, "1 c h w"]) -> Callable:
-    """Several convolutions of hidden state, context and motion, as one of hidden state and motion.
-
-    They are linear, and the context is the same in every update. So its part is computed once.
-    """
-    weight = torch.cat([of.weight for of in convolutions])
-    bias = torch.cat([of.bias for of in convolutions if of.bias is not None])
-    padding, n_hidden = convolutions[0].padding, convolutions[0].out_channels
-    hidden, shared, motion = weight.tensor_split((n_hidden, n_hidden + context.shape[1]), 1)
-    weight = torch.cat([hidden, motion], 1).to(context.dtype)
-    of_context = conv2d(context, shared, bias, padding=padding)
-    return lambda *both: conv2d(torch.cat(both, 1), weight, padding=padding).add_(of_context)
-
-
 @contextmanager
-def parallel_map(
-    model: RAFT, px_per_frame: int, precision: Precision
-) -> Iterator[Callable[..., Iterator[Any]]]:
-    """A `map` for inference with the model, which uses all threads of PyTorch within a `with`.
+def _parallel_map(device: torch.device, area_px: int) -> Iterator[Callable[..., Iterator[Any]]]:
+    """Yield a `map` that gives each of PyTorch's CPU threads its own item.
 
-    On a GPU, and for large frames, it is Python's own. Only one can be used at a time.
-
-    With a thread for each pair of frames, threads do not wait for each other. And PyTorch can use
-    NNPACK for 3x3 convolutions, which has Winograd's algorithm. It is slower with several threads
-    for a convolution, and lacks AVX-512. It changes the flow by up to 0.0005 px.
+    That is faster than sharing each convolution, because threads do not wait for each other. On a
+    GPU, and for frames of a large area, it is Python's `map`. The number of threads is global, so
+    only one of these can be open at a time.
     """
     threads = torch.get_num_threads()
-    if next(model.parameters()).is_cuda or threads * px_per_frame > _MOST_PX:
+    if device.type == "cuda" or threads * area_px > _MAX_PARALLEL_AREA_PX:
         yield map
         return
-    convolutions: list[Any] = []
-    # `is_available` also initialises NNPACK.
-    winograd = torch.backends.cpu.get_cpu_capability() == "AVX2"
-    if winograd and precision == "exact" and torch.backends.nnpack.is_available():
-        every = [of for of in model.modules() if isinstance(of, nn.Conv2d)]
-        convolutions = [of for of in every if (of.kernel_size, of.stride) == _FITTING]
     try:
         torch.set_num_threads(1)
-        for module in convolutions:
-            convolve = partial(torch._nnpack_spatial_convolution, padding=module.padding)
-            vars(module)["_conv_forward"] = convolve
         yield partial(prefetch_map, threads=threads)
     finally:
         torch.set_num_threads(threads)
-        for module in convolutions:
-            del module._conv_forward

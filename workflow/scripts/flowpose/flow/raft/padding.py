@@ -5,46 +5,86 @@ import torch
 from jaxtyping import Float, Shaped, UInt8
 from torch import Tensor
 
-# RAFT works at 1/8 of the resolution, and its correlation pyramid needs 16 x 16 cells.
+# RAFT works at 1/8 of the resolution. A pixel of that resolution is called a cell.
 CELL_PX = 8
-_MIN_SIDE = 128
-
-
-def _margins(side: int) -> tuple[int, int]:
-    """The px that RAFT needs before and after a side of an image."""
-    extra = max(_MIN_SIDE - side, -side % CELL_PX)
-    return extra // 2, extra - extra // 2
+# The correlation pyramid needs 16 x 16 cells.
+_MIN_SIDE_PX = 128
 
 
 def pad_image(image: Shaped[np.ndarray, "H W c"], device: torch.device) -> Shaped[Tensor, "c h w"]:
-    """A frame or a flow on a device, padded with copies of its border."""
-    margins = _margins(image.shape[0]), _margins(image.shape[1]), (0, 0)
-    return upload(np.pad(image, margins, mode="edge"), device).permute(2, 0, 1)
+    """Pad an image to a size that RAFT accepts, by repeating its border, and copy it to a device.
+
+    Args:
+        image: A frame or a flow.
+        device: Where RAFT runs.
+
+    Returns:
+        The image with channels first. Its sides are multiples of 8 px, and at least 128 px.
+    """
+    padding = _compute_padding(image.shape[0]), _compute_padding(image.shape[1]), (0, 0)
+    return upload(np.pad(image, padding, mode="edge"), device).permute(2, 0, 1)
 
 
-def unpad(flow: Float[Tensor, "b c h w"], size: tuple[int, int]) -> Float[Tensor, "b c H W"]:
-    """A flow cut to the height and width of the frames."""
-    height, width = size
-    top, left = _margins(height)[0], _margins(width)[0]
+def unpad(flow: Float[Tensor, "b c h w"], image_shape: tuple[int, int]) -> Float[Tensor, "b c H W"]:
+    """Remove the padding of `pad_image`.
+
+    Args:
+        flow: A batch of padded flows or images.
+        image_shape: Height and width before the padding, px.
+
+    Returns:
+        A view of that height and width.
+    """
+    height, width = image_shape
+    top, _ = _compute_padding(height)
+    left, _ = _compute_padding(width)
     return flow[..., top : top + height, left : left + width]
 
 
 def upload(array: Shaped[np.ndarray, "*n"], device: torch.device) -> Shaped[Tensor, "*n"]:
-    """Copy an array to a device, without waiting for a GPU."""
+    """Copy an array to a device, without waiting for a GPU.
+
+    Args:
+        array: Any array.
+        device: Its destination.
+
+    Returns:
+        The tensor. On the CPU, it shares the array's memory.
+    """
     tensor = torch.as_tensor(array)
     if device.type == "cuda":
         pinned = torch.empty(tensor.shape, dtype=tensor.dtype, pin_memory=True)
-        # Not by torch, which starts more threads if it is called in the background.
+        # NumPy copies, because PyTorch would start more threads if this runs in the background.
         np.copyto(pinned.numpy(), array)
         tensor = pinned
     return tensor.to(device, non_blocking=True)
 
 
 def as_images(frames: UInt8[Tensor, "b 3 h w"]) -> Float[Tensor, "b 3 h w"]:
-    """Frames with values from -1 to 1."""
+    """Normalise frames for RAFT.
+
+    Args:
+        frames: RGB values from 0 to 255.
+
+    Returns:
+        Values from -1 to 1, in float32.
+    """
     return 2 * (frames.float() / 255.0) - 1.0
 
 
 def as_array(flow: Float[Tensor, "1 c H W"]) -> Float[np.ndarray, "H W c"]:
-    """A flow on the CPU, with channels last."""
+    """Convert a result of RAFT to NumPy. This waits for a GPU.
+
+    Args:
+        flow: A batch of one flow, on any device.
+
+    Returns:
+        The flow with channels last.
+    """
     return flow[0].permute(1, 2, 0).cpu().numpy()
+
+
+def _compute_padding(side: int) -> tuple[int, int]:
+    """Compute how many px to add before and after a side of an image."""
+    total = max(_MIN_SIDE_PX - side, -side % CELL_PX)
+    return total // 2, total - total // 2

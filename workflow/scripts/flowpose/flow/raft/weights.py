@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import Any, Literal, NamedTuple
 
 import torch
-from torch import nn
+from torch import Tensor, nn
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose._utils.devices import (
@@ -24,6 +24,7 @@ from flowpose.io.atomic import atomic_write, wrap_read_errors
 Model = Literal["raft_large", "raft_small"]
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 _HEADS = ("update_block.flow_head.", "mask_predictor.")
+_REMEDY = "set flow.weights to a checkpoint of RAFT"
 
 # Names in princeton-vl's checkpoints -> names in torchvision's.
 _RENAMES = [
@@ -44,54 +45,41 @@ _RENAMES = [
 ]
 
 
-def torchvision_key(key: str) -> str | None:
-    """The name in torchvision's RAFT of an entry of a princeton-vl checkpoint.
-
-    None for duplicates: the norm of a block's shortcut is stored twice.
-    """
-    key = key.removeprefix("module.")
-    if re.search(r"layer\d\.\d\.norm[34]\.", key):
-        return None
-    for pattern, replacement in _RENAMES:
-        key = re.sub(pattern, replacement, key)
-    return key
-
-
 def load_raft(path: File, size: Model) -> RAFT:
-    """RAFT on the CPU, with a checkpoint of princeton-vl, torchvision or this project.
+    """Load RAFT from a checkpoint of princeton-vl, torchvision or flowpose.
 
-    Raises an InputError if the file is missing or damaged, or has other weights.
+    Args:
+        path: The checkpoint. No code in it is run.
+        size: The architecture, "raft_large" or "raft_small".
+
+    Returns:
+        RAFT on the CPU, in evaluation mode.
+
+    Raises:
+        InputError: The file is missing or damaged, or has the weights of another network.
     """
-    remedy = "set flow.weights to a checkpoint of RAFT"
-    with wrap_parse_errors(path, "a readable RAFT checkpoint", remedy):
-        state = load_tensors(path)
-        plain = isinstance(state, dict) and all(map(torch.is_tensor, state.values()))
-        check(plain, path, "not a RAFT checkpoint: not a dictionary of tensors", remedy)
-        if any(key.removeprefix("module.").startswith("fnet.") for key in state):
-            state = {new: value for key, value in state.items() if (new := torchvision_key(key))}
-        found = {name: value.shape for name, value in state.items()}
-    check(
-        not found or not all(name.startswith(_HEADS) for name in found),
-        path,
-        "only RAFT's finetuned heads, which are valid for a single warm-started update",
-        "for a checkpoint that can be flow.weights, set flow.adaptation to finetune_all",
-    )
-    model, (other,) = _BUILDERS[size](), _BUILDERS.keys() - {size}
-    expected = {name: value.shape for name, value in model.state_dict().items()}
-    if found != expected and found.keys() == _BUILDERS[other]().state_dict().keys():
-        remedy = f"set flow.model to {other}, or flow.weights to another file"
-        raise InputError(f"{path}: expected weights of {size}, found those of {other} ({remedy})")
-    part = f"{len(found.items() & expected.items())} of the {len(expected)} tensors of {size}"
-    check(found == expected, path, f"not a RAFT checkpoint: {part} are there", remedy)
-    finite = all(value.isfinite().all() for value in state.values())
+    state = _read_state_dict(path)
+    model = _BUILDERS[size]()
+    _check_shapes(state, model, size, path)
+    is_finite = all(value.isfinite().all() for value in state.values())
     remedy = "the file is damaged or from a training that diverged"
-    check(finite, path, "weights that are not finite", remedy)
+    check(is_finite, path, "weights that are not finite", remedy)
     model.load_state_dict(state)
     return model.eval()
 
 
 def load_tensors(path: File) -> Any:
-    """Load a file of PyTorch without running its code, and check it, which PyTorch does not."""
+    """Load a file of PyTorch without running its code. Unlike PyTorch, verify its checksums.
+
+    Args:
+        path: A file that `torch.save` wrote.
+
+    Returns:
+        Its content, with all tensors on the CPU.
+
+    Raises:
+        InputError: A checksum is wrong.
+    """
     if zipfile.is_zipfile(path):
         with wrap_read_errors(path), zipfile.ZipFile(path) as archive:
             damaged = archive.testzip()
@@ -99,8 +87,17 @@ def load_tensors(path: File) -> Any:
     return torch.load(path, map_location="cpu", weights_only=True)
 
 
-def place_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RAFT:
-    """The network on a device, with the memory layout for a precision."""
+def move_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RAFT:
+    """Move RAFT to a device, in the memory layout that is fastest for a precision.
+
+    Args:
+        model: RAFT, which is changed in place.
+        device: Where it will run.
+        precision: "fast" (bfloat16) gets channels last, and "exact" (float32) channels first.
+
+    Returns:
+        The model.
+    """
     layout = torch.channels_last if precision == "fast" else torch.contiguous_format
     return model.to(device, memory_format=layout)
 
@@ -132,7 +129,13 @@ def save_raft(model: RAFT, path: File, *, only_heads: bool = False) -> None:
 
 
 class LoadedRaft(NamedTuple):
-    """RAFT, with the precision in which it computes and the name of its device."""
+    """RAFT, ready to run.
+
+    Attributes:
+        model: RAFT on its device.
+        precision: The precision in which it should compute.
+        device: The name of the GPU, or "cpu".
+    """
 
     model: RAFT
     precision: Precision
@@ -143,10 +146,67 @@ class LoadedRaft(NamedTuple):
 def open_raft(
     weights: File, size: Model, device: Device, precision: Precision | Literal["auto"], threads: int
 ) -> Iterator[LoadedRaft]:
-    """Load RAFT, and reserve a device for it. See `load_raft` and `compute_device` for errors."""
-    with compute_device(device) as used:
-        found = resolve_precision(used, precision)
-        configure_torch(threads, fast=found == "fast")
-        model = place_raft(load_raft(weights, size), used, precision=found)
-        name = torch.cuda.get_device_name(used) if used.type == "cuda" else used.type
-        yield LoadedRaft(model, found, name)
+    """Load RAFT onto a device, which is reserved within a `with`.
+
+    Args:
+        weights: The checkpoint.
+        size: The architecture, "raft_large" or "raft_small".
+        device: The kind of device.
+        precision: "exact" is float32, "fast" is bfloat16, and "auto" depends on the device.
+        threads: Number of CPU threads for PyTorch.
+
+    Yields:
+        The model, with the precision and the device that were chosen.
+
+    Raises:
+        FlowposeError: The checkpoint cannot be loaded, or the device cannot be used.
+    """
+    with compute_device(device) as torch_device:
+        resolved_precision = resolve_precision(torch_device, precision)
+        configure_torch(threads, fast=resolved_precision == "fast")
+        model = move_raft(load_raft(weights, size), torch_device, precision=resolved_precision)
+        is_gpu = torch_device.type == "cuda"
+        name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
+        yield LoadedRaft(model, resolved_precision, name)
+
+
+def _read_state_dict(path: File) -> dict[str, Tensor]:
+    """Read the tensors of a checkpoint, with torchvision's names."""
+    with wrap_parse_errors(path, "a readable RAFT checkpoint", _REMEDY):
+        state = load_tensors(path)
+        is_state_dict = isinstance(state, dict) and all(map(torch.is_tensor, state.values()))
+        check(is_state_dict, path, "not a RAFT checkpoint: not a dictionary of tensors", _REMEDY)
+        is_princeton = any(key.removeprefix("module.").startswith("fnet.") for key in state)
+        if is_princeton:
+            return {name: value for key, value in state.items() if (name := _convert_key(key))}
+        return state
+
+
+def _convert_key(key: str) -> str | None:
+    """Translate a key of princeton-vl to torchvision's. Return None for a duplicate."""
+    key = key.removeprefix("module.")
+    # The norm of a block's shortcut is stored twice.
+    if re.search(r"layer\d\.\d\.norm[34]\.", key):
+        return None
+    for pattern, replacement in _RENAMES:
+        key = re.sub(pattern, replacement, key)
+    return key
+
+
+def _check_shapes(state: dict[str, Tensor], model: RAFT, size: Model, path: File) -> None:
+    """Raise an InputError that says what a checkpoint is, unless its tensors fit the model."""
+    shapes = {name: value.shape for name, value in state.items()}
+    expected = {name: value.shape for name, value in model.state_dict().items()}
+    if shapes == expected:
+        return
+    if shapes and all(name.startswith(_HEADS) for name in shapes):
+        problem = "only RAFT's finetuned heads, which are valid for a single warm-started update"
+        remedy = "for a checkpoint that can be flow.weights, set flow.adaptation to finetune_all"
+        raise InputError(f"{path}: {problem} ({remedy})")
+    (other,) = _BUILDERS.keys() - {size}
+    if shapes.keys() == _BUILDERS[other]().state_dict().keys():
+        remedy = f"set flow.model to {other}, or flow.weights to another file"
+        raise InputError(f"{path}: expected weights of {size}, found those of {other} ({remedy})")
+    n_matching = len(shapes.items() & expected.items())
+    problem = f"{n_matching} of the {len(expected)} tensors of {size} are there"
+    raise InputError(f"{path}: not a RAFT checkpoint: {problem} ({_REMEDY})")
