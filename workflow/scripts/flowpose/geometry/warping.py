@@ -69,4 +69,6 @@ def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
     Returns:
         The distance, px.
     """
-    return cv2.magnitude(*cv2.split(forward + warp(backward, forward)))
+    x, y = cv2.split(forward + warp(backward, forward))
+    # cv2.magnitude would round differently from run to run, depending on the memory's alignment.
+    return np.sqrt(x * x + y * y)
