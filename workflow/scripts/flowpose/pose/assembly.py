@@ -1,4 +1,9 @@
-"""Turning the estimates that any reader returns into the pose and keypoints of a sequence."""
+"""Assembling the pose and the keypoints of a sequence from the estimates of any reader.
+
+Readers return rows as their files have them: with any skeleton, in px of the video, and perhaps of
+several people. This module selects the used frames and the person, converts to METRO_14 and px of
+the frames, fills gaps, solves for the root translation, and checks that the result is plausible.
+"""
 
 import logging
 from dataclasses import replace
@@ -46,21 +51,23 @@ from flowpose.types.estimates import (
 )
 from flowpose.types.pose import Keypoints, Pose
 
-# With at least this many joints, it is an error if the person cannot be placed.
-_ENOUGH_JOINTS = 7
-# If the person is smaller than this, px, the joints have another unit, or optical flow is useless.
-_LEAST_SIZE_PX = 16
-# If a smaller part of the joints is in the frames, the crop probably misses the person.
-_LEAST_INSIDE = 0.5
-# Estimates in the camera's axes may be turned by up to 20 degrees from what is seen.
-_OTHER_AXES_DEG = 30
-# This many frames, evenly chosen, show the axes.
-_MOST_FRAMES = 60
-# Estimates that cover a smaller part of the frames are probably of another sequence.
-_LEAST_PART = 0.5
-# Detections that are farther from the pose than this, in sizes of the person, are probably of
-# another sequence, too.
-_FARTHEST = 0.2
+# With at least this many keypoints in a frame, it is an error if no root translation fits them.
+_MIN_KEYPOINTS_FOR_TRANSLATION = 7
+# If the person is smaller, the keypoints have another unit, or optical flow is useless.
+_MIN_PERSON_SIZE_PX = 16
+# If a smaller fraction of the joints lies inside the frames, the crop probably misses the person.
+_MIN_INSIDE_FRACTION = 0.5
+# Poses in camera coordinates may be rotated by up to 20 degrees against their keypoints. A larger
+# rotation than this means that they have other axes.
+_MAX_CAMERA_ROTATION_DEG = 30
+# This many evenly spaced frames are enough to fit that rotation.
+_ROTATION_FIT_FRAMES = 60
+# The typical error of a keypoint, as a fraction of the standard deviation of all keypoints.
+_KEYPOINT_SIGMA_FRACTION = 0.05
+# Estimates that cover a smaller fraction of the frames are probably of another sequence.
+_MIN_COVERED_FRACTION = 0.5
+# So are keypoints that are farther from the pose, as a fraction of the person's size.
+_MAX_DISTANCE_FRACTION = 0.2
 
 _log = logging.getLogger(__name__)
 
@@ -68,20 +75,30 @@ _log = logging.getLogger(__name__)
 def assemble_estimates(
     joints: Joints | None, detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
-    """The pose and the keypoints in the frames that are used.
+    """Make the first estimate of the pose, and the keypoints, for the frames that are used.
 
-    Gaps in the pose are interpolated. Of several detected people, the one nearest to the pose is
-    used. Without `joints`, a network estimates them. Raises an InputError if the estimates are of
-    another video or person, are not plausible, or if several people cannot be told apart.
+    Args:
+        joints: The 3D joints from a reader. If None, they are lifted from the detections.
+        detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
+            is used.
+        header: The frames that are used, and their crop.
+        camera: The camera of these frames.
+
+    Returns:
+        The pose, with its gaps interpolated, and the keypoints in px of the frames.
+
+    Raises:
+        InputError: The estimates are of another video or person, or are not plausible, or several
+            people cannot be told apart.
     """
     joints = joints and align_to_video(joints, header.video)
     detections = align_to_video(detections, header.video)
     for estimates in filter(None, (joints, detections)):
         _check_length(estimates, header)
     if joints is None:
-        pose, keypoints = _from_2d(detections, header, camera)
+        pose, keypoints = _assemble_from_2d(detections, header, camera)
     else:
-        pose, keypoints = _from_3d(joints, detections, header, camera)
+        pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
     check_one_person(keypoints.detected_joints(), header, detections)
     return add_feet(pose, keypoints, camera, header.time), keypoints
 
@@ -100,181 +117,19 @@ def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
     return pose, Keypoints(joints[..., :2], np.zeros(joints.shape[:2]))
 
 
-def _from_3d(
-    joints: Joints, detections: Detections, header: FramesHeader, camera: PinholeCamera
-) -> tuple[Pose, Keypoints]:
-    used, missing = _joints_in_used_frames(joints, header)
-    points, picture, weak_camera = used.points, used.joints_2d, used.camera
-    if joints.is_external:
-        check_size(points, joints.source)
-    if weak_camera is not None:
-        picture = weak_camera.project(points)
-        square = header.video.aspect == 1
-        weak_camera = _in_frames(weak_camera, header.view) if square else None
-    keypoints = _keypoints(detections, header, picture)
-    seen, sure = keypoints.detected_joints(), keypoints.confidence
-    if picture is not None:
-        seen = header.view.to_frame(picture) if weak_camera is None else weak_camera.project(points)
-        sure = is_finite(seen).astype(float)
-    # Estimators that see a crop always have the camera's axes.
-    if joints.camera is None and not joints.in_crop_camera:
-        points = _in_camera_axes(points, seen, camera, joints.source)
-    if joints.camera is None and joints.is_external:
-        check_shape(points, seen, header, joints.source)
-    where = f"{joints.source} and {detections.source}"
-    origin = _placed(solve_translation(points, seen, sure, camera), sure, header, where)
-    # METRO's own projection is what the paper refines.
-    joints_2d = camera.project(points + origin[:, None]) if joints.camera is None else seen
-    pose = Pose(points, origin, joints_2d, tuple(np.flatnonzero(missing).tolist()))
-    pose = replace(pose, in_crop_camera=joints.in_crop_camera, needs_lifting=joints.needs_lifting)
-    _check_picture(pose, header, joints.source)
-    # `picture` is preferred to the projection, because any person can be placed somewhere.
-    estimated = pose.joints_2d if picture is None else header.view.to_frame(picture)
-    check_one_person(mask_points(estimated, ~missing[:, None]), header, joints, pose.px_per_m)
-    _check_person(keypoints, estimated, detections.source)
-    return replace(pose, weak_camera=weak_camera), keypoints
-
-
-def _from_2d(
-    detections: Detections, header: FramesHeader, camera: PinholeCamera
-) -> tuple[Pose, Keypoints]:
-    """Joints that were not detected in a frame are interpolated; those that never were are NaN."""
-    # PoseTrack's neck, head and hips are not quite METRO's, but here they are all there is.
-    joints = tuple(joint.removesuffix("_posetrack") for joint in detections.skeleton.joints)
-    detections = replace(detections, skeleton=replace(detections.skeleton, joints=joints))
-    points, confidence = detections_of_one_person(detections, header, None, METRO_AND_NOSE)
-    found = confidence > 0
-    scored = np.where(found[..., None], np.dstack([points, confidence]), 0).astype(np.float32)
-    keypoints = _keypoints(detections, header, None)
-    filled = fill_gaps(keypoints.detected_joints(), header.time)
-    missing = tuple(np.flatnonzero(~found.any(1)).tolist())
-    known = is_finite(filled).astype(float)
-    joints_3d = lift_pose(filled, known, camera, header.time)
-    origin = _placed(
-        solve_translation(joints_3d, filled, known, camera), known, header, detections.source
-    )
-    pose = Pose(
-        mask_points(joints_3d, known > 0),
-        origin,
-        filled,
-        missing,
-        in_crop_camera=True,
-        needs_lifting=True,
-    )
-    _check_picture(pose, header, detections.source)
-    return replace(pose, keypoints_with_confidence=scored), keypoints
-
-
-def _keypoints(detections: Detections, header: FramesHeader, near: Joints2D | None) -> Keypoints:
-    """The joints and feet of the person nearest to `near` (video px)."""
-    points, confidence = detections_of_one_person(detections, header, near, WITH_FEET)
-    n = len(METRO_14)
-    feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
-    return Keypoints(points[:, :n], confidence[:, :n], feet)
-
-
-def _in_camera_axes(
-    points: Joints3D, seen: Joints2D, camera: PinholeCamera, where: str
-) -> Joints3D:
-    """Turn joints (m) with other axes, so that the camera sees them where they were seen (px)."""
-    # Imported here, because this takes longer than all else for MediaPipe's poses.
-    from scipy.optimize import least_squares
-    from scipy.spatial.transform import Rotation
-
-    some = np.unique(np.linspace(0, len(points) - 1, _MOST_FRAMES).astype(int))
-    joints, seen, camera = points[some], seen[some], camera.select_frames(some)
-    known = is_finite(seen) & is_finite(joints)
-    rays = camera.unproject(seen)
-
-    def off(further: Float[np.ndarray, "3"], start: Rotation) -> Values:
-        """How far the placed joints are from where they were seen, as angles."""
-        turned = joints @ (Rotation.from_rotvec(further) * start).as_matrix().T
-        origin = solve_translation(turned, seen, known, camera)
-        # A pose that can only be placed behind the camera is wrong everywhere.
-        found = camera.unproject(camera.project(turned + np.nan_to_num(origin)[:, None]))
-        return np.where(known[..., None], found - rays, 0).ravel()
-
-    # The search starts from the best of all rotations that exchange or invert axes.
-    start = min(Rotation.create_group("O"), key=lambda turn: np.abs(off(np.zeros(3), turn)).sum())
-    # The soft loss ignores single wrong frames. Its unit is the usual error of a joint.
-    usual = 0.05 * np.nanstd(rays)
-    found = least_squares(off, np.zeros(3), loss="soft_l1", f_scale=usual, args=[start])
-    turn = Rotation.from_rotvec(found.x) * start
-    if (angle := np.degrees(turn.magnitude())) < _OTHER_AXES_DEG:
-        return points
-    _log.warning("%s: other axes than the camera's, turned by %.0f degrees", where, angle)
-    return points @ turn.as_matrix().T
-
-
-def _placed(origin: Vectors, sure: Weights, header: FramesHeader, where: str) -> Vectors:
-    """Interpolate where `solve_translation` has found no origin, if too few joints were detected there."""
-    fits = np.isfinite(origin).all(1)
-    unfit = header.index[~fits & ((sure > 0).sum(1) >= _ENOUGH_JOINTS)]
-    problem = "no place in front of the camera shows the pose where its joints were detected"
-    problem += f" in frame {unfit[0]}" if len(unfit) else ""
-    check(fits.any() and not len(unfit), where, problem, "are they of the same person?")
-    if not fits.all():
-        _log.warning("%s: too few joints, place interpolated: %s", where, header.index[~fits])
-    return resample_linear(origin[fits], header.time[fits], header.time)
-
-
-def _in_frames(camera: WeakCamera, view: CropTransform | TrackingCrop) -> WeakCamera:
-    """Cameras in px of the frames. The scale in x is used for y, too, which is within half a px."""
-    crop = camera.crop
-    views = [view.at(t) for t in range(len(crop.scale))]
-    scale = np.array([view.scale[0] for view in views])
-    middle = (0.5 - np.array([view.crop[:2] for view in views])) * scale[:, None] - 0.5
-    crop_scale = crop.scale / scale
-    crop = Crop(crop_scale, crop.start + middle * crop_scale[:, None], crop.size)
-    return WeakCamera(camera.parameters, crop)
-
-
-def _check_picture(pose: Pose, header: FramesHeader, where: str) -> None:
-    """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
-    projected, size = pose.joints_2d, np.array(header.view.size)
-    frames = f"frames of {size[0]} x {size[1]} px"
-    extent = float(np.median(_person_size(projected)))
-    problem = f"the person is {extent:.1f} px large in {frames}, less than {_LEAST_SIZE_PX} px"
-    remedy = "are joints in the image given in px of the video, and not as fractions of it?"
-    check(extent >= _LEAST_SIZE_PX, where, problem, remedy)
-    known = is_finite(projected)
-    # The video may show only the upper body. Up to half of the joints may be outside of it.
-    shown = header.view.to_video(projected)
-    filmed = max(((shown >= 0) & (shown < header.video.size)).all(-1).sum(), known.sum() / 2)
-    inside = float(((projected >= 0) & (projected <= size - 1)).all(-1).sum() / filmed)
-    problem = f"{inside:.0%} of the joints lie in the {frames}, less than {_LEAST_INSIDE:.0%}"
-    check(inside >= _LEAST_INSIDE, where, problem, "does the sequence's crop miss the person?")
-
-
-def _check_person(keypoints: Keypoints, estimated: Joints2D, where: str) -> None:
-    """Raise an InputError if the detections are far from the pose in the image."""
-    distances = norm(keypoints.detected_joints() - estimated)
-    seen = np.isfinite(distances).any(1)
-    means = np.nanmean(distances[seen], axis=1)
-    # The median size, because a frame with a single joint has none.
-    typical = float(np.median(means) / np.median(_person_size(estimated[seen])))
-    problem = f"the distance between detections and pose is {typical:.1f} times the person's size"
-    remedy = "are they of another sequence or person? For MediaPipe, the key person selects one"
-    check(typical < _FARTHEST, where, problem, remedy)
-
-
-def _check_length(estimates: Estimates, header: FramesHeader) -> None:
-    """Raise an InputError if estimates do not have the frames that are used."""
-    n, used, last = estimates.length, len(header.index), header.index[-1]
-    # Files with only the frames in which somebody was found may end early.
-    where, may_end_early = estimates.source, estimates.n_frames is None
-    if estimates.numbering == "used":
-        fits = abs(n - used) <= FRAME_COUNT_TOLERANCE or (may_end_early and n < used)
-        remedy = "are they of another video, or do frames.first and frames.step differ from theirs?"
-        check(fits, where, f"estimates of {n} frames, but {used} are used", remedy)
-    elif not may_end_early:
-        problem = f"estimates of {n} frames, but frame {last} of the video is used"
-        remedy = "are they of another video, or of a part of it? Then use that part: frames.end"
-        check(n + FRAME_COUNT_TOLERANCE > last, where, problem, remedy)
-
-
 def convert_detections_to_video(detections: Detections, header: FramesHeader) -> Detections:
-    """Detections in px of the video, with its frame numbers, however the file numbers them."""
+    """Convert detections to the px and the frame numbers of the video.
+
+    Args:
+        detections: From a reader, with any numbering of the frames.
+        header: The frames that are used.
+
+    Returns:
+        The detections, with the `numbering` "video".
+
+    Raises:
+        InputError: The detections are of another video.
+    """
     detections = align_to_video(detections, header.video)
     if detections.numbering == "video":
         return detections
@@ -282,101 +137,360 @@ def convert_detections_to_video(detections: Detections, header: FramesHeader) ->
     return replace(detections, frames=header.index[detections.frames], numbering="video")
 
 
-def _joints_in_used_frames(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
-    """METRO_14 joints with a row for each frame that is used; and which rows are interpolated."""
-    n, where, picture, camera = len(header.index), joints.source, joints.joints_2d, joints.camera
-    check((np.diff(joints.frames) > 0).all(), where, "the numbers of the frames do not increase")
-    places = _places(joints.frames, joints, header)
-    rows, points = places >= 0, np.full((n, len(METRO_14), 3), np.nan, joints.points.dtype)
-    points[places[rows]] = convert_joints(joints.points[rows], joints.skeleton, METRO_14)
+def _assemble_from_3d(
+    joints: Joints, detections: Detections, header: FramesHeader, camera: PinholeCamera
+) -> tuple[Pose, Keypoints]:
+    """Position an estimator's 3D joints in front of the camera, and select their keypoints."""
+    resampled, missing = _resample_joints(joints, header)
+    joints_3d = resampled.points
+    if joints.is_external:
+        check_size(joints_3d, joints.source)
+
+    # Some estimators tell where their joints are in the video: directly, or through a camera.
+    joints_in_video = resampled.joints_2d
+    weak_camera = None
+    if resampled.camera is not None:
+        joints_in_video = resampled.camera.project(joints_3d)
+        if header.video.aspect == 1:
+            weak_camera = _convert_weak_camera(resampled.camera, header.view)
+    keypoints = _select_keypoints(detections, header, joints_in_video)
+
+    # The pose is fitted to these 2D joints of its own if it has any, or else to the keypoints.
+    if joints_in_video is None:
+        targets = keypoints.detected_joints()
+        weights = keypoints.confidence
+    else:
+        if weak_camera is None:
+            targets = header.view.to_frame(joints_in_video)
+        else:
+            targets = weak_camera.project(joints_3d)
+        weights = is_finite(targets).astype(float)
+    # Estimators that see only a crop always have the camera's axes.
+    if joints.camera is None and not joints.in_crop_camera:
+        joints_3d = _rotate_to_camera_axes(joints_3d, targets, camera, joints.source)
+    if joints.camera is None and joints.is_external:
+        check_shape(joints_3d, targets, header, joints.source)
+    sources = f"{joints.source} and {detections.source}"
+    translation = _fit_root_translation(joints_3d, targets, weights, camera, header, where=sources)
+
+    # The paper refines METRO's own projection, so that one is kept.
+    if joints.camera is None:
+        joints_2d = camera.project(joints_3d + translation[:, None])
+    else:
+        joints_2d = targets
+    pose = Pose(
+        joints_3d,
+        translation,
+        joints_2d,
+        missing=tuple(np.flatnonzero(missing).tolist()),
+        in_crop_camera=joints.in_crop_camera,
+        needs_lifting=joints.needs_lifting,
+        weak_camera=weak_camera,
+    )
+    _check_in_frames(pose, header, joints.source)
+    # The projection is a weaker test, because some translation fits the keypoints of any person.
+    own_2d = joints_2d if joints_in_video is None else header.view.to_frame(joints_in_video)
+    check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, pose.px_per_m)
+    _check_same_person(keypoints, own_2d, detections.source)
+    return pose, keypoints
+
+
+def _assemble_from_2d(
+    detections: Detections, header: FramesHeader, camera: PinholeCamera
+) -> tuple[Pose, Keypoints]:
+    """Lift keypoints to a pose. Gaps are interpolated; joints that are never detected are NaN."""
+    # PoseTrack's neck, head and hips are not quite METRO's, but there is nothing better here.
+    names = tuple(name.removesuffix("_posetrack") for name in detections.skeleton.joints)
+    detections = replace(detections, skeleton=replace(detections.skeleton, joints=names))
+    points, confidence = _select_person(detections, header, None, METRO_AND_NOSE)
+    detected = confidence > 0
+    with_confidence = np.where(detected[..., None], np.dstack([points, confidence]), 0)
+
+    keypoints = _select_keypoints(detections, header, None)
+    joints_2d = fill_gaps(keypoints.detected_joints(), header.time)
+    weights = is_finite(joints_2d).astype(float)
+    joints_3d = lift_pose(joints_2d, weights, camera, header.time)
+    source = detections.source
+    pose = Pose(
+        mask_points(joints_3d, weights > 0),
+        _fit_root_translation(joints_3d, joints_2d, weights, camera, header, where=source),
+        joints_2d,
+        missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
+        in_crop_camera=True,
+        needs_lifting=True,
+        keypoints_with_confidence=with_confidence.astype(np.float32),
+    )
+    _check_in_frames(pose, header, source)
+    return pose, keypoints
+
+
+def _resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
+    """Make METRO_14 joints with a row for each used frame, and tell which rows are interpolated."""
+    n_frames = len(header.index)
+    source = joints.source
+    check((np.diff(joints.frames) > 0).all(), source, "the numbers of the frames do not increase")
+    used_index = _index_in_used_frames(joints.frames, joints, header)
+    is_used = used_index >= 0
+    points = np.full((n_frames, len(METRO_14), 3), np.nan, joints.points.dtype)
+    points[used_index[is_used]] = convert_joints(joints.points[is_used], joints.skeleton, METRO_14)
     if np.isnan(points[:, HEAD]).all():
-        _log.warning("%s: no head, it is placed above the neck", where)
+        _log.warning("%s: no head, it is placed above the neck", source)
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
-    ever = np.any(is_finite(points), axis=0)
-    missing = ~(is_finite(points[:, ever]).all(1) & np.isin(range(n), places))
-    _check_part(joints, n - int(missing.sum()), n)
-    if absent := header.index[missing].tolist():
-        problem = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
-        _log.warning(problem, where, len(absent), n, absent)
-    lacking = list(compress(METRO_14.joints, ~ever))
-    check(not lacking, where, f"all 14 joints are needed, but {lacking} are not known")
 
-    def filled(values: Samples) -> Series:
-        return resample_linear(values[rows], header.time[places[rows]], header.time)
+    has_joint = np.any(is_finite(points), axis=0)
+    missing = ~(is_finite(points[:, has_joint]).all(1) & np.isin(range(n_frames), used_index))
+    _check_coverage(joints, n_frames - int(missing.sum()), n_frames)
+    if missing_frames := header.index[missing].tolist():
+        message = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
+        _log.warning(message, source, len(missing_frames), n_frames, missing_frames)
+    absent = list(compress(METRO_14.joints, ~has_joint))
+    check(not absent, source, f"all 14 joints are needed, but {absent} are not known")
 
-    if picture is not None:
-        picture = convert_joints(filled(picture), joints.skeleton, METRO_14)
+    def resample(values: Samples) -> Series:
+        return resample_linear(values[is_used], header.time[used_index[is_used]], header.time)
+
+    joints_2d = joints.joints_2d
+    if joints_2d is not None:
+        joints_2d = convert_joints(resample(joints_2d), joints.skeleton, METRO_14)
+    camera = joints.camera
     if camera is not None:
-        crop = Crop(filled(camera.crop.scale), filled(camera.crop.start), camera.crop.size)
-        camera = WeakCamera(filled(camera.parameters), crop)
+        crop = Crop(resample(camera.crop.scale), resample(camera.crop.start), camera.crop.size)
+        camera = WeakCamera(resample(camera.parameters), crop)
     points = fill_gaps(points, header.time)
-    return Joints(where, header.index, METRO_14, points, picture, camera), missing
+    return Joints(source, header.index, METRO_14, points, joints_2d, camera), missing
 
 
-def detections_of_one_person(
-    detections: Detections, header: FramesHeader, near: Joints2D | None, skeleton: Skeleton
+def _select_keypoints(
+    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None
+) -> Keypoints:
+    """Select the keypoints and feet of the person nearest to a pose, which is in px of the video."""
+    points, confidence = _select_person(detections, header, pose_2d, WITH_FEET)
+    n = len(METRO_14)
+    feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
+    return Keypoints(points[:, :n], confidence[:, :n], feet)
+
+
+def _select_person(
+    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None, skeleton: Skeleton
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
-    """Joints, px of the frames, and confidences of the person nearest to `near` (video px)."""
+    """Select the detection nearest to a pose (px of the video) in each used frame.
+
+    Without a pose, there must be only one person. Returns the joints of `skeleton` in px of the
+    frames, and their confidence.
+    """
+    n_frames = len(header.index)
     points = convert_joints(detections.points, detections.skeleton, skeleton)
     confidence = np.where(detections.detected, detections.confidence, 0)
     confidence = convert_confidence(confidence, detections.skeleton, skeleton)
-    found, n = confidence > 0, len(header.index)
-    # The joints that the pose has, too.
-    body = mask_points(points, found)[:, : len(METRO_14)]
-    places = _places(_from_zero(detections, n, body, near), detections, header)
-    rows = np.flatnonzero((places >= 0) & found.any(1))
-    if near is not None:
-        # Missing joints count as far away.
-        poses = near[places[rows]]
-        distances = np.fmin(norm(body[rows] - poses), _FARTHEST * _person_size(poses)[:, None])
+    detected = confidence > 0
+    # The first joints of the skeleton are those that the pose has, too.
+    main_joints = mask_points(points, detected)[:, : len(METRO_14)]
+    frames = _count_frames_from_zero(detections, n_frames, main_joints, pose_2d)
+    used_index = _index_in_used_frames(frames, detections, header)
+    rows = np.flatnonzero((used_index >= 0) & detected.any(1))
+    if pose_2d is not None:
+        # Undetected joints count as far away, so that a fragment does not win.
+        poses = pose_2d[used_index[rows]]
+        max_distance = _MAX_DISTANCE_FRACTION * _measure_person_size(poses)[:, None]
+        distances = np.fmin(norm(main_joints[rows] - poses), max_distance)
         rows = rows[np.argsort(distances.mean(1), kind="stable")]
-    seen, nearest, n_people = np.unique(places[rows], return_index=True, return_counts=True)
-    _check_part(detections, len(seen), n)
-    crowded = header.index[seen[n_people > 1]].tolist()
-    problem = f"several people in frames {crowded[:3]}, and the pose does not show whose it is"
-    remedy = "give detections of one person, or a pose estimate with a camera"
-    check(near is not None or not crowded, detections.source, problem, remedy)
-    joints_2d = np.full((n, len(skeleton), 2), np.nan, points.dtype)
-    joints_2d[seen] = points[rows[nearest]]
-    sure = np.zeros((n, len(skeleton)), confidence.dtype)
-    sure[seen] = confidence[rows[nearest]]
-    return header.view.to_frame(joints_2d), sure
+    # The rows are sorted by distance, so the first row of each frame is the nearest person.
+    covered, first, n_people = np.unique(used_index[rows], return_index=True, return_counts=True)
+    _check_coverage(detections, len(covered), n_frames)
+    crowded = header.index[covered[n_people > 1]].tolist()
+    check(
+        pose_2d is not None or not crowded,
+        detections.source,
+        f"several people in frames {crowded[:3]}, and the pose does not show whose it is",
+        "give detections of one person, or a pose estimate with a camera",
+    )
+    selected_points = np.full((n_frames, len(skeleton), 2), np.nan, points.dtype)
+    selected_points[covered] = points[rows[first]]
+    selected_confidence = np.zeros((n_frames, len(skeleton)), confidence.dtype)
+    selected_confidence[covered] = confidence[rows[first]]
+    return header.view.to_frame(selected_points), selected_confidence
 
 
-def _from_zero(
-    detections: Detections, n_used: int, points: Float[np.ndarray, "n 14 2"], near: Joints2D | None
+def _count_frames_from_zero(
+    detections: Detections,
+    n_used: int,
+    points: Float[np.ndarray, "n 14 2"],
+    pose_2d: Joints2D | None,
 ) -> Indices:
-    """The detections' frames from 0. Some detectors count from 1; if in doubt, the pose decides."""
+    """Shift the frame numbers of a detector that counts from 1. In doubt, the pose decides."""
     frames = detections.frames
     if detections.numbering == "video" or not len(frames) or frames.min() < 1:
         return frames
-    if near is None:
+    if pose_2d is None:
         return frames - 1 if frames.max() == n_used else frames
 
-    def distance(frames: Indices) -> float:
-        there = frames < n_used
-        off = norm(points[there] - near[frames[there]])
-        return float(np.nanmedian(off)) if np.isfinite(off).any() else np.inf
+    def median_distance(frames: Indices) -> float:
+        in_range = frames < n_used
+        distances = norm(points[in_range] - pose_2d[frames[in_range]])
+        return float(np.nanmedian(distances)) if np.isfinite(distances).any() else np.inf
 
-    from_zero, from_one = distance(frames), distance(frames - 1)
+    from_zero, from_one = median_distance(frames), median_distance(frames - 1)
     message = "%s: median distance from the pose %.1f px if frames count from 0, %.1f px if from 1"
     _log.info(message, detections.source, from_zero, from_one)
     return frames - 1 if from_one < from_zero else frames
 
 
-def _person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]:
-    """The diagonal of the bounding box of the known joints, px."""
-    return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))
-
-
-def _places(frames: Indices, estimates: Estimates, header: FramesHeader) -> Indices:
-    """The position of each row's frame among the frames that are used; -1: not used."""
+def _index_in_used_frames(frames: Indices, estimates: Estimates, header: FramesHeader) -> Indices:
+    """Find the index of each frame among the used frames; -1 if it is not used."""
     used = header.index if estimates.numbering == "video" else np.arange(len(header.index))
     return np.where(np.isin(frames, used), np.searchsorted(used, frames), -1)
 
 
-def _check_part(estimates: Estimates, n_known: int, n_used: int) -> None:
+def _rotate_to_camera_axes(
+    joints_3d: Joints3D, joints_2d: Joints2D, camera: PinholeCamera, where: str
+) -> Joints3D:
+    """Rotate joints (m) with other axes, such as z up, so that they project to `joints_2d` (px)."""
+    # This import takes longer than all the rest for MediaPipe's poses, which do not need it.
+    from scipy.optimize import least_squares
+    from scipy.spatial.transform import Rotation
+
+    frames = np.unique(np.linspace(0, len(joints_3d) - 1, _ROTATION_FIT_FRAMES).astype(int))
+    joints = joints_3d[frames]
+    targets = joints_2d[frames]
+    camera = camera.select_frames(frames)
+    valid = is_finite(targets) & is_finite(joints)
+    target_rays = camera.unproject(targets)
+
+    def compute_residuals(rotvec: Float[np.ndarray, "3"], initial: Rotation) -> Values:
+        """Compute the reprojection errors, in normalised image coordinates."""
+        rotated = joints @ (Rotation.from_rotvec(rotvec) * initial).as_matrix().T
+        translation = solve_translation(rotated, targets, valid, camera)
+        # A pose that fits only behind the camera gets no translation, and so large errors.
+        rays = camera.unproject(camera.project(rotated + np.nan_to_num(translation)[:, None]))
+        return np.where(valid[..., None], rays - target_rays, 0).ravel()
+
+    # Start from the best of the 24 rotations that permute or invert axes: the octahedral group.
+    initial = min(
+        Rotation.create_group("O"),
+        key=lambda rotation: np.abs(compute_residuals(np.zeros(3), rotation)).sum(),
+    )
+    # The robust loss ignores single wrong frames.
+    sigma = _KEYPOINT_SIGMA_FRACTION * np.nanstd(target_rays)
+    fit = least_squares(
+        compute_residuals, np.zeros(3), loss="soft_l1", f_scale=sigma, args=[initial]
+    )
+    rotation = Rotation.from_rotvec(fit.x) * initial
+    angle = np.degrees(rotation.magnitude())
+    if angle < _MAX_CAMERA_ROTATION_DEG:
+        return joints_3d
+    _log.warning("%s: other axes than the camera's, rotated by %.0f degrees", where, angle)
+    return joints_3d @ rotation.as_matrix().T
+
+
+def _fit_root_translation(
+    joints_3d: Joints3D,
+    joints_2d: Joints2D,
+    weights: Weights,
+    camera: PinholeCamera,
+    header: FramesHeader,
+    *,
+    where: str,
+) -> Vectors:
+    """Solve for the root translation, and interpolate it in frames with too few keypoints."""
+    translation = solve_translation(joints_3d, joints_2d, weights, camera)
+    solved = np.isfinite(translation).all(1)
+    failed = header.index[~solved & ((weights > 0).sum(1) >= _MIN_KEYPOINTS_FOR_TRANSLATION)]
+    problem = "no position in front of the camera shows the pose where its joints were detected"
+    if len(failed):
+        problem += f" in frame {failed[0]}"
+    check(solved.any() and not len(failed), where, problem, "are they of the same person?")
+    if not solved.all():
+        _log.warning("%s: too few joints, position interpolated: %s", where, header.index[~solved])
+    return resample_linear(translation[solved], header.time[solved], header.time)
+
+
+def _convert_weak_camera(camera: WeakCamera, view: CropTransform | TrackingCrop) -> WeakCamera:
+    """Convert a weak-perspective camera from px of the video to px of the frames."""
+    crop = camera.crop
+    views = [view.at(t) for t in range(len(crop.scale))]
+    # The scale in x is used for y, too. The error is below half a pixel.
+    scale = np.array([view.scale[0] for view in views])
+    # Where the video's pixel (0, 0) is in each frame.
+    offset = (0.5 - np.array([view.crop[:2] for view in views])) * scale[:, None] - 0.5
+    crop_scale = crop.scale / scale
+    crop = Crop(crop_scale, crop.start + offset * crop_scale[:, None], crop.size)
+    return WeakCamera(camera.parameters, crop)
+
+
+def _measure_person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]:
+    """Measure the diagonal of the bounding box of the finite joints, px."""
+    return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))
+
+
+def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
+    """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
+    joints_2d = pose.joints_2d
+    size = np.array(header.view.size)
+    frames = f"frames of {size[0]} x {size[1]} px"
+    person_px = float(np.median(_measure_person_size(joints_2d)))
+    check(
+        person_px >= _MIN_PERSON_SIZE_PX,
+        where,
+        f"the person is {person_px:.1f} px large in {frames}, less than {_MIN_PERSON_SIZE_PX} px",
+        "are joints in the image given in px of the video, and not as fractions of it?",
+    )
+    # The video may show only the upper body, so up to half of the joints may be outside it.
+    in_video = header.view.to_video(joints_2d)
+    n_in_video = ((in_video >= 0) & (in_video < header.video.size)).all(-1).sum()
+    n_expected = max(n_in_video, is_finite(joints_2d).sum() / 2)
+    inside = float(((joints_2d >= 0) & (joints_2d <= size - 1)).all(-1).sum() / n_expected)
+    check(
+        inside >= _MIN_INSIDE_FRACTION,
+        where,
+        f"{inside:.0%} of the joints lie in the {frames}, less than {_MIN_INSIDE_FRACTION:.0%}",
+        "does the sequence's crop miss the person?",
+    )
+
+
+def _check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> None:
+    """Raise an InputError if the keypoints are far from the pose in the image."""
+    distances = norm(keypoints.detected_joints() - pose_2d)
+    has_keypoints = np.isfinite(distances).any(1)
+    mean_distances = np.nanmean(distances[has_keypoints], axis=1)
+    # Each frame's own size would not do, because a frame with a single joint has none.
+    person_px = np.median(_measure_person_size(pose_2d[has_keypoints]))
+    fraction = float(np.median(mean_distances) / person_px)
+    check(
+        fraction < _MAX_DISTANCE_FRACTION,
+        where,
+        f"the distance between detections and pose is {fraction:.1f} times the person's size",
+        "are they of another sequence or person? For MediaPipe, the key person selects one",
+    )
+
+
+def _check_length(estimates: Estimates, header: FramesHeader) -> None:
+    """Raise an InputError if the estimates do not have the frames that are used."""
+    n_frames = estimates.length
+    # Files with only the frames in which somebody was found may end early.
+    may_end_early = estimates.n_frames is None
+    if estimates.numbering == "used":
+        n_used = len(header.index)
+        check(
+            abs(n_frames - n_used) <= FRAME_COUNT_TOLERANCE or (may_end_early and n_frames < n_used),
+            estimates.source,
+            f"estimates of {n_frames} frames, but {n_used} are used",
+            "are they of another video, or do frames.first and frames.step differ from theirs?",
+        )
+    elif not may_end_early:
+        last_used = header.index[-1]
+        check(
+            n_frames + FRAME_COUNT_TOLERANCE > last_used,
+            estimates.source,
+            f"estimates of {n_frames} frames, but frame {last_used} of the video is used",
+            "are they of another video, or of a part of it? Then use that part: frames.end",
+        )
+
+
+def _check_coverage(estimates: Estimates, n_covered: int, n_used: int) -> None:
     """Raise an InputError if there are estimates in too few frames."""
-    problem = f"estimates in {n_known} of the {n_used} frames that are used, fewer than half"
-    remedy = "are they of another sequence? If not, use their part: frames.start and frames.end"
-    check(n_known >= _LEAST_PART * n_used, estimates.source, problem, remedy)
+    check(
+        n_covered >= _MIN_COVERED_FRACTION * n_used,
+        estimates.source,
+        f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half",
+        "are they of another sequence? If not, use their part: frames.start and frames.end",
+    )

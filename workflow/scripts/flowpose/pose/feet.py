@@ -1,7 +1,8 @@
-"""Heels and toes in space, from where they were detected in the image.
+"""Heels and toes in 3D, from their keypoints in the image.
 
-MediaPipe has feet in 3D, too, but they hardly follow the real ones. So a rigid foot is attached to
-each ankle, and turned until it looks as detected.
+MediaPipe has 3D feet, too, but they hardly follow the real ones. So a rigid foot is attached to
+each ankle, and rotated until its projection fits the keypoints. It has two angles: dorsiflexion,
+and the rotation about the shank.
 """
 
 from dataclasses import replace
@@ -18,68 +19,90 @@ from flowpose.types.pose import Keypoints, Pose
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
 # landmarks of people who are seen from the side.
-_FOOT = np.array([[0, 0], [-0.105, -0.17], [0.415, -0.17]])
-# The usual size of the foot's two angles, dorsiflexion and turn about the shank; and of the error
-# of a detection, m.
-_USUAL_RAD, _DETECTION_M = np.radians([25, 20]), 0.015
-_STEPS, _SMALL_RAD = 8, 1e-4
-# Width of the filter for the angles, s.
-_NOISE_S = 0.04
+_FOOT_TEMPLATE = np.array([[0, 0], [-0.105, -0.17], [0.415, -0.17]])
+# The prior on the two angles: their standard deviations around a foot at a right angle.
+_ANGLE_SIGMA_RAD = np.radians([25, 20])
+# The typical error of a keypoint, measured at the person.
+_KEYPOINT_SIGMA_M = 0.015
+# Each step is damped to half its length, so that less than 1 % of the error remains after these.
+_GAUSS_NEWTON_STEPS = 8
+# The step of the finite differences for the Jacobian.
+_FINITE_DIFFERENCE_RAD = 1e-4
+# The standard deviation of the filter that removes the keypoints' noise from the angles.
+_SMOOTHING_SIGMA_S = 0.04
 
 
 def add_feet(pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Times) -> Pose:
-    """The same pose with the `confidence` of the keypoints, and with `feet` if these have any."""
-    found, feet = np.dstack([keypoints.joints_2d, keypoints.confidence]), None
+    """Fit feet to a pose, and give it the confidence of its keypoints.
+
+    Args:
+        pose: The pose.
+        keypoints: Its keypoints in px of the frames, with or without feet.
+        camera: The camera of the frames.
+        time: The time of each frame, s, shape (T,).
+
+    Returns:
+        A copy of the pose with `confidence` and `feet`. `feet` is None if the keypoints have none.
+    """
+    rows = np.dstack([keypoints.joints_2d, keypoints.confidence])  # x, y and confidence
+    feet = None
     if keypoints.feet is not None:
-        found = np.concatenate([found, keypoints.feet], axis=1)
-        detections = np.where(found[..., 2:] > 0, found[..., :2], np.nan)
-        feet = fit_feet(np.asarray(pose.joints_camera, float), detections, camera, time)
-    exists = np.isfinite(found[..., 0]).any(0)
-    return replace(pose, feet=feet, confidence=np.where(exists, found[..., 2].clip(0, 1), np.nan))
+        rows = np.concatenate([rows, keypoints.feet], axis=1)
+        keypoints_2d = np.where(rows[..., 2:] > 0, rows[..., :2], np.nan)
+        feet = _fit_feet(np.asarray(pose.joints_camera, float), keypoints_2d, camera, time)
+    has_joint = np.isfinite(rows[..., 0]).any(0)
+    return replace(pose, feet=feet, confidence=np.where(has_joint, rows[..., 2].clip(0, 1), np.nan))
 
 
-def fit_feet(
-    joints: Joints3D, detections: Float[np.ndarray, "T 18 2"], camera: PinholeCamera, time: Times
+def _fit_feet(
+    joints: Joints3D, keypoints: Float[np.ndarray, "T 18 2"], camera: PinholeCamera, time: Times
 ) -> Float[np.ndarray, "T 4 3"]:
-    """The FEET of a pose in space, each relative to its ankle. Unseen ones are at a right angle."""
-    index, feet = WITH_FEET.index, []
-    hips = normalize(left_to_right(joints, HIPS))
+    """Fit heels and toes, m from their ankles. An undetected foot stays at a right angle."""
+    index = WITH_FEET.index
+    hip_axis = normalize(left_to_right(joints, HIPS))
+    feet = []
     for side in "rl":
-        hip, knee, ankle = (joints[:, index[f"{side}_{of}"]] for of in ("hip", "knee", "ankle"))
+        hip, knee, ankle = (joints[:, index[f"{side}_{name}"]] for name in ("hip", "knee", "ankle"))
         up = normalize(knee - ankle)
-        # The more a knee is bent, the better it shows how the leg is turned.
-        axes = body_axes(up, hips + 2 * np.cross(up, normalize(hip - knee)))
-        axes *= np.median(norm(knee - ankle))
-        seen = detections[:, [index[f"{side}_{of}"] for of in ("ankle", "heel", "toe")]]
-        angles = low_pass(_angles(axes, ankle, seen, camera), _NOISE_S, time)
-        feet.append(_foot(angles)[:, 1:] @ axes)
+        # The more a knee is flexed, the better its axis shows the rotation of the leg.
+        knee_axis = np.cross(up, normalize(hip - knee))
+        shank_axes = body_axes(up, hip_axis + 2 * knee_axis)
+        shank_axes *= np.median(norm(knee - ankle))
+        targets = keypoints[:, [index[f"{side}_{name}"] for name in ("ankle", "heel", "toe")]]
+        angles = low_pass(_fit_angles(shank_axes, ankle, targets, camera), _SMOOTHING_SIGMA_S, time)
+        feet.append(_rotate_template(angles)[:, 1:] @ shank_axes)
     return np.concatenate(feet, axis=1)
 
 
-def _angles(
-    axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, seen: Points2D, camera: PinholeCamera
+def _fit_angles(
+    shank_axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, targets: Points2D, camera: PinholeCamera
 ) -> Float[np.ndarray, "T 2"]:
-    """The most probable angles of a foot in each frame, by the Gauss-Newton method; radians."""
-    scale = (ankle[:, 2:] / camera.focal / _DETECTION_M)[:, None]
+    """Find the most probable angles of a foot in each frame (rad), by the Gauss-Newton method."""
+    sigmas_per_px = (ankle[:, 2:] / camera.focal / _KEYPOINT_SIGMA_M)[:, None]
 
-    def residuals(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 8"]:
-        off = scale * (camera.project(ankle[:, None] + _foot(angles) @ axes) - seen)
-        # Only the shape counts: the pose's ankle may be beside the detected one.
-        off = np.nan_to_num(off - off.mean(1, keepdims=True))
-        return np.hstack([off.reshape(len(off), -1), angles / _USUAL_RAD])
+    def compute_residuals(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 8"]:
+        foot = ankle[:, None] + _rotate_template(angles) @ shank_axes
+        errors = sigmas_per_px * (camera.project(foot) - targets)
+        # Only the shape counts, because the pose's ankle may be beside its keypoint.
+        errors = np.nan_to_num(errors - errors.mean(1, keepdims=True))
+        return np.hstack([errors.reshape(len(errors), -1), angles / _ANGLE_SIGMA_RAD])
 
     angles = np.zeros((len(ankle), 2))
-    for _ in range(_STEPS):
-        now = residuals(angles)
-        rows = np.stack([residuals(angles + way) - now for way in _SMALL_RAD * np.eye(2)], -1)
-        step = (np.linalg.pinv(rows / _SMALL_RAD) @ now[..., None])[..., 0]
-        # Half steps do not overshoot where the detections are wrong.
-        angles = np.clip(angles - step / 2, -3 * _USUAL_RAD, 3 * _USUAL_RAD)
+    deltas = _FINITE_DIFFERENCE_RAD * np.eye(2)
+    for _ in range(_GAUSS_NEWTON_STEPS):
+        residuals = compute_residuals(angles)
+        differences = [compute_residuals(angles + delta) - residuals for delta in deltas]
+        jacobian = np.stack(differences, -1) / _FINITE_DIFFERENCE_RAD
+        step = (np.linalg.pinv(jacobian) @ residuals[..., None])[..., 0]
+        # Half steps do not overshoot where the keypoints are wrong.
+        angles = np.clip(angles - step / 2, -3 * _ANGLE_SIGMA_RAD, 3 * _ANGLE_SIGMA_RAD)
     return angles
 
 
-def _foot(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 3 3"]:
-    """Ankle, heel and toe in the axes of the shank: forward, up and right."""
-    (flexion, turn), (x, y) = angles.T[..., None], _FOOT.T
-    ahead, up = x * np.cos(flexion) - y * np.sin(flexion), x * np.sin(flexion) + y * np.cos(flexion)
-    return np.stack([ahead * np.cos(turn), up, ahead * np.sin(turn)], -1)
+def _rotate_template(angles: Float[np.ndarray, "T 2"]) -> Float[np.ndarray, "T 3 3"]:
+    """Compute ankle, heel and toe in the axes of the shank: forward, up and right."""
+    dorsiflexion, rotation = angles.T[..., None]
+    x, y = _FOOT_TEMPLATE.T
+    forward = x * np.cos(dorsiflexion) - y * np.sin(dorsiflexion)
+    up = x * np.sin(dorsiflexion) + y * np.cos(dorsiflexion)
+    return np.stack([forward * np.cos(rotation), up, forward * np.sin(rotation)], -1)

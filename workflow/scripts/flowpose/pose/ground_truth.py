@@ -18,17 +18,29 @@ _log = logging.getLogger(__name__)
 
 
 def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
-    """The labels of the frames that are used; NaN in frames before the first and after the last.
+    """Resample the labels of a data set to the frames that are used.
 
-    Raises an InputError if the labels are of another video, or the person has an impossible size.
+    Args:
+        labels: The true joints, for each frame of the video or at their own times.
+        header: The frames that are used, and their crop.
+
+    Returns:
+        The METRO_14 joints in m, and the 2D labels in px of the frames. Both are NaN in frames
+        before the first label and after the last.
+
+    Raises:
+        InputError: The labels are of another video, or the person has an impossible size.
     """
     if labels.time is None:
-        n, n_frames = len(labels.joints_3d), header.video.n_frames
-        check_row_count(labels.source, n, n_frames, may_end_early=labels.may_end_early)
-        if 0 < n <= header.index[-1]:
-            problem = f"labels of {n} frames, but the video has {n_frames}"
+        n_labels = len(labels.joints_3d)
+        n_frames = header.video.n_frames
+        check_row_count(labels.source, n_labels, n_frames, may_end_early=labels.may_end_early)
+        if 0 < n_labels <= header.index[-1]:
+            problem = f"labels of {n_labels} frames, but the video has {n_frames}"
             _log.warning("%s: %s: only frames with labels are scored", labels.source, problem)
-        known, wanted = np.arange(n, dtype=float), header.index.astype(float)
+        # Without times, the frame numbers serve as the time axis.
+        label_times = np.arange(n_labels, dtype=float)
+        frame_times = header.index.astype(float)
     else:
         first, last = labels.time[[0, -1]]
         check(
@@ -38,13 +50,14 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
             f"frames are used from {header.time[0]:.2f} to {header.time[-1]:.2f} s",
             "is it of another video, or does the video start at another time?",
         )
-        known, wanted = labels.time, header.time
-    used = partial(resample_linear, sample_times=known, query_times=wanted, fill_value=np.nan)
+        label_times = labels.time
+        frame_times = header.time
+    resample = partial(resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan)
     problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
     remedy = "use the data set's own video, and frames.width to make its frames smaller"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)
-    known_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
-    joints_3d = convert_joints(used(labels.joints_3d), labels.skeleton_3d, METRO_14)
+    labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
+    joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
-    joints_2d = header.view.to_frame(used(known_2d))
+    joints_2d = header.view.to_frame(resample(labels_2d))
     return GroundTruth(joints_3d, joints_2d, labels.skeleton_2d.joints, header.time)

@@ -1,8 +1,12 @@
-"""A person's pose in space from their joints in the image, by a small network.
+"""Lifting 2D keypoints to a 3D pose with a small network, in NumPy.
 
-The network learned from motion capture how people move. It sees how the joints move in the image
-for 1.6 s, and the pose of another estimator if there is one. It works with NumPy alone.
-docs/lifter.md tells how exact it is, and how it was trained.
+The network is a residual perceptron that has learned from motion capture how people move. Its input
+is a window of 1.6 s of keypoints around a frame, and the depths of another estimator if there is
+one. It returns the 12 joints of the limbs, and the error that it expects for each. docs/lifter.md
+tells how accurate it is, and how it was trained.
+
+It works in a *virtual camera* that has the position of the real one, but looks at the person. So it
+does not matter where in the image the person is.
 """
 
 from collections.abc import Callable
@@ -28,158 +32,220 @@ from flowpose.geometry.skeletons import (
 from flowpose.geometry.vectors import bone_lengths, is_finite, mask_points, root_relative
 from flowpose.io.npz import read_npz
 
-# The moments at which the network sees the joints, s from the frame whose pose it tells.
-MOMENTS_S = np.array([-0.8, -0.4, -0.2, -0.1, 0, 0.1, 0.2, 0.4, 0.8], np.float32)
-MIRROR = MIRRORED[:12]
-# The bones between the 12 joints add up to this in an average adult, m.
+WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
+# The network has the joints of the limbs, but not neck and head, the last two of METRO_14.
+_N_JOINTS = 12
+# The permutation of these joints that swaps left and right.
+MIRROR = MIRRORED[:_N_JOINTS]
+# The times at which the keypoints are sampled, relative to the frame that is lifted.
+TIME_OFFSETS_S = np.array([-0.8, -0.4, -0.2, -0.1, 0, 0.1, 0.2, 0.4, 0.8], np.float32)
+# The sum of the bone lengths (`compute_body_size`) of an average adult. The network's poses have it.
 AVERAGE_SIZE_M = 4.55
-# The network gets depths in this unit, m. They are then as large as its other numbers.
+# Depths are divided by this, so that they are about as large as the other features.
 _DEPTH_UNIT_M = 0.25
 # The network gets this many frames at a time, which limits the memory.
-_BATCH = 2000
-AtMoments = Float[np.ndarray, "frames moments 12"]
-WEIGHTS_FILE = Path(__file__).with_suffix(".npz")
-# The network does not know neck and head, the last two joints.
-_N = 12
-# If the network expects this error, m, MediaPipe's joint counts as much as its own. This is more
-# than MediaPipe's usual error, because the network has already used MediaPipe's depths.
-_ESTIMATE_M = 0.15
+_BATCH_FRAMES = 2000
+# The error assumed for MediaPipe's joints when they are fused with the network's. It is larger than
+# their real error, because the network has already used MediaPipe's depths.
+_ESTIMATE_SIGMA_M = 0.15
+
+_WindowValues = Float[np.ndarray, "frames offsets 12"]  # for each joint at each time offset
 
 
-def lift(
+def lift_pose(
+    keypoints: Joints2D,
+    confidence: Weights,
+    camera: PinholeCamera,
+    time: Times,
+    estimate: Joints3D | None = None,
+    network: File = WEIGHTS_FILE,
+) -> Joints3D:
+    """Estimate a 3D pose from keypoints, or correct the pose of another estimator.
+
+    Args:
+        keypoints: METRO_14 joints in px of the frames, shape (T, 14, 2); NaN where undetected.
+        confidence: Of each keypoint, 0 to 1, shape (T, 14).
+        camera: The camera of the frames.
+        time: The time of each frame, s, shape (T,).
+        estimate: A pose to correct, in the axes of the virtual camera, m, shape (T, 14, 3). If None,
+            gaps in the keypoints are interpolated, and the person has the size of an average adult.
+        network: The file with the weights.
+
+    Returns:
+        The joints relative to the middle of the hips, in the axes of a virtual camera that looks at
+        the person, m, shape (T, 14, 3).
+
+    Raises:
+        InputError: The file does not have the weights of this network.
+    """
+    rays = camera.unproject(keypoints[:, :_N_JOINTS])
+    rays = np.pad(rays, ((0, 0), (0, 0), (0, 1)), constant_values=1)  # z = 1
+    confidence = confidence[:, :_N_JOINTS]
+    if estimate is None:
+        filled = fill_gaps(mask_points(np.dstack([rays, confidence]), confidence > 0), time)
+        joints, _ = _lift_rays(filled[..., :3], filled[..., 3], time, None, network)
+    else:
+        limbs = estimate[:, :_N_JOINTS]
+        joints, sigma = _lift_rays(rays, confidence, time, limbs, network)
+        # The two poses are weighted by their inverse variances.
+        prior = limbs - limbs.mean(1, keepdims=True)
+        gain = _ESTIMATE_SIGMA_M**2 / (_ESTIMATE_SIGMA_M**2 + sigma**2)
+        joints = prior + gain[..., None] * (joints - prior)
+    joints = root_relative(joints)
+    neck = joints[:, SHOULDERS].mean(1)
+    to_head = HEAD_ABOVE_NECK * neck if estimate is None else estimate[:, HEAD] - estimate[:, NECK]
+    return np.concatenate([joints, neck[:, None], (neck + to_head)[:, None]], axis=1)
+
+
+def compute_body_size(joints: Float[np.ndarray, "*batch 12 3"]) -> Float[np.ndarray, "*batch"]:
+    """Measure the size of a body in a way that does not depend on its posture.
+
+    Args:
+        joints: The joints of the limbs, m, shape (..., 12, 3).
+
+    Returns:
+        The sum of the lengths of the bones between them, m.
+    """
+    return bone_lengths(joints, [bone for bone in LENGTH_BONES if max(bone) < _N_JOINTS]).sum(-1)
+
+
+def project_to_virtual_camera(
+    rays: Float[np.ndarray, "*batch 12 3"], confidence: Float[np.ndarray, "*batch 12"]
+) -> tuple[Float[np.ndarray, "*batch 12 2"], Float[np.ndarray, "*batch 3 3"]]:
+    """Project joints into a camera that looks at their centroid and has a focal length of 1.
+
+    Args:
+        rays: The directions from the real camera to the joints, shape (..., 12, 3).
+        confidence: The weight of each joint in the centroid, shape (..., 12).
+
+    Returns:
+        The 2D joints, shape (..., 12, 2), and the rotation from the real camera to the virtual one,
+        shape (..., 3, 3).
+    """
+    # The small addition makes the camera look straight ahead if there is no joint.
+    direction = (confidence[..., None] * rays).sum(-2) + np.array([0, 0, 1e-6], rays.dtype)
+    rotation = look_at_rotation(direction)
+    rotated = rays @ rotation.mT
+    return rotated[..., :2] / np.maximum(rotated[..., 2:], 1e-3), rotation
+
+
+def compute_features(
+    points: Pixels, confidence: _WindowValues, depths: _WindowValues
+) -> Float[np.ndarray, "n features"]:
+    """Normalise windows of keypoints, and flatten them into the network's input.
+
+    The keypoints are centred at each time offset, and scaled once for the whole window.
+
+    Args:
+        points: From `project_to_virtual_camera`, at the `TIME_OFFSETS_S`, shape (n, 9, 12, 2).
+        confidence: Of these points, 0 to 1, shape (n, 9, 12).
+        depths: The z of another estimator, m for a person of `AVERAGE_SIZE_M`, shape (n, 9, 12).
+            NaN if there is none.
+
+    Returns:
+        x, y, confidence and depth of each joint at each time offset, shape (n, 432).
+    """
+    weights = confidence[..., None]
+    centroid = (weights * points).sum(-2, keepdims=True) / (weights.sum(-2, keepdims=True) + 1e-6)
+    points = points - centroid
+    radii = np.sqrt((points**2).sum(-1))
+    mean_radius = (radii * confidence).sum((1, 2)) / (confidence.sum((1, 2)) + 1e-6) + 1e-9
+    points = np.where(weights > 0, points / mean_radius[:, None, None, None], 0)
+    depths = np.nan_to_num(depths - depths.mean(-1, keepdims=True)) / _DEPTH_UNIT_M
+    features = np.concatenate([points, weights, depths[..., None]], -1)
+    return features.reshape(len(points), -1).astype(np.float32)
+
+
+def _lift_rays(
     rays: Points3D,
     confidence: Float[np.ndarray, "T 12"],
     time: Times,
     estimate: Points3D | None = None,
     network: File = WEIGHTS_FILE,
 ) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
-    """The joints around their middle, and the errors that the network expects, m.
+    """Estimate the 12 joints relative to their centroid, and their expected errors, m.
 
     `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
-    average adult. Its inputs may have gaps, but not in all frames. See `lift_pose` for the rest.
+    average adult. The inputs may be NaN in some frames, but not in all.
     """
-    found = is_finite(rays)
-    seen = np.where(found, confidence, 0).astype(np.float32)
-    points, _ = in_pointing_camera(np.where(found[..., None], rays, 0).astype(np.float32), seen)
-    known, posed = found.any(-1), np.ones(len(time), bool)
-    depth, size = np.full((*seen.shape, 1), np.nan), AVERAGE_SIZE_M
-    if estimate is not None:
-        posed = np.isfinite(estimate).all((1, 2))
-        size = float(np.median(body_size(estimate[posed])))
-        depth = estimate[posed][..., 2:] * (AVERAGE_SIZE_M / size)
-    joints, error = np.zeros(rays.shape), np.zeros(seen.shape)
-    for first in range(0, len(time), _BATCH):
-        part = slice(first, first + _BATCH)
-        xy, sure = _at_moments(time[part], time[known], points[known], seen[known])
-        z = _at_moments(time[part], time[posed], depth, np.ones(depth.shape[:2]))[0][..., 0]
-        # The mean over the joints and their mirror image, with the given depths and without. Their
-        # errors differ, so the mean is nearer to the truth than each.
-        for (order, side), depths in product([(range(_N), 1), (MIRROR, -1)], [z, np.nan * z]):
-            x = features(xy[:, :, order] * [side, 1], sure[:, :, order], depths[:, :, order])
-            pose, expected = _network(x, network)
-            joints[part] += pose[:, order] * [side, 1, 1] / 4
-            error[part] += expected[:, order] / 4
-    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * error
+    detected = is_finite(rays)
+    has_keypoints = detected.any(-1)
+    confidence = np.where(detected, confidence, 0).astype(np.float32)
+    finite_rays = np.where(detected[..., None], rays, 0).astype(np.float32)
+    points, _ = project_to_virtual_camera(finite_rays, confidence)
+    if estimate is None:
+        has_depths = np.ones(len(time), bool)
+        size = AVERAGE_SIZE_M
+        depths = np.full((*confidence.shape, 1), np.nan)
+    else:
+        has_depths = np.isfinite(estimate).all((1, 2))
+        size = float(np.median(compute_body_size(estimate[has_depths])))
+        depths = estimate[has_depths][..., 2:] * (AVERAGE_SIZE_M / size)
+
+    joints = np.zeros(rays.shape)
+    errors = np.zeros(confidence.shape)
+    for start in range(0, len(time), _BATCH_FRAMES):
+        batch = slice(start, start + _BATCH_FRAMES)
+        xy, weights = _sample_windows(
+            time[batch], time[has_keypoints], points[has_keypoints], confidence[has_keypoints]
+        )
+        z, _ = _sample_windows(time[batch], time[has_depths], depths, np.ones(depths.shape[:2]))
+        # Test-time augmentation: the mean of four runs, mirrored or not, with depths or without.
+        # Their errors differ, so the mean is more accurate than each of them.
+        flips = [(range(_N_JOINTS), 1), (MIRROR, -1)]
+        for (order, x_sign), given_z in product(flips, [z[..., 0], np.nan * z[..., 0]]):
+            features = compute_features(
+                xy[:, :, order] * [x_sign, 1], weights[:, :, order], given_z[:, :, order]
+            )
+            run_joints, run_errors = _run_network(features, network)
+            joints[batch] += run_joints[:, order] * [x_sign, 1, 1] / 4
+            errors[batch] += run_errors[:, order] / 4
+    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * errors
 
 
-def body_size(joints: Float[np.ndarray, "*batch 12 3"]) -> Float[np.ndarray, "*batch"]:
-    """The sum of the lengths of the bones between the joints."""
-    return bone_lengths(joints, [bone for bone in LENGTH_BONES if max(bone) < _N]).sum(-1)
-
-
-def in_pointing_camera(
-    rays: Float[np.ndarray, "*batch 12 3"], seen: Float[np.ndarray, "*batch 12"]
-) -> tuple[Float[np.ndarray, "*batch 12 2"], Float[np.ndarray, "*batch 3 3"]]:
-    """Joints in a camera with a focal length of 1 that points at their middle; and its axes."""
-    turn = look_at_rotation((seen[..., None] * rays).sum(-2) + np.array([0, 0, 1e-6], rays.dtype))
-    turned = rays @ turn.mT
-    return turned[..., :2] / np.maximum(turned[..., 2:], 1e-3), turn
-
-
-def features(points: Pixels, seen: AtMoments, depths: AtMoments) -> Float[np.ndarray, "n features"]:
-    """The network's input, from `in_pointing_camera`, confidences, and another estimator's depths.
-
-    The depths are in m for a person of average size, or NaN.
-    """
-    weights = seen[..., None]
-    middle = (weights * points).sum(-2, keepdims=True) / (weights.sum(-2, keepdims=True) + 1e-6)
-    points = points - middle
-    radius = np.sqrt((points**2).sum(-1))
-    size = (radius * seen).sum((1, 2)) / (seen.sum((1, 2)) + 1e-6) + 1e-9
-    points = np.where(weights > 0, points / size[:, None, None, None], 0)
-    depths = np.nan_to_num(depths - depths.mean(-1, keepdims=True)) / _DEPTH_UNIT_M
-    every = np.concatenate([points, weights, depths[..., None]], -1)
-    return every.reshape(len(points), -1).astype(np.float32)
-
-
-def _at_moments(
-    time: Times, known: Values, values: Samples, weights: Float[np.ndarray, "n 12"]
-) -> tuple[Float[np.ndarray, "T moments 12 k"], AtMoments]:
-    """Values around each frame, and their weights, interpolated between those at known times."""
-    moments, weights = time[:, None] + MOMENTS_S, weights[..., None]
-    total, weight = (
-        resample_linear(of, known, moments.ravel()) for of in (weights * values, weights)
-    )
-    mean = (total / np.maximum(weight, 1e-6)).reshape(*moments.shape, _N, -1)
-    return mean, weight.reshape(*moments.shape, _N)
+def _sample_windows(
+    time: Times, sample_times: Values, values: Samples, weights: Float[np.ndarray, "n 12"]
+) -> tuple[Float[np.ndarray, "T offsets 12 k"], _WindowValues]:
+    """Interpolate weighted values, and their weights, at the time offsets around each frame."""
+    query_times = time[:, None] + TIME_OFFSETS_S
+    shape = (*query_times.shape, _N_JOINTS)
+    weighted = resample_linear(weights[..., None] * values, sample_times, query_times.ravel())
+    new_weights = resample_linear(weights[..., None], sample_times, query_times.ravel())
+    new_values = weighted / np.maximum(new_weights, 1e-6)
+    return new_values.reshape(*shape, -1), new_weights.reshape(shape)
 
 
 @cache
-def _layers(file: File) -> list[Callable[..., np.ndarray]]:
-    """The linear layers of the network."""
+def _load_layers(file: File) -> list[Callable[..., np.ndarray]]:
+    """Load the linear layers of the network, in order."""
     arrays = list(read_npz(file).values())
-    fits = len(arrays) >= 4 and arrays[0].shape[1:] == (len(MOMENTS_S) * len(MIRROR) * 4,)
+    n_features = len(TIME_OFFSETS_S) * _N_JOINTS * 4
+    fits = len(arrays) >= 4 and arrays[0].shape[1:] == (n_features,)
     check(fits, file, "not the weights of this network", "training/train_lifter.py writes them")
     arrays = [array.astype(np.float32) for array in arrays]
     pairs = zip(arrays[::2], arrays[1::2], strict=True)
     return [lambda x, weight=weight, bias=bias: x @ weight.T + bias for weight, bias in pairs]
 
 
-def _network(
-    x: Float[np.ndarray, "n features"], file: File = WEIGHTS_FILE
+def _run_network(
+    features: Float[np.ndarray, "n features"], file: File = WEIGHTS_FILE
 ) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"]]:
-    """Joints and their expected errors, m. `Network` in training/train_lifter.py is the same."""
-    first, *inner, last = _layers(file)
-    x = _gelu(first(x))
-    for one, two in zip(inner[::2], inner[1::2], strict=True):
-        x = x + two(_gelu(one(_normal(x))))
-    x = last(_normal(x))
-    return x[:, :36].reshape(-1, 12, 3), np.exp(x[:, 36:])
+    """Compute joints and their expected errors (m), like `Network` in training/train_lifter.py."""
+    first, *hidden, last = _load_layers(file)
+    x = _gelu(first(features))
+    for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
+        x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
+    x = last(_layer_norm(x))
+    joints, log_errors = x[:, : 3 * _N_JOINTS], x[:, 3 * _N_JOINTS :]
+    return joints.reshape(-1, _N_JOINTS, 3), np.exp(log_errors)
 
 
-def _normal(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
+def _layer_norm(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
+    """Normalise each row to mean 0 and variance 1."""
     x = x - x.mean(-1, keepdims=True)
     return x / np.sqrt((x**2).mean(-1, keepdims=True) + 1e-5)
 
 
 def _gelu(x: Float[np.ndarray, "n width"]) -> Float[np.ndarray, "n width"]:
+    """Apply the GELU activation in its tanh approximation (Hendrycks and Gimpel 2016)."""
     return x / 2 * (1 + np.tanh(np.sqrt(2 / np.pi).astype(x.dtype) * (x + 0.044715 * x * x * x)))
-
-
-def lift_pose(
-    detections: Joints2D,
-    weights: Weights,
-    camera: PinholeCamera,
-    time: Times,
-    estimate: Joints3D | None = None,
-    network: File = WEIGHTS_FILE,
-) -> Joints3D:
-    """A person's pose relative to the hips, in the axes of a camera that points at the person.
-
-    An `estimate` in these axes is corrected. Without one, gaps in the detections are interpolated.
-    Raises an InputError if the file `network` does not have the weights of this network.
-    """
-    rays = np.pad(camera.unproject(detections[:, :_N]), ((0, 0), (0, 0), (0, 1)), constant_values=1)
-    if estimate is None:
-        both = fill_gaps(mask_points(np.dstack([rays, weights[:, :_N]]), weights[:, :_N] > 0), time)
-        joints, _ = lift(both[..., :3], both[..., 3], time, None, network)
-    else:
-        known = estimate[:, :_N] - estimate[:, :_N].mean(1, keepdims=True)
-        joints, error = lift(rays, weights[:, :_N], time, estimate[:, :_N], network)
-        # Both poses count by how sure they are.
-        part = _ESTIMATE_M**2 / (_ESTIMATE_M**2 + error**2)
-        joints = known + part[..., None] * (joints - known)
-    joints = root_relative(joints)
-    neck = joints[:, SHOULDERS].mean(1)
-    head = HEAD_ABOVE_NECK * neck if estimate is None else estimate[:, HEAD] - estimate[:, NECK]
-    return np.concatenate([joints, neck[:, None], (neck + head)[:, None]], axis=1)

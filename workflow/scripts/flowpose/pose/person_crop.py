@@ -1,4 +1,4 @@
-"""The crop of a video around the detected joints. It follows a person who walks by."""
+"""Choosing the crop of a video around a person's keypoints: a fixed box, or one that tracks them."""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -14,134 +14,201 @@ from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
 from flowpose.types.estimates import Detections, align_to_video
 
-# Margin on each side, in sizes of the person: joints are inside the body, and RAFT needs context.
-_MARGIN = 0.2
-# For about this time, s, a joint moves along a line: half a step of a fast walk.
-_STEADY_S = 0.25
-# With fewer other detections than this, more than half may be wrong by chance.
-_LEAST_OTHERS = 4
-# A crop that follows is interpolated between those of the joints this long before and after, s.
-_SPAN_S = 0.5
-# It contains the joints of this number of spans before and after. This is longer than a step of a
-# slow walk, so that the crop does not become wider and narrower with every step.
-_STEADY_SPANS = 4
-# The crop follows if the person becomes larger by this factor.
-_WORTH = 1.25
-
-
-def find_person_box(detections: Detections, used: range, whole: FramesHeader) -> Box:
-    """The box around all joints in the frames that are `used`, without outliers, with a margin.
-
-    Raises an InputError if the detections are of nobody, of several people, or of another video.
-    """
-    detections, where, size = align_to_video(detections, whole.video), detections.source, whole.video.size
-    frames, found = detections.frames, detections.detected
-    has_only_used = detections.numbering == "used"
-    rows = np.flatnonzero((np.isin(frames, used) | has_only_used) & found.any(1))
-    remedy = "use other frames of the video (the keys of frames), or give your own estimates"
-    check(len(rows), where, f"nobody was found in the {len(used)} frames that are used", remedy)
-    crowded = np.intersect1d(detections.crowded_frames, frames[rows]).tolist()
-    problem = f"several people in frames {crowded[:3]}, so it is not clear whom to crop to"
-    remedy = "set the sequence's crop to [x, y, width, height], or to null for all of the image"
-    check(not crowded, where, problem, remedy)
-    time = np.interp(frames, whole.index, whole.time, np.nan, np.nan)
-    if has_only_used:
-        # Some detectors count frames from 1, so only differences between these times are valid.
-        time = frames * used.step / whole.fps
-    # Sizes and distances are measured in square px.
-    stretch = np.array([whole.video.aspect, 1.0])
-    alone = ~np.isin(frames, detections.crowded_frames)[:, None]
-    points = mask_points(detections.points * stretch, found & alone)
-    margin = _MARGIN * float(np.nan_to_num(person_height(points[rows])))
-    first, last = _corners(points, rows, time, margin)
-    start = np.maximum(np.floor((first - margin) / stretch), 0)
-    stop = np.minimum(np.ceil((last + margin) / stretch) + 1, size)
-    remedy = "are joints given in px of the video, and not as fractions of it?"
-    check((start < stop).all(), where, f"all joints lie outside the image of {size} px", remedy)
-    return tuple(np.r_[start, stop - start].astype(int).tolist())
-
-
-def _corners(points: Points2D, rows: Indices, time: Times, margin: float) -> Pixels:
-    """The least and the largest x and y in some rows; outliers count only if all joints are."""
-    found = is_finite(points)
-
-    def agrees(row: int, joint: int) -> bool:
-        others = found[:, joint] & (np.arange(len(time)) != row)
-        return _on_path(points[row, joint], points[others, joint], time[others] - time[row], margin)
-
-    places, joints = np.nonzero(found[rows])
-    rows, corners = rows[places], np.empty((2, 2))
-    for axis, along in enumerate(points[rows, joints].T):
-        for corner, inward in enumerate((np.argsort(along), np.argsort(-along))):
-            outermost = next((n for n in inward if agrees(int(rows[n]), int(joints[n]))), inward[0])
-            corners[corner, axis] = along[outermost]
-    return corners
-
-
-def _on_path(point: Float[np.ndarray, "2"], others: Pixels, since: Values, margin: float) -> bool:
-    """Whether a detection is near a line through the joint's others, which are `since` s later.
-
-    There are three lines: through those before, after and around it. One near line is enough. If
-    there are too few other detections for any line, the result is true.
-    """
-    # A frame's time is not exact.
-    spans = _STEADY_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]
-    near = [(since >= first) & (since <= last) for first, last in spans]
-    near = [part for part in near if part.sum() >= _LEAST_OTHERS and np.ptp(since[part]) > 0]
-    told = [float(norm(point - _at_zero(others[part], since[part]))) for part in near]
-    return not told or min(told) <= margin
-
-
-def _at_zero(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
-    """Where a robust line through points is at time 0, by the repeated median (Siegel 1982)."""
-    later = times[None] - times[:, None]
-    slopes = (points[None] - points[:, None]) / np.where(later == 0, np.nan, later)[..., None]
-    slope = np.median(np.nanmedian(slopes, axis=1), axis=0)
-    return np.asarray(np.median(points - slope * times[:, None], axis=0))
+# The margin on each side, in heights of the person. Joints are inside the body, and RAFT needs
+# context.
+_MARGIN_HEIGHTS = 0.2
+# A joint moves along a straight line for about this time, which is half a step of a fast walk.
+_LINEAR_MOTION_S = 0.25
+# A robust line needs this many keypoints. Of fewer, more than half may be outliers by chance.
+_MIN_LINE_POINTS = 4
+# A tracking crop is interpolated between keyframes at this interval. The box of each keyframe
+# contains the joints from the previous keyframe to the next.
+_KEYFRAME_INTERVAL_S = 0.5
+# Its size is smoothed over this many keyframes on each side. That is longer than a step of a slow
+# walk, so that the crop does not grow and shrink with every step.
+_SIZE_SMOOTHING_KEYFRAMES = 4
+# A tracking crop is used only if it shows the person larger than the fixed box by this factor.
+_MIN_TRACKING_ZOOM = 1.25
 
 
 def choose_person_crop(
     detections: Detections, used: range, whole: FramesHeader, *, max_side: int | None
 ) -> Box | TrackingCrop:
-    """The `find_person_box`; or one that follows a person who walks far, for frames of `max_side`."""
-    fixed, video = find_person_box(detections, used, whole), whole.video
-    if max_side is None or max(fixed[2:]) <= max_side or detections.numbering == "used":
-        return fixed
-    detections = replace(align_to_video(detections, video), n_frames=video.n_frames)
-    shown, seconds = whole.time.take(detections.frames, mode="clip"), whole.time[used]
-    centres = np.arange(seconds[0], seconds[-1] + _SPAN_S, _SPAN_S)
-    boxes = {}
-    for centre in centres:
-        first, stop = np.searchsorted(seconds, (centre - _SPAN_S, centre + _SPAN_S), "left")
-        near = detections.select_rows(np.abs(shown - centre) <= 2 * _SPAN_S)
-        # Where nobody was found, the crop is interpolated.
-        with suppress(InputError):
-            x, y, width, height = find_person_box(near, used[first : stop + 1], whole)
-            boxes[centre] = x, y, x + width, y + height
-    corners = resample_linear(np.array(list(boxes.values()), float), np.array(list(boxes)), centres)
-    # Between two times, both boxes contain the joints, and so does every mean of them.
-    sides = _steady_sides(corners[:, 2:] - corners[:, :2], max_side)
-    if max(fixed[2:]) < _WORTH * np.median(sides.max(1)):
-        return fixed
-    middle = (corners[:, :2] + corners[:, 2:]) / 2
-    start = np.clip(middle - sides / 2, 0, np.array(video.size) - sides)
-    crops = np.rint(resample_linear(np.hstack([start, sides]), centres, seconds)).astype(int)
-    crops[:, :2] = np.minimum(crops[:, :2], np.array(video.size) - crops[:, 2:])
-    largest = tuple(crops[crops[:, 2].argmax()].tolist())
-    return TrackingCrop(
-        crops, CropTransform.from_video_size(video.size, largest, None, max_side, video.aspect).size
-    )
+    """Choose between a fixed box around a person and a crop that tracks them.
 
+    A person who walks far would be small in a fixed box, once that is scaled down to `max_side`.
 
-def _steady_sides(needed: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:
-    """Sides of crops that are at least as long as needed, have one ratio, and change slowly, px.
+    Args:
+        detections: The person's keypoints.
+        used: The numbers of the frames that are used.
+        whole: The header of all frames of the video.
+        max_side: The longer side of the frames after scaling, px. If None, they are not scaled down
+            and the box is fixed.
 
-    None is shorter than the frames, which would have to be scaled up.
+    Returns:
+        The result of `find_person_box`, or a crop with a box for each used frame.
+
+    Raises:
+        InputError: The detections are of nobody, of several people, or of another video.
     """
-    largest = needed.max(0)
-    share = np.maximum((needed / largest).max(1), min(1, max_side / largest.max()))
-    size = 2 * _STEADY_SPANS + 1
-    # The mean of maxima over the same time is never below the value in its middle.
-    for of_window in (np.max, np.mean):
-        share = of_window(sliding_window_view(np.pad(share, size // 2, "edge"), size), axis=1)
-    return np.asarray(share[:, None] * largest)
+    fixed_box = find_person_box(detections, used, whole)
+    fixed_side = max(fixed_box[2:])
+    if max_side is None or fixed_side <= max_side or detections.numbering == "used":
+        return fixed_box
+    video = whole.video
+    time = whole.time[used]
+    keyframe_times = np.arange(time[0], time[-1] + _KEYFRAME_INTERVAL_S, _KEYFRAME_INTERVAL_S)
+    corners = _find_keyframe_boxes(detections, used, whole, keyframe_times)
+    sides = _smooth_sides(corners[:, 2:] - corners[:, :2], max_side)
+    if fixed_side < _MIN_TRACKING_ZOOM * np.median(sides.max(1)):
+        return fixed_box
+
+    centres = (corners[:, :2] + corners[:, 2:]) / 2
+    top_left = np.clip(centres - sides / 2, 0, np.array(video.size) - sides)
+    # Between two keyframes, both boxes contain the joints, and so does each interpolated box.
+    boxes = resample_linear(np.hstack([top_left, sides]), keyframe_times, time)
+    boxes = np.rint(boxes).astype(int)
+    boxes[:, :2] = np.minimum(boxes[:, :2], np.array(video.size) - boxes[:, 2:])
+    largest = tuple(boxes[boxes[:, 2].argmax()].tolist())
+    size = CropTransform.from_video_size(video.size, largest, None, max_side, video.aspect).size
+    return TrackingCrop(boxes, size)
+
+
+def find_person_box(detections: Detections, used: range, whole: FramesHeader) -> Box:
+    """Find the box that contains a person in all used frames, with a margin. Outliers are ignored.
+
+    Args:
+        detections: The person's keypoints.
+        used: The numbers of the frames that are used.
+        whole: The header of all frames of the video.
+
+    Returns:
+        x, y, width and height in px of the video. The box lies inside the image.
+
+    Raises:
+        InputError: The detections are of nobody, of several people, or of another video.
+    """
+    detections = align_to_video(detections, whole.video)
+    frames = detections.frames
+    has_only_used = detections.numbering == "used"
+    rows = np.flatnonzero((np.isin(frames, used) | has_only_used) & detections.detected.any(1))
+    check(
+        len(rows),
+        detections.source,
+        f"nobody was found in the {len(used)} frames that are used",
+        "use other frames of the video (the keys of frames), or give your own estimates",
+    )
+    crowded = np.intersect1d(detections.crowded_frames, frames[rows]).tolist()
+    check(
+        not crowded,
+        detections.source,
+        f"several people in frames {crowded[:3]}, so it is not clear whom to crop to",
+        "set the sequence's crop to [x, y, width, height], or to null for all of the image",
+    )
+    if has_only_used:
+        # Some detectors count frames from 1, so only differences between these times are valid.
+        time = frames * used.step / whole.fps
+    else:
+        time = np.interp(frames, whole.index, whole.time, np.nan, np.nan)
+
+    # Sizes and distances are measured in square px.
+    to_square = np.array([whole.video.aspect, 1.0])
+    is_alone = ~np.isin(frames, detections.crowded_frames)[:, None]
+    points = mask_points(detections.points * to_square, detections.detected & is_alone)
+    margin = _MARGIN_HEIGHTS * float(np.nan_to_num(person_height(points[rows])))
+    top_left, bottom_right = _find_inlier_bounds(points, rows, time, margin)
+    start = np.maximum(np.floor((top_left - margin) / to_square), 0)
+    stop = np.minimum(np.ceil((bottom_right + margin) / to_square) + 1, whole.video.size)
+    check(
+        (start < stop).all(),
+        detections.source,
+        f"all joints lie outside the image of {whole.video.size} px",
+        "are joints given in px of the video, and not as fractions of it?",
+    )
+    return tuple(np.r_[start, stop - start].astype(int).tolist())
+
+
+def _find_keyframe_boxes(
+    detections: Detections, used: range, whole: FramesHeader, keyframe_times: Values
+) -> Float[np.ndarray, "n 4"]:
+    """Find left, top, right and bottom of the person's box around each keyframe, px."""
+    detections = replace(align_to_video(detections, whole.video), n_frames=whole.video.n_frames)
+    detection_times = whole.time.take(detections.frames, mode="clip")
+    used_times = whole.time[used]
+    boxes = {}
+    for time in keyframe_times:
+        window = (time - _KEYFRAME_INTERVAL_S, time + _KEYFRAME_INTERVAL_S)
+        first, last = np.searchsorted(used_times, window, "left")
+        # The test for outliers also needs keypoints from beyond the window.
+        nearby = detections.select_rows(np.abs(detection_times - time) <= 2 * _KEYFRAME_INTERVAL_S)
+        # Where nobody was found, the box is interpolated.
+        with suppress(InputError):
+            x, y, width, height = find_person_box(nearby, used[first : last + 1], whole)
+            boxes[time] = x, y, x + width, y + height
+    corners = np.array(list(boxes.values()), float)
+    return resample_linear(corners, np.array(list(boxes)), keyframe_times)
+
+
+def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:
+    """Enlarge widths and heights (px) so that they have one aspect ratio and change slowly.
+
+    No crop is smaller than the frames, because it would have to be scaled up.
+    """
+    largest = required.max(0)
+    fraction = np.maximum((required / largest).max(1), min(1, max_side / largest.max()))
+    window = 2 * _SIZE_SMOOTHING_KEYFRAMES + 1
+    # A moving mean of moving maxima over the same window never falls below the original value.
+    for reduce in (np.max, np.mean):
+        padded = np.pad(fraction, _SIZE_SMOOTHING_KEYFRAMES, "edge")
+        fraction = reduce(sliding_window_view(padded, window), axis=1)
+    return np.asarray(fraction[:, None] * largest)
+
+
+def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance: float) -> Pixels:
+    """Find the minimum and the maximum of x and y in some rows, without outliers.
+
+    Keypoints are tested from the outside inward, until one is an inlier. If none is, all count.
+    """
+    detected = is_finite(points)
+    selected, joints = np.nonzero(detected[rows])
+    rows = rows[selected]
+
+    def is_inlier(n: int) -> bool:
+        row, joint = rows[n], joints[n]
+        others = detected[:, joint] & (np.arange(len(time)) != row)
+        time_offsets = time[others] - time[row]
+        return _fits_trajectory(points[row, joint], points[others, joint], time_offsets, tolerance)
+
+    bounds = np.empty((2, 2))
+    for axis, coordinates in enumerate(points[rows, joints].T):
+        for bound, inward in enumerate((np.argsort(coordinates), np.argsort(-coordinates))):
+            outermost = next(filter(is_inlier, inward.tolist()), inward[0])
+            bounds[bound, axis] = coordinates[outermost]
+    return bounds
+
+
+def _fits_trajectory(
+    point: Float[np.ndarray, "2"], others: Pixels, time_offsets: Values, tolerance: float
+) -> bool:
+    """Tell whether a keypoint is near a line through the same joint's keypoints at other times.
+
+    Three lines are fitted: to the keypoints before it, after it, and around it. One near line is
+    enough. If there are too few keypoints for any line, the keypoint is accepted.
+    """
+    # The windows are slightly widened, because the times of frames are rounded.
+    windows = _LINEAR_MOTION_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]
+    distances = []
+    for start, end in windows:
+        in_window = (time_offsets >= start) & (time_offsets <= end)
+        if in_window.sum() >= _MIN_LINE_POINTS and np.ptp(time_offsets[in_window]) > 0:
+            predicted = _fit_intercept(others[in_window], time_offsets[in_window])
+            distances.append(float(norm(point - predicted)))
+    return not distances or min(distances) <= tolerance
+
+
+def _fit_intercept(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
+    """Fit a line by the repeated median (Siegel 1982), and return its position at time 0."""
+    dt = times[None] - times[:, None]
+    slopes = (points[None] - points[:, None]) / np.where(dt == 0, np.nan, dt)[..., None]
+    slope = np.median(np.nanmedian(slopes, axis=1), axis=0)
+    return np.asarray(np.median(points - slope * times[:, None], axis=0))

@@ -1,4 +1,7 @@
-"""Checks that METRO_14 joints (NaN where unknown) are of one person, in m, and not mirrored."""
+"""Checks that estimates are of one person, in m, and not mirrored.
+
+All joints are those of METRO_14, and may be NaN.
+"""
 
 from itertools import pairwise
 
@@ -7,7 +10,6 @@ from jaxtyping import Int
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Values
 from flowpose.errors import InputError, check
-from flowpose.geometry import vectors
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK
 from flowpose.geometry.vectors import (
@@ -16,139 +18,218 @@ from flowpose.geometry.vectors import (
     mask_points,
     norm,
     normalize,
+    person_height,
     root_relative,
+    subtract_mean,
 )
 from flowpose.types.estimates import Estimates
 
-# The mean length of forearms, upper arms, shins and thighs, m: 0.08 in a newborn, 0.35 in an adult,
-# 0.5 in the tallest people. Unlike height, it does not depend on posture.
-_LIMBS_M = (0.06, 0.55)
-_ADULT_LIMBS_M = 0.35
+# Size is measured as the mean length of forearms, upper arms, shanks and thighs. Unlike the height,
+# it does not depend on posture. It is 0.08 m in a newborn, and 0.5 m in the tallest people.
+_MIN_LIMB_M = 0.06
+_MAX_LIMB_M = 0.55
+# The average of adults, and their range.
+_ADULT_LIMB_M = 0.35
+_MIN_ADULT_LIMB_M = 0.3
+_MAX_ADULT_LIMB_M = 0.45
+# Common mistakes of units, by the factor that they cause.
+_UNIT_MISTAKES = {1000: "mm where m", 100: "cm where m", 0.001: "m where mm"}
 # Joints in units of the person's height have a height of 1, within this tolerance.
-_SAME_HEIGHT = 0.03
-_TO_METRES = "scale them to m. If they are in m already, multiply them by {} to pass this check"
-_UNITS = {1000: "mm where m", 100: "cm where m", 0.001: "m where mm"}
+_UNIT_HEIGHT_TOLERANCE = 0.03
+_RESCALE_REMEDY = "scale them to m. If they are in m already, multiply them by {} to pass this check"
 
-# People bend their knees forward: on average, their offset from the line between hip and ankle
-# points forward by 0.6 to 1 of its length. In mirrored poses, it points backward.
-_LEAST_FORWARD, _LEAST_BENT_M = 0.3, 0.03
+# Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
+# points forward. If more than this fraction points backward, the pose is mirrored.
+_MAX_BACKWARD_FRACTION = 0.3
+# With a smaller offset, the legs are too straight to tell.
+_MIN_KNEE_OFFSET_M = 0.03
 
-# Joints in units of the image's size have its scale in all frames: the median is within 2 % of
-# it, and four of five frames are within 5 %. Joints in m may have this scale by chance, which is
-# assumed if the limbs are as long as an adult's, m.
-_SAME_SCALE, _NEAR_SCALE = 0.02, 0.05
-_PARTS = {1: "0 to 1", 2: "-1 to 1"}
-_ADULTS_M = (0.3, 0.45)
+# Joints that are fractions of the image have the image's scale in all frames. The median scale is
+# within this relative tolerance of it,
+_MEDIAN_SCALE_TOLERANCE = 0.02
+# and the scale of four frames in five is within this one.
+_FRAME_SCALE_TOLERANCE = 0.05
+# Common ranges of such fractions, by their length.
+_NORMALIZED_RANGES = {1: "0 to 1", 2: "-1 to 1"}
 
-# The largest deviation of the hips from steady motion between two frames, in person heights, and
-# its increase for each second between them. Sprinters, cyclists, falls and somersaults pass at 10
-# Hz. Rejecting them would be worse than missing a change to another person nearby.
-_JUMP, _JUMP_PER_S = 0.3, 3.5
-# The same for the logarithm of the person's scale, px per m.
-_NEARER, _NEARER_PER_S = 0.4, 1.0
-# Shorter jumps, s, are errors of the estimator, not another person: one or two frames at 10 Hz,
-# which the refinement ignores.
-_STAYS_S = 0.2
+# The hips may deviate from steady motion by this much between two frames, in heights of the person.
+# With these limits, sprinters, cyclists, falls and somersaults pass at 10 Hz. To reject them would
+# be worse than to overlook an identity switch to somebody nearby.
+_MAX_SHIFT_HEIGHTS = 0.3
+# The limit grows with the time between the frames.
+_MAX_SHIFT_HEIGHTS_PER_S = 3.5
+# The corresponding limits for the logarithm of the person's scale in px per m.
+_MAX_LOG_SCALE_CHANGE = 0.4
+_MAX_LOG_SCALE_CHANGE_PER_S = 1.0
+# Shorter segments are outliers of the estimator, not another person. They have one or two frames at
+# 10 Hz, and the refinement ignores them.
+_MIN_SEGMENT_S = 0.2
 
 
 def check_size(joints: Joints3D, where: str) -> None:
-    """Raise an InputError unless the known limbs have the size of a person in m."""
-    limbs = _limb_length(joints)
-    if np.isnan(limbs):
+    """Check that a pose has the size of a person in m.
+
+    Args:
+        joints: Shape (T, 14, 3). They pass if all limbs are NaN.
+        where: Their file, for the message.
+
+    Raises:
+        InputError: The joints seem to have another unit, such as mm or the person's height.
+    """
+    limb_m = _measure_limb_length(joints)
+    if np.isnan(limb_m):
         return
-    times = limbs / _ADULT_LIMBS_M
-    units = [normalize for n, normalize in _UNITS.items() if 0.4 < times / n < 2.5]
-    problem = f"the bones of the limbs are {limbs:.3g} m long, an adult's {_ADULT_LIMBS_M} m"
-    remedy = f"are the joints in {units[0]} are needed?" if units else "are the joints in m?"
-    check(_LIMBS_M[0] <= limbs <= _LIMBS_M[1], where, problem, remedy)
-    height = vectors.person_height(joints[..., :2])
-    # An adult who crouches may be as high, but has longer limbs.
-    in_heights = abs(height - 1) < _SAME_HEIGHT and limbs < _ADULTS_M[0]
-    problem = f"the person is {height:.2f} high: are joints in units of the height?"
-    check(not in_heights, where, problem, _TO_METRES.format(1.07))
-
-
-def _limb_length(joints: Joints3D) -> float:
-    """The mean length of the known limbs; NaN if none is known."""
-    lengths = norm(np.diff(joints[:, LIMBS], axis=2)).reshape(len(joints), -1).T
-    known = [np.median(limb[np.isfinite(limb)]) for limb in lengths if np.isfinite(limb).any()]
-    return float(np.mean(known)) if known else float("nan")
-
-
-def check_shape(joints: Joints3D, picture: Joints2D, header: FramesHeader, where: str) -> None:
-    """Raise an InputError if joints are mirrored, or are fractions of the image instead of m."""
-    # How far the knees are from the lines between hip and ankle, m: forward, and at all.
-    ahead = normalize(np.cross(root_relative(joints)[:, NECK], left_to_right(joints, HIPS)))[:, None]
-    legs, thighs = (
-        normalize(joints[:, ANKLES] - joints[:, HIPS]),
-        joints[:, KNEES] - joints[:, HIPS],
+    ratio = limb_m / _ADULT_LIMB_M
+    mistakes = [text for factor, text in _UNIT_MISTAKES.items() if 0.4 < ratio / factor < 2.5]
+    check(
+        _MIN_LIMB_M <= limb_m <= _MAX_LIMB_M,
+        where,
+        f"the bones of the limbs are {limb_m:.3g} m long, an adult's {_ADULT_LIMB_M} m",
+        f"are the joints in {mistakes[0]} are needed?" if mistakes else "are the joints in m?",
     )
-    off = np.nan_to_num(thighs - np.vecdot(thighs, legs)[..., None] * legs)
-    forward, bent = np.vecdot(off, np.nan_to_num(ahead)).mean(), norm(off).mean()
-    remedy = "use x right, y down and z forward, or other right-handed axes; or exchange the sides"
-    natural = forward > -_LEAST_FORWARD * bent or bent < _LEAST_BENT_M
-    check(natural, where, "the knees bend backward: the pose is mirrored", remedy)
-    limbs, seen = _limb_length(joints), header.view.to_video(picture)[..., 1]
-    space = vectors.subtract_mean(mask_points(joints, is_finite(picture))[..., 1], 1)
-    spread = np.nansum(space**2, axis=1)
-    px_per_unit = np.nansum(space * seen, axis=1)[spread > 0] / spread[spread > 0]
-    if _ADULTS_M[0] <= limbs <= _ADULTS_M[1] or not len(px_per_unit):
-        return
-    for scale, parts in ((side / n, of) for side in header.video.size for n, of in _PARTS.items()):
-        same = abs(np.median(px_per_unit) / scale - 1) < _SAME_SCALE
-        same &= np.quantile(np.abs(px_per_unit / scale - 1), 0.8) < _NEAR_SCALE
-        problem = f"the joints seem to be fractions of the image, from {parts}"
-        check(not same, where, problem, _TO_METRES.format(1.05))
+    height = person_height(joints[..., :2])
+    # An adult who crouches may be 1 m high, too, but has longer limbs.
+    has_unit_height = abs(height - 1) < _UNIT_HEIGHT_TOLERANCE and limb_m < _MIN_ADULT_LIMB_M
+    problem = f"the person is {height:.2f} high: are joints in units of the height?"
+    check(not has_unit_height, where, problem, _RESCALE_REMEDY.format(1.07))
+
+
+def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
+    """Check that a pose is not mirrored, and not given in fractions of the image.
+
+    Args:
+        joints: The pose in the camera's axes, m, shape (T, 14, 3).
+        joints_2d: Its joints in px of the frames, shape (T, 14, 2).
+        header: The frames, and their crop.
+        where: The file of the pose, for the message.
+
+    Raises:
+        InputError: The knees flex backward, or one unit of the pose is the size of the image.
+    """
+    _check_not_mirrored(joints, where)
+    _check_not_normalized(joints, joints_2d, header, where)
 
 
 def check_one_person(
-    picture: Joints2D, header: FramesHeader, estimates: Estimates, px_per_m: Values | None = None
+    joints_2d: Joints2D, header: FramesHeader, estimates: Estimates, px_per_m: Values | None = None
 ) -> None:
-    """Raise an InputError if the joints (px) or their scale jump to another person or object."""
-    known = np.flatnonzero(np.isfinite(picture[:, HIPS]).all((1, 2)))
-    scale = np.ones(len(picture)) if px_per_m is None else px_per_m
-    people = [known[rows] for rows in _people(picture[known], scale[known], header.time[known])]
-    if len(people) < 2:
+    """Check that a sequence has no identity switch and no scene cut.
+
+    Args:
+        joints_2d: The joints in px of the frames, shape (T, 14, 2).
+        header: The frames.
+        estimates: The source of the joints, for the message.
+        px_per_m: The scale of the person in each frame, shape (T,). If None, only the position is
+            checked.
+
+    Raises:
+        InputError: The position or the scale changes faster than a person can move. The message
+            gives the settings that select the longest segments with one person.
+    """
+    time = header.time
+    valid = np.flatnonzero(np.isfinite(joints_2d[:, HIPS]).all((1, 2)))
+    scale = np.ones(len(joints_2d)) if px_per_m is None else px_per_m
+    segments = _split_at_switches(joints_2d[valid], scale[valid], time[valid])
+    segments = [valid[rows] for rows in segments]
+    if len(segments) < 2:
         return
-    time, index = header.time, header.index
-    changes = [
-        f"{index[a[-1]]} and {index[b[0]]} ({time[a[-1]]:.2f} and {time[b[0]]:.2f} s)"
-        for a, b in pairwise(people)
+    switches = [
+        f"{header.index[before[-1]]} and {header.index[after[0]]} "
+        f"({time[before[-1]]:.2f} and {time[after[0]]:.2f} s)"
+        for before, after in pairwise(segments)
     ]
-    parts = []
-    for person in sorted(people, key=len, reverse=True)[:3]:
-        first, last = person[0], person[-1]
-        # Half way between two frames, so that rounding cannot include another person's frame.
-        start = f"frames.start {time[first - 1 : first + 1].mean():.3f}" if first else ""
+    settings = []
+    for segment in sorted(segments, key=len, reverse=True)[:3]:
+        first, last = segment[0], segment[-1]
+        # The limits are halfway between two frames, so that rounding cannot add another frame.
+        start = f"frames.start {time[first - 1 : first + 1].mean():.3f}" if first > 0 else ""
         end = f"frames.end {time[last : last + 2].mean():.3f}" if last + 1 < len(time) else ""
-        parts.append(", ".join(filter(None, (start, end))))
-    again = ", and only its estimates" if estimates.numbering == "used" else ""
+        settings.append(", ".join(filter(None, (start, end))))
+    about_estimates = ", and only its estimates" if estimates.numbering == "used" else ""
     raise InputError(
         f"{estimates.source}: the person jumps or changes size faster than anybody can move, "
-        f"between frames {'; '.join(changes[:3])}: is it somebody else, or another shot? "
-        f"(use a part of the video with one person{again}; the longest parts: "
-        f"{'; or '.join(parts)})"
+        f"between frames {'; '.join(switches[:3])}: is it somebody else, or another shot? "
+        f"(use a part of the video with one person{about_estimates}; the longest parts: "
+        f"{'; or '.join(settings)})"
     )
 
 
-def _people(picture: Joints2D, scale: Values, time: Times) -> list[Int[np.ndarray, "_"]]:
-    """The frames of each person, without those of short errors."""
+def _measure_limb_length(joints: Joints3D) -> float:
+    """Average the median lengths of the limbs' bones; NaN if no bone has a length."""
+    lengths = norm(np.diff(joints[:, LIMBS], axis=2)).reshape(len(joints), -1).T
+    medians = [np.median(bone[np.isfinite(bone)]) for bone in lengths if np.isfinite(bone).any()]
+    return float(np.mean(medians)) if medians else float("nan")
+
+
+def _check_not_mirrored(joints: Joints3D, where: str) -> None:
+    """Raise an InputError if the knees flex backward."""
+    spine = root_relative(joints)[:, NECK]
+    forward = normalize(np.cross(spine, left_to_right(joints, HIPS)))[:, None]
+    leg_axes = normalize(joints[:, ANKLES] - joints[:, HIPS])
+    thighs = joints[:, KNEES] - joints[:, HIPS]
+    # The offsets of the knees from the lines between hip and ankle.
+    offsets = np.nan_to_num(thighs - np.vecdot(thighs, leg_axes)[..., None] * leg_axes)
+    forward_offset_m = np.vecdot(offsets, np.nan_to_num(forward)).mean()
+    offset_m = norm(offsets).mean()
+    check(
+        forward_offset_m > -_MAX_BACKWARD_FRACTION * offset_m or offset_m < _MIN_KNEE_OFFSET_M,
+        where,
+        "the knees bend backward: the pose is mirrored",
+        "use x right, y down and z forward, or other right-handed axes; or swap left and right",
+    )
+
+
+def _check_not_normalized(
+    joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str
+) -> None:
+    """Raise an InputError if the 3D joints are fractions of the image's width or height."""
+    # The scale of each frame is the least-squares slope of y in the video against y in 3D.
+    y_px = header.view.to_video(joints_2d)[..., 1]
+    y = subtract_mean(mask_points(joints, is_finite(joints_2d))[..., 1], 1)
+    sum_of_squares = np.nansum(y**2, axis=1)
+    valid = sum_of_squares > 0
+    px_per_unit = np.nansum(y * y_px, axis=1)[valid] / sum_of_squares[valid]
+    # Joints in m may have the image's scale by chance. This is assumed if they fit an adult.
+    is_adult = _MIN_ADULT_LIMB_M <= _measure_limb_length(joints) <= _MAX_ADULT_LIMB_M
+    if is_adult or not len(px_per_unit):
+        return
+    for side in header.video.size:
+        for length, text in _NORMALIZED_RANGES.items():
+            scale = side / length
+            has_image_scale = (
+                abs(np.median(px_per_unit) / scale - 1) < _MEDIAN_SCALE_TOLERANCE
+                and np.quantile(np.abs(px_per_unit / scale - 1), 0.8) < _FRAME_SCALE_TOLERANCE
+            )
+            problem = f"the joints seem to be fractions of the image, from {text}"
+            check(not has_image_scale, where, problem, _RESCALE_REMEDY.format(1.05))
+
+
+def _split_at_switches(
+    joints_2d: Joints2D, scale: Values, time: Times
+) -> list[Int[np.ndarray, "_"]]:
+    """Split the frames into segments with one person each, and leave out short outliers."""
     if len(time) < 2:
         return []
-    heights = (np.nanmax(picture, axis=1) - np.nanmin(picture, axis=1)).max(-1)
-    # People who crouch can still move as far.
-    heights = np.maximum(heights, vectors.person_height(picture))
-    place, rows = picture[:, HIPS].mean(1), np.arange(len(time))
+    heights = (np.nanmax(joints_2d, axis=1) - np.nanmin(joints_2d, axis=1)).max(-1)
+    # People who crouch can move as far as when they stand.
+    heights = np.maximum(heights, person_height(joints_2d))
+    root = joints_2d[:, HIPS].mean(1)
+    rows = np.arange(len(time))
     while True:
-        step, height = np.diff(time[rows]), np.maximum(heights[rows[:-1]], heights[rows[1:]])
-        speed = np.diff(place[rows], axis=0) / step[:, None]
-        around = np.pad(speed, ((1, 1), (0, 0)), "edge")
-        unsteady = np.minimum(norm(speed), norm(speed - (around[:-2] + around[2:]) / 2))
-        jumps = unsteady * step > height * (_JUMP + _JUMP_PER_S * step)
-        jumps |= np.abs(np.diff(np.log(scale[rows]))) > _NEARER + _NEARER_PER_S * step
-        parts = np.split(rows, np.flatnonzero(jumps) + 1)
-        lasting = [part for part in parts if np.ptp(time[part]) >= _STAYS_S - 1e-6]
-        if len(lasting) in (0, len(parts)):
+        dt = np.diff(time[rows])
+        height = np.maximum(heights[rows[:-1]], heights[rows[1:]])
+        velocity = np.diff(root[rows], axis=0) / dt[:, None]
+        # A velocity is plausible if it is small, or similar to those before and after it.
+        padded = np.pad(velocity, ((1, 1), (0, 0)), "edge")
+        neighbour_velocity = (padded[:-2] + padded[2:]) / 2
+        excess_speed = np.minimum(norm(velocity), norm(velocity - neighbour_velocity))
+        max_shift = height * (_MAX_SHIFT_HEIGHTS + _MAX_SHIFT_HEIGHTS_PER_S * dt)
+        scale_change = np.abs(np.diff(np.log(scale[rows])))
+        max_scale_change = _MAX_LOG_SCALE_CHANGE + _MAX_LOG_SCALE_CHANGE_PER_S * dt
+        is_switch = (excess_speed * dt > max_shift) | (scale_change > max_scale_change)
+        segments = np.split(rows, np.flatnonzero(is_switch) + 1)
+        lasting = [segment for segment in segments if np.ptp(time[segment]) >= _MIN_SEGMENT_S - 1e-6]
+        if len(lasting) in (0, len(segments)):
             return lasting
-        # Without the errors, compare the frames before and after them again.
+        # Without the outliers, compare the frames before and after them again.
         rows = np.concatenate(lasting)

@@ -1,4 +1,4 @@
-"""A stronger network for the joints: an ONNX file in the form of InstantHMR's.
+"""An optional network for more accurate joints: an ONNX file with the interface of InstantHMR.
 
 Its inputs, outputs and joints are documented at github.com/mohamdev/InstantHMR (commit 36ae387).
 """
@@ -15,27 +15,57 @@ from flowpose.arrays import File, RgbImage
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import Skeleton
 
-# The joints that are used, by their numbers among the network's 70.
-_JOINTS = {
-    **{"l_ear": 3, "r_ear": 4, "l_shoulder": 5, "r_shoulder": 6, "l_elbow": 7, "r_elbow": 8},
-    **{"l_hip": 9, "r_hip": 10, "l_knee": 11, "r_knee": 12, "l_ankle": 13, "r_ankle": 14},
-    **{"l_toe": 15, "l_heel": 17, "r_toe": 18, "r_heel": 20, "r_wrist": 41, "l_wrist": 62},
+# The joints that are used, and their indices among the network's 70.
+_JOINT_INDICES = {
+    "l_ear": 3,
+    "r_ear": 4,
+    "l_shoulder": 5,
+    "r_shoulder": 6,
+    "l_elbow": 7,
+    "r_elbow": 8,
+    "l_hip": 9,
+    "r_hip": 10,
+    "l_knee": 11,
+    "r_knee": 12,
+    "l_ankle": 13,
+    "r_ankle": 14,
+    "l_toe": 15,
+    "l_heel": 17,
+    "r_toe": 18,
+    "r_heel": 20,
+    "r_wrist": 41,
+    "l_wrist": 62,
     "nose": 0,
 }
-_INPUTS, _OUTPUTS = ["image", "cliff_cond"], ["joints_2d", "joints_3d"]
-# The network sees the person's square with this margin, and colours as in ImageNet.
-_MARGIN, _MEAN, _DEVIATION = 1.2, np.array([0.485, 0.456, 0.406]), np.array([0.229, 0.224, 0.225])
-# The focal length that it assumes, in diagonals of the image.
-_FOCAL = 1.05
+_INPUT_NAMES = ["image", "cliff_cond"]
+_OUTPUT_NAMES = ["joints_2d", "joints_3d"]
+# The network expects a crop that is this many times as large as the person's bounding square.
+_CROP_SCALE = 1.2
+# It expects colours that are normalised as for ImageNet.
+_IMAGENET_MEAN = np.array([0.485, 0.456, 0.406])
+_IMAGENET_STD = np.array([0.229, 0.224, 0.225])
+# It assumes this focal length, in diagonals of the image.
+_FOCAL_LENGTH_DIAGONALS = 1.05
 
 
 class InstantHMR:
-    """A network that finds the joints of the person in a square of an image."""
+    """A network that estimates the 2D and 3D joints of a person whose bounding box is given.
 
-    skeleton = Skeleton.with_midpoints(tuple(_JOINTS))
+    Args:
+        file: The ONNX file.
+        threads: The number of threads for the network.
+
+    Attributes:
+        skeleton: The joints that it returns.
+        name: The estimator's name and model, for the results.
+
+    Raises:
+        InputError: onnxruntime is not installed, or the file is not such a network.
+    """
+
+    skeleton = Skeleton.with_midpoints(tuple(_JOINT_INDICES))
 
     def __init__(self, file: File, threads: int = 1) -> None:
-        """Raises an InputError if onnxruntime is missing, or the file is not such a network."""
         remedy = "type .venv/bin/pip install onnxruntime"
         check(find_spec("onnxruntime") is not None, "onnx_model", "needs onnxruntime", remedy)
         runtime = import_module("onnxruntime")
@@ -43,33 +73,59 @@ class InstantHMR:
         options.intra_op_num_threads = threads
         with wrap_parse_errors(file, "a network in ONNX"):
             self._network = runtime.InferenceSession(str(file), options, ["CPUExecutionProvider"])
+
         inputs, outputs = self._network.get_inputs(), self._network.get_outputs()
-        shapes = {of.name: of.shape[1:] for of in (*inputs, *outputs)}
-        fits = [shapes.get(name) for name in _OUTPUTS] == [[70, 2], [70, 3]]
-        problem = f"expected the inputs {_INPUTS}, and 70 joints in {_OUTPUTS}, found {shapes}"
-        remedy = "use a version of InstantHMR that returns 3D joints"
-        check(fits and [of.name for of in inputs] == _INPUTS, file, problem, remedy)
-        about, side = self._network.get_modelmeta().custom_metadata_map, shapes["image"][-1]
-        self._side = side if isinstance(side, int) else int(about.get("image_size", 224))
-        self._takes_angles = about.get("cliff_focal", "").lower() == "true"
+        shapes = {tensor.name: tensor.shape[1:] for tensor in (*inputs, *outputs)}
+        has_inputs = [tensor.name for tensor in inputs] == _INPUT_NAMES
+        has_outputs = [shapes.get(name) for name in _OUTPUT_NAMES] == [[70, 2], [70, 3]]
+        check(
+            has_inputs and has_outputs,
+            file,
+            f"expected the inputs {_INPUT_NAMES}, and 70 joints in {_OUTPUT_NAMES}, found {shapes}",
+            "use a version of InstantHMR that returns 3D joints",
+        )
+
+        metadata = self._network.get_modelmeta().custom_metadata_map
+        side = shapes["image"][-1]  # not a number if the network's input is dynamic
+        self._input_px = side if isinstance(side, int) else int(metadata.get("image_size", 224))
+        self._takes_angles = metadata.get("cliff_focal", "").lower() == "true"
         self.name = f"InstantHMR, model {Path(file).stem}"
 
     def __call__(
-        self, picture: RgbImage, middle: Float[np.ndarray, "2"], side: float
+        self, image: RgbImage, centre: Float[np.ndarray, "2"], side: float
     ) -> tuple[Float[np.ndarray, "J 2"], Float[np.ndarray, "J 3"]]:
-        """The joints in the smallest square around a person (px): px, and m from the hips."""
-        step = _MARGIN * side / self._side
-        to_picture = np.column_stack([step * np.eye(2), middle - step * (self._side - 1) / 2])
+        """Estimate the joints of one person.
+
+        Args:
+            image: The whole frame, RGB.
+            centre: The centre of the smallest square around the person, px.
+            side: The side of that square, px.
+
+        Returns:
+            The joints of `skeleton` in px of the image, shape (J, 2), and in m from the middle of
+            the hips, shape (J, 3).
+        """
+        scale = _CROP_SCALE * side / self._input_px
+        to_image = np.column_stack([scale * np.eye(2), centre - scale * (self._input_px - 1) / 2])
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-        square = cv2.warpAffine(picture, to_picture, (self._side, self._side), flags=flags)
-        # Where the square is in the image (Li et al., CLIFF, ECCV 2022).
-        size = np.array(picture.shape[1::-1])
-        away, focal = middle + 0.5 - size / 2, _FOCAL * np.hypot(*size)
-        place = np.append(2 * away / size, side / size.max())
+        crop = cv2.warpAffine(image, to_image, (self._input_px, self._input_px), flags=flags)
+        crop = np.moveaxis((crop / 255 - _IMAGENET_MEAN) / _IMAGENET_STD, -1, 0)
+        inputs = {
+            "image": crop[None].astype(np.float32),
+            "cliff_cond": self._encode_box(image, centre, side)[None].astype(np.float32),
+        }
+        (joints_2d,), (joints_3d,) = self._network.run(_OUTPUT_NAMES, inputs)
+        used = list(_JOINT_INDICES.values())
+        root = joints_3d[[_JOINT_INDICES["l_hip"], _JOINT_INDICES["r_hip"]]].mean(0)
+        return centre + joints_2d[used] * _CROP_SCALE * side / 2, joints_3d[used] - root
+
+    def _encode_box(
+        self, image: RgbImage, centre: Float[np.ndarray, "2"], side: float
+    ) -> Float[np.ndarray, "3"]:
+        """Tell the network where the square is in the image (Li et al., CLIFF, ECCV 2022)."""
+        size = np.array(image.shape[1::-1])
+        offset = centre + 0.5 - size / 2
         if self._takes_angles:
-            place = np.append(np.arctan(away / focal), side / focal)
-        given = np.moveaxis((square / 255 - _MEAN) / _DEVIATION, -1, 0), place
-        inputs = dict(zip(_INPUTS, (of[None].astype(np.float32) for of in given), strict=True))
-        (points,), (joints,) = self._network.run(_OUTPUTS, inputs)
-        used, hips = list(_JOINTS.values()), joints[[_JOINTS["l_hip"], _JOINTS["r_hip"]]].mean(0)
-        return middle + points[used] * _MARGIN * side / 2, joints[used] - hips
+            focal = _FOCAL_LENGTH_DIAGONALS * np.hypot(*size)
+            return np.append(np.arctan(offset / focal), side / focal)
+        return np.append(2 * offset / size, side / size.max())

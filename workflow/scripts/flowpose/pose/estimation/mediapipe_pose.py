@@ -1,13 +1,14 @@
-"""The two networks of MediaPipe Pose (Google, Apache 2.0), which find people and their joints.
+"""The two networks of MediaPipe Pose (Google, Apache 2.0): a person detector and a landmark network.
 
-What the networks expect and return is not documented. It follows from MediaPipe's graphs
-PoseDetectionCpu and PoseLandmarkByRoiCpu.
+They are described in Bazarevsky et al., "BlazePose", 2020. Their inputs and outputs are not
+documented, but follow from MediaPipe's graphs PoseDetectionCpu and PoseLandmarkByRoiCpu.
 """
 
 from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 from pathlib import Path
 from queue import SimpleQueue
+from typing import NamedTuple
 
 import cv2
 import flatbuffers
@@ -21,42 +22,169 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.geometry.vectors import norm
 
-# The sides of the square images in which people and joints are found, px.
-PEOPLE_SIDE, SIDE = 224, 256
-# The detector has several guesses for each cell of its grids: the cell's side (px), and how many.
-_GRIDS = ((8, 2), (16, 2), (32, 6))
-# Of two people whose boxes overlap by more than this part, one is dropped.
-_OVERLAP = 0.3
-# The sizes of the outputs that are used: boxes and scores; joints, presence, heat maps, 3D joints.
-_OF_DETECTOR, _OF_LANDMARKS = (2254 * 12, 2254), (39 * 5, 1, 64 * 64 * 39, 39 * 3)
-# The joints are where their heat maps say, within this distance (cells) of the network's answer.
-_REACH = 3
-# Two looks at the same pose differ by less than this on average, px.
-_ALIKE = 10
+# The sides of the networks' square inputs.
+DETECTOR_INPUT_PX = 224
+LANDMARK_INPUT_PX = 256
+# The detector's grids of anchors: the stride in px, and the number of anchors in each cell.
+_ANCHOR_GRIDS = ((8, 2), (16, 2), (32, 6))
+# Non-maximum suppression drops one of two boxes whose intersection over union is larger.
+_NMS_IOU = 0.3
+# Outputs are identified by their number of elements. The detector's are boxes and scores.
+_DETECTOR_OUTPUT_SIZES = (2254 * 12, 2254)
+# The landmark network's are 2D points, presence, heatmaps and 3D points. Of its 39 points, the
+# first 33 are the landmarks, and the next two are the ROI.
+_LANDMARK_OUTPUT_SIZES = (39 * 5, 1, 64 * 64 * 39, 39 * 3)
+# A landmark is refined by its heatmap within this distance, as in MediaPipe.
+_HEATMAP_RADIUS_CELLS = 3
+# The two results of the flip test are of the same pose if they differ by less on average.
+_MAX_FLIP_DIFFERENCE_PX = 10
 _MIRRORED = MEDIAPIPE_33.mirror_permutation()
 _LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
-# The middle of the hips, and the point of the circle around a body toward the head, px.
-Circle = Float[np.ndarray, "2 2"]
-# Each landmark has x and y (px), x, y and z (m from the hips), and its visibility (0 to 1).
-Found = tuple[Float[np.ndarray, "33 6"], Circle]
+# A region of interest is a circle around a person, given by two points in px: its centre at the
+# middle of the hips, and the point on it above the head. So it has a size and a rotation.
+Roi = Float[np.ndarray, "2 2"]
+
+
+class Landmarks(NamedTuple):
+    """The result of the landmark network for one person.
+
+    Attributes:
+        values: A row for each of MEDIAPIPE_33, with `joints_2d`, `joints_3d` and `visibility`.
+        roi: The region of interest around the person, px of the network's input.
+    """
+
+    values: Float[np.ndarray, "33 6"]
+    roi: Roi
+
+    @property
+    def joints_2d(self) -> Float[np.ndarray, "33 2"]:
+        """The landmarks in px of the network's input."""
+        return self.values[:, :2]
+
+    @property
+    def joints_3d(self) -> Float[np.ndarray, "33 3"]:
+        """The landmarks in m from the middle of the hips."""
+        return self.values[:, 2:5]
+
+    @property
+    def visibility(self) -> Float[np.ndarray, "33"]:
+        """The probability that each landmark is visible."""
+        return self.values[:, 5]
+
+
+class MediaPipe:
+    """The person detector and the landmark network of MediaPipe Pose.
+
+    Args:
+        detector: The file pose_detection.tflite.
+        landmarks: The file pose_landmark_lite.tflite, or the full or the heavy one.
+        threads: How many images may be processed at the same time.
+
+    Attributes:
+        name: The estimator's name, licence and model, for the results.
+        map: A parallel `map`, with as many threads as can use the networks.
+
+    Raises:
+        InputError: A file is missing, or is not this network.
+    """
+
+    def __init__(self, detector: File, landmarks: File, threads: int = 1) -> None:
+        self._detector = _Network(detector, _DETECTOR_OUTPUT_SIZES, threads)
+        # Only the two images of the flip test are processed at the same time.
+        self._landmarks = _Network(landmarks, _LANDMARK_OUTPUT_SIZES, min(threads, 2))
+        self._anchors = _make_anchors()
+        self.map = ThreadPoolExecutor(threads).map
+        self.name = f"MediaPipe Pose (Apache 2.0), model {Path(landmarks).stem}"
+
+    def detect(self, image: UInt8[np.ndarray, "224 224 3"]) -> Float[np.ndarray, "n 2 2"]:
+        """Detect the people in an image.
+
+        Args:
+            image: RGB, 224 x 224 px.
+
+        Returns:
+            The `Roi` of each person, px, shape (n, 2, 2).
+        """
+        # Each row has the centre and size of a box, and then keypoints, relative to its anchor.
+        rows, logits = self._detector(image / np.float32(127.5) - 1)
+        is_person = logits[:, 0] > 0  # a probability above one half
+        rows = rows[is_person]
+        anchors = self._anchors[is_person]
+        sizes = rows[:, 2:4]
+        boxes = np.column_stack([rows[:, :2] + anchors - sizes / 2, sizes]).tolist()
+        kept = np.array(cv2.dnn.NMSBoxes(boxes, logits[is_person, 0].tolist(), 0, _NMS_IOU), int)
+        return rows[kept, 4:8].reshape(-1, 2, 2) + anchors[kept, None]
+
+    def infer(self, image: UInt8[np.ndarray, "256 256 3"]) -> Landmarks | None:
+        """Estimate the landmarks of one person.
+
+        Args:
+            image: The upright crop of the person's ROI; RGB, 256 x 256 px.
+
+        Returns:
+            The landmarks, or None if there is nobody.
+        """
+        points, presence, heatmaps, points_3d = self._landmarks(image / np.float32(255))
+        if presence[0] < 0.5:
+            return None
+        points = points.reshape(39, 5)
+        points_2d = _refine_with_heatmaps(points[:35, :2], heatmaps[..., :35])
+        visibility = _sigmoid(points[:33, 3])
+        values = np.column_stack([points_2d[:33], points_3d.reshape(39, 3)[:33], visibility])
+        return Landmarks(values, roi=points_2d[33:])
+
+    def infer_with_flip_test(
+        self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels | None = None
+    ) -> Landmarks | None:
+        """Average the landmarks of an image and its mirror image, which is more accurate.
+
+        The two results may disagree, because one has swapped left and right or is of somebody else.
+        Then only one of them is used.
+
+        Args:
+            image: The upright crop of the person's ROI; RGB, 256 x 256 px.
+            expected: The predicted landmarks, px, shape (33, 2). Of two results that disagree, the
+                one nearer to these is used. If None, that of the original image is used.
+
+        Returns:
+            The landmarks, or None if there is nobody in either image.
+        """
+        original, flipped = self.map(self.infer, [image, cv2.flip(image, 1)])
+        if flipped is None:
+            return original
+        flipped = _flip_back(flipped)
+        if original is None:
+            return flipped
+        distances = norm(original.joints_2d - flipped.joints_2d)
+        distances_if_swapped = norm(original.joints_2d - flipped.joints_2d[_MIRRORED])
+        # If only the legs are swapped, the average would put both of them in the middle.
+        legs_swapped = distances_if_swapped[_LEGS].sum() < distances[_LEGS].sum()
+        if distances.mean() > _MAX_FLIP_DIFFERENCE_PX or legs_swapped:
+            target = original.joints_2d if expected is None else expected
+            return min(original, flipped, key=lambda result: norm(result.joints_2d - target).sum())
+        return Landmarks((original.values + flipped.values) / 2, (original.roi + flipped.roi) / 2)
 
 
 class _Network:
-    """A network in a file of TensorFlow Lite, which several threads can call at the same time."""
+    """A TensorFlow Lite network that several threads can call at the same time."""
 
-    def __init__(self, file: File, outputs: tuple[int, ...], threads: int) -> None:
+    def __init__(self, file: File, output_sizes: tuple[int, ...], threads: int) -> None:
         with wrap_parse_errors(file, "a network of TensorFlow Lite"):
-            details = Interpreter(str(file)).get_output_details()
-        found = {int(np.prod(output["shape"])): output["index"] for output in details}
-        problem = f"not this network of MediaPipe Pose: it has {(*found,)} outputs, not {outputs}"
-        remedy = "mediapipe_model can be pose_landmark_lite.tflite, or the full or heavy one"
-        check(found.keys() >= set(outputs), file, problem, remedy)
-        self._outputs = [found[size] for size in outputs]
+            outputs = Interpreter(str(file)).get_output_details()
+        index_by_size = {int(np.prod(output["shape"])): output["index"] for output in outputs}
+        check(
+            index_by_size.keys() >= set(output_sizes),
+            file,
+            f"not this network of MediaPipe Pose: it has {tuple(index_by_size)} outputs, "
+            f"not {output_sizes}",
+            "mediapipe_model can be pose_landmark_lite.tflite, or the full or heavy one",
+        )
+        self._outputs = [index_by_size[size] for size in output_sizes]
         model = Path(file).read_bytes()
-        if len(found) > len(outputs):
-            model = _only_for(self._outputs, model)
-        # A copy for each thread is faster than one that is divided among the threads.
+        if len(index_by_size) > len(output_sizes):
+            model = _prune_model(model, self._outputs)
+        # An interpreter for each thread is faster than one interpreter with several threads.
         self._idle = SimpleQueue[Interpreter]()
         for _ in range(threads):
             interpreter = Interpreter(model_content=model, num_threads=1)
@@ -64,110 +192,75 @@ class _Network:
             self._idle.put(interpreter)
         self._input = interpreter.get_input_details()[0]["index"]
 
-    def __call__(self, picture: Float[np.ndarray, "side side 3"]) -> list[np.ndarray]:
+    def __call__(self, image: Float[np.ndarray, "side side 3"]) -> list[np.ndarray]:
         interpreter = self._idle.get()
         try:
-            interpreter.set_tensor(self._input, picture[None])
+            interpreter.set_tensor(self._input, image[None])
             interpreter.invoke()
             return [interpreter.get_tensor(output)[0] for output in self._outputs]
         finally:
             self._idle.put(interpreter)
 
 
-def _only_for(outputs: list[int], network: bytes) -> bytes:
-    """A network without the layers that these outputs do not need.
+def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
+    """Remove the layers that these outputs do not need.
 
-    The network for landmarks spends 40 % of its time on a mask of the person, which is not used.
+    The landmark network spends 40 % of its time on a segmentation mask, which is not used.
     """
-    model = ModelT.InitFromPackedBuf(network, 0)
-    graph, needed, layers = model.subgraphs[0], set(outputs), []
+    model = ModelT.InitFromPackedBuf(serialized, 0)
+    graph = model.subgraphs[0]
+    needed_tensors = set(outputs)
+    layers = []
     for layer in reversed(graph.operators):
-        if needed.intersection(layer.outputs):
-            needed.update(layer.inputs)
+        if needed_tensors.intersection(layer.outputs):
+            needed_tensors.update(layer.inputs)
             layers.append(layer)
-    graph.operators, graph.outputs = layers[::-1], outputs
-    builder = flatbuffers.Builder(len(network))
+    graph.operators = layers[::-1]
+    graph.outputs = outputs
+    builder = flatbuffers.Builder(len(serialized))
     builder.Finish(model.Pack(builder), b"TFL3")
     return bytes(builder.Output())
 
 
-class MediaPipe:
-    """The networks that find people and their joints. Wrong files raise an InputError."""
+def _make_anchors() -> Float[np.ndarray, "2254 2"]:
+    """Make the centre of the anchor for each row of the detector's output, px."""
+    anchors = []
+    for stride, per_cell in _ANCHOR_GRIDS:
+        centres = np.arange(stride / 2, DETECTOR_INPUT_PX, stride)
+        anchors += [(x, y) for y, x, _ in product(centres, centres, range(per_cell))]
+    return np.array(anchors)
 
-    def __init__(self, detector: File, landmarks: File, threads: int = 1) -> None:
-        self._detector = _Network(detector, _OF_DETECTOR, threads)
-        self._landmarks = _Network(landmarks, _OF_LANDMARKS, min(threads, 2))
-        # As many threads as can use the networks.
-        self.map = ThreadPoolExecutor(threads).map
-        # The middle of the cell for each of the detector's guesses, px.
-        grids = [(np.arange(side / 2, PEOPLE_SIDE, side), n) for side, n in _GRIDS]
-        self._cells = np.array([(x, y) for at, n in grids for y, x, _ in product(at, at, range(n))])
-        self.name = f"MediaPipe Pose (Apache 2.0), model {Path(landmarks).stem}"
 
-    def people(self, picture: UInt8[np.ndarray, "224 224 3"]) -> Float[np.ndarray, "n 2 2"]:
-        """The `Circle` of each person in an image."""
-        rows, scores = self._detector(picture / np.float32(127.5) - 1)
-        # A score above 0 is a probability above one half.
-        likely = scores[:, 0] > 0
-        rows, cells = rows[likely], self._cells[likely]
-        boxes = np.column_stack([rows[:, :2] + cells - rows[:, 2:4] / 2, rows[:, 2:4]]).tolist()
-        kept = np.array(cv2.dnn.NMSBoxes(boxes, scores[likely, 0].tolist(), 0, _OVERLAP), int)
-        return rows[kept, 4:8].reshape(-1, 2, 2) + cells[kept, None]
-
-    def body(self, picture: UInt8[np.ndarray, "256 256 3"]) -> Found | None:
-        """The landmarks of the person whose circle fills an image; None: there is nobody."""
-        points, presence, heat, world = self._landmarks(picture / np.float32(255))
-        if presence[0] < 0.5:
-            return None
-        points = points.reshape(39, 5)
-        pixels = _refined(points[:35, :2], heat[..., :35])
-        rows = np.column_stack([pixels[:33], world.reshape(39, 3)[:33], _sigmoid(points[:33, 3])])
-        return rows, pixels[33:]
-
-    def body_in_two_looks(
-        self, picture: UInt8[np.ndarray, "256 256 3"], expected: Pixels | None = None
-    ) -> Found | None:
-        """The mean of what `body` finds in an image and in the mirrored image.
-
-        This is nearer to the truth than one look. If only one of them finds somebody, it counts.
-        They may differ, because one has confused left and right or sees somebody else. Then the one
-        counts that is nearer to the `expected` landmarks (px); without these, the first.
-        """
-        plain, mirrored = self.map(self.body, [picture, cv2.flip(picture, 1)])
-        if mirrored is None:
-            return plain
-        rows, circle = mirrored
-        rows[:, 0], circle[:, 0] = SIDE - 1 - rows[:, 0], SIDE - 1 - circle[:, 0]
-        rows[:, 2] *= -1
-        rows = rows[_MIRRORED]
-        if plain is None:
-            return rows, circle
-        apart, exchanged = (norm(plain[0][:, :2] - of[:, :2]) for of in (rows, rows[_MIRRORED]))
-        # If only the legs are exchanged, their mean would be between them.
-        if apart.mean() > _ALIKE or exchanged[_LEGS].sum() < apart[_LEGS].sum():
-            near = plain[0][:, :2] if expected is None else expected
-            looks = plain, (rows, circle)
-            return min(looks, key=lambda of: norm(of[0][:, :2] - near).sum())
-        return (plain[0] + rows) / 2, (plain[1] + circle) / 2
+def _flip_back(landmarks: Landmarks) -> Landmarks:
+    """Convert the result for a mirrored image to the original image."""
+    values = landmarks.values[_MIRRORED]
+    values[:, 0] = LANDMARK_INPUT_PX - 1 - values[:, 0]  # x in the image
+    values[:, 2] *= -1  # x in 3D
+    roi = landmarks.roi.copy()
+    roi[:, 0] = LANDMARK_INPUT_PX - 1 - roi[:, 0]
+    return Landmarks(values, roi)
 
 
 def _sigmoid(x: Float[np.ndarray, "*shape"]) -> Float[np.ndarray, "*shape"]:
+    """Compute the logistic function without overflow."""
     return np.exp(-np.logaddexp(0, -x))
 
 
-def _refined(
-    pixels: Float[np.ndarray, "n 2"], heat: Float[np.ndarray, "side side n"]
+def _refine_with_heatmaps(
+    points: Float[np.ndarray, "n 2"], heatmaps: Float[np.ndarray, "side side n"]
 ) -> Float[np.ndarray, "n 2"]:
-    """Points at the mean of their heat maps around them, where these are sure."""
-    side = len(heat)
-    cells = np.floor(pixels / SIDE * side).astype(int)
-    inside = ((cells >= 0) & (cells < side)).all(-1)
-    near = np.arange(-_REACH, _REACH + 1)
-    x, y = (np.clip(cell, 0, side - 1)[:, None] + near for cell in cells.T)
+    """Move each point (px) to the centroid of its heatmap nearby, if that has a confident peak."""
+    side = len(heatmaps)
+    cells = np.floor(points / LANDMARK_INPUT_PX * side).astype(int)
+    is_inside = ((cells >= 0) & (cells < side)).all(-1)
+    window = np.arange(-_HEATMAP_RADIUS_CELLS, _HEATMAP_RADIUS_CELLS + 1)
+    x, y = (np.clip(cell, 0, side - 1)[:, None] + window for cell in cells.T)
     rows, columns = y[:, :, None], x[:, None]
-    weights = _sigmoid(heat[rows % side, columns % side, np.arange(len(cells))[:, None, None]])
+    channels = np.arange(len(cells))[:, None, None]
+    weights = _sigmoid(heatmaps[rows % side, columns % side, channels])
+    # Cells beyond the border have wrapped around, and must not count.
     weights *= (rows % side == rows) & (columns % side == columns)
-    sums = np.column_stack([(weights.sum(1) * x).sum(1), (weights.sum(2) * y).sum(1)])
-    means = sums / weights.sum((1, 2))[:, None]
-    sure = inside & (weights.max((1, 2)) >= 0.5)
-    return np.where(sure[:, None], means / side * SIDE, pixels)
+    weighted_sums = np.column_stack([(weights.sum(1) * x).sum(1), (weights.sum(2) * y).sum(1)])
+    centroids = weighted_sums / weights.sum((1, 2))[:, None]
+    is_confident = is_inside & (weights.max((1, 2)) >= 0.5)
+    return np.where(is_confident[:, None], centroids / side * LANDMARK_INPUT_PX, points)

@@ -1,12 +1,38 @@
-"""Tracking everybody in the frames of a video with the networks of MediaPipe Pose.
+"""Multi-person tracking with the two networks of MediaPipe Pose.
 
-MediaPipe's own program tracks one person, and may jump to another one when they overlap. Here, the
-network sees each person in an image in which the people in front of them are painted over.
+The *detector* finds people in an image, and returns a region of interest (ROI) for each. The
+*landmark network* gets the crop of one ROI, and returns that person's landmarks and a better ROI.
+So a person can be tracked by the landmark network alone, and the slower detector is needed only
+for new people.
+
+MediaPipe's own tracker handles one person, and may switch to another when the two overlap. To keep
+identities, this one *masks* occluders: it paints over the people in front before a network runs.
+
+`Tracker.update` does this for each frame:
+
+1. End all tracks if there is a scene cut.
+2. Predict the ROI of each track, with constant velocity.
+3. Run the landmark network on the predicted ROIs of the tracks that were in full view.
+4. Run it on those of the remaining tracks that overlap somebody already found, who is masked.
+5. About three times a second, run the detector with everybody masked. A detection continues a lost
+   track if exactly one is near it. Otherwise it starts a new track.
+6. Update the state of the tracks, and delete those that have ended.
+
+A track is in one of these states:
+
+* *Tentative*: it has just started behind another person, so it may be a false positive on what the
+  mask left of that person. It is deleted if it is lost, or if its bone lengths are unstable.
+* *Confirmed*: it started in full view, or has survived half a second as a tentative track.
+* *Lost*: it is confirmed, but was not observed in the latest frame. After a second, it is deleted.
+
+Distances are measured in radii of a person's ROI, so that they do not depend on the person's size
+in the image. One radius is about the distance from the hips to the top of the head.
 """
 
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -16,6 +42,7 @@ from flowpose.arrays import RgbImage, Values
 from flowpose.geometry.frames import warp_affine
 from flowpose.geometry.skeletons import (
     FLOW_BONES,
+    HEAD,
     HIPS,
     MEDIAPIPE_33,
     METRO_14,
@@ -23,340 +50,660 @@ from flowpose.geometry.skeletons import (
     convert_joints,
 )
 from flowpose.geometry.vectors import bone_lengths, norm
-from flowpose.pose.estimation.mediapipe_pose import PEOPLE_SIDE, SIDE, Circle, MediaPipe
+from flowpose.pose.estimation.mediapipe_pose import (
+    DETECTOR_INPUT_PX,
+    LANDMARK_INPUT_PX,
+    MediaPipe,
+    Roi,
+)
 
-# The network for landmarks sees a square around the person's circle, with this margin. MediaPipe's
-# own is 1.25; with less, the joints are more accurate in 3D. But the circle that the network then
-# finds is too small by this factor, so without a correction, it would get ever smaller.
-_MARGIN, _SHRINKS = 1.25 * 0.9, 0.965
-# For a new person, the network first runs so many times, each time on the square found before.
-_FIRST_LOOKS = 2
-# New people are searched for only at this interval, s, because this takes longer than tracking one.
-_DETECT_EVERY_S = 0.33
-# Parts of the image in which nothing else moves than known people are searched at this interval, s.
-_DETECT_STILL_S = 4
-# Something moves in a part if the grey of this share of its px has changed by more than this level.
-_MOVED_SHARE, _MOVED_LEVEL = 0.002, 25
-# The network also takes chairs, trees and shadows for people. In these false detections, the
-# lengths of the bones change all the time: on average by 10 % and more within 0.05 s. Those of
-# people change by up to 6 % (10 people and 15 false detections in 7 videos). Below 10 Hz, both may
-# change as much.
-MOST_CHANGE, _WITHIN_S, _SLOW_HZ = 0.08, 0.05, 10
-# Most false detections are the remains of somebody who was painted over. So a person who appears
-# behind another is on trial for this time, s: they are dropped if they are lost, or if their bones
-# change by more than this.
-_TRIAL_S, _TRIAL_CHANGE = 0.5, 0.12
-# Two bodies are the same if the mean distance of their joints is below this, in radii.
-_SAME = 0.25
-# If fewer of the joints are visible, the network only guesses.
-_LEAST_SEEN = 0.5
-# The network goes on to see people who have left the image. Head, neck and shoulders are 4 joints.
-_FEWEST_INSIDE = 4
-# Bodies with a smaller radius, in longer sides of the image, are false detections: the detector
-# finds only people with twice this radius and more.
-_SMALLEST = 0.05
-# How long a lost person is searched for (s), how far away (radii), and the largest ratio of sizes.
-_PATIENCE_S, _NEAR, _ALIKE = 1, 0.5, 1.4
-# A person's motion is a moving average with this time constant, s.
-_INERTIA_S = 0.15
-# A person is slow if their joints move by less than this on average, radii per second.
-_SLOW = 0.8
-# The mean difference of the colours of two scenes, 0 to 1.
-_CUT = 0.15
-# Width of painted limbs, and radius of painted heads, in radii of the person's circle.
-_LIMB, _HEAD = 0.14, 0.16
-_Mask = UInt8[np.ndarray, "h w"]
+# --- The crop for the landmark network ---
+# Side of the crop, in diameters of the ROI. MediaPipe uses 1.25, but a tighter crop gives more
+# accurate 3D joints.
+_CROP_SCALE = 1.25 * 0.9
+# In this tighter crop, the network returns an ROI that is too small by this factor. Without a
+# correction, the ROI would shrink from frame to frame.
+_ROI_SHRINKAGE = 0.965
+# The detector's ROI is coarse, so the landmark network first refines it this many times.
+_ROI_REFINEMENT_STEPS = 2
+
+# --- When the detector runs ---
+# Detection takes longer than tracking a person, so it does not run in every frame.
+_DETECTION_INTERVAL_S = 0.33
+# Tiles in which nothing moves but the tracked people are searched even less often.
+_STATIC_TILE_INTERVAL_S = 4
+# A pixel has changed if its grey level (0 to 255) differs by more than this, which is above noise.
+_CHANGED_PIXEL_GREY_LEVELS = 25
+# Something has moved in a tile if more than this fraction of its pixels have changed.
+_CHANGED_TILE_FRACTION = 0.002
+# The motion of tracked people is ignored within a mask that is this many times as thick as theirs.
+_MOTION_MASK_SCALE = 4
+# Two frames are of different scenes if their colours (0 to 1) differ by more than this on average.
+_SCENE_CUT_DIFFERENCE = 0.15
+
+# --- False positives ---
+# The networks also take chairs, trees and shadows for people. The bones of these false positives
+# change their lengths by 10 % and more within `_BONE_JITTER_LAG_S`, those of people by up to 6 %
+# (measured on 10 people and 15 false positives in 7 videos). See `compute_bone_jitter`.
+MAX_BONE_JITTER = 0.08
+_BONE_JITTER_LAG_S = 0.05
+# Below this frame rate, the bones of people may change as much as those of false positives.
+_MIN_RATE_HZ = 10
+# A tentative track is confirmed after this time.
+_TENTATIVE_S = 0.5
+# It is deleted above this bone jitter. The limit is higher, because the person is partly occluded.
+_MAX_TENTATIVE_BONE_JITTER = 0.12
+# If a smaller fraction of the joints is unoccluded, the network only guesses.
+_MIN_UNOCCLUDED_FRACTION = 0.5
+# The network keeps reporting people who have left the image. Head, neck and shoulders are 4 joints.
+_MIN_JOINTS_IN_IMAGE = 4
+# The smallest radius of an ROI, as a fraction of the longer side of the image. The detector finds
+# only people of at least twice this radius, so smaller ones are false positives.
+_MIN_RADIUS_FRACTION = 0.05
+
+# --- Association ---
+# Two observations are of the same person if their joints are nearer than this on average.
+_DUPLICATE_DISTANCE_RADII = 0.25
+# A lost track is kept for this time, so that it survives a short occlusion.
+_MAX_LOST_S = 1
+# A detection can continue a lost track only within this distance of its predicted position,
+_GATE_DISTANCE_RADII = 0.5
+# and only if their sizes differ by less than this factor.
+_GATE_SIZE_RATIO = 1.4
+
+# --- Motion ---
+# The velocity is an exponential moving average with this time constant, because the ROI is noisy.
+_VELOCITY_TIME_CONSTANT_S = 0.15
+# People whose joints are slower than this on average are not lost when frames are skipped.
+_SLOW_SPEED_RADII_PER_S = 0.8
+
+# --- The mask of a person: a stick figure with a trunk, about as thick as a real body ---
+_MASK_LIMB_WIDTH_RADII = 0.14
+_MASK_HEAD_RADIUS_RADII = 0.16
+
+_Mask = UInt8[np.ndarray, "h w"]  # 255 on masked people, 0 elsewhere
 
 
 @dataclass(frozen=True)
-class Body:
-    """A person in an image, as the network sees them."""
+class Observation:
+    """One person in one frame, as the landmark network has estimated them.
 
-    joints_2d: Float[np.ndarray, "J 2"]  # px
-    # In m, from the middle of the hips; x right, y down, z forward.
+    Attributes:
+        joints_2d: The landmarks in px of the image, shape (J, 2).
+        joints_3d: The landmarks in m from the middle of the hips; x right, y down, z forward.
+        confidence: The visibility of each landmark, 0 to 1; 0 if it lies on a masked occluder.
+        roi: The region of interest around the person, px.
+        main_joints: The 14 joints of METRO_14, px. They are used to compare and to mask people.
+        bone_lengths: The lengths of the 15 LENGTH_BONES, m.
+        had_masked_input: Whether other people were masked in the network's input.
+    """
+
+    joints_2d: Float[np.ndarray, "J 2"]
     joints_3d: Float[np.ndarray, "J 3"]
-    confidence: Float[np.ndarray, "J"]  # 0 to 1
-    circle: Circle
-    outline: Float[np.ndarray, "14 2"]  # METRO_14 joints, px
-    bones: Float[np.ndarray, "15"]  # lengths of LENGTH_BONES, m
-    partly_hidden: bool  # whether other people were painted over in the network's input
+    confidence: Float[np.ndarray, "J"]
+    roi: Roi
+    main_joints: Float[np.ndarray, "14 2"]
+    bone_lengths: Float[np.ndarray, "15"]
+    had_masked_input: bool
+
+    @property
+    def centre(self) -> Float[np.ndarray, "2"]:
+        """The centre of the ROI, which is the middle of the hips, px."""
+        return self.roi[0]
 
     @property
     def radius(self) -> float:
-        """Radius of the circle, px."""
-        return float(np.hypot(*(self.circle[1] - self.circle[0])))
-
-    def is_same(self, other: "Body") -> bool:
-        """Whether two bodies are the same."""
-        return self.distance(other) < _SAME * min(self.radius, other.radius)
-
-    def distance(self, other: "Body") -> float:
-        """The mean distance of the joints, px."""
-        return float(norm(self.outline - other.outline).mean())
-
-    def fills(self, circle: Circle) -> bool:
-        """Whether a circle is nearly the same as that of this body."""
-        return bool(norm(self.circle - circle).mean() < _SAME * self.radius)
-
-    def is_near(self, other: "Body") -> bool:
-        """Whether another body has a similar place and size, so that it may be the same person."""
-        ratio = self.radius / other.radius
-        away = np.linalg.norm(self.circle[0] - other.circle[0])
-        return bool(away < _NEAR * self.radius and 1 / _ALIKE < ratio < _ALIKE)
-
-    def overlaps(self, other: "Body") -> bool:
-        """Whether the boxes around two bodies overlap."""
-        first = np.maximum(self.outline.min(0), other.outline.min(0))
-        last = np.minimum(self.outline.max(0), other.outline.max(0))
-        return bool((first < last).all())
+        """The radius of the ROI, px."""
+        return float(np.hypot(*(self.roi[1] - self.roi[0])))
 
 
 @dataclass
-class Person:
-    """A person who is tracked."""
+class _Track:
+    """The state of one tracked person.
 
-    body: Body  # the body when it was last seen
-    motion: Float[np.ndarray, "2"]  # motion of the middle of the hips, px per frame
-    seen_at: int  # the number of that frame
-    slow: bool  # whether the person moved slowly then
-    lost: bool = False  # whether the person was not found in the last frame that was searched
-    behind: bool = False  # whether somebody in front of them hid a part of the body
-    # The lengths of the bones in all frames so far, while the person is on trial.
-    trial: list[np.ndarray] = field(default_factory=list)
+    Attributes:
+        observation: The latest observation.
+        frame: The number of the frame of that observation.
+        velocity: The velocity of the ROI's centre, px per frame.
+        is_slow: Whether the person moved so little that the next frame may be skipped.
+        is_occluded: Whether somebody in front hid a part of the person.
+        is_lost: Whether the person was not observed in the latest frame that was processed.
+        tentative_bone_lengths: The bone lengths of all observations so far, m, while the track is
+            tentative. The list is empty once the track is confirmed.
+    """
 
-    def expected(self, frame: int) -> Body:
-        """The body in a later frame, if its motion stays the same."""
-        way = self.motion * (frame - self.seen_at)
-        names = "circle", "outline", "joints_2d"
-        return replace(self.body, **{name: getattr(self.body, name) + way for name in names})
+    observation: Observation
+    frame: int
+    velocity: Float[np.ndarray, "2"]
+    is_slow: bool
+    is_occluded: bool
+    is_lost: bool = False
+    tentative_bone_lengths: list[np.ndarray] = field(default_factory=list)
+
+    @property
+    def is_tentative(self) -> bool:
+        """Whether the track has not been confirmed yet."""
+        return bool(self.tentative_bone_lengths)
+
+    def predict(self, frame: int) -> Observation:
+        """Shift the latest observation to a later frame, with constant velocity."""
+        shift = self.velocity * (frame - self.frame)
+        latest = self.observation
+        return replace(
+            latest,
+            roi=latest.roi + shift,
+            main_joints=latest.main_joints + shift,
+            joints_2d=latest.joints_2d + shift,
+        )
 
 
-class Followers:
-    """Tracks everybody through `rate` frames per second, with a number for each person."""
+class Tracker:
+    """Tracks everybody through the frames of a video. The module's docstring explains how.
+
+    Call `update` with each frame in order. To save time, call `try_skip_frame` first for frames
+    whose result is not needed.
+
+    Args:
+        networks: The detector and the landmark network.
+        rate: The frame rate, Hz. Skipped frames count, too.
+    """
 
     def __init__(self, networks: MediaPipe, rate: float) -> None:
-        self._networks, self._rate = networks, rate
-        self._detect_every = max(1, round(_DETECT_EVERY_S * rate))
-        # For each part of the image: in which frame it was last searched, and its background then.
-        self._searched: dict[tuple[int, int, int], tuple[int, np.ndarray]] = {}
-        self._people: dict[int, Person] = {}
-        self._bodies: dict[int, Body] = {}
-        self._n_pictures = self._n_people = self._next_search = 0
-        self._thumbnail: Values | None = None
+        self._networks = networks
+        self._rate = rate
+        self._detector = _TiledDetector(networks, rate)
+        self._tracks: dict[int, _Track] = {}  # by track ID
+        self._observations: dict[int, Observation] = {}  # in the current frame, by track ID
+        self._frame = 0  # the number of the current frame
+        self._next_track_id = 0
+        self._next_detection_frame = 0
+        self._thumbnail: Values | None = None  # of the previous frame
 
-    def __call__(self, picture: RgbImage) -> dict[int, Body]:
-        """The people in the next frame. Whoever is lost for long gets a new number later."""
-        if self._is_cut(picture):
-            self._people = {}
-        self._bodies = {}
-        expected = {number: of.expected(self._n_pictures) for number, of in self._people.items()}
-        for number, person in self._people.items():
-            if not person.lost and not person.behind:
-                self._follow(number, expected, picture)
-        for number in expected.keys() - self._bodies.keys():
-            in_front = [seen for seen in self._bodies.values() if seen.overlaps(expected[number])]
-            body = self._look(picture, expected[number].circle, in_front) if in_front else None
-            if body and self._is_new(body) and body.overlaps(expected[number]):
-                self._bodies[number] = body
-        if not self._bodies or self._n_pictures >= self._next_search:
-            self._next_search = self._n_pictures + self._detect_every
-            for circle in self._new_circles(picture):
-                self._welcome(circle, expected, picture)
-        self._remember()
-        self._n_pictures += 1
-        return self._bodies
+    def update(self, image: RgbImage) -> dict[int, Observation]:
+        """Find everybody in the next frame.
 
-    def skip_if_slow(self) -> bool:
-        """Leave out the next frame, unless somebody could be lost. Returns whether it did."""
-        searched = min((of.seen_at for of in self._people.values()), default=self._n_pictures)
-        in_time = self._n_pictures + 1 - searched <= round(self._rate / _SLOW_HZ)
-        skips = in_time and all(of.slow and not of.lost for of in self._people.values())
-        self._n_pictures += skips
-        return skips
+        Args:
+            image: The frame, RGB, with square pixels.
 
-    def _is_cut(self, picture: RgbImage) -> bool:
-        """Whether the scene has changed since the previous frame."""
-        before = self._thumbnail
-        # Some rows and columns are enough, and much faster.
-        some = cv2.resize(picture, (128, 128), interpolation=cv2.INTER_NEAREST)
-        self._thumbnail = cv2.resize(some, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
-        return before is not None and bool(np.abs(self._thumbnail - before).mean() > _CUT)
-
-    def _is_new(self, body: Body) -> bool:
-        return not any(map(body.is_same, self._bodies.values()))
-
-    def _follow(self, number: int, expected: dict[int, Body], picture: RgbImage) -> None:
-        """Find a person at the expected place."""
-        body = self._look(picture, expected[number].circle, [], expected=expected[number])
-        if body is None:
-            return
-        # The network may jump to somebody in front. The person expected nearest gets the body.
-        for other, seen in list(self._bodies.items()):
-            if body.is_same(seen):
-                if expected[other].distance(body) <= expected[number].distance(body):
-                    return
-                del self._bodies[other]
-        self._bodies[number] = body
-
-    def _welcome(self, circle: Circle, expected: dict[int, Body], picture: RgbImage) -> None:
-        """Add the person in a new circle, who may have been lost before."""
-        if any(known.fills(circle) for known in self._bodies.values()):
-            return
-        for rough in [True] * _FIRST_LOOKS + [False]:
-            found = self._look(picture, circle, self._bodies.values(), rough)
-            if found is None or not self._is_new(found):
-                return
-            body, circle = found, found.circle
-        lost = [n for n in expected.keys() - self._bodies.keys() if expected[n].is_near(body)]
-        # If several lost people are possible, the person gets a new number.
-        number = lost[0] if len(lost) == 1 else self._n_people
-        self._n_people += number == self._n_people
-        self._bodies[number] = body
-
-    def _remember(self) -> None:
-        """Update the tracks for the next frame."""
-        for number, body in self._bodies.items():
-            before = self._people.get(number)
-            motion, slow = np.zeros(2), False
-            if before:
-                frames = self._n_pictures - before.seen_at
-                step = (body.circle[0] - before.body.circle[0]) / frames
-                motion = step + np.exp(-frames / (_INERTIA_S * self._rate)) * (before.motion - step)
-                slow = body.distance(before.body) < _SLOW * body.radius * frames / self._rate
-                # Whoever might be a false detection is watched in all frames.
-                change = float(np.abs(body.bones - before.body.bones).sum() / body.bones.sum())
-                slow = slow and change < MOST_CHANGE / 2 and not before.trial
-            others = [seen for other, seen in self._bodies.items() if other != number]
-            behind = body.partly_hidden and any(map(body.overlaps, others))
-            person = Person(body, motion, self._n_pictures, slow, behind=behind)
-            self._people[number] = person
-            if not before and behind:
-                person.trial = [body.bones]
-            elif not before:
-                # The detector often sees the next person only when this one is painted over.
-                self._searched = {}
-            elif 0 < len(before.trial) < _TRIAL_S * self._rate:
-                person.trial = [*before.trial, body.bones]
-        for number, person in list(self._people.items()):
-            person.lost = number not in self._bodies
-            shaky = person.trial and change_of(np.array(person.trial), self._rate) > _TRIAL_CHANGE
-            failed = shaky or (person.trial and person.lost)
-            if failed or self._n_pictures - person.seen_at > _PATIENCE_S * self._rate:
-                del self._people[number]
-
-    def _look(
-        self,
-        picture: RgbImage,
-        circle: Circle,
-        in_front: Iterable[Body],
-        rough: bool = False,
-        expected: Body | None = None,
-    ) -> Body | None:
-        """The body in a circle; None if there is none, it is tiny, or most of it is hidden.
-
-        The people `in_front` are painted over. A `rough` look runs the network only once.
+        Returns:
+            The people who were observed in this frame, by track ID. IDs count from 0 and are never
+            reused, so a person who returns after their track has ended gets a new one. Tentative
+            tracks are included.
         """
-        # A point p of the upright square around the circle is at turn @ p + middle in the image.
-        x, y = (circle[1] - circle[0]) * 2 * _MARGIN / SIDE
-        turn = np.array([[-y, -x], [x, -y]])
-        middle = circle[0] - turn @ [SIDE / 2, SIDE / 2]
-        # With a black surrounding, the network would squeeze limbs that are outside into the image.
-        square = warp_affine(picture, np.column_stack([turn, middle]), (SIDE, SIDE))
-        back, scale = np.linalg.inv(turn), np.sqrt(np.linalg.det(turn))
-        hidden = np.zeros((SIDE, SIDE), np.uint8)
-        for other in in_front:
-            _paint(hidden, (other.outline - middle) @ back.T, other.radius / scale)
-        _cover(square, hidden)
-        networks = self._networks
-        near = None if expected is None else (expected.joints_2d - middle) @ back.T
-        found = networks.body(square) if rough else networks.body_in_two_looks(square, near)
-        if found is None:
-            return None
-        rows, circle = found
-        circle = circle @ turn.T + middle
-        circle[1] = circle[0] + (circle[1] - circle[0]) / _SHRINKS
-        if np.linalg.norm(circle[1] - circle[0]) < _SMALLEST * max(picture.shape):
-            return None
-        outline = convert_joints(rows[:, :2], MEDIAPIPE_33, METRO_14)
-        in_image = outline @ turn.T + middle
-        inside = ((in_image >= 0) & (in_image < picture.shape[1::-1])).all(-1)
-        if _outside(hidden, outline).mean() < _LEAST_SEEN or inside.sum() < _FEWEST_INSIDE:
-            return None
-        pixels, joints = rows[:, :2] @ turn.T + middle, rows[:, 2:5].copy()
-        bones = bone_lengths(convert_joints(joints, MEDIAPIPE_33, METRO_14))
-        joints[:, :2] = joints[:, :2] @ (turn / scale).T
-        confidence = rows[:, 5] * _outside(hidden, rows[:, :2])
-        return Body(pixels, joints, confidence, circle, in_image, bones, bool(hidden.any()))
+        if self._detect_scene_cut(image):
+            self._tracks = {}
+        self._observations = {}
+        predictions = {
+            track_id: track.predict(self._frame) for track_id, track in self._tracks.items()
+        }
 
-    def _new_circles(self, picture: RgbImage) -> list[Circle]:
-        """The circles of new people, found in the whole image and in parts of half its size."""
-        height, width = picture.shape[:2]
-        scale = 2 * PEOPLE_SIDE / max(height, width)
-        size = (max(1, round(width * scale)), max(1, round(height * scale)))
-        small = cv2.resize(picture, size, interpolation=cv2.INTER_AREA)
-        hidden, around = np.zeros((2, *small.shape[:2]), np.uint8)
-        for body in self._bodies.values():
-            _paint(hidden, body.outline * scale, body.radius * scale)
-            _paint(around, body.outline * scale, 4 * body.radius * scale)
-        background = np.where(around, np.float32(np.nan), cv2.cvtColor(small, cv2.COLOR_RGB2GRAY))
-        _cover(small, hidden)
-        tiles = [tile for tile in _tiles(*size) if self._is_due(tile, background)]
-        self._searched |= dict.fromkeys(tiles, (self._n_pictures, background))
+        # People in full view come first, because they are the occluders of the others.
+        for track_id, track in self._tracks.items():
+            if not track.is_lost and not track.is_occluded:
+                self._observe_unoccluded(image, track_id, predictions)
+        for track_id in self._get_unobserved_ids():
+            self._observe_occluded(image, track_id, predictions[track_id])
 
-        def circles_in(tile: tuple[int, int, int]) -> Float[np.ndarray, "n 2 2"]:
-            x, y, side = tile
-            part = small[y : y + side, x : x + side]
-            part = np.pad(part, ((0, side - part.shape[0]), (0, side - part.shape[1]), (0, 0)))
-            part = cv2.resize(part, (PEOPLE_SIDE, PEOPLE_SIDE), interpolation=cv2.INTER_AREA)
-            return (self._networks.people(part) * side / PEOPLE_SIDE + [x, y]) / scale
+        if not self._observations or self._frame >= self._next_detection_frame:
+            self._next_detection_frame = self._frame + self._detector.interval_frames
+            rois = self._detector.detect(
+                image,
+                self._frame,
+                list(self._observations.values()),
+                search_everywhere=bool(self._get_unobserved_ids()),
+            )
+            for roi in rois:
+                self._associate_detection(image, roi, predictions)
 
-        return [circle for found in self._networks.map(circles_in, tiles) for circle in found]
+        self._update_tracks()
+        self._delete_ended_tracks()
+        self._frame += 1
+        return self._observations
 
-    def _is_due(self, tile: tuple[int, int, int], background: Float[np.ndarray, "h w"]) -> bool:
-        """Whether to search a part of the image, whose grey levels are NaN around known people."""
-        if tile not in self._searched or self._people.keys() - self._bodies.keys():
-            return True
-        (x, y, side), (frame, before) = tile, self._searched[tile]
-        moved = np.abs(background - before)[y : y + side, x : x + side] > _MOVED_LEVEL
-        interval = _DETECT_STILL_S * self._rate if self._bodies else self._detect_every
-        return self._n_pictures - frame >= interval or bool(moved.mean() > _MOVED_SHARE)
+    def try_skip_frame(self) -> bool:
+        """Skip the next frame, unless a track could be lost by that.
+
+        A frame is skipped only if everybody is slow and nobody is lost. Tracks are still updated
+        about ten times a second.
+
+        Returns:
+            Whether the frame was skipped. If not, the caller must pass it to `update`.
+        """
+        tracks = self._tracks.values()
+        oldest_update = min((track.frame for track in tracks), default=self._frame)
+        gap_frames = self._frame + 1 - oldest_update
+        if gap_frames > round(self._rate / _MIN_RATE_HZ):
+            return False
+        if any(track.is_lost or not track.is_slow for track in tracks):
+            return False
+        self._frame += 1
+        return True
+
+    def _detect_scene_cut(self, image: RgbImage) -> bool:
+        """Compare a thumbnail of the image with the previous one, and keep it for the next call."""
+        previous = self._thumbnail
+        # Averaging only some rows and columns is enough, and much faster.
+        subsampled = cv2.resize(image, (128, 128), interpolation=cv2.INTER_NEAREST)
+        thumbnail = cv2.resize(subsampled, (16, 16), interpolation=cv2.INTER_AREA).ravel() / 255
+        self._thumbnail = thumbnail
+        if previous is None:
+            return False
+        return bool(np.abs(thumbnail - previous).mean() > _SCENE_CUT_DIFFERENCE)
+
+    def _get_unobserved_ids(self) -> set[int]:
+        """Get the IDs of the tracks that have no observation in the current frame so far."""
+        return self._tracks.keys() - self._observations.keys()
+
+    def _is_already_observed(self, observation: Observation) -> bool:
+        """Tell whether this person has been assigned to a track in the current frame."""
+        return any(_is_duplicate(observation, other) for other in self._observations.values())
+
+    def _observe_unoccluded(
+        self, image: RgbImage, track_id: int, predictions: dict[int, Observation]
+    ) -> None:
+        """Look for a person in their predicted ROI, without masking anybody."""
+        prediction = predictions[track_id]
+        observation = _infer(self._networks, image, prediction.roi, [], prediction=prediction)
+        if observation is None:
+            return
+        # The network may have switched to somebody in front, so that two tracks claim one person.
+        # The track with the nearer prediction wins. The other is then treated as occluded.
+        distance = _mean_joint_distance(prediction, observation)
+        for rival_id, rival in list(self._observations.items()):
+            if _is_duplicate(observation, rival):
+                if _mean_joint_distance(predictions[rival_id], observation) <= distance:
+                    return
+                del self._observations[rival_id]
+        self._observations[track_id] = observation
+
+    def _observe_occluded(self, image: RgbImage, track_id: int, prediction: Observation) -> None:
+        """Look for a person in their predicted ROI, with the people who overlap them masked."""
+        occluders = [
+            other for other in self._observations.values() if _boxes_overlap(other, prediction)
+        ]
+        if not occluders:
+            # No occlusion explains why the person is missing. Only the detector can find them.
+            return
+        observation = _infer(self._networks, image, prediction.roi, occluders)
+        if observation is None or self._is_already_observed(observation):
+            return
+        if _boxes_overlap(observation, prediction):
+            self._observations[track_id] = observation
+
+    def _associate_detection(
+        self, image: RgbImage, roi: Roi, predictions: dict[int, Observation]
+    ) -> None:
+        """Verify a detection with the landmark network, and assign it to a lost or a new track."""
+        observed = self._observations.values()
+        if any(_has_same_roi(other, roi) for other in observed):
+            return
+        # The first runs only refine the ROI, so they do without the flip test.
+        for flip_test in [False] * _ROI_REFINEMENT_STEPS + [True]:
+            candidate = _infer(self._networks, image, roi, observed, flip_test=flip_test)
+            if candidate is None or self._is_already_observed(candidate):
+                return
+            observation = candidate
+            roi = observation.roi
+
+        matching_ids = [
+            track_id
+            for track_id in self._get_unobserved_ids()
+            if _is_within_gate(predictions[track_id], observation)
+        ]
+        if len(matching_ids) == 1:
+            self._observations[matching_ids[0]] = observation
+        else:
+            # If several tracks match, a new ID does less harm than an identity switch.
+            self._observations[self._next_track_id] = observation
+            self._next_track_id += 1
+
+    def _update_tracks(self) -> None:
+        """Start or continue a track with each observation, and mark the other tracks as lost."""
+        for track_id, observation in self._observations.items():
+            is_occluded = observation.had_masked_input and any(
+                _boxes_overlap(observation, other)
+                for other_id, other in self._observations.items()
+                if other_id != track_id
+            )
+            if track_id in self._tracks:
+                self._continue_track(self._tracks[track_id], observation, is_occluded)
+            else:
+                self._start_track(track_id, observation, is_occluded)
+        for track_id, track in self._tracks.items():
+            track.is_lost = track_id not in self._observations
+
+    def _start_track(self, track_id: int, observation: Observation, is_occluded: bool) -> None:
+        """Start a track: a tentative one if the person is occluded, or else a confirmed one."""
+        track = _Track(
+            observation, self._frame, velocity=np.zeros(2), is_slow=False, is_occluded=is_occluded
+        )
+        self._tracks[track_id] = track
+        if is_occluded:
+            track.tentative_bone_lengths = [observation.bone_lengths]
+        else:
+            # The detector often finds the next person only after this one has been masked.
+            self._detector.reset()
+
+    def _continue_track(self, track: _Track, observation: Observation, is_occluded: bool) -> None:
+        """Update a track with its new observation, and confirm it if it is old enough."""
+        previous = track.observation
+        elapsed_frames = self._frame - track.frame
+
+        measured_velocity = (observation.centre - previous.centre) / elapsed_frames
+        decay = np.exp(-elapsed_frames / (_VELOCITY_TIME_CONSTANT_S * self._rate))
+        track.velocity = measured_velocity + decay * (track.velocity - measured_velocity)
+
+        slow_px = _SLOW_SPEED_RADII_PER_S * observation.radius * elapsed_frames / self._rate
+        bones = observation.bone_lengths
+        bone_change = float(np.abs(bones - previous.bone_lengths).sum() / bones.sum())
+        # The bone jitter of a possible false positive must be measured in every frame.
+        may_be_false = track.is_tentative or not bone_change < MAX_BONE_JITTER / 2
+        track.is_slow = _mean_joint_distance(observation, previous) < slow_px and not may_be_false
+
+        if track.is_tentative and len(track.tentative_bone_lengths) < _TENTATIVE_S * self._rate:
+            track.tentative_bone_lengths.append(bones)
+        else:
+            track.tentative_bone_lengths = []
+
+        track.observation = observation
+        track.frame = self._frame
+        track.is_occluded = is_occluded
+
+    def _delete_ended_tracks(self) -> None:
+        """Delete the tracks that have been lost for too long, and failed tentative tracks."""
+        for track_id, track in list(self._tracks.items()):
+            if track.is_tentative:
+                jitter = compute_bone_jitter(np.array(track.tentative_bone_lengths), self._rate)
+                has_ended = track.is_lost or jitter > _MAX_TENTATIVE_BONE_JITTER
+            else:
+                has_ended = self._frame - track.frame > _MAX_LOST_S * self._rate
+            if has_ended:
+                del self._tracks[track_id]
 
 
-def change_of(bones: Float[np.ndarray, "T 15"], rate: float) -> float:
-    """By which part bones change within 0.05 s, at `rate` frames a second; 0 if too few."""
-    apart = max(1, round(_WITHIN_S * rate))
-    if rate < _SLOW_HZ or len(bones) < apart + 2:
+def compute_bone_jitter(lengths: Float[np.ndarray, "T 15"], rate: float) -> float:
+    """Measure how unstable the bone lengths of a track are, which reveals false positives.
+
+    Args:
+        lengths: The bone lengths in consecutive frames, m, shape (T, 15).
+        rate: The frame rate, Hz.
+
+    Returns:
+        The mean change of the lengths within 0.05 s, as a fraction of the mean length. It is 0 if
+        there are too few frames to tell, or fewer than 10 per second.
+    """
+    lag = max(1, round(_BONE_JITTER_LAG_S * rate))
+    if rate < _MIN_RATE_HZ or len(lengths) < lag + 2:
         return 0.0
-    return float(np.abs(bones[apart:] - bones[:-apart]).sum() / bones[apart:].sum())
+    return float(np.abs(lengths[lag:] - lengths[:-lag]).sum() / lengths[lag:].sum())
 
 
-def _tiles(width: int, height: int) -> list[tuple[int, int, int]]:
-    """x, y and side of squares: one around the image, and overlapping ones of half that size."""
-    columns, rows = (
-        np.linspace(0, rest, 1 + math.ceil(2 * rest / PEOPLE_SIDE)).astype(int).tolist()
-        for rest in (max(0, side - PEOPLE_SIDE) for side in (width, height))
+# --- Comparing observations ---
+
+
+def _mean_joint_distance(first: Observation, second: Observation) -> float:
+    """Compute the mean distance between the main joints of two observations, px."""
+    return float(norm(first.main_joints - second.main_joints).mean())
+
+
+def _is_duplicate(first: Observation, second: Observation) -> bool:
+    """Tell whether two observations in one frame are of the same person."""
+    max_distance = _DUPLICATE_DISTANCE_RADII * min(first.radius, second.radius)
+    return _mean_joint_distance(first, second) < max_distance
+
+
+def _has_same_roi(observation: Observation, roi: Roi) -> bool:
+    """Tell whether an ROI is nearly that of an observation."""
+    max_distance = _DUPLICATE_DISTANCE_RADII * observation.radius
+    return bool(norm(observation.roi - roi).mean() < max_distance)
+
+
+def _is_within_gate(prediction: Observation, observation: Observation) -> bool:
+    """Tell whether an observation has about the position and size that a track predicts."""
+    distance = np.linalg.norm(prediction.centre - observation.centre)
+    size_ratio = prediction.radius / observation.radius
+    is_near = bool(distance < _GATE_DISTANCE_RADII * prediction.radius)
+    return is_near and 1 / _GATE_SIZE_RATIO < size_ratio < _GATE_SIZE_RATIO
+
+
+def _boxes_overlap(first: Observation, second: Observation) -> bool:
+    """Tell whether the bounding boxes of two observations intersect."""
+    top_left = np.maximum(first.main_joints.min(0), second.main_joints.min(0))
+    bottom_right = np.minimum(first.main_joints.max(0), second.main_joints.max(0))
+    return bool((top_left < bottom_right).all())
+
+
+# --- Running the landmark network ---
+
+
+class _RoiCrop:
+    """The similarity transform between the image and the landmark network's input for an ROI.
+
+    The crop is centred on the hips, and rotated so that the head is at the top.
+    """
+
+    def __init__(self, roi: Roi) -> None:
+        x, y = (roi[1] - roi[0]) * 2 * _CROP_SCALE / LANDMARK_INPUT_PX
+        self._matrix = np.array([[-y, -x], [x, -y]])
+        self._offset = roi[0] - self._matrix @ [LANDMARK_INPUT_PX / 2, LANDMARK_INPUT_PX / 2]
+        self.scale = np.sqrt(np.linalg.det(self._matrix))  # px of the image per px of the crop
+        self.rotation = self._matrix / self.scale  # from the crop's axes to those of the image
+
+    def extract(self, image: RgbImage) -> RgbImage:
+        """Cut the crop out of the image."""
+        # This repeats the border of the image. With black padding, the network would squeeze limbs
+        # that are outside the image into it.
+        transform = np.column_stack([self._matrix, self._offset])
+        return warp_affine(image, transform, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))
+
+    def to_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
+        """Convert px of the crop to px of the image."""
+        return points @ self._matrix.T + self._offset
+
+    def from_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
+        """Convert px of the image to px of the crop."""
+        return (points - self._offset) @ np.linalg.inv(self._matrix).T
+
+
+def _infer(
+    networks: MediaPipe,
+    image: RgbImage,
+    roi: Roi,
+    occluders: Iterable[Observation],
+    *,
+    flip_test: bool = True,
+    prediction: Observation | None = None,
+) -> Observation | None:
+    """Run the landmark network on an ROI.
+
+    Args:
+        networks: MediaPipe's networks.
+        image: The whole frame.
+        roi: Where the person is expected, px.
+        occluders: The people to mask.
+        flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
+        prediction: The expected pose. It decides if the two results of the flip test disagree.
+
+    Returns:
+        The person in the ROI. None if there is nobody, or if the person is tiny, mostly occluded,
+        or has left the image.
+    """
+    crop = _RoiCrop(roi)
+    crop_image = crop.extract(image)
+    mask = np.zeros(crop_image.shape[:2], np.uint8)
+    for occluder in occluders:
+        _draw_person(mask, crop.from_image(occluder.main_joints), occluder.radius / crop.scale)
+    _paint_over(crop_image, mask)
+
+    if flip_test:
+        expected = None if prediction is None else crop.from_image(prediction.joints_2d)
+        result = networks.infer_with_flip_test(crop_image, expected)
+    else:
+        result = networks.infer(crop_image)
+    if result is None:
+        return None
+
+    new_roi = crop.to_image(result.roi)
+    new_roi[1] = new_roi[0] + (new_roi[1] - new_roi[0]) / _ROI_SHRINKAGE
+    if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(image.shape):
+        return None
+    main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
+    if _is_unmasked(mask, main_joints_in_crop).mean() < _MIN_UNOCCLUDED_FRACTION:
+        return None
+    main_joints = crop.to_image(main_joints_in_crop)
+    in_image = ((main_joints >= 0) & (main_joints < image.shape[1::-1])).all(-1)
+    if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
+        return None
+
+    joints_3d = result.joints_3d.copy()
+    joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
+    return Observation(
+        joints_2d=crop.to_image(result.joints_2d),
+        joints_3d=joints_3d,
+        confidence=result.visibility * _is_unmasked(mask, result.joints_2d),
+        roi=new_roi,
+        main_joints=main_joints,
+        bone_lengths=bone_lengths(convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)),
+        had_masked_input=bool(mask.any()),
     )
-    return [(0, 0, 2 * PEOPLE_SIDE), *((x, y, PEOPLE_SIDE) for y in rows for x in columns)]
 
 
-def _cover(picture: RgbImage, mask: _Mask) -> None:
-    """Give the px of a mask the mean colour of the image."""
-    if mask.any():
-        picture[mask > 0] = cv2.mean(picture)[:3]
+# --- Running the detector ---
 
 
-def _outside(mask: _Mask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
-    """Which points are outside a mask."""
-    column, row = np.clip(points.round().astype(int), 0, SIDE - 1).T
-    return np.asarray(mask[row, column] == 0)
+class _Tile(NamedTuple):
+    """A square of the downscaled image: its upper left corner and its side, px."""
+
+    x: int
+    y: int
+    side: int
+
+    def cut(self, image: np.ndarray) -> np.ndarray:
+        """Cut the tile out of an image. The result is smaller where the image ends."""
+        return image[self.y : self.y + self.side, self.x : self.x + self.side]
 
 
-def _paint(mask: _Mask, outline: Float[np.ndarray, "14 2"], radius: float) -> None:
-    """Draw a body into a mask."""
+class _TiledDetector:
+    """Detects the people who are not tracked yet.
+
+    The detector's input is small, so it would miss distant people in the whole image. It therefore
+    also runs on overlapping tiles of half the size. To save time, it skips the tiles that have not
+    changed since they were last searched.
+
+    Attributes:
+        interval_frames: The number of frames from one detection to the next.
+    """
+
+    def __init__(self, networks: MediaPipe, rate: float) -> None:
+        self._networks = networks
+        self._static_interval_frames = _STATIC_TILE_INTERVAL_S * rate
+        self.interval_frames = max(1, round(_DETECTION_INTERVAL_S * rate))
+        # For each tile: the frame in which it was last searched, and the background in that frame.
+        self._last_search: dict[_Tile, tuple[int, np.ndarray]] = {}
+
+    def reset(self) -> None:
+        """Make the next detection search all tiles."""
+        self._last_search = {}
+
+    def detect(
+        self, image: RgbImage, frame: int, tracked: list[Observation], *, search_everywhere: bool
+    ) -> list[Roi]:
+        """Find people other than the tracked ones.
+
+        Args:
+            image: The whole frame.
+            frame: Its number.
+            tracked: The people who have been observed in it. They are masked.
+            search_everywhere: Whether to search unchanged tiles, too.
+
+        Returns:
+            ROIs in px of the image. As tiles overlap, one person may have several.
+        """
+        height, width = image.shape[:2]
+        scale = 2 * DETECTOR_INPUT_PX / max(height, width)
+        size = (max(1, round(width * scale)), max(1, round(height * scale)))
+        downscaled = cv2.resize(image, size, interpolation=cv2.INTER_AREA)
+
+        mask = np.zeros(downscaled.shape[:2], np.uint8)
+        motion_mask = np.zeros_like(mask)
+        for person in tracked:
+            joints = person.main_joints * scale
+            _draw_person(mask, joints, person.radius * scale)
+            _draw_person(motion_mask, joints, _MOTION_MASK_SCALE * person.radius * scale)
+        # The background is NaN around tracked people, so that their motion is not a change.
+        grey = cv2.cvtColor(downscaled, cv2.COLOR_RGB2GRAY)
+        background = np.where(motion_mask, np.float32(np.nan), grey)
+        _paint_over(downscaled, mask)
+
+        max_age_frames = self._static_interval_frames if tracked else self.interval_frames
+        tiles = [
+            tile
+            for tile in _make_tiles(*size)
+            if search_everywhere or self._needs_search(tile, background, frame, max_age_frames)
+        ]
+        self._last_search |= dict.fromkeys(tiles, (frame, background))
+        rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
+        return [roi / scale for rois in rois_by_tile for roi in rois]
+
+    def _needs_search(
+        self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int, max_age_frames: float
+    ) -> bool:
+        """Tell whether a tile has changed since its last search, or that search is too old."""
+        if tile not in self._last_search:
+            return True
+        last_frame, last_background = self._last_search[tile]
+        if frame - last_frame >= max_age_frames:
+            return True
+        changed = tile.cut(np.abs(background - last_background)) > _CHANGED_PIXEL_GREY_LEVELS
+        return bool(changed.mean() > _CHANGED_TILE_FRACTION)
+
+    def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
+        """Run the detector on one tile, and return the ROIs in px of the downscaled image."""
+        patch = tile.cut(downscaled)
+        height, width = patch.shape[:2]
+        patch = np.pad(patch, ((0, tile.side - height), (0, tile.side - width), (0, 0)))
+        input_size = (DETECTOR_INPUT_PX, DETECTOR_INPUT_PX)
+        patch = cv2.resize(patch, input_size, interpolation=cv2.INTER_AREA)
+        return self._networks.detect(patch) * tile.side / DETECTOR_INPUT_PX + [tile.x, tile.y]
+
+
+def _make_tiles(width: int, height: int) -> list[_Tile]:
+    """Make one tile for the whole downscaled image, and a grid of tiles of half that side."""
+
+    def space_evenly(length: int) -> list[int]:
+        """Choose where the tiles start along one axis, so that they overlap by at least half."""
+        last_start = max(0, length - DETECTOR_INPUT_PX)
+        n_tiles = 1 + math.ceil(2 * last_start / DETECTOR_INPUT_PX)
+        return np.linspace(0, last_start, n_tiles).astype(int).tolist()
+
+    grid = [
+        _Tile(x, y, DETECTOR_INPUT_PX) for y in space_evenly(height) for x in space_evenly(width)
+    ]
+    return [_Tile(0, 0, 2 * DETECTOR_INPUT_PX), *grid]
+
+
+# --- Masking people ---
+
+
+def _draw_person(mask: _Mask, main_joints: Float[np.ndarray, "14 2"], radius: float) -> None:
+    """Draw trunk, limbs and head into a mask. Joints and ROI radius are in px of the mask."""
     # Points that are far outside would overflow OpenCV's integers.
-    points = np.clip(outline, -10 * SIDE, 10 * SIDE).round().astype(np.int32)
+    limit = 10 * LANDMARK_INPUT_PX
+    points = np.clip(main_joints, -limit, limit).round().astype(np.int32)
+    limb_width = max(1, round(_MASK_LIMB_WIDTH_RADII * radius))
+    head_radius = max(1, round(_MASK_HEAD_RADIUS_RADII * radius))
     cv2.fillConvexPoly(mask, cv2.convexHull(points[SHOULDERS + HIPS]), 255)
-    cv2.polylines(mask, [*points[np.array(FLOW_BONES)]], False, 255, max(1, round(_LIMB * radius)))
-    cv2.circle(
-        mask, points[METRO_14.index["head"]].tolist(), max(1, round(_HEAD * radius)), 255, -1
-    )
+    cv2.polylines(mask, list(points[np.array(FLOW_BONES)]), False, 255, limb_width)
+    cv2.circle(mask, points[HEAD].tolist(), head_radius, 255, cv2.FILLED)
+
+
+def _paint_over(image: RgbImage, mask: _Mask) -> None:
+    """Fill the masked pixels with the mean colour of the image, in place."""
+    if mask.any():
+        image[mask > 0] = cv2.mean(image)[:3]
+
+
+def _is_unmasked(mask: _Mask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
+    """Tell which points (px of the landmark network's input) do not lie on a masked person."""
+    column, row = np.clip(points.round().astype(int), 0, LANDMARK_INPUT_PX - 1).T
+    return np.asarray(mask[row, column] == 0)
