@@ -1,13 +1,13 @@
-"""Learn how far the centres of joints are from MediaPipe's landmarks.
+"""Fit the joint regressor, which moves MediaPipe's landmarks to the centres of the joints.
 
     python training/learn_joint_centres.py FOLDER... [--person FOLDER...]
 
 Each FOLDER has the results of a sequence with ground truth, whose first estimate is MediaPipe's.
 Several views of the same person follow one `--person`, so that each person counts once.
 
-This writes workflow/scripts/flowpose/pose/joint_regressor.npz. It also prints the errors of each
-person's refined pose with a map that has learned only from the others, with and without the network
-for the depth (docs/lifter.md).
+This writes workflow/scripts/flowpose/pose/joint_regressor.npz. It also prints the errors of the
+refined poses in a leave-one-person-out cross-validation, with and without the lifting network
+(docs/lifter.md).
 """
 
 import argparse
@@ -15,95 +15,142 @@ import sys
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 from unittest.mock import patch
 
 import numpy as np
 import pandas as pd
+from scipy.spatial.transform import Rotation
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.skeletons import HIPS, METRO_14, MIRRORED
+from flowpose.geometry.skeletons import HIPS, KNEES, MIRRORED
 from flowpose.io.flow_file import open_flows
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_keypoints, read_pose
 from flowpose.io.truth_file import read_truth
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import (
-    FILE,
+    N_LIMB_JOINTS,
+    REGRESSOR_FILE,
     JointRegressor,
-    N,
-    features,
+    compute_features,
+    compute_trunk_frame,
     regress_joint_centres,
-    trunk,
 )
 from flowpose.pose.refinement.refine import compute_height_scale, refine_pose
 
-# The strength of the ridge regression, and what is added to the spread of each feature.
-RIDGE, LEAST_SPREAD = 3.0, 0.05
-KNEES = [METRO_14.index["r_knee"], METRO_14.index["l_knee"]]
-# Estimated and true joints of a view, (n, 14, 3), m.
-Pair = tuple[np.ndarray, np.ndarray]
+# The weight of the ridge penalty. It is strong, because there are few people to learn from.
+_RIDGE_PENALTY = 3.0
+# This is added to the standard deviation of each feature, so that a nearly constant one is not
+# amplified.
+_STD_OFFSET = 0.05
 
 
-def refined(folder: Path, network: bool, correct: Callable) -> tuple[Pair, Pair]:
-    """The pose that a map gets, and the refined pose, in the frames with ground truth."""
-    estimate, keypoints = read_pose(folder / "pose_0.h5"), read_keypoints(folder / "keypoints.h5")
-    header, truth = read_header(folder / "pose_0.h5"), read_truth(folder / "truth.h5").joints_3d
+class _PosePair(NamedTuple):
+    """The estimated and the true joints of one view, m, each of shape (n, 14, 3)."""
+
+    estimate: np.ndarray
+    truth: np.ndarray
+
+
+def _refine(folder: Path, network: bool, regress: Callable) -> tuple[_PosePair, _PosePair]:
+    """Refine a sequence with another regressor; return the regressor's input, and the result."""
+    estimate = read_pose(folder / "pose_0.h5")
+    keypoints = read_keypoints(folder / "keypoints.h5")
+    header = read_header(folder / "pose_0.h5")
+    truth = read_truth(folder / "truth.h5").joints_3d
+    camera = PinholeCamera.from_header(header)
     with (
         open_flows(folder / "flow_0.h5") as flow,
-        patch("flowpose.pose.refinement.refine.joint_centres", side_effect=correct) as used,
+        patch("flowpose.pose.refinement.refine.regress_joint_centres", side_effect=regress) as spy,
     ):
-        given = estimate, keypoints, flow, PinholeCamera.from_header(header), header.time
-        pose = refine_pose(*given, fb_errors=flow.fb_errors, network=network).pose
-    known = np.isfinite(truth[:, :N]).all((1, 2)) & estimate.estimated
-    return (used.call_args.args[0][known], truth[known]), (pose.joints_camera[known], truth[known])
-
-
-def similar(points: np.ndarray, to: np.ndarray) -> np.ndarray:
-    """Points after the similarity that brings them nearest to others (Umeyama 1991)."""
-    a, b = points - points.mean(0), to - to.mean(0)
-    u, sizes, v = np.linalg.svd(a.T @ b)
-    signs = np.array([1, 1, np.sign(np.linalg.det(u @ v))])
-    return (sizes @ signs) / (a**2).sum() * a @ (u * signs) @ v + to.mean(0)
-
-
-def learn(people: list[list[Pair]]) -> JointRegressor:
-    """The map for the views of some people, and for their mirror images."""
-    x, y, weights = [], [], []
-    for views in people:
-        mirrored = [[of[:, MIRRORED] * [-1, 1, 1] for of in view] for view in views]
-        for found, true in [*views, *mirrored]:
-            axes, length = trunk(found)
-            fitted = found.copy()
-            fitted[:, :N] = [*map(similar, true[:, :N], found[:, :N])]
-            # A similarity shrinks what does not fit, but the map must not change a person's size.
-            middle = fitted[:, :N].mean(1, keepdims=True)
-            larger = compute_height_scale(fitted, 1.0) / compute_height_scale(found, 1.0)
-            away = (middle + larger * (fitted - middle) - found)[:, :N]
-            x.append(features(found))
-            y.append((away @ axes.swapaxes(1, 2)).reshape(len(found), -1) / length)
-            weights.append(np.full(len(found), 1 / (2 * len(people) * len(views) * len(found))))
-    x, y, weights = map(np.concatenate, (x, y, weights))
-    mean, offsets = weights @ x, weights @ y
-    spread = np.sqrt(weights @ (x - mean) ** 2) + LEAST_SPREAD
-    x = (x - mean) / spread
-    matrix = weights * x.T @ x + RIDGE * np.eye(x.shape[1])
-    return JointRegressor(
-        mean, spread, offsets, np.linalg.solve(matrix, weights * x.T @ (y - offsets))
+        refined = refine_pose(
+            estimate,
+            keypoints,
+            flow,
+            camera,
+            header.time,
+            fb_errors=flow.fb_errors,
+            network=network,
+        )
+    valid = np.isfinite(truth[:, :N_LIMB_JOINTS]).all((1, 2)) & estimate.estimated
+    return (
+        _PosePair(spy.call_args.args[0][valid], truth[valid]),
+        _PosePair(refined.pose.joints_camera[valid], truth[valid]),
     )
 
 
-def errors(found: np.ndarray, true: np.ndarray) -> list[float]:
-    """MPJPE and PA-MPJPE of the limbs' joints, mm, and the error of the knees' flexion, degrees."""
-    knees = (joint_angles(found)["flexion"] - joint_angles(true)["flexion"])[:, KNEES]
-    found, true = (of[:, :N] - of[:, HIPS].mean(1, keepdims=True) for of in (found, true))
-    both = np.array([found, [*map(similar, found, true)]])
-    return [*(1000 * np.linalg.norm(both - true, axis=-1).mean((1, 2))), np.abs(knees).mean()]
+def _align_procrustes(points: np.ndarray, target: np.ndarray) -> np.ndarray:
+    """Apply the similarity transform that brings points nearest to others (Umeyama 1991)."""
+    centred = points - points.mean(0)
+    centred_target = target - target.mean(0)
+    rotation, _ = Rotation.align_vectors(centred_target, centred)
+    rotated = rotation.apply(centred)
+    scale = (rotated * centred_target).sum() / (centred**2).sum()
+    return scale * rotated + target.mean(0)
+
+
+def _compute_target_offsets(estimate: np.ndarray, truth: np.ndarray) -> np.ndarray:
+    """Compute the offsets that the regressor should return for an estimate, shape (n, 36)."""
+    limbs = slice(N_LIMB_JOINTS)
+    aligned = estimate.copy()
+    aligned[:, limbs] = list(map(_align_procrustes, truth[:, limbs], estimate[:, limbs]))
+    # The alignment shrinks what does not fit, but the regressor must not change a person's size.
+    centroid = aligned[:, limbs].mean(1, keepdims=True)
+    scale = compute_height_scale(aligned, 1.0) / compute_height_scale(estimate, 1.0)
+    offsets = (centroid + scale * (aligned - centroid) - estimate)[:, limbs]
+    axes, length = compute_trunk_frame(estimate)
+    return (offsets @ axes.swapaxes(1, 2)).reshape(len(estimate), -1) / length
+
+
+def _fit_regressor(people: list[list[_PosePair]]) -> JointRegressor:
+    """Fit a ridge regression to the views of some people, and to their mirror images."""
+    x, y, weights = [], [], []
+    for views in people:
+        mirrored = [[joints[:, MIRRORED] * [-1, 1, 1] for joints in view] for view in views]
+        for estimate, truth in [*views, *mirrored]:
+            x.append(compute_features(estimate))
+            y.append(_compute_target_offsets(estimate, truth))
+            # Each person has the same total weight, and all weights add up to 1.
+            n_frames = len(estimate)
+            weights.append(np.full(n_frames, 1 / (2 * len(people) * len(views) * n_frames)))
+    x, y, weights = map(np.concatenate, (x, y, weights))
+    mean = weights @ x
+    std = np.sqrt(weights @ (x - mean) ** 2) + _STD_OFFSET
+    x = (x - mean) / std
+    intercept = weights @ y
+    normal_matrix = weights * x.T @ x + _RIDGE_PENALTY * np.eye(x.shape[1])
+    slopes = np.linalg.solve(normal_matrix, weights * x.T @ (y - intercept))
+    return JointRegressor(mean, std, intercept, slopes)
+
+
+def _compute_errors(estimate: np.ndarray, truth: np.ndarray) -> list[float]:
+    """Compute MPJPE and PA-MPJPE of the limbs (mm), and the error of the knee flexion (degrees)."""
+    knee_errors = (joint_angles(estimate)["flexion"] - joint_angles(truth)["flexion"])[:, KNEES]
+    estimate, truth = (
+        joints[:, :N_LIMB_JOINTS] - joints[:, HIPS].mean(1, keepdims=True)
+        for joints in (estimate, truth)
+    )
+    aligned = np.array(list(map(_align_procrustes, estimate, truth)))
+    mpjpe = 1000 * np.linalg.norm(estimate - truth, axis=-1).mean()
+    pa_mpjpe = 1000 * np.linalg.norm(aligned - truth, axis=-1).mean()
+    return [mpjpe, pa_mpjpe, np.abs(knee_errors).mean()]
+
+
+def _evaluate(people: list[list[Path]], network: bool, regressors: list[Callable]) -> list[str]:
+    """Make a column of the table: each person's errors with their regressor, and the mean."""
+    rows = []
+    for views, regress in zip(people, regressors, strict=True):
+        results = [_refine(view, network, regress)[1] for view in views]
+        rows.append(np.mean([_compute_errors(*result) for result in results], axis=0))
+    rows.append(np.mean(rows, axis=0))
+    return ["{:.0f} / {:.0f} / {:.1f}".format(*row) for row in rows]
 
 
 def main() -> None:
-    """Write the map, and print the errors of people who were left out."""
+    """Write the regressor, and print the errors of the cross-validation."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )
@@ -113,21 +160,18 @@ def main() -> None:
     people = [[folder] for folder in arguments.folders] + arguments.person
     if len(people) < 2:
         parser.error("at least two people are needed")
+    identity = np.copy
     table = {}
     for name, network in (("MediaPipe", False), ("network", True)):
-        pairs = [[refined(view, network, np.copy)[0] for view in views] for views in people]
-        maps = [learn(pairs[:n] + pairs[n + 1 :]) for n in range(len(people))]
-        for column, corrections in (
-            (name, [np.copy] * len(people)),
-            (f"{name} and map", [partial(regress_joint_centres, learned=of) for of in maps]),
-        ):
-            rows = [
-                np.mean([errors(*refined(view, network, correct)[1]) for view in views], axis=0)
-                for views, correct in zip(people, corrections, strict=True)
-            ]
-            rows.append(np.mean(rows, axis=0))
-            table[column] = ["{:.0f} / {:.0f} / {:.1f}".format(*row) for row in rows]
-    np.savez(FILE, **vars(learn(pairs)))
+        pairs = [[_refine(view, network, identity)[0] for view in views] for views in people]
+        regressors = [
+            partial(regress_joint_centres, regressor=_fit_regressor(pairs[:n] + pairs[n + 1 :]))
+            for n in range(len(people))
+        ]
+        table[name] = _evaluate(people, network, [identity] * len(people))
+        table[f"{name} and regressor"] = _evaluate(people, network, regressors)
+    # The regressor runs after the lifting network by default, so it learns from the last `pairs`.
+    np.savez(REGRESSOR_FILE, **vars(_fit_regressor(pairs)))
     print("MPJPE (mm) / PA-MPJPE (mm) / knee (degrees)")
     print(pd.DataFrame(table, [*(views[0].name for views in people), "mean"]).to_markdown())
 

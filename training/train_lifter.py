@@ -1,6 +1,11 @@
 """Train the network of flowpose.pose.lifting on motion capture: see docs/lifter.md.
 
 `python training/train_lifter.py` writes the weights where the workflow reads them.
+
+Each training example is synthetic. A window of a clip gets a random body and posture, and is
+projected by a random camera. Then the typical errors of keypoint detectors are added.
+
+In shapes, n is the number of examples, and 9 the number of time offsets in a window.
 """
 
 import argparse
@@ -18,438 +23,564 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
 import numpy as np
 import torch
+from scipy.spatial.transform import Rotation
 from torch import Tensor, nn
 
-ROOT = Path(__file__).parents[1]
-sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
+_ROOT = Path(__file__).parents[1]
+sys.path.insert(0, str(_ROOT / "workflow" / "scripts"))
 
 from flowpose._utils.devices import resolve_precision  # noqa: E402
 from flowpose.datasets.h36m_labels import H36M_32, read_motions  # noqa: E402
 from flowpose.geometry.interpolation import resample_linear  # noqa: E402
-from flowpose.geometry.skeletons import METRO_14, convert_joints  # noqa: E402
+from flowpose.geometry.skeletons import (  # noqa: E402
+    ANKLES,
+    HIPS,
+    METRO_14,
+    SHOULDERS,
+    convert_joints,
+)
 from flowpose.pose.lifting import (  # noqa: E402
     AVERAGE_SIZE_M,
     MIRROR,
-    MOMENTS_S,
+    TIME_OFFSETS_S,
     WEIGHTS_FILE,
-    body_size,
-    features,
-    in_pointing_camera,
+    compute_body_size,
+    compute_features,
+    project_to_virtual_camera,
 )
 
-# This person's clips are for the tests alone.
-HELD_BACK = "07"
-BATCH, WIDTH, N_BLOCKS, RATE = 512, 512, 2, 2e-3
-CLIP_RATE, HUMAN36M_RATE = 30, 50
-# With bfloat16, the training is faster.
-FAST = resolve_precision(torch.device("cpu"), "auto") == "fast"
-N_MOMENTS, NOW = len(MOMENTS_S), int(np.argmin(np.abs(MOMENTS_S)))
-# From the trunk outward.
-LEGS, ARMS = ((2, 1, 0), (3, 4, 5)), ((8, 7, 6), (9, 10, 11))
-# Mean lengths of shank, thigh, hips, trunk, shoulders, upper arm and forearm in legs. They are near
-# the true bodies in docs/lifter.md. The skeletons of the clips have short forearms and trunks.
-PROPORTIONS = np.array([0.5, 0.5, 0.24, 0.62, 0.46, 0.345, 0.32], np.float32)
-LEG_M = 0.86
+# The clips of this CMU subject are used only for validation and in the tests.
+HELD_OUT_SUBJECT = "07"
+# The frame rates of cmu.npz and of Human3.6M, which is resampled to the former.
+_CLIP_RATE_HZ = 30
+_HUMAN36M_RATE_HZ = 50
+# Long clips repeat themselves, so they are sampled only as often as a clip of this length.
+_MAX_CLIP_WEIGHT_S = 15
 
+# The network is small, so that its weights fit into the repository and it is fast in NumPy.
+_HIDDEN_WIDTH = 512
+_N_BLOCKS = 2
+_BATCH_SIZE = 512
+# The learning rate rises linearly during the warm-up, and then decays linearly to 0.
+_LEARNING_RATE = 2e-3
+_WARMUP_STEPS = 200
+# Training is faster in bfloat16, if the CPU supports it.
+_USE_BFLOAT16 = resolve_precision(torch.device("cpu"), "auto") == "fast"
 
-def cmu_clips(*, held_back: bool) -> "Clips":
-    """The clips of the person who is held back, or those of all others."""
-    with np.load(ROOT / "resources" / "mocap" / "cmu.npz") as file:
-        names = [name for name in file.files if name.startswith(HELD_BACK) == held_back]
-        return Clips([file[name].astype(np.float32) / 1000 for name in names])
-
-
-def human36m_clips(path: Path, *, held_back: bool) -> "Clips":
-    """The actions in data_3d_h36m.npz of the subjects for testing, or of those for training."""
-    clips = []
-    for subject in ("S9", "S11") if held_back else ("S1", "S5", "S6", "S7", "S8"):
-        for joints in read_motions(path, subject):
-            x, y, z = np.moveaxis(convert_joints(joints, H36M_32, METRO_14)[:, :12], -1, 0)
-            times = np.arange(len(joints)) / HUMAN36M_RATE
-            wanted = np.arange(0, times[-1], 1 / CLIP_RATE)
-            clips.append(
-                resample_linear(np.stack([x, z, -y], -1).astype(np.float32), times, wanted)
-            )
-    return Clips(clips)
+_N_OFFSETS = len(TIME_OFFSETS_S)
+# The index of the offset 0, which is the frame whose pose is estimated.
+_CENTRE = int(np.argmin(np.abs(TIME_OFFSETS_S)))
+_R_HIP, _L_HIP = HIPS
+_R_SHOULDER, _L_SHOULDER = SHOULDERS
+# The joints of the right and the left limb, from the trunk outward.
+_LEGS = ((2, 1, 0), (3, 4, 5))
+_ARMS = ((8, 7, 6), (9, 10, 11))
+# The mean lengths of shank, thigh, hips, trunk, shoulders, upper arm and forearm, in leg lengths.
+# They are near those of the true bodies in docs/lifter.md. The skeletons of the clips have short
+# forearms and trunks.
+_PROPORTIONS = np.array([0.5, 0.5, 0.24, 0.62, 0.46, 0.345, 0.32], np.float32)
+# The leg length of an average adult.
+_LEG_M = 0.86
 
 
 class Clips:
-    """Motion capture of some people; joints in m, y up."""
+    """Motion capture clips, from which training windows are sampled.
+
+    Args:
+        clips: The joints of each clip at 30 Hz, m with y up, shape (frames, 12, 3).
+    """
 
     def __init__(self, clips: list[np.ndarray]) -> None:
-        self.joints = np.concatenate(clips)
-        self.n_frames = np.array([len(clip) for clip in clips])
-        self.start = np.cumsum(self.n_frames) - self.n_frames
-        self.lengths = np.stack([lengths(clip) for clip in clips])
-        # Long clips repeat themselves.
-        weight = np.minimum(self.n_frames, 15 * CLIP_RATE)
-        self.weight = weight / weight.sum()
+        self._joints = np.concatenate(clips)
+        self._n_frames = np.array([len(clip) for clip in clips])
+        self._first_frames = np.cumsum(self._n_frames) - self._n_frames
+        self._segment_lengths = np.stack([_measure_segments(clip) for clip in clips])
+        weights = np.minimum(self._n_frames, _MAX_CLIP_WEIGHT_S * _CLIP_RATE_HZ)
+        self._probabilities = weights / weights.sum()
 
-    def draw(self, rng: np.random.Generator, moments: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Joints (n, moments, 12, 3) at any speed, and the lengths of these bodies.
+    def sample(
+        self, rng: np.random.Generator, time_offsets: np.ndarray
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """Sample windows from random clips, played at random speeds.
 
         Args:
-            moments: (n, moments) s.
+            rng: The source of random numbers.
+            time_offsets: The times of each window, s from its centre, shape (n, 9).
+
+        Returns:
+            The joints, m, shape (n, 9, 12, 3), and the lengths of the segments of these bodies in
+            the order of `_PROPORTIONS`, m, shape (n, 7).
         """
-        n = len(moments)
-        clip = rng.choice(len(self.n_frames), n, p=self.weight)
-        last = self.n_frames[clip] - 1
-        pace = CLIP_RATE * rng.uniform(0.7, 1.4, n)
+        n = len(time_offsets)
+        clip = rng.choice(len(self._n_frames), n, p=self._probabilities)
+        last = self._n_frames[clip] - 1
+        frames_per_s = _CLIP_RATE_HZ * rng.uniform(0.7, 1.4, n)
         # Some people move very slowly, or hold a pose.
-        pace *= np.where(rng.random(n) < 0.2, rng.random(n) ** 2, 1)
-        margin = np.minimum(MOMENTS_S[-2] * pace, last / 2)
-        now = margin + rng.random(n) * (last - 2 * margin)
-        frame = np.clip(now[:, None] + pace[:, None] * moments, 0, last[:, None] - 1e-3)
-        before = frame.astype(int)
-        part = (frame - before).astype(np.float32)[..., None, None]
-        before += self.start[clip][:, None]
-        joints = (1 - part) * self.joints[before] + part * self.joints[before + 1]
-        return joints, self.lengths[clip]
+        frames_per_s *= np.where(rng.random(n) < 0.2, rng.random(n) ** 2, 1)
+        margin = np.minimum(TIME_OFFSETS_S[-2] * frames_per_s, last / 2)
+        centre = margin + rng.random(n) * (last - 2 * margin)
+        frames = centre[:, None] + frames_per_s[:, None] * time_offsets
+        frames = np.clip(frames, 0, last[:, None] - 1e-3)
+        before = frames.astype(int)
+        fraction = (frames - before).astype(np.float32)[..., None, None]
+        before += self._first_frames[clip][:, None]
+        joints = (1 - fraction) * self._joints[before] + fraction * self._joints[before + 1]
+        return joints, self._segment_lengths[clip]
 
 
-def lengths(joints: np.ndarray) -> np.ndarray:
-    """The lengths that PROPORTIONS names, m."""
+def load_cmu_clips(*, held_out: bool) -> Clips:
+    """Load clips of the CMU motion capture database from resources/mocap.
 
-    def length(*bones: tuple[int, int]) -> float:
+    Args:
+        held_out: Whether to load those of `HELD_OUT_SUBJECT` instead of all others.
+
+    Returns:
+        The clips.
+    """
+    with np.load(_ROOT / "resources" / "mocap" / "cmu.npz") as file:
+        names = [name for name in file.files if name.startswith(HELD_OUT_SUBJECT) == held_out]
+        return Clips([file[name].astype(np.float32) / 1000 for name in names])
+
+
+def _load_human36m_clips(path: Path, *, held_out: bool) -> Clips:
+    """Load the actions of the test subjects or the training subjects from data_3d_h36m.npz."""
+    clips = []
+    for subject in ("S9", "S11") if held_out else ("S1", "S5", "S6", "S7", "S8"):
+        for joints in read_motions(path, subject):
+            x, y, z = np.moveaxis(convert_joints(joints, H36M_32, METRO_14)[:, :12], -1, 0)
+            y_up = np.stack([x, z, -y], -1).astype(np.float32)
+            times = np.arange(len(joints)) / _HUMAN36M_RATE_HZ
+            clips.append(resample_linear(y_up, times, np.arange(0, times[-1], 1 / _CLIP_RATE_HZ)))
+    return Clips(clips)
+
+
+def _measure_segments(joints: np.ndarray) -> np.ndarray:
+    """Measure the segments of a clip's body in the order of `_PROPORTIONS`, m."""
+
+    def mean_length(*bones: tuple[int, int]) -> float:
         return np.mean([np.linalg.norm(joints[:, a] - joints[:, b], axis=-1) for a, b in bones])
 
-    trunk = np.linalg.norm(joints[:, [2, 3]].mean(1) - joints[:, [8, 9]].mean(1), axis=-1)
+    trunk = np.linalg.norm(joints[:, HIPS].mean(1) - joints[:, SHOULDERS].mean(1), axis=-1)
     return np.array(
         [
-            length((0, 1), (5, 4)),
-            length((1, 2), (4, 3)),
-            length((2, 3)),
+            mean_length((0, 1), (5, 4)),  # shank
+            mean_length((1, 2), (4, 3)),  # thigh
+            mean_length((_R_HIP, _L_HIP)),
             np.median(trunk),
-            length((8, 9)),
-            length((8, 7), (9, 10)),
-            length((7, 6), (10, 11)),
+            mean_length((_R_SHOULDER, _L_SHOULDER)),
+            mean_length((8, 7), (9, 10)),  # upper arm
+            mean_length((7, 6), (10, 11)),  # forearm
         ],
         np.float32,
     )
 
 
-def normal(rng: np.random.Generator, *shape: int) -> np.ndarray:
-    """Normally distributed numbers."""
+# --- Geometry ---
+
+
+def _randn(rng: np.random.Generator, *shape: int) -> np.ndarray:
+    """Sample from the standard normal distribution, in float32."""
     return rng.standard_normal(shape, np.float32)
 
 
-def rotations(vectors: np.ndarray) -> np.ndarray:
-    """Rotation vectors (..., 3) as matrices (..., 3, 3)."""
-    angle = np.linalg.norm(vectors, axis=-1, keepdims=True) + 1e-9
-    x, y, z = np.moveaxis(vectors / angle, -1, 0)
-    zero, angle = np.zeros_like(x), angle[..., None]
-    rows = [zero, -z, y], [z, zero, -x], [-y, x, zero]
-    cross = np.stack([np.stack(row, -1) for row in rows], -2)
-    turned = np.eye(3) + np.sin(angle) * cross + (1 - np.cos(angle)) * cross @ cross
-    return turned.astype(np.float32)
+def _rotvecs_to_matrices(rotvecs: np.ndarray) -> np.ndarray:
+    """Convert rotation vectors (..., 3) to matrices (..., 3, 3), in float32."""
+    matrices = Rotation.from_rotvec(rotvecs.reshape(-1, 3)).as_matrix()
+    return matrices.reshape(*rotvecs.shape, 3).astype(np.float32)
 
 
-def trunk_axes(joints: np.ndarray) -> np.ndarray:
-    """The trunk's axes (..., 3, 3): left, up, front."""
-    up = joints[..., [8, 9], :].mean(-2) - joints[..., [2, 3], :].mean(-2)
+def _sample_rotations(rng: np.random.Generator, n: int, sigma_rad: float) -> np.ndarray:
+    """Sample small rotations (n, 3, 3) with this standard deviation about each axis."""
+    return _rotvecs_to_matrices(sigma_rad * _randn(rng, n, 3))
+
+
+def _compute_trunk_axes(joints: np.ndarray) -> np.ndarray:
+    """Compute the axes of the trunk as rows (..., 3, 3): left, up and forward."""
+    up = joints[..., SHOULDERS, :].mean(-2) - joints[..., HIPS, :].mean(-2)
     up /= np.linalg.norm(up, axis=-1, keepdims=True) + 1e-6
-    left = joints[..., 3, :] - joints[..., 2, :] + joints[..., 9, :] - joints[..., 8, :]
+    across_hips = joints[..., _L_HIP, :] - joints[..., _R_HIP, :]
+    left = across_hips + joints[..., _L_SHOULDER, :] - joints[..., _R_SHOULDER, :]
     left -= (left * up).sum(-1, keepdims=True) * up
     left /= np.linalg.norm(left, axis=-1, keepdims=True) + 1e-6
     return np.stack([left, up, np.cross(left, up)], -2)
 
 
-def video_moments(rng: np.random.Generator, n: int) -> np.ndarray:
-    """The moments (n, moments) that the network sees, s. Some are near the ends of a video."""
+def _compute_arm_bones(joints: np.ndarray) -> np.ndarray:
+    """Compute the vectors (n, 9, 4, 3) of the right upper arm and forearm, then of the left."""
+    starts, ends = np.array([bone for arm in _ARMS for bone in pairwise(arm)]).T
+    return joints[:, :, ends] - joints[:, :, starts]
+
+
+# --- Augmenting bodies and postures ---
+
+
+def _sample_time_offsets(rng: np.random.Generator, n: int) -> np.ndarray:
+    """Sample the times (n, 9) of windows, s. Some are clipped, as at the ends of a video."""
     before, after = np.where(rng.random((2, n, 1)) < 0.2, rng.uniform(0, 0.8, (2, n, 1)), 1)
-    return np.clip(MOMENTS_S, -before, after).astype(np.float32)
+    return np.clip(TIME_OFFSETS_S, -before, after).astype(np.float32)
 
 
-def straightened(thigh: np.ndarray, shank: np.ndarray, by: np.ndarray) -> list[np.ndarray]:
-    """Thigh and shank (..., 3) of a knee that is less bent: by up to `by` if it is nearly straight.
+def _straighten_knee(
+    thigh: np.ndarray, shank: np.ndarray, max_change_rad: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Reduce the flexion between thigh and shank (..., 3), most where the knee is nearly straight.
 
-    In the clips, the knees of people who stand are bent by about 20 degrees, real ones by about 5.
+    In the clips, the knees of people who stand are flexed by about 20 degrees, and real ones by
+    about 5.
+
+    Returns:
+        The new thigh and shank, with the same lengths.
     """
-    sizes = [np.linalg.norm(bone, axis=-1, keepdims=True) for bone in (thigh, shank)]
-    along, out = ((thigh / sizes[0] + sign * shank / sizes[1]) / 2 for sign in (1, -1))
-    old = np.arcsin(np.clip(np.linalg.norm(out, axis=-1, keepdims=True), 1e-4, 0.999))
-    new = np.maximum(old - by / 2 * np.maximum(np.cos(2 * old), 0), old / 8)
-    along, out = along * np.cos(new) / np.cos(old), out * np.sin(new) / np.sin(old)
-    return [sizes[0] * (along + out), sizes[1] * (along - out)]
+    thigh_length = np.linalg.norm(thigh, axis=-1, keepdims=True)
+    shank_length = np.linalg.norm(shank, axis=-1, keepdims=True)
+    # The bones point in the directions `along + across` and `along - across`.
+    along = (thigh / thigh_length + shank / shank_length) / 2
+    across = (thigh / thigh_length - shank / shank_length) / 2
+    # These angles are half of the flexion.
+    old = np.arcsin(np.clip(np.linalg.norm(across, axis=-1, keepdims=True), 1e-4, 0.999))
+    new = np.maximum(old - max_change_rad / 2 * np.maximum(np.cos(2 * old), 0), old / 8)
+    along = along * np.cos(new) / np.cos(old)
+    across = across * np.sin(new) / np.sin(old)
+    return thigh_length * (along + across), shank_length * (along - across)
 
 
-def exercising(rng: np.random.Generator, joints: np.ndarray, moments: np.ndarray) -> np.ndarray:
-    """The same people, but they squat, sit, lunge, bow or lift a leg, which few clips show.
+def _synthesize_exercises(
+    rng: np.random.Generator, joints: np.ndarray, time_offsets: np.ndarray
+) -> np.ndarray:
+    """Make people squat, sit, lunge, bow or lift a leg, which few clips show.
 
     Legs and trunk move between standing and a random posture. The arms move as before.
+
+    Returns:
+        The joints relative to the middle of the ankles, m, shape (n, 9, 12, 3).
     """
     n = len(joints)
-    phase = rng.uniform(0, 2 * np.pi, (n, 1)) + rng.uniform(0, 4, (n, 1)) * moments
+    phase = rng.uniform(0, 2 * np.pi, (n, 1)) + rng.uniform(0, 4, (n, 1)) * time_offsets
 
-    def deep(shift: np.ndarray | float = 0.0) -> np.ndarray:
-        return np.clip(0.55 + 0.7 * np.cos(phase + shift), 0, 1)
+    def compute_progress(phase_shift: np.ndarray | float = 0.0) -> np.ndarray:
+        """Compute how far the exercise is: 0 when standing, and 1 in the posture."""
+        return np.clip(0.55 + 0.7 * np.cos(phase + phase_shift), 0, 1)
 
-    def limb(forward: np.ndarray, outward: np.ndarray) -> np.ndarray:
-        flat = np.cos(outward)
-        return np.stack([np.sin(outward), -flat * np.cos(forward), flat * np.sin(forward)], -1)
+    def compute_direction(flexion: np.ndarray, abduction: np.ndarray) -> np.ndarray:
+        """Compute the unit vector of a bone that points down if both angles are 0."""
+        sagittal = np.cos(abduction)
+        down, forward = sagittal * np.cos(flexion), sagittal * np.sin(flexion)
+        return np.stack([np.sin(abduction), -down, forward], -1)
 
-    hips = joints[:, :, [2, 3]].mean(2, keepdims=True)
-    old = (joints - hips) @ np.swapaxes(trunk_axes(joints), -1, -2)
-    lean = 0.06 * normal(rng, n, 1) + rng.uniform(-0.15, 1, (n, 1)) * deep(0.6 * normal(rng, n, 1))
-    new = old @ np.swapaxes(rotations(lean[..., None] * [1, 0, 0]), -1, -2)
-    # Radians: how far thigh and shank point forward, and outward.
-    both = rng.uniform([0.7, -0.7, -0.05, -0.15], [1.9, 0.2, 0.45, 0.15], (n, 1, 4))
-    apart, alone = rng.uniform(-0.03, 0.17, (n, 1)), rng.random((n, 1, 1)) < 0.3
-    for (hip, knee, ankle), side in zip(LEGS, (-1, 1), strict=True):
-        own = rng.uniform([-0.4, -1.7, -0.1, -0.2], [1.6, 0.4, 0.5, 0.3], (n, 1, 4))
-        own *= rng.random((n, 1, 1)) < 0.7
-        angles = np.where(alone, own, both) * deep()[..., None] + 0.05 * normal(rng, n, 1, 4)
-        thigh, shank, thigh_out, shank_out = np.moveaxis(angles, -1, 0)
+    root = joints[:, :, HIPS].mean(2, keepdims=True)
+    upright = (joints - root) @ _compute_trunk_axes(joints).mT
+    constant_lean = 0.06 * _randn(rng, n, 1)
+    max_lean = rng.uniform(-0.15, 1, (n, 1))
+    lean = constant_lean + max_lean * compute_progress(0.6 * _randn(rng, n, 1))
+    posed = upright @ _rotvecs_to_matrices(lean[..., None] * [1, 0, 0]).mT
+    # Four angles, rad: how far thigh and shank point forward, and how far they point outward.
+    shared_angles = rng.uniform([0.7, -0.7, -0.05, -0.15], [1.9, 0.2, 0.45, 0.15], (n, 1, 4))
+    stance_angle = rng.uniform(-0.03, 0.17, (n, 1))
+    is_asymmetric = rng.random((n, 1, 1)) < 0.3
+    for (hip, knee, ankle), side in zip(_LEGS, (-1, 1), strict=True):
+        own_angles = rng.uniform([-0.4, -1.7, -0.1, -0.2], [1.6, 0.4, 0.5, 0.3], (n, 1, 4))
+        own_angles = np.where(rng.random((n, 1, 1)) < 0.7, own_angles, 0)
+        angles = np.where(is_asymmetric, own_angles, shared_angles) * compute_progress()[..., None]
+        angles += 0.05 * _randn(rng, n, 1, 4)
+        thigh, shank, thigh_outward, shank_outward = np.moveaxis(angles, -1, 0)
+        # The knee stays within its range of motion.
         shank = np.clip(shank - 0.08, thigh - 2.4, thigh)
-        for start, end, way in (
-            (hip, knee, limb(thigh, side * (apart + thigh_out))),
-            (knee, ankle, limb(shank, side * (apart + shank_out))),
+        for start, end, direction in (
+            (hip, knee, compute_direction(thigh, side * (stance_angle + thigh_outward))),
+            (knee, ankle, compute_direction(shank, side * (stance_angle + shank_outward))),
         ):
-            length = np.linalg.norm(old[:, :, end] - old[:, :, start], axis=-1, keepdims=True)
-            new[:, :, end] = new[:, :, start] + length * way
-    return new - new[:, :, [0, 5]].mean(2, keepdims=True)
+            bone = upright[:, :, end] - upright[:, :, start]
+            length = np.linalg.norm(bone, axis=-1, keepdims=True)
+            posed[:, :, end] = posed[:, :, start] + length * direction
+    return posed - posed[:, :, ANKLES].mean(2, keepdims=True)
 
 
-def people(rng: np.random.Generator, clips: Clips, moments: np.ndarray) -> np.ndarray:
-    """Joints (n, moments, 12, 3) of people with other bodies and postures.
+def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndarray) -> np.ndarray:
+    """Sample people with random bodies and postures.
 
-    Half of them move their arms as somebody else does. Trunk and limbs are turned a little, by the
-    same angles at all moments.
+    Half of them move their arms as in another clip. Trunk and limbs are rotated a little, by the
+    same angles throughout the window. A quarter do an exercise, and half are mirrored.
+
+    Returns:
+        The joints, m, shape (n, 9, 12, 3).
     """
-    n = len(moments)
-    old, old_lengths = clips.draw(rng, moments)
-    new_lengths = LEG_M * PROPORTIONS * np.exp(0.06 * normal(rng, n, 7))
-    shank, thigh, hips, trunk, shoulders, upper_arm, forearm = (new_lengths / old_lengths).T[
-        ..., None, None
-    ]
-    arms = old[:, :, [7, 6, 10, 11]] - old[:, :, [8, 7, 9, 10]]
-    some = n // 2
-    other, other_lengths = clips.draw(rng, moments[:some])
-    others = other[:, :, [7, 6, 10, 11]] - other[:, :, [8, 7, 9, 10]]
-    turn = np.swapaxes(trunk_axes(old[:some]), -1, -2) @ trunk_axes(other)
-    longer = (old_lengths[:some] / other_lengths)[:, None, [5, 6, 5, 6], None]
-    arms[:some] = others @ np.swapaxes(turn, -1, -2) * longer
+    n = len(time_offsets)
+    source, source_lengths = clips.sample(rng, time_offsets)
+    lengths = _LEG_M * _PROPORTIONS * np.exp(0.06 * _randn(rng, n, 7))
+    scales = (lengths / source_lengths).T[..., None, None]
+    shank_scale, thigh_scale, hip_scale, trunk_scale = scales[:4]
+    shoulder_scale, upper_arm_scale, forearm_scale = scales[4:]
 
-    def turned(vectors: np.ndarray, turns: np.ndarray) -> np.ndarray:
-        return vectors @ np.swapaxes(turns, -1, -2)
+    arms = _compute_arm_bones(source)
+    n_mixed = n // 2
+    donor, donor_lengths = clips.sample(rng, time_offsets[:n_mixed])
+    donor_to_source = _compute_trunk_axes(source[:n_mixed]).mT @ _compute_trunk_axes(donor)
+    donor_scale = (source_lengths[:n_mixed] / donor_lengths)[:, None, [5, 6, 5, 6], None]
+    arms[:n_mixed] = _compute_arm_bones(donor) @ donor_to_source.mT * donor_scale
 
-    joints = np.empty_like(old)
-    bend = rotations(0.1 * normal(rng, n, 3))
-    pelvis, chest = old[:, :, [2, 3]].mean(2), old[:, :, [8, 9]].mean(2)
-    half = (old[:, :, 3] - old[:, :, 2]) / 2 * hips
-    joints[:, :, 2], joints[:, :, 3] = pelvis - half, pelvis + half
-    chest = pelvis + turned((chest - pelvis) * trunk, bend)
-    half = turned((old[:, :, 9] - old[:, :, 8]) / 2 * shoulders, bend)
-    joints[:, :, 8], joints[:, :, 9] = chest - half, chest + half
-    straighter = rng.uniform(0.05, 0.35, (n, 1, 1)).astype(np.float32)
-    for root, middle, end in LEGS:
-        turn = rotations(0.08 * normal(rng, n, 3))
-        upper, lower = old[:, :, middle] - old[:, :, root], old[:, :, end] - old[:, :, middle]
-        upper, lower = straightened(upper, lower, straighter)
-        joints[:, :, middle] = joints[:, :, root] + turned(upper * thigh, turn)
-        joints[:, :, end] = joints[:, :, middle] + turned(lower * shank, turn)
-    for i, (root, middle, end) in enumerate(ARMS):
-        turn = rotations(0.22 * normal(rng, n, 3)) @ bend
-        upper, lower = arms[:, :, 2 * i], arms[:, :, 2 * i + 1]
-        joints[:, :, middle] = joints[:, :, root] + turned(upper * upper_arm, turn)
-        turn = rotations(0.2 * normal(rng, n, 3)) @ turn
-        joints[:, :, end] = joints[:, :, middle] + turned(lower * forearm, turn)
-    joints[::4] = exercising(rng, joints[::4], moments[::4])
-    flip = rng.random(n) < 0.5
-    joints[flip] = joints[flip][:, :, MIRROR] * np.array([-1, 1, 1], np.float32)
+    # The new body is built from the pelvis outward.
+    joints = np.empty_like(source)
+    trunk_rotation = _sample_rotations(rng, n, 0.1)
+    pelvis = source[:, :, HIPS].mean(2)
+    to_left_hip = (source[:, :, _L_HIP] - source[:, :, _R_HIP]) / 2 * hip_scale
+    joints[:, :, _R_HIP] = pelvis - to_left_hip
+    joints[:, :, _L_HIP] = pelvis + to_left_hip
+    spine = (source[:, :, SHOULDERS].mean(2) - pelvis) * trunk_scale
+    neck = pelvis + spine @ trunk_rotation.mT
+    to_left_shoulder = (source[:, :, _L_SHOULDER] - source[:, :, _R_SHOULDER]) / 2 * shoulder_scale
+    to_left_shoulder = to_left_shoulder @ trunk_rotation.mT
+    joints[:, :, _R_SHOULDER] = neck - to_left_shoulder
+    joints[:, :, _L_SHOULDER] = neck + to_left_shoulder
+    straightening_rad = rng.uniform(0.05, 0.35, (n, 1, 1)).astype(np.float32)
+    for hip, knee, ankle in _LEGS:
+        rotation = _sample_rotations(rng, n, 0.08)
+        thigh = source[:, :, knee] - source[:, :, hip]
+        shank = source[:, :, ankle] - source[:, :, knee]
+        thigh, shank = _straighten_knee(thigh, shank, straightening_rad)
+        joints[:, :, knee] = joints[:, :, hip] + (thigh * thigh_scale) @ rotation.mT
+        joints[:, :, ankle] = joints[:, :, knee] + (shank * shank_scale) @ rotation.mT
+    for side, (shoulder, elbow, wrist) in enumerate(_ARMS):
+        upper_arm = arms[:, :, 2 * side] * upper_arm_scale
+        forearm = arms[:, :, 2 * side + 1] * forearm_scale
+        rotation = _sample_rotations(rng, n, 0.22) @ trunk_rotation
+        joints[:, :, elbow] = joints[:, :, shoulder] + upper_arm @ rotation.mT
+        rotation = _sample_rotations(rng, n, 0.2) @ rotation
+        joints[:, :, wrist] = joints[:, :, elbow] + forearm @ rotation.mT
+
+    joints[::4] = _synthesize_exercises(rng, joints[::4], time_offsets[::4])
+    is_mirrored = rng.random(n) < 0.5
+    joints[is_mirrored] = joints[is_mirrored][:, :, MIRROR] * np.array([-1, 1, 1], np.float32)
     return joints
 
 
-def cameras(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Rotations (n, 3, 3) into cameras on all sides; most of them look a little down."""
-    usual = 0.12 + 0.15 * normal(rng, n)
-    pitch = np.where(rng.random(n) < 0.7, usual, rng.uniform(-0.3, 0.6, n))
-    yaw, roll, zero = rng.uniform(-np.pi, np.pi, n), 0.08 * normal(rng, n), np.zeros(n)
-    # To the camera, people who lie or stand on their hands look like this.
+# --- Simulating cameras and detectors ---
+
+
+def _sample_camera_rotations(rng: np.random.Generator, n: int) -> np.ndarray:
+    """Sample rotations (n, 3, 3) into cameras on all sides, most of which look slightly down."""
+    typical_pitch = 0.12 + 0.15 * _randn(rng, n)
+    pitch = np.where(rng.random(n) < 0.7, typical_pitch, rng.uniform(-0.3, 0.6, n))
+    yaw = rng.uniform(-np.pi, np.pi, n)
+    roll = 0.08 * _randn(rng, n)
+    # With a large roll, people look as if they lay or stood on their hands.
     roll = np.where(rng.random(n) < 0.06, rng.uniform(-np.pi, np.pi, n), roll)
-    turns = [(zero, zero, roll), (pitch, zero, zero), (zero, yaw, zero)]
-    around_z, around_x, around_y = (rotations(np.stack(turn, -1)) for turn in turns)
-    # From y up to y down and z forward.
-    return np.array([[1], [-1], [-1]], np.float32) * (around_z @ around_x @ around_y)
+    # The half turn about x changes from y up to y down and z forward.
+    to_camera_axes = Rotation.from_euler("x", np.pi)
+    rotations = to_camera_axes * Rotation.from_euler("yxz", np.column_stack([yaw, pitch, roll]))
+    return rotations.as_matrix().astype(np.float32)
 
 
-def confidences(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Confidence (n, moments, 12): in some examples, some joints are hidden, or never found."""
-    seen = 1 - 0.1 * rng.random((n, N_MOMENTS, 12), np.float32)
-    hidden = (rng.random((n, 1, 12)) < 0.25) & (rng.random((n, 1, 1)) < 0.3)
-    first = rng.integers(0, N_MOMENTS, (n, 1, 12))
-    end = first + rng.integers(1, 2 * N_MOMENTS, (n, 1, 12))
-    first[rng.random(first.shape) < 0.5] = 0
-    moment = np.arange(N_MOMENTS)[:, None]
-    hidden = hidden & (first <= moment) & (moment < end)
-    seen = np.where(hidden, rng.random((n, 1, 12), np.float32), seen)
-    lacking = (rng.random((n, 1, 12)) < 0.15) & (rng.random((n, 1, 1)) < 0.1)
-    return np.where(lacking, 0, seen).astype(np.float32)
+def _sample_confidence(rng: np.random.Generator, n: int) -> np.ndarray:
+    """Sample confidences (n, 9, 12). In some examples, joints are occluded or never detected."""
+    confidence = 1 - 0.1 * rng.random((n, _N_OFFSETS, 12), np.float32)
+    is_occluded = (rng.random((n, 1, 12)) < 0.25) & (rng.random((n, 1, 1)) < 0.3)
+    start = rng.integers(0, _N_OFFSETS, (n, 1, 12))
+    stop = start + rng.integers(1, 2 * _N_OFFSETS, (n, 1, 12))
+    start[rng.random(start.shape) < 0.5] = 0
+    offset = np.arange(_N_OFFSETS)[:, None]
+    is_occluded = is_occluded & (start <= offset) & (offset < stop)
+    confidence = np.where(is_occluded, rng.random((n, 1, 12), np.float32), confidence)
+    is_undetected = (rng.random((n, 1, 12)) < 0.15) & (rng.random((n, 1, 1)) < 0.1)
+    return np.where(is_undetected, 0, confidence).astype(np.float32)
 
 
-def errors_in_image(rng: np.random.Generator, seen: np.ndarray) -> np.ndarray:
-    """Errors (n, moments, 12, 2) of detected joints, m: trembling, hidden joints, and jumps."""
-    n = len(seen)
-    noise = normal(rng, n, N_MOMENTS + 1, 12, 2)
-    errors = 0.012 * (0.8 * noise[:, 1:] + 0.6 * noise[:, :-1]) * (7 - 6 * seen[..., None])
-    jumps = rng.random(seen.shape) < 0.004
-    errors += 0.15 * jumps[..., None] * normal(rng, *errors.shape)
-    worst = 1 - seen.min(1, keepdims=True)[..., None]
-    return errors + 0.05 * worst * normal(rng, n, 1, 12, 2)
+def _sample_keypoint_errors(rng: np.random.Generator, confidence: np.ndarray) -> np.ndarray:
+    """Sample errors (n, 9, 12, 2) of keypoints, m: jitter, outliers, and a bias if occluded."""
+    n = len(confidence)
+    noise = _randn(rng, n, _N_OFFSETS + 1, 12, 2)
+    # The jitter is correlated in time, and up to seven times as large at a low confidence.
+    errors = 0.012 * (0.8 * noise[:, 1:] + 0.6 * noise[:, :-1]) * (7 - 6 * confidence[..., None])
+    is_outlier = rng.random(confidence.shape) < 0.004
+    errors += np.where(is_outlier[..., None], 0.15, 0) * _randn(rng, *errors.shape)
+    occlusion = 1 - confidence.min(1, keepdims=True)[..., None]
+    return errors + 0.05 * occlusion * _randn(rng, n, 1, 12, 2)
 
 
-def other_estimate(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
-    """Depths (n, moments, 12) as another estimator tells them, m; NaN in a quarter of the examples.
+def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
+    """Simulate the depths of another estimator.
 
     Each bone has an error of its own, so that those of hands and feet are largest. Most of it
     stays the same for a second. Sometimes a limb points toward the camera instead of away from it.
+
+    Returns:
+        The depths, m, shape (n, 9, 12); NaN in a quarter of the examples.
     """
     n = len(joints)
-    trend = np.tanh(MOMENTS_S / 0.4)[:, None]
-    errors = normal(rng, n, 1, 12) + 0.5 * trend * normal(rng, n, 1, 12)
-    errors += 0.25 * normal(rng, n, N_MOMENTS, 12)
-    errors *= 0.12 * np.exp(0.5 * normal(rng, n, 1, 1))
-    true = joints[..., 2] - joints[..., [2, 3], 2].mean(-1, keepdims=True)
-    depths = np.empty_like(true)
-    depths[..., 2] = true[..., 2] + 0.3 * errors[..., 2]
-    depths[..., 3] = true[..., 3] - 0.3 * errors[..., 2]
-    depths[..., 8] = true[..., 8] + 0.6 * errors[..., 3] + 0.35 * errors[..., 8]
-    depths[..., 9] = true[..., 9] + 0.6 * errors[..., 3] - 0.35 * errors[..., 8]
-    for limb in LEGS + ARMS:
+    trend = np.tanh(TIME_OFFSETS_S / 0.4)[:, None]
+    errors = _randn(rng, n, 1, 12) + 0.5 * trend * _randn(rng, n, 1, 12)
+    errors += 0.25 * _randn(rng, n, _N_OFFSETS, 12)
+    errors *= 0.12 * np.exp(0.5 * _randn(rng, n, 1, 1))
+    true_depths = joints[..., 2] - joints[..., HIPS, 2].mean(-1, keepdims=True)
+
+    # Three of the errors rotate the hips, lean the trunk, and rotate the shoulders.
+    hip_twist = 0.3 * errors[..., _R_HIP]
+    lean = 0.6 * errors[..., _L_HIP]
+    shoulder_twist = 0.35 * errors[..., _R_SHOULDER]
+    depths = np.empty_like(true_depths)
+    depths[..., _R_HIP] = true_depths[..., _R_HIP] + hip_twist
+    depths[..., _L_HIP] = true_depths[..., _L_HIP] - hip_twist
+    depths[..., _R_SHOULDER] = true_depths[..., _R_SHOULDER] + lean + shoulder_twist
+    depths[..., _L_SHOULDER] = true_depths[..., _L_SHOULDER] + lean - shoulder_twist
+    for limb in _LEGS + _ARMS:
         sign = np.where(rng.random((n, 1)) < 0.04, -1, 1)
         for start, end in pairwise(limb):
-            bone = sign * (true[..., end] - true[..., start])
+            bone = sign * (true_depths[..., end] - true_depths[..., start])
             depths[..., end] = depths[..., start] + bone + 0.6 * errors[..., end]
-    depths += 0.1 * normal(rng, n, 1, 1) * joints[..., 1]
-    depths *= np.exp(0.1 * normal(rng, n, 1, 1))
+    # The whole body is tilted, and has a wrong scale in depth.
+    depths += 0.1 * _randn(rng, n, 1, 1) * joints[..., 1]
+    depths *= np.exp(0.1 * _randn(rng, n, 1, 1))
     return np.where(rng.random((n, 1, 1)) < 0.25, np.nan, depths)
 
 
-def exchanged_sides(rng: np.random.Generator, n: int) -> np.ndarray:
-    """Moments (n, moments) at which a detector confuses left and right: some, in a few examples."""
-    first = rng.integers(0, N_MOMENTS, (n, 1))
-    end = first + rng.integers(1, N_MOMENTS, (n, 1))
-    moment = np.arange(N_MOMENTS)
-    return (first <= moment) & (moment < end) & (rng.random((n, 1)) < 0.06)
+def _sample_swaps(rng: np.random.Generator, n: int) -> np.ndarray:
+    """Sample at which time offsets (n, 9) the detector swaps left and right, in a few examples."""
+    start = rng.integers(0, _N_OFFSETS, (n, 1))
+    stop = start + rng.integers(1, _N_OFFSETS, (n, 1))
+    offset = np.arange(_N_OFFSETS)
+    return (start <= offset) & (offset < stop) & (rng.random((n, 1)) < 0.06)
 
 
-def examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tensor, Tensor]:
-    """What the network sees of people (n, features), and their poses (n, 12, 3), m."""
-    joints = people(rng, clips, video_moments(rng, n))
-    # The camera stands still, or it goes with the person.
-    follows = (rng.random(n) < 0.25)[:, None, None]
-    joints -= np.where(follows, joints.mean(2), joints[:, NOW].mean(1)[:, None])[:, :, None]
-    to_camera = np.swapaxes(cameras(rng, n), -1, -2)[:, None]
-    away = np.exp(rng.uniform(np.log(2), np.log(9), n)).astype(np.float32)
-    # Detectors have each joint a little beside its centre, always on the same side of the body.
-    beside = 0.015 * normal(rng, n, 1, 12, 3) @ trunk_axes(joints)
-    detected = (joints + beside) @ to_camera
-    detected[..., 2] = np.maximum(detected[..., 2] + away[:, None, None], 0.3)
-    joints = joints @ to_camera
-    seen = confidences(rng, n)
-    detected[..., :2] += errors_in_image(rng, seen)
-    points, turn = in_pointing_camera(detected / detected[..., 2:], seen)
-    joints = joints @ np.swapaxes(turn, -1, -2)
-    depths = other_estimate(rng, joints)
-    pose = joints[:, NOW] - joints[:, NOW].mean(1, keepdims=True)
-    pose *= (AVERAGE_SIZE_M / body_size(pose))[:, None, None]
-    # The pose has left and right as the detector has them in this frame.
-    exchanged = exchanged_sides(rng, n)
-    for values in (points, seen, depths):
-        values[exchanged] = values[exchanged][:, MIRROR]
-    pose[exchanged[:, NOW]] = pose[exchanged[:, NOW]][:, MIRROR]
-    x = features(points, seen, depths)
-    return torch.from_numpy(x), torch.from_numpy(pose.astype(np.float32))
+def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tensor, Tensor]:
+    """Make random training examples.
+
+    Args:
+        rng: The source of random numbers.
+        clips: The motions.
+        n: The number of examples.
+
+    Returns:
+        The network's input, shape (n, 432), and its target: the joints relative to their centroid
+        in the virtual camera, m for a body of average size, shape (n, 12, 3).
+    """
+    joints = _sample_people(rng, clips, _sample_time_offsets(rng, n))
+    # The camera stands still, or it moves with the person.
+    camera_follows = (rng.random(n) < 0.25)[:, None, None]
+    look_at = np.where(camera_follows, joints.mean(2), joints[:, _CENTRE].mean(1)[:, None])
+    joints -= look_at[:, :, None]
+    to_camera = _sample_camera_rotations(rng, n).mT[:, None]
+    distance_m = np.exp(rng.uniform(np.log(2), np.log(9), n)).astype(np.float32)
+
+    # A detector's landmark is a little beside its joint, always on the same side of the body.
+    bias = 0.015 * _randn(rng, n, 1, 12, 3) @ _compute_trunk_axes(joints)
+    landmarks = (joints + bias) @ to_camera
+    landmarks[..., 2] = np.maximum(landmarks[..., 2] + distance_m[:, None, None], 0.3)
+    confidence = _sample_confidence(rng, n)
+    landmarks[..., :2] += _sample_keypoint_errors(rng, confidence)
+    keypoints, to_virtual = project_to_virtual_camera(landmarks / landmarks[..., 2:], confidence)
+
+    joints = joints @ to_camera @ to_virtual.mT
+    depths = _sample_estimated_depths(rng, joints)
+    target = joints[:, _CENTRE] - joints[:, _CENTRE].mean(1, keepdims=True)
+    target *= (AVERAGE_SIZE_M / compute_body_size(target))[:, None, None]
+
+    is_swapped = _sample_swaps(rng, n)
+    for values in (keypoints, confidence, depths):
+        values[is_swapped] = values[is_swapped][:, MIRROR]
+    # The target has left and right as the detector has them at the centre of the window.
+    target[is_swapped[:, _CENTRE]] = target[is_swapped[:, _CENTRE]][:, MIRROR]
+    features = compute_features(keypoints, confidence, depths)
+    return torch.from_numpy(features), torch.from_numpy(target.astype(np.float32))
+
+
+# --- The network and its training ---
 
 
 class Network(nn.Module):
-    """A perceptron with skip connections; `lifting._network` is the same in NumPy."""
+    """A perceptron with residual blocks. `lifting._run_network` is its NumPy version."""
 
     def __init__(self) -> None:
         super().__init__()
-        inner = [nn.Linear(WIDTH, WIDTH) for _ in range(2 * N_BLOCKS)]
-        first, last = nn.Linear(N_MOMENTS * 12 * 4, WIDTH), nn.Linear(WIDTH, 12 * 4)
-        self.layers = nn.ModuleList([first, *inner, last])
+        hidden = [nn.Linear(_HIDDEN_WIDTH, _HIDDEN_WIDTH) for _ in range(2 * _N_BLOCKS)]
+        first = nn.Linear(_N_OFFSETS * 12 * 4, _HIDDEN_WIDTH)
+        last = nn.Linear(_HIDDEN_WIDTH, 12 * 4)
+        self.layers = nn.ModuleList([first, *hidden, last])
         with torch.no_grad():
-            for layer in inner[1::2]:
+            # At first, the residual blocks add only their biases.
+            for layer in hidden[1::2]:
                 layer.weight.zero_()
-            # Poses have joints some 0.3 m from their middle; the first expected error is 0.08 m.
+            # Joints are some 0.3 m from their centroid, and the first expected error is 0.08 m.
             last.weight *= 0.3
             last.bias[36:] = -2.5
 
-    def forward(self, x: Tensor) -> tuple[Tensor, Tensor]:
-        """Joints (n, 12, 3), m, and the logarithms of their expected errors (n, 12)."""
-        first, *inner, last = self.layers
-        x = gelu(first(x))
-        for one, two in zip(inner[::2], inner[1::2], strict=True):
-            x = x + two(gelu(one(normalised(x))))
-        x = last(normalised(x))
+    def forward(self, features: Tensor) -> tuple[Tensor, Tensor]:
+        """Estimate poses.
+
+        Args:
+            features: From `compute_features`, shape (n, 432).
+
+        Returns:
+            The joints, m, shape (n, 12, 3), and the logarithms of their expected errors in m,
+            shape (n, 12).
+        """
+        first, *hidden, last = self.layers
+        x = _gelu(first(features))
+        for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
+            x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
+        x = last(_layer_norm(x))
         return x[:, :36].unflatten(1, (12, 3)), x[:, 36:]
 
 
-def gelu(x: Tensor) -> Tensor:
-    """The activation, in the form that needs no error function."""
+def _gelu(x: Tensor) -> Tensor:
+    """Apply GELU in its tanh approximation, because NumPy has no error function."""
     return nn.functional.gelu(x, approximate="tanh")
 
 
-def normalised(x: Tensor) -> Tensor:
-    """Each example with mean 0 and variance 1."""
+def _layer_norm(x: Tensor) -> Tensor:
+    """Normalise each example to mean 0 and variance 1."""
     return nn.functional.layer_norm(x, x.shape[1:])
 
 
-def batches(rng: np.random.Generator, clips: Clips, n: int) -> Iterator[tuple[Tensor, Tensor]]:
-    """Make examples in one thread while another one trains."""
+def _prefetch_batches(
+    rng: np.random.Generator, clips: Clips, n_batches: int
+) -> Iterator[tuple[Tensor, Tensor]]:
+    """Make the next batch in another thread while the caller trains on this one."""
     with ThreadPoolExecutor(1) as pool:
-        coming = pool.submit(examples, rng, clips, BATCH)
-        for _ in range(n):
-            ready = coming.result()
-            coming = pool.submit(examples, rng, clips, BATCH)
-            yield ready
+        future = pool.submit(make_examples, rng, clips, _BATCH_SIZE)
+        for _ in range(n_batches):
+            batch = future.result()
+            future = pool.submit(make_examples, rng, clips, _BATCH_SIZE)
+            yield batch
 
 
-def distances(network: Network, x: Tensor, pose: Tensor) -> tuple[Tensor, Tensor]:
-    """Distances to the true joints (n, 12), m, and the loss of the expected ones."""
-    with torch.autocast("cpu", enabled=FAST):
-        joints, log_error = (output.float() for output in network(x))
-    distance = (joints - pose).norm(dim=-1)
-    # The likelihood in an exponential distribution. It does not move the joints.
-    surprise = distance.detach() * torch.exp(-log_error) + log_error
-    return distance, surprise.mean()
+def _compute_losses(network: Network, features: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
+    """Compute the MPJPE (m), and the loss of the errors that the network expects."""
+    with torch.autocast("cpu", enabled=_USE_BFLOAT16):
+        joints, log_errors = (output.float() for output in network(features))
+    errors = (joints - target).norm(dim=-1)
+    # The negative log-likelihood of an exponential distribution. It does not move the joints.
+    nll = errors.detach() * torch.exp(-log_errors) + log_errors
+    return errors.mean(), nll.mean()
 
 
-def train(clips: Clips, held_back: Clips, steps: int, seed: int) -> Network:
-    """Train on some clips, and print the error for others."""
+def _train(clips: Clips, held_out: Clips, steps: int, seed: int) -> Network:
+    """Train a network, and print its error on the held-out clips."""
     torch.set_num_threads(1)
     torch.manual_seed(seed)
-    test = examples(np.random.default_rng(seed + 1), held_back, 2000)
+    validation = make_examples(np.random.default_rng(seed + 1), held_out, 2000)
     network = Network()
-    solver = torch.optim.AdamW(network.parameters(), betas=(0.9, 0.98), weight_decay=1e-2)
+    optimizer = torch.optim.AdamW(network.parameters(), betas=(0.9, 0.98), weight_decay=1e-2)
     start = time.monotonic()
-    for step, batch in enumerate(batches(np.random.default_rng(seed), clips, steps), 1):
-        solver.param_groups[0]["lr"] = RATE * min(step / 200, 1 - (step - 1) / steps)
-        distance, surprise = distances(network, *batch)
-        solver.zero_grad()
-        (10 * distance.mean() + 0.3 * surprise).backward()
+    for step, batch in enumerate(_prefetch_batches(np.random.default_rng(seed), clips, steps), 1):
+        schedule = min(step / _WARMUP_STEPS, 1 - (step - 1) / steps)
+        optimizer.param_groups[0]["lr"] = _LEARNING_RATE * schedule
+        mpjpe, nll = _compute_losses(network, *batch)
+        optimizer.zero_grad()
+        (10 * mpjpe + 0.3 * nll).backward()
         nn.utils.clip_grad_norm_(network.parameters(), 1)
-        solver.step()
+        optimizer.step()
         if step % 500 == 0 or step == steps:
             with torch.no_grad():
-                error = distances(network, *test)[0].mean()
+                validation_mpjpe, _ = _compute_losses(network, *validation)
             print(
                 f"{step} of {steps} steps, {(time.monotonic() - start) / 60:.1f} min: "
-                f"{1000 * distance.mean():.0f} mm, held back {1000 * error:.0f} mm",
+                f"{1000 * mpjpe:.0f} mm, held out {1000 * validation_mpjpe:.0f} mm",
                 flush=True,
             )
     return network
 
 
-def save(network: Network, path: Path) -> None:
-    """Write the weights and biases of all layers in half precision."""
-    arrays = {name: value.half().numpy() for name, value in network.state_dict().items()}
-    np.savez_compressed(path, **arrays)
-
-
-if __name__ == "__main__":
+def main() -> None:
+    """Train the network, and write its weights in half precision."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, default=50_000)
     parser.add_argument("--seed", type=int, default=0)
@@ -458,8 +589,11 @@ if __name__ == "__main__":
     options = parser.parse_args()
     if options.human36m and options.output == WEIGHTS_FILE:
         parser.error("Human3.6M is for research only: name another file with --output")
-    read = partial(human36m_clips, options.human36m) if options.human36m else cmu_clips
-    save(
-        train(read(held_back=False), read(held_back=True), options.steps, options.seed),
-        options.output,
-    )
+    load = partial(_load_human36m_clips, options.human36m) if options.human36m else load_cmu_clips
+    network = _train(load(held_out=False), load(held_out=True), options.steps, options.seed)
+    weights = {name: value.half().numpy() for name, value in network.state_dict().items()}
+    np.savez_compressed(options.output, **weights)
+
+
+if __name__ == "__main__":
+    main()
