@@ -1,22 +1,22 @@
 """A stand-in for the networks of MediaPipe, which finds a person at each bright spot.
 
 A spot is the middle of a person's hips, and its brightness tells the person's size in 3D. If there
-are several, the network for landmarks chooses the brightest one, like the real network chooses the
+are several, the landmark network chooses the brightest one, like the real network chooses the
 person in front.
 """
 
 import cv2
 import numpy as np
 
-from flowpose.pose.estimation.mediapipe_pose import MediaPipe
+from flowpose.pose.estimation.mediapipe_pose import Landmarks, MediaPipe
 
-# Joints of a standing person relative to the middle of the hips, m. The circle's radius is 1 m.
+# Joints of a standing person relative to the middle of the hips, m. The ROI's radius is 1 m.
 _HEIGHTS = [*[-0.7] * 11, -0.5, -0.5, -0.25, -0.25, *[0.0] * 10, 0.4, 0.4, *[0.8] * 6]
 _SIDES = [0.0, *[0.05] * 3, *[-0.05] * 3, 0.08, -0.08, 0.03, -0.03, *[0.2, -0.2] * 6]
 _SIDES += [0.1, -0.1] * 5
 BODY = np.column_stack([_SIDES, _HEIGHTS, np.zeros(33)])
 UP = np.array([0, -1])
-# The radius of a person's circle, divided by the width of the spot.
+# The radius of a person's ROI, divided by the width of the spot.
 RADIUS = 5
 _DARKEST = 100
 
@@ -26,23 +26,23 @@ class FakeMediaPipe(MediaPipe):
         self.name = "bright spots"
         self.map = map
 
-    def people(self, picture):
-        """The circles of all people, the brightest first. Spots that are cut off are nobody."""
-        grey = picture.max(-1)
+    def detect(self, image):
+        """The ROIs of all people, the brightest first. Spots that are cut off are nobody."""
+        grey = image.max(-1)
         n, areas = cv2.connectedComponents((grey > _DARKEST).astype(np.uint8))
         whole = set(range(1, n)) - {*areas[[0, -1]].ravel(), *areas[:, [0, -1]].ravel()}
         spots = sorted((areas == area for area in whole), key=lambda spot: -int(grey[spot].max()))
-        middles = [np.argwhere(spot).mean(0)[::-1] for spot in spots]
+        centres = [np.argwhere(spot).mean(0)[::-1] for spot in spots]
         radii = [RADIUS * np.sqrt(spot.sum()) for spot in spots]
-        circles = [[x, x + radius * UP] for x, radius in zip(middles, radii, strict=True)]
-        return np.array(circles).reshape(-1, 2, 2)
+        rois = [[x, x + radius * UP] for x, radius in zip(centres, radii, strict=True)]
+        return np.array(rois).reshape(-1, 2, 2)
 
-    def body(self, picture):
-        circles = self.people(picture)
-        if not len(circles):
+    def infer(self, image):
+        rois = self.detect(image)
+        if not len(rois):
             return None
-        middle, top = circles[0]
-        pixels = middle + np.linalg.norm(top - middle) * BODY[:, :2]
-        rows = np.column_stack([pixels, BODY * picture.max() / 255, np.full(33, 0.9)])
-        # In the small square that it gets, the real network finds a smaller circle.
-        return rows, np.array([middle, middle + 0.965 * (top - middle)])
+        centre, top = rois[0]
+        pixels = centre + np.linalg.norm(top - centre) * BODY[:, :2]
+        values = np.column_stack([pixels, BODY * image.max() / 255, np.full(33, 0.9)])
+        # In the tight crop that it gets, the real network returns a smaller ROI.
+        return Landmarks(values, np.array([centre, centre + 0.965 * (top - centre)]))

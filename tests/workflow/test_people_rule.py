@@ -110,7 +110,11 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
 
     # The crop has code of its own.
     assert project.planned(target="results/toy/both/frames.h5") == {}
-    project.edit("workflow/scripts/flowpose/pose/person_crop.py", "_MARGIN_HEIGHTS = 0.2", "_MARGIN_HEIGHTS = 0.3")
+    project.edit(
+        "workflow/scripts/flowpose/pose/person_crop.py",
+        "_MARGIN_HEIGHTS = 0.2",
+        "_MARGIN_HEIGHTS = 0.3",
+    )
     assert project.planned(target="results/toy/both/frames.h5") == {"frames": 1}
 
     # Another data set may have a sequence of the same name, whose people are not known yet.

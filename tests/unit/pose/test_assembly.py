@@ -12,15 +12,15 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.assembly import assemble_estimates, detections_of_one_person
+from flowpose.pose.assembly import _select_person, assemble_estimates
 from flowpose.types.estimates import Detections, Joints
 
 F, SIZE, FPS = 10, (640, 480), 30
 USED = np.array([1, 4, 7, 8])
 # Where the person is in front of the camera, m, and the camera's focal length, px.
-ORIGIN, FOCAL = np.array([-0.45, 0.01, 4]), 600
-# About the same for METRO, whose camera has no perspective: px per m, and the origin's place, px.
-PX_PER_M, MIDDLE = 150, np.array([252, 241])
+TRANSLATION, FOCAL = np.array([-0.45, 0.01, 4]), 600
+# About the same for METRO, whose camera has no perspective: px per m, and the root's position, px.
+PX_PER_M, CENTRE = 150, np.array([252, 241])
 L_WRIST = METRO_14.index["l_wrist"]
 
 
@@ -37,19 +37,19 @@ def in_frames(pixels):
     return (pixels[USED] - [40, 60] + 0.5) / 2 - 0.5
 
 
-def assembled(joints, detections, header):
+def assemble(joints, detections, header):
     return assemble_estimates(joints, detections, header, PinholeCamera.from_header(header))
 
 
-def seen_by_camera(world):
+def project_pinhole(world):
     """Where the camera sees joints, px of the video."""
-    places = world + ORIGIN
-    return FOCAL * places[..., :2] / places[..., 2:] + [319.5, 239.5]
+    in_camera = world + TRANSLATION
+    return FOCAL * in_camera[..., :2] / in_camera[..., 2:] + [319.5, 239.5]
 
 
-def seen_by_metro(world):
+def project_weak(world):
     """Where METRO says that joints are, px of the video."""
-    return PX_PER_M * world[..., :2] + MIDDLE
+    return PX_PER_M * world[..., :2] + CENTRE
 
 
 @pytest.fixture
@@ -65,10 +65,10 @@ def joints(world):
 
 
 @pytest.fixture
-def seen(joints):
+def metro_joints(joints):
     """The person as METRO sees it: in crops of 224 px, scaled by 2."""
     camera = np.tile([2 * PX_PER_M / 112, 0, 0], (F, 1))
-    crop = Crop(np.full(F, 2.0), np.tile(2.0 * MIDDLE, (F, 1)))
+    crop = Crop(np.full(F, 2.0), np.tile(2.0 * CENTRE, (F, 1)))
     return replace(joints, camera=WeakCamera(camera, crop))
 
 
@@ -78,13 +78,13 @@ def detections(world):
     return Detections(
         source="d.json",
         frames=np.arange(F),
-        points=seen_by_camera(world),
+        points=project_pinhole(world),
         confidence=np.ones((F, 14)),
         skeleton=METRO_14,
     )
 
 
-def beside(detections, shift=300):
+def add_bystander(detections, shift=300):
     """Somebody else, in every frame, who is also detected; the rows of both are mixed."""
     order = np.argsort(np.tile(np.arange(F), 2), kind="stable")[::-1]
 
@@ -99,42 +99,44 @@ def beside(detections, shift=300):
     )
 
 
-def test_both_are_in_the_frames_and_px_that_are_used(seen, detections):
-    pose, keypoints = assembled(seen, detections, header())
-    np.testing.assert_array_equal(pose.joints_3d, seen.points[USED])
+def test_both_are_in_the_frames_and_px_that_are_used(metro_joints, detections):
+    pose, keypoints = assemble(metro_joints, detections, header())
+    np.testing.assert_array_equal(pose.joints_3d, metro_joints.points[USED])
     np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
-    expected = in_frames(seen_by_metro(seen.points))
+    expected = in_frames(project_weak(metro_joints.points))
     np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
     np.testing.assert_allclose(pose.weak_camera.project(pose.joints_3d), expected, atol=1e-3)
     assert pose.missing == () and (keypoints.confidence == 1).all()
 
 
-def test_a_pose_is_placed_in_front_of_the_camera(joints, seen, detections):
+def test_a_pose_is_placed_in_front_of_the_camera(joints, metro_joints, detections):
     """Exactly where it is; for METRO's, where its own projection is about the same."""
-    pose, keypoints = assembled(joints, detections, header())
-    np.testing.assert_allclose(pose.joints_camera, joints.points[USED] + ORIGIN, atol=1e-6)
+    pose, keypoints = assemble(joints, detections, header())
+    np.testing.assert_allclose(pose.joints_camera, joints.points[USED] + TRANSLATION, atol=1e-6)
     np.testing.assert_allclose(pose.joints_2d, keypoints.joints_2d)
-    pose, _ = assembled(seen, detections, header())
-    np.testing.assert_allclose(pose.root_translation, np.tile(ORIGIN, (4, 1)), atol=0.2)
+    pose, _ = assemble(metro_joints, detections, header())
+    np.testing.assert_allclose(pose.root_translation, np.tile(TRANSLATION, (4, 1)), atol=0.2)
 
 
-def test_crops_follow_the_view_of_the_video(seen, detections):
+def test_crops_follow_the_view_of_the_video(metro_joints, detections):
     view = (30, 50, 400, 400), 200
-    whole, _ = assembled(seen, detections, header(crop=None, width=None))
-    pose, _ = assembled(seen, detections, header(crop=view[0], width=view[1]))
-    expected = CropTransform.from_video_size(SIZE, *view).to_frame(whole.joints_2d.astype(np.float64))
+    whole, _ = assemble(metro_joints, detections, header(crop=None, width=None))
+    pose, _ = assemble(metro_joints, detections, header(crop=view[0], width=view[1]))
+    expected = CropTransform.from_video_size(SIZE, *view).to_frame(
+        whole.joints_2d.astype(np.float64)
+    )
     np.testing.assert_allclose(pose.joints_2d, expected, atol=1e-3)
 
 
-def test_pixels_that_are_not_square_become_so(seen, detections):
+def test_pixels_that_are_not_square_become_so(metro_joints, detections):
     """A px is as wide as 4/3 of its height. METRO's camera has the same scale in both axes."""
-    pose, keypoints = assembled(seen, detections, header(width=None, aspect=4 / 3))
-    for found, pixels in (
+    pose, keypoints = assemble(metro_joints, detections, header(width=None, aspect=4 / 3))
+    for actual, pixels in (
         (keypoints.joints_2d, detections.points),
-        (pose.joints_2d, seen_by_metro(seen.points)),
+        (pose.joints_2d, project_weak(metro_joints.points)),
     ):
         expected = (pixels[USED] - [40, 60] + 0.5) * [533 / 400, 1] - 0.5
-        np.testing.assert_allclose(found, expected, atol=1e-3)
+        np.testing.assert_allclose(actual, expected, atol=1e-3)
     assert pose.weak_camera is None
 
 
@@ -142,8 +144,8 @@ def test_skeletons_are_converted(rng, detections):
     world = rng.normal(0, 0.2, (F, 33, 3))
     both = {"frames": np.arange(F), "skeleton": MEDIAPIPE_33}
     visibility = rng.uniform(0.1, 1, (F, 33))
-    pixels = PX_PER_M * world[..., :2] + MIDDLE
-    pose, keypoints = assembled(
+    pixels = PX_PER_M * world[..., :2] + CENTRE
+    pose, keypoints = assemble(
         Joints(source="m", points=world, **both),
         Detections(source="m", points=pixels, confidence=visibility, **both),
         header(crop=None, width=None),
@@ -156,7 +158,7 @@ def test_skeletons_are_converted(rng, detections):
     np.testing.assert_array_equal(keypoints.confidence[:, 12], visibility[USED, 11:13].min(1))
 
 
-def rows(estimates, kept, **changes):
+def select_rows(estimates, kept, **changes):
     """Some rows of estimates."""
     arrays = {
         name: getattr(estimates, name)[kept]
@@ -167,21 +169,23 @@ def rows(estimates, kept, **changes):
 
 
 @pytest.mark.parametrize("first", [0, 1])
-def test_detections_may_be_numbered_among_those_used_from_zero_or_one(seen, detections, first):
+def test_detections_may_be_numbered_among_those_used_from_zero_or_one(
+    metro_joints, detections, first
+):
     numbered = {"numbering": "used", "frames": np.arange(len(USED)) + first}
-    short = rows(detections, USED, **numbered)
-    _, keypoints = assembled(seen, short, header())
+    short = select_rows(detections, USED, **numbered)
+    _, keypoints = assemble(metro_joints, short, header())
     np.testing.assert_allclose(keypoints.joints_2d, in_frames(detections.points))
 
 
 @pytest.mark.parametrize("first", [0, 1])
-def test_the_pose_shows_whether_frames_count_from_0_or_1(seen, detections, first, caplog):
+def test_the_pose_shows_whether_frames_count_from_0_or_1(metro_joints, detections, first, caplog):
     """Numbers 1 to 3 of four frames are of the last three, counted from 0, or of the first."""
     caplog.set_level("INFO")
-    there = np.arange(1, 4) - first
-    numbered = rows(detections, USED[there], numbering="used", frames=np.arange(1, 4))
-    _, keypoints = assembled(seen, numbered, header())
-    np.testing.assert_allclose(keypoints.joints_2d[there], in_frames(detections.points)[there])
+    covered = np.arange(1, 4) - first
+    numbered = select_rows(detections, USED[covered], numbering="used", frames=np.arange(1, 4))
+    _, keypoints = assemble(metro_joints, numbered, header())
+    np.testing.assert_allclose(keypoints.joints_2d[covered], in_frames(detections.points)[covered])
     assert "d.json: median distance from the pose" in caplog.text
 
 
@@ -190,25 +194,25 @@ def test_a_pose_without_the_first_frame_is_not_shifted(joints):
     detections = Detections(
         source="d.json",
         frames=USED,
-        points=seen_by_camera(joints.points[USED]),
+        points=project_pinhole(joints.points[USED]),
         confidence=np.ones((4, 14)),
         skeleton=METRO_14,
     )
-    later = rows(joints, [4, 7, 8, 9], numbering="used", frames=np.arange(1, 5), n_frames=5)
-    pose, _ = assembled(later, detections, header())
+    later = select_rows(joints, [4, 7, 8, 9], numbering="used", frames=np.arange(1, 5), n_frames=5)
+    pose, _ = assemble(later, detections, header())
     assert pose.missing == (0,)
     np.testing.assert_array_equal(pose.joints_3d[1:], joints.points[[4, 7, 8]])
 
 
-def test_half_of_the_frames_will_do(seen, detections):
-    _, keypoints = assembled(seen, rows(detections, USED[:2]), header())
+def test_half_of_the_frames_will_do(metro_joints, detections):
+    _, keypoints = assemble(metro_joints, select_rows(detections, USED[:2]), header())
     assert keypoints.confidence.any(1).tolist() == [True, True, False, False]
 
 
-def test_joints_out_of_order_are_refused(seen, detections):
+def test_joints_out_of_order_are_refused(metro_joints, detections):
     frames = np.array([0, 1, 2, 3, 4, 5, 6, 7, 8, 8])
     with pytest.raises(InputError, match=r"p.npz: the numbers of the frames do not increase"):
-        assembled(replace(seen, frames=frames), detections, header())
+        assemble(replace(metro_joints, frames=frames), detections, header())
 
 
 def without(joint):
@@ -216,35 +220,37 @@ def without(joint):
     return Skeleton(tuple("other" if name == joint else name for name in METRO_14.joints))
 
 
-def test_joints_missing_in_the_pose_are_named(seen, detections):
+def test_joints_missing_in_the_pose_are_named(metro_joints, detections):
     with pytest.raises(
         InputError, match=r"p.npz: all 14 joints are needed, but \['l_knee'\] are not known"
     ):
-        assembled(replace(seen, skeleton=without("l_knee")), detections, header())
+        assemble(replace(metro_joints, skeleton=without("l_knee")), detections, header())
 
 
 def test_a_head_that_the_estimator_does_not_know_is_above_the_neck(joints, detections, caplog):
     """By 40 % of the distance between the hips and the neck."""
-    pose, _ = assembled(replace(joints, skeleton=without("head")), detections, header())
+    pose, _ = assemble(replace(joints, skeleton=without("head")), detections, header())
     hips, neck = joints.points[USED][:, HIPS].mean(1), joints.points[USED, 12]
     np.testing.assert_allclose(pose.joints_3d[:, 13], neck + 0.4 * (neck - hips))
     assert "p.npz: no head" in caplog.text
 
 
-@pytest.mark.parametrize("n_found", [1, 6])
-def test_a_frame_with_few_joints_has_an_interpolated_place_if_none_fits(
-    joints, detections, n_found
+@pytest.mark.parametrize("n_detected", [1, 6])
+def test_a_frame_with_few_joints_has_an_interpolated_translation_if_none_fits(
+    joints, detections, n_detected
 ):
     """The few are mirrored, as if the person were behind the camera."""
-    detections.confidence[4, n_found:] = 0
-    detections.points[4] = 2 * MIDDLE - detections.points[4]
-    pose, keypoints = assembled(joints, detections, header())
-    np.testing.assert_allclose(pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2)
-    assert (keypoints.confidence[1] > 0).sum() == n_found
+    detections.confidence[4, n_detected:] = 0
+    detections.points[4] = 2 * CENTRE - detections.points[4]
+    pose, keypoints = assemble(joints, detections, header())
+    np.testing.assert_allclose(
+        pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
+    )
+    assert (keypoints.confidence[1] > 0).sum() == n_detected
 
 
-def test_a_fragment_does_not_take_the_place_of_the_person(seen, detections):
-    """One joint, at the very place; the whole person is detected 4 px off."""
+def test_a_fragment_does_not_take_the_place_of_the_person(metro_joints, detections):
+    """One joint, at exactly the right position; the whole person is detected 4 px off."""
     fragment = np.full((1, 14, 2), np.nan)
     fragment[0, L_WRIST] = detections.points[4, L_WRIST]
     more = replace(
@@ -253,78 +259,86 @@ def test_a_fragment_does_not_take_the_place_of_the_person(seen, detections):
         points=np.concatenate([detections.points + 4, fragment]),
         confidence=np.concatenate([detections.confidence, np.eye(14)[[L_WRIST]] * 0.1]),
     )
-    _, keypoints = assembled(seen, more, header())
+    _, keypoints = assemble(metro_joints, more, header())
     assert (keypoints.confidence == 1).all()
 
 
-def test_a_frame_without_a_pose_is_interpolated_and_marked(seen, detections):
-    """The second of those used; the frames after it keep their places."""
-    known = np.flatnonzero(np.arange(F) != 4)
+def test_a_frame_without_a_pose_is_interpolated_and_flagged(metro_joints, detections):
+    """The second of those used; the frames after it keep their positions."""
+    kept_frames = np.flatnonzero(np.arange(F) != 4)
     camera = WeakCamera(
-        np.arange(F)[known, None] * [0.001, 0, 0] + [2.0, 0, 0],
-        Crop(seen.camera.crop.scale[known], seen.camera.crop.start[known]),
+        np.arange(F)[kept_frames, None] * [0.001, 0, 0] + [2.0, 0, 0],
+        Crop(
+            metro_joints.camera.crop.scale[kept_frames], metro_joints.camera.crop.start[kept_frames]
+        ),
     )
-    pose, _ = assembled(rows(seen, known, camera=camera), detections, header())
+    pose, _ = assemble(select_rows(metro_joints, kept_frames, camera=camera), detections, header())
     assert pose.missing == (1,)
-    np.testing.assert_allclose(pose.joints_3d[1], (seen.points[1] + seen.points[7]) / 2)
+    np.testing.assert_allclose(
+        pose.joints_3d[1], (metro_joints.points[1] + metro_joints.points[7]) / 2
+    )
     scale = pose.weak_camera.parameters[:, 0]
     np.testing.assert_allclose(scale, 2 + 0.001 * np.array([1, 4, 7, 8]))
-    np.testing.assert_array_equal(pose.joints_3d[2], seen.points[7])
+    np.testing.assert_array_equal(pose.joints_3d[2], metro_joints.points[7])
 
 
-def test_only_the_missing_joint_of_a_frame_is_interpolated(seen, detections):
-    seen.points[4, L_WRIST] = np.nan
-    pose, _ = assembled(seen, detections, header())
-    expected = seen.points[USED]
-    expected[1, L_WRIST] = (seen.points[1, L_WRIST] + seen.points[7, L_WRIST]) / 2
+def test_only_the_missing_joint_of_a_frame_is_interpolated(metro_joints, detections):
+    metro_joints.points[4, L_WRIST] = np.nan
+    pose, _ = assemble(metro_joints, detections, header())
+    expected = metro_joints.points[USED]
+    expected[1, L_WRIST] = (metro_joints.points[1, L_WRIST] + metro_joints.points[7, L_WRIST]) / 2
     np.testing.assert_allclose(pose.joints_3d, expected)
     assert pose.missing == (1,)
 
 
-def test_a_frame_without_detections_has_an_interpolated_place(joints, detections, caplog):
-    fewer = rows(detections, np.flatnonzero(np.arange(F) != 4))
-    pose, keypoints = assembled(joints, fewer, header())
+def test_a_frame_without_detections_has_an_interpolated_translation(joints, detections, caplog):
+    fewer = select_rows(detections, np.flatnonzero(np.arange(F) != 4))
+    pose, keypoints = assemble(joints, fewer, header())
     assert keypoints.confidence.any(1).tolist() == [True, False, True, True]
     assert np.isnan(keypoints.joints_2d[1]).all()
-    np.testing.assert_allclose(pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2)
-    assert "too few joints, place interpolated: [4]" in caplog.text
+    np.testing.assert_allclose(
+        pose.root_translation[1], (pose.root_translation[0] + pose.root_translation[2]) / 2
+    )
+    assert "too few joints, position interpolated: [4]" in caplog.text
 
 
-def test_the_person_nearest_to_the_pose_is_used(seen, detections):
-    _, alone = assembled(seen, detections, header())
-    _, chosen = assembled(seen, beside(detections), header())
+def test_the_person_nearest_to_the_pose_is_used(metro_joints, detections):
+    _, alone = assemble(metro_joints, detections, header())
+    _, chosen = assemble(metro_joints, add_bystander(detections), header())
     np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
 
 
 def test_several_people_are_refused_without_a_camera(joints, detections):
     message = r"d.json: several people in frames \[1, 4, 7\], and the pose does not show whose"
     with pytest.raises(InputError, match=message):
-        assembled(joints, beside(detections), header())
+        assemble(joints, add_bystander(detections), header())
 
 
 @pytest.fixture
-def pictured(joints, detections):
+def joints_with_2d(joints, detections):
     """The joints, of an estimator that also says where they are in the image."""
     return replace(joints, joints_2d=detections.points + 1)
 
 
-def test_the_person_nearest_to_the_2d_joints_of_the_pose_is_used(pictured, detections):
-    _, alone = assembled(pictured, detections, header())
-    _, chosen = assembled(pictured, beside(detections), header())
+def test_the_person_nearest_to_the_2d_joints_of_the_pose_is_used(joints_with_2d, detections):
+    _, alone = assemble(joints_with_2d, detections, header())
+    _, chosen = assemble(joints_with_2d, add_bystander(detections), header())
     np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
 
 
-def test_detections_of_somebody_else_are_noticed_though_the_pose_fits_them(pictured, detections):
+def test_detections_of_somebody_else_are_noticed_though_the_pose_fits_them(
+    joints_with_2d, detections
+):
     elsewhere = replace(detections, points=0.7 * detections.points)
     with pytest.raises(
         InputError, match=r"d.json: the distance between detections and pose is 0\.\d times"
     ):
-        assembled(pictured, elsewhere, header())
+        assemble(joints_with_2d, elsewhere, header())
 
 
-def test_joints_that_were_not_detected_have_weight_0(seen, detections):
+def test_joints_that_were_not_detected_have_weight_0(metro_joints, detections):
     detections.confidence[USED[2], L_WRIST] = 0
-    _, keypoints = assembled(seen, replace(detections, skeleton=without("head")), header())
+    _, keypoints = assemble(metro_joints, replace(detections, skeleton=without("head")), header())
     weights = keypoints.weights()
     assert (weights[:, 13] == 0).all() and weights[2, L_WRIST] == 0
     assert weights.sum() == len(USED) * 13 - 1
@@ -347,43 +361,43 @@ def test_joints_that_were_not_detected_have_weight_0(seen, detections):
     ],
 )
 def test_estimates_of_another_video_are_refused(joints, detections, change, message):
-    for found in (
+    for estimates in (
         (replace(joints, **change), detections),
         (joints, replace(detections, **change)),
     ):
         with pytest.raises(InputError, match=message):
-            assembled(*found, header())
+            assemble(*estimates, header())
 
 
-def test_fractions_of_the_picture_are_refused(joints, detections):
+def test_fractions_of_the_image_are_refused(joints, detections):
     fractions = replace(detections, points=detections.points / SIZE)
     message = r"p.npz: the person is 0.\d px large in frames of 200 x 200 px, .*fractions"
     with pytest.raises(InputError, match=message):
-        assembled(joints, fractions, header())
+        assemble(joints, fractions, header())
 
 
-def test_a_crop_that_misses_the_person_is_refused(seen, detections):
+def test_a_crop_that_misses_the_person_is_refused(metro_joints, detections):
     message = r"p.npz: \d+% of the joints lie in the frames of 200 x 200 px, .*crop miss"
     with pytest.raises(InputError, match=message):
-        assembled(seen, detections, header(crop=(400, 60, 200, 200)))
+        assemble(metro_joints, detections, header(crop=(400, 60, 200, 200)))
 
 
-def test_detections_of_somebody_elsewhere_are_refused(seen, detections):
-    away = replace(detections, points=detections.points + 150)
+def test_detections_of_somebody_elsewhere_are_refused(metro_joints, detections):
+    shifted = replace(detections, points=detections.points + 150)
     with pytest.raises(
         InputError, match=r"d.json: the distance between detections and pose is 0.\d times"
     ):
-        assembled(seen, away, header())
+        assemble(metro_joints, shifted, header())
 
 
-@pytest.mark.parametrize("which", ["joints", "seen", "pictured"])
+@pytest.mark.parametrize("which", ["joints", "metro_joints", "joints_with_2d"])
 def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, request):
-    found = request.getfixturevalue(which)
+    estimates = request.getfixturevalue(which)
     with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm where m are needed"):
-        assembled(replace(found, points=1000 * found.points), detections, header())
+        assemble(replace(estimates, points=1000 * estimates.points), detections, header())
 
 
-@pytest.mark.parametrize("which", ["joints", "pictured"])
+@pytest.mark.parametrize("which", ["joints", "joints_with_2d"])
 @pytest.mark.parametrize(
     ("axes", "degrees"),
     [
@@ -393,45 +407,45 @@ def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, r
         (lambda x, y, z: (0.6 * x + 0.8 * z, 0.6 * z - 0.8 * x, -y), 102),
     ],
 )
-def test_a_pose_in_other_axes_is_turned_to_those_of_the_camera(
+def test_a_pose_in_other_axes_is_rotated_to_those_of_the_camera(
     which, axes, degrees, detections, request, caplog
 ):
-    found = request.getfixturevalue(which)
-    turned = np.stack(axes(*np.moveaxis(found.points, -1, 0)), -1)
-    pose, _ = assembled(replace(found, points=turned), detections, header())
-    np.testing.assert_allclose(pose.joints_camera, found.points[USED] + ORIGIN, atol=0.01)
-    assert f"p.npz: other axes than the camera's, turned by {degrees} degrees" in caplog.text
+    estimates = request.getfixturevalue(which)
+    rotated = np.stack(axes(*np.moveaxis(estimates.points, -1, 0)), -1)
+    pose, _ = assemble(replace(estimates, points=rotated), detections, header())
+    np.testing.assert_allclose(pose.joints_camera, estimates.points[USED] + TRANSLATION, atol=0.01)
+    assert f"p.npz: other axes than the camera's, rotated by {degrees} degrees" in caplog.text
 
 
 @pytest.mark.parametrize("source", ["p.npz", "d.json"])
-def test_estimates_that_change_to_another_person_are_refused(seen, detections, source):
+def test_estimates_that_change_to_another_person_are_refused(metro_joints, detections, source):
     """From the seventh of ten frames at 10 Hz on."""
     used = replace(header(range(F), None, None), time=np.arange(F) / 10)
     # To the right, m and px.
-    away = 2.0 * (np.arange(F) > 5)
+    shift = 2.0 * (np.arange(F) > 5)
     if source == "p.npz":
-        camera = seen.camera.parameters + away[:, None] * [0, 1, 0]
-        seen = replace(seen, camera=replace(seen.camera, parameters=camera))
+        camera = metro_joints.camera.parameters + shift[:, None] * [0, 1, 0]
+        metro_joints = replace(metro_joints, camera=replace(metro_joints.camera, parameters=camera))
     else:
-        points = detections.points + away[:, None, None] * [PX_PER_M, 0]
+        points = detections.points + shift[:, None, None] * [PX_PER_M, 0]
         detections = replace(detections, points=points)
     with pytest.raises(InputError, match=rf"{source}: the person jumps .* between frames 5 and 6"):
-        assembled(seen, detections, used)
+        assemble(metro_joints, detections, used)
 
 
-def test_a_pose_that_is_not_that_of_the_picture_is_refused(joints, detections):
+def test_a_pose_that_is_not_that_of_the_image_is_refused(joints, detections):
     points = detections.points.copy()
-    points[4] = 2 * MIDDLE - points[4]
-    message = "p.npz and d.json: no place in front of the camera shows the pose .* in frame 4 "
+    points[4] = 2 * CENTRE - points[4]
+    message = "p.npz and d.json: no position in front of the camera shows the pose .* in frame 4 "
     with pytest.raises(InputError, match=message):
-        assembled(joints, replace(detections, points=points), header())
+        assemble(joints, replace(detections, points=points), header())
 
 
 @given(st.permutations(range(F)), st.integers(2, 5))
 def test_the_order_of_detections_does_not_matter(order, step):
     rng = np.random.default_rng(0)
     points = rng.uniform(0, 400, (F, 14, 2))
-    found = Detections(
+    estimates = Detections(
         source="d",
         frames=np.array(order),
         points=points[order],
@@ -439,5 +453,5 @@ def test_the_order_of_detections_does_not_matter(order, step):
         skeleton=METRO_14,
     )
     used = header(range(0, F, step), None, None)
-    joints_2d, _ = detections_of_one_person(found, used, None, METRO_14)
+    joints_2d, _ = _select_person(estimates, used, None, METRO_14)
     np.testing.assert_allclose(joints_2d, points[::step])

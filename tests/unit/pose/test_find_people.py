@@ -25,13 +25,13 @@ ALL = {"first": 0, "step": 1, "rate": None, "start": None, "end": None}
 @pytest.fixture
 def video(tmp_path):
     def write(*people, codec="ffv1", **options):
-        pictures = np.zeros((len(people[0]), SIZE[1], SIZE[0], 3), np.uint8)
+        images = np.zeros((len(people[0]), SIZE[1], SIZE[0], 3), np.uint8)
         for person in people:
-            for picture, spot in zip(pictures, person, strict=True):
+            for image, spot in zip(images, person, strict=True):
                 if spot:
                     x, y, *brightness = spot
-                    picture[y - 4 : y + 5, x - 4 : x + 5] = brightness or 255
-        return write_video(tmp_path / "walk.mkv", pictures, codec, pixels="yuv444p", **options)
+                    image[y - 4 : y + 5, x - 4 : x + 5] = brightness or 255
+        return write_video(tmp_path / "walk.mkv", images, codec, pixels="yuv444p", **options)
 
     return write
 
@@ -43,8 +43,8 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     assert people.frames[people.numbers == 1].tolist() == list(range(30))
     assert people.frames[people.numbers == 2].tolist() == list(range(9, 30))
     hips = [MEDIAPIPE_33.index[joint] for joint in ("l_hip", "r_hip")]
-    middles = people.select_person(1).joints_2d[:, hips].mean(1)
-    np.testing.assert_allclose(middles, WALK, atol=1)
+    centres = people.select_person(1).joints_2d[:, hips].mean(1)
+    np.testing.assert_allclose(centres, WALK, atol=1)
     np.testing.assert_allclose(people.joints_3d, np.broadcast_to(BODY, (51, 33, 3)), atol=0.01)
     assert people.skeleton.joints == MEDIAPIPE_33.joints
     assert people.image_size == SIZE and people.times[-1] == pytest.approx(2.9)
@@ -53,25 +53,23 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     assert "person 2 is seen in 21 of the 21 frames from 9 to 29" in caplog.text
 
 
-def test_what_is_seen_for_a_moment_is_nobody(video):
-    moment = [(250, 120) if n in (5, 6, 7) else None for n in range(30)]
-    people = find_people(video(WALK, moment, fps=10), NETWORKS, frames=FrameSettings())
+def test_a_short_track_is_dropped(video):
+    brief = [(250, 120) if n in (5, 6, 7) else None for n in range(30)]
+    people = find_people(video(WALK, brief, fps=10), NETWORKS, frames=FrameSettings())
     assert set(people.numbers) == {1}
 
 
 @pytest.mark.parametrize(
     ("brightness", "fps", "numbers"), [(238, 10, {1, 2}), (222, 10, {1}), (222, 5, {1, 2})]
 )
-def test_a_false_detection_is_nobody_as_its_bones_change_their_lengths(
-    video, brightness, fps, numbers
-):
+def test_a_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
     """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
     other = [(250, 120, (255, brightness)[n % 2]) for n in range(30)]
     people = find_people(video(WALK, other, fps=fps), NETWORKS, frames=FrameSettings())
     assert set(people.numbers) == numbers
 
 
-def test_frames_that_are_left_out_do_not_make_a_slow_person_a_false_detection(video):
+def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
     """The bones change by 2 % from frame to frame, so by 12 % between every other frame used."""
     person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
     people = find_people(video(person, fps=30), NETWORKS, frames=FrameSettings(rate=10))
@@ -120,20 +118,20 @@ def test_frames_in_between_are_searched_while_somebody_is_fast(
 ):
     """The second frame shows the speed. Slow people are still searched ten times a second."""
     networks = FakeMediaPipe()
-    networks.body_in_two_looks = Mock(wraps=networks.body_in_two_looks)
+    networks.infer_with_flip_test = Mock(wraps=networks.infer_with_flip_test)
     path = video([(100 + px_per_frame * n, 110) for n in range(30)], fps=30)
     people = find_people(path, networks, frames=FrameSettings(rate=rate))
     assert people.frames.tolist() == list(range(0, 30, 30 // rate))
-    assert networks.body_in_two_looks.call_count == n_searched
+    assert networks.infer_with_flip_test.call_count == n_searched
 
 
-def test_a_part_beyond_the_end_is_refused(video):
+def test_a_start_beyond_the_end_is_refused(video):
     message = r"walk.mkv: 30 frames, of which 0 are used .*: check frames.first, step, .* start"
     with pytest.raises(InputError, match=message):
         find_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(start=5))
 
 
-def test_a_crop_beyond_the_picture_is_refused(video):
+def test_a_crop_beyond_the_image_is_refused(video):
     with pytest.raises(InputError, match=r"walk.mkv: the crop reaches to \(330, 240\)"):
         find_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=FrameSettings())
 
@@ -157,4 +155,4 @@ def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
     counted = code_digest._closure([code_digest.SCRIPTS / "find_people.py"])
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/pose/estimation/mediapipe_pose.py" in names
-    assert not [name for name in names if name.startswith("flowpose/readers/")]
+    assert not [name for name in names if name.startswith("flowpose/io/readers/")]

@@ -29,14 +29,14 @@ def labels(rng):
 
 
 def test_truth_is_of_metros_joints_in_px_of_the_frames_used(labels):
-    true = assemble_truth(labels, header(0, 2, 5))
-    np.testing.assert_array_equal(true.joints_3d, labels.joints_3d[[0, 2, 5], 13::-1])
+    truth = assemble_truth(labels, header(0, 2, 5))
+    np.testing.assert_array_equal(truth.joints_3d, labels.joints_3d[[0, 2, 5], 13::-1])
     expected = (labels.joints_2d[[0, 2, 5]] - [100, 200] + 0.5) / 2 - 0.5
-    np.testing.assert_allclose(true.joints_2d, expected)
-    assert true.names_2d == LIMBS.joints
+    np.testing.assert_allclose(truth.joints_2d, expected)
+    assert truth.names_2d == LIMBS.joints
     limbs = [METRO_14.index[name] for name in LIMBS.joints]
-    np.testing.assert_array_equal(true.metro_joints_2d()[:, limbs], true.joints_2d)
-    np.testing.assert_array_equal(true.time, np.array([0, 2, 5]) / 30)
+    np.testing.assert_array_equal(truth.metro_joints_2d()[:, limbs], truth.joints_2d)
+    np.testing.assert_array_equal(truth.time, np.array([0, 2, 5]) / 30)
 
 
 @pytest.mark.parametrize("n_frames", [3, 9])
@@ -47,16 +47,16 @@ def test_labels_of_more_or_fewer_frames_than_the_video_has_are_refused(labels, n
 
 def test_labels_may_differ_by_the_two_frames_by_which_decoders_do(labels):
     assemble_truth(labels, header(0, 1, 3, n_frames=4))
-    true = assemble_truth(labels, header(0, 5, 7, n_frames=8))
-    assert np.isfinite(true.joints_3d[:2]).all() and np.isnan(true.joints_3d[2]).all()
+    truth = assemble_truth(labels, header(0, 5, 7, n_frames=8))
+    assert np.isfinite(truth.joints_3d[:2]).all() and np.isnan(truth.joints_3d[2]).all()
 
 
 def test_2d_joints_at_the_corner_are_not_known(labels):
     """Zeros are how many tools write a joint that nobody has marked."""
     labels.joints_2d[2, 0] = 0
     labels.joints_2d[5, 1] = -1
-    true = assemble_truth(labels, header(0, 2, 5))
-    assert np.argwhere(np.isnan(true.joints_2d).all(-1)).tolist() == [[1, 0], [2, 1]]
+    truth = assemble_truth(labels, header(0, 2, 5))
+    assert np.argwhere(np.isnan(truth.joints_2d).all(-1)).tolist() == [[1, 0], [2, 1]]
 
 
 def test_labels_in_mm_are_refused(labels):
@@ -65,6 +65,6 @@ def test_labels_in_mm_are_refused(labels):
 
 
 def test_without_labels_nothing_is_known():
-    true = assemble_truth(read_no_labels(), header(0, 50, 98, n_frames=99))
-    assert true.joints_3d.shape == (3, 14, 3) and true.joints_2d.shape == (3, 14, 2)
-    assert np.isnan(true.joints_3d).all() and np.isnan(true.joints_2d).all()
+    truth = assemble_truth(read_no_labels(), header(0, 50, 98, n_frames=99))
+    assert truth.joints_3d.shape == (3, 14, 3) and truth.joints_2d.shape == (3, 14, 2)
+    assert np.isnan(truth.joints_3d).all() and np.isnan(truth.joints_2d).all()

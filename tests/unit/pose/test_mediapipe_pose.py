@@ -11,7 +11,12 @@ from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
 from flowpose.io.download import fetch
 from flowpose.io.manifest import extract_member, write_manifest
-from flowpose.pose.estimation.mediapipe_pose import PEOPLE_SIDE, SIDE, MediaPipe
+from flowpose.pose.estimation.mediapipe_pose import (
+    DETECTOR_INPUT_PX,
+    LANDMARK_INPUT_PX,
+    Landmarks,
+    MediaPipe,
+)
 from planning.configuration import complete
 
 PORTRAIT = Path(matplotlib.get_data_path()) / "sample_data" / "grace_hopper.jpg"
@@ -20,12 +25,12 @@ NOSE = [127.992, 53.406, 0.0194, -0.4243, -0.5810, 0.9999]
 L_EYE = [138.593, 46.673, 0.0286, -0.4631, -0.5605, 0.9987]
 R_SHOULDER = [93.167, 92.666, -0.1621, -0.2174, -0.4251, 0.9395]
 L_HIP = [144.594, 151.115, 0.1304, -0.0076, 0.0146, 0.0190]
-CIRCLE = [[126.151, 151.451], [126.112, 28.016]]
+ROI = [[126.151, 151.451], [126.112, 28.016]]
 
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory):
-    """The networks of the default config: the one that finds people, and the one for joints."""
+    """The networks of the default config: the detector and the landmark network."""
     folder = tmp_path_factory.mktemp("mediapipe")
     config = complete({"dataset": "a", "video": "a.mp4", "flow": {"weights": "a.pth"}})
     fetched = fetch(folder / "fetched", **config["downloads"]["mediapipe"])
@@ -42,63 +47,72 @@ def networks(files):
 
 
 def portrait(side):
-    picture = cv2.imread(str(PORTRAIT))[..., ::-1]
-    square = cv2.copyMakeBorder(picture, 0, 500, 294, 294, cv2.BORDER_REPLICATE)
+    image = cv2.imread(str(PORTRAIT))[..., ::-1]
+    square = cv2.copyMakeBorder(image, 0, 500, 294, 294, cv2.BORDER_REPLICATE)
     return cv2.resize(square, (side, side), interpolation=cv2.INTER_AREA)
 
 
 def test_joints_are_those_of_the_package_mediapipe(networks):
-    rows, circle = networks.body(portrait(SIDE))
+    values, roi = networks.infer(portrait(LANDMARK_INPUT_PX))
     joints = [MEDIAPIPE_33.index[name] for name in ("nose", "l_eye", "r_shoulder", "l_hip")]
     expected = np.array([NOSE, L_EYE, R_SHOULDER, L_HIP])
-    np.testing.assert_allclose(rows[joints, :2], expected[:, :2], atol=0.05)
-    np.testing.assert_allclose(rows[joints, 2:], expected[:, 2:], atol=0.001)
-    np.testing.assert_allclose(circle, CIRCLE, atol=0.05)
+    np.testing.assert_allclose(values[joints, :2], expected[:, :2], atol=0.05)
+    np.testing.assert_allclose(values[joints, 2:], expected[:, 2:], atol=0.001)
+    np.testing.assert_allclose(roi, ROI, atol=0.05)
 
 
 def test_a_person_is_found_and_nobody_where_there_is_none(networks):
-    (circle,) = networks.people(portrait(PEOPLE_SIDE))
-    np.testing.assert_allclose(circle, np.array(CIRCLE) * PEOPLE_SIDE / SIDE, atol=50)
-    assert circle[0, 1] - circle[1, 1] > 100
-    grey = np.full((PEOPLE_SIDE, PEOPLE_SIDE, 3), 127, np.uint8)
-    assert networks.people(grey).shape == (0, 2, 2)
-    assert networks.body(cv2.resize(grey, (SIDE, SIDE))) is None
+    (roi,) = networks.detect(portrait(DETECTOR_INPUT_PX))
+    np.testing.assert_allclose(roi, np.array(ROI) * DETECTOR_INPUT_PX / LANDMARK_INPUT_PX, atol=50)
+    assert roi[0, 1] - roi[1, 1] > 100
+    grey = np.full((DETECTOR_INPUT_PX, DETECTOR_INPUT_PX, 3), 127, np.uint8)
+    assert networks.detect(grey).shape == (0, 2, 2)
+    assert networks.infer(cv2.resize(grey, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))) is None
 
 
-def test_two_looks_find_the_same_in_the_mirrored_image(networks):
-    picture = portrait(SIDE)
-    rows, circle = networks.body_in_two_looks(picture)
-    others, other_circle = networks.body_in_two_looks(np.ascontiguousarray(picture[:, ::-1]))
+def test_the_flip_test_gives_the_mirrored_result_for_the_mirrored_image(networks):
+    image = portrait(LANDMARK_INPUT_PX)
+    values, roi = networks.infer_with_flip_test(image)
+    flipped_values, flipped_roi = networks.infer_with_flip_test(
+        np.ascontiguousarray(image[:, ::-1])
+    )
     left, right = (MEDIAPIPE_33.index[f"{side}_shoulder"] for side in "lr")
-    np.testing.assert_allclose(others[left, 0], SIDE - 1 - rows[right, 0], atol=0.01)
-    np.testing.assert_allclose(others[left, 1:], rows[right, 1:] * [1, -1, 1, 1, 1], atol=0.01)
-    np.testing.assert_allclose(other_circle[:, 0], SIDE - 1 - circle[:, 0], atol=0.01)
-    # They differ from a single look, but not by much.
-    assert 0.1 < np.abs(rows[:, :2] - networks.body(picture)[0][:, :2]).mean() < 5
+    np.testing.assert_allclose(
+        flipped_values[left, 0], LANDMARK_INPUT_PX - 1 - values[right, 0], atol=0.01
+    )
+    np.testing.assert_allclose(
+        flipped_values[left, 1:], values[right, 1:] * [1, -1, 1, 1, 1], atol=0.01
+    )
+    np.testing.assert_allclose(flipped_roi[:, 0], LANDMARK_INPUT_PX - 1 - roi[:, 0], atol=0.01)
+    # They differ from a single run, but not by much.
+    assert 0.1 < np.abs(values[:, :2] - networks.infer(image).joints_2d).mean() < 5
 
 
-class Looks(MediaPipe):
-    """Finds a person at a given x in each look; None: nobody."""
+class ScriptedMediaPipe(MediaPipe):
+    """Finds a person at a given x in each run; None: nobody."""
 
-    def __init__(self, *places):
-        self._places, self.map = iter(places), map
+    def __init__(self, *positions):
+        self._positions = iter(positions)
+        self.map = map
 
-    def body(self, picture):
-        if (x := next(self._places)) is None:
+    def infer(self, image):
+        if (x := next(self._positions)) is None:
             return None
-        rows, circle = np.zeros((33, 6)), np.zeros((2, 2))
-        rows[:, 0] = circle[:, 0] = x
-        return rows, circle
+        values, roi = np.zeros((33, 6)), np.zeros((2, 2))
+        values[:, 0] = roi[:, 0] = x
+        return Landmarks(values, roi)
 
 
 @pytest.mark.parametrize(
     ("plain", "mirrored", "x"),
     [(100, 151, 102), (100, None, 100), (None, 151, 104), (100, 55, 100), (None, None, None)],
 )
-def test_two_looks_count_if_they_agree(plain, mirrored, x):
+def test_the_flip_test_averages_results_that_agree(original, mirrored, x):
     """In the mirrored image, 151 is 104, and 55 is 200."""
-    found = Looks(plain, mirrored).body_in_two_looks(np.zeros((SIDE, SIDE, 3), np.uint8))
-    assert (found and found[1][0, 0]) == x
+    result = ScriptedMediaPipe(original, mirrored).infer_with_flip_test(
+        np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
+    )
+    assert (result and result.roi[0, 0]) == x
 
 
 def test_other_files_are_refused(files, tmp_path):
@@ -112,19 +126,19 @@ def test_other_files_are_refused(files, tmp_path):
         MediaPipe(detector, tmp_path / "text.tflite")
 
 
-def test_looks_with_exchanged_legs_are_not_averaged():
-    """The mean would have both legs in the middle. The look counts that fits the frame before."""
+def test_results_with_swapped_legs_are_not_averaged():
+    """The mean would have both legs in the middle. The result nearer to the prediction wins."""
 
-    class Striding(Looks):
-        def body(self, picture):
-            rows, circle = super().body(picture)
+    class Striding(ScriptedMediaPipe):
+        def infer(self, image):
+            values, roi = super().infer(image)
             # In the mirrored image, the legs are the wrong way round.
-            rows[25:, 0] += np.tile([10, -10], 4) * (1 if circle[0, 0] == 100 else -1)
-            return rows, circle
+            values[25:, 0] += np.tile([10, -10], 4) * (1 if roi[0, 0] == 100 else -1)
+            return Landmarks(values, roi)
 
     for left in (110, 90):
         expected = np.zeros((33, 2))
         expected[:, 0] = [100] * 25 + [left, 200 - left] * 4
-        picture = np.zeros((SIDE, SIDE, 3), np.uint8)
-        rows, _ = Striding(100, 155).body_in_two_looks(picture, expected)
-        np.testing.assert_array_equal(rows[:, :2], expected)
+        image = np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
+        values, _ = Striding(100, 155).infer_with_flip_test(image, expected)
+        np.testing.assert_array_equal(values[:, :2], expected)

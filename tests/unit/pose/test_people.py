@@ -62,10 +62,10 @@ def file(people, tmp_path, provenance):
 
 
 def test_people_come_back_as_they_were(people, file):
-    again = read_people(file)
+    loaded = read_people(file)
     for name in ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "times"):
-        np.testing.assert_array_equal(getattr(again, name), getattr(people, name))
-    assert (again.image_size, again.estimator, again.skeleton) == (
+        np.testing.assert_array_equal(getattr(loaded, name), getattr(people, name))
+    assert (loaded.image_size, loaded.estimator, loaded.skeleton) == (
         SIZE,
         "Estimator 1",
         people.skeleton,
@@ -73,15 +73,15 @@ def test_people_come_back_as_they_were(people, file):
 
 
 @pytest.mark.parametrize(
-    ("person", "rows", "part"),
+    ("person", "rows", "frame_range"),
     [("largest", [0, 2, 4], range(1, 5)), (2, [1, 3], range(2, 4))],
 )
-def test_a_reader_gives_one_person(people, file, person, rows, part):
+def test_a_reader_gives_one_person(people, file, person, rows, frame_range):
     detections, joints = read_detections(file, person), read_joints(file, person)
     assert joints.frames.tolist() == people.frames[rows].tolist()
     np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
     np.testing.assert_array_equal(joints.joints_2d, people.joints_2d[rows])
-    assert detections.frame_range == part
+    assert detections.frame_range == frame_range
     assert detections.frames[detections.detected.any(1)].tolist() == people.frames[rows].tolist()
     for read in (detections, joints):
         assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
@@ -110,18 +110,18 @@ def test_keypoints_of_another_tool_tell_the_person(people, file):
 
 def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     table = tmp_path / "my" / "people.tsv"
-    named = {"video": "my.mp4", "crop": (1, 2, 30, 40), "fps": None}
-    write_people_table(table, people, "results/video/my/people.h5", **named)
+    options = {"video": "my.mp4", "crop": (1, 2, 30, 40), "fps": None}
+    write_people_table(table, people, "results/video/my/people.h5", **options)
     config = {"dataset": "video", "flow": {"weights": "raft.pth"}, "sequences": str(table)}
     sequences = complete(config)["sequences"]
     assert list(sequences) == ["my 1", "my 2"]
     second = sequences["my 2"]
-    part = {"format": "people", "file": "results/video/my/people.h5", "person": 2}
-    assert second["estimates"] == {"pose": part, "keypoints": part}
+    estimates = {"format": "people", "file": "results/video/my/people.h5", "person": 2}
+    assert second["estimates"] == {"pose": estimates, "keypoints": estimates}
     assert (second["video"], second["crop"]) == ("my.mp4", [1, 2, 30, 40])
     assert "fps" not in second
-    part = {key: second["frames"][key] for key in ("first", "start", "end")}
-    assert FrameSettings(**part).select(people.times) == range(2, 4)
+    settings = {key: second["frames"][key] for key in ("first", "start", "end")}
+    assert FrameSettings(**settings).select(people.times) == range(2, 4)
 
 
 @pytest.mark.parametrize(
@@ -136,5 +136,5 @@ def test_neck_and_head_are_between_shoulders_and_ears_where_not_named(joints, ne
     skeleton = Skeleton.with_midpoints(tuple(joints.split()))
     points = convert_joints(np.arange(len(skeleton))[:, None] * np.ones(2), skeleton, METRO_14)
     for name, expected in (("neck", neck), ("head", head)):
-        wanted = np.nan if expected is None else expected
-        np.testing.assert_array_equal(points[METRO_14.index[name]], wanted)
+        expected_value = np.nan if expected is None else expected
+        np.testing.assert_array_equal(points[METRO_14.index[name]], expected_value)

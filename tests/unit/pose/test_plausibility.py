@@ -25,7 +25,10 @@ HEIGHT_PX = 1.59 * PX_PER_M
 def header(n, fps=10.0, size=SIZE, width=None):
     index = np.arange(n)
     return FramesHeader(
-        index, index / fps, VideoInfo(size, fps, n), CropTransform.from_video_size(size, None, width)
+        index,
+        index / fps,
+        VideoInfo(size, fps, n),
+        CropTransform.from_video_size(size, None, width),
     )
 
 
@@ -34,12 +37,12 @@ def moving(body, rng):
     """A person who turns a little and moves his arms, in 30 frames, m."""
     angle = np.linspace(-0.6, 0.6, 30)
     sin, cos, zero, one = np.sin(angle), np.cos(angle), 0 * angle, 0 * angle + 1
-    turn = np.stack([cos, zero, sin, zero, one, zero, -sin, zero, cos], -1).reshape(-1, 3, 3)
-    return body @ turn + rng.normal(0, 0.02, (30, 14, 3))
+    rotation = np.stack([cos, zero, sin, zero, one, zero, -sin, zero, cos], -1).reshape(-1, 3, 3)
+    return body @ rotation + rng.normal(0, 0.02, (30, 14, 3))
 
 
 @pytest.fixture
-def picture(moving, rng):
+def joints_2d(moving, rng):
     """Where he is seen, px."""
     return PX_PER_M * moving[..., :2] + [300, 250] + rng.normal(0, 2, (30, 14, 2))
 
@@ -53,20 +56,20 @@ def test_people_of_any_height_and_posture_are_accepted(moving, height):
 
 
 @pytest.mark.parametrize(
-    ("factor", "found", "question"),
+    ("factor", "length", "question"),
     [
         (1000, r"3\d\d m", "in mm where m are needed?"),
         (0.001, r"0\.0003\d+ m", "in m where mm are needed?"),
         (3.28, r"1\.\d+ m", "in m?"),
     ],
 )
-def test_joints_in_other_units_are_refused(moving, factor, found, question):
-    message = rf"p.npz: joints_3d: .* limbs are {found} long, an adult's 0.35 m \(are the joints "
+def test_joints_in_other_units_are_refused(moving, factor, length, question):
+    message = rf"p.npz: joints_3d: .* limbs are {length} long, an adult's 0.35 m \(are the joints "
     with pytest.raises(InputError, match=message + re.escape(question)):
         check_size(moving * factor, "p.npz: joints_3d")
 
 
-def test_joints_that_are_parts_of_the_persons_height_are_refused(moving):
+def test_joints_that_are_fractions_of_the_persons_height_are_refused(moving):
     """As a whole, or frame by frame."""
     heights = np.ptp(moving[..., 1], axis=1)
     for height in (heights.max(), heights[:, None, None]):
@@ -84,7 +87,7 @@ def test_limbs_that_are_not_known_do_not_count(moving):
 
 
 @pytest.fixture
-def bent(moving):
+def flexed(moving):
     """The person with knees that are 10 cm in front of the line between hip and ankle."""
     ahead = np.cross([0, 1, 0], moving[:, 3] - moving[:, 2])
     ahead /= np.linalg.norm(ahead, axis=-1, keepdims=True)
@@ -93,32 +96,34 @@ def bent(moving):
 
 
 @pytest.mark.parametrize("mirrored", [[-1, 1, 1], [1, -1, 1], [1, 1, -1], [-1, -1, -1]])
-def test_mirrored_poses_are_refused(bent, picture, mirrored):
-    check_shape(bent, picture, header(30), "p.npz")
+def test_mirrored_poses_are_refused(flexed, joints_2d, mirrored):
+    check_shape(flexed, joints_2d, header(30), "p.npz")
     with pytest.raises(InputError, match=r"p.npz: the knees bend backward: the pose is mirrored"):
-        check_shape(bent * mirrored, picture, header(30), "p.npz")
+        check_shape(flexed * mirrored, joints_2d, header(30), "p.npz")
 
 
-def test_left_and_right_exchanged_in_some_frames_are_not_reported_as_mirrored(bent, picture):
-    bent[::3] = bent[::3, MIRRORED]
-    check_shape(bent, picture, header(30), "p.npz")
+def test_left_and_right_swapped_in_some_frames_are_not_reported_as_mirrored(flexed, joints_2d):
+    flexed[::3] = flexed[::3, MIRRORED]
+    check_shape(flexed, joints_2d, header(30), "p.npz")
 
 
 @pytest.mark.parametrize(
-    ("px_per_part", "parts", "width"), [(240, "-1 to 1", None), (640, "0 to 1", 320)]
+    ("px_per_unit", "value_range", "width"), [(240, "-1 to 1", None), (640, "0 to 1", 320)]
 )
-def test_joints_that_are_parts_of_the_picture_are_refused(
-    moving, picture, px_per_part, parts, width
+def test_joints_that_are_fractions_of_the_image_are_refused(
+    moving, joints_2d, px_per_unit, value_range, width
 ):
     used = header(30, width=width)
-    check_shape(moving, used.view.to_frame(picture), used, "p.npz")
-    message = f"p.npz: the joints seem to be fractions of the image, from {parts} .scale them to m"
+    check_shape(moving, used.view.to_frame(joints_2d), used, "p.npz")
+    message = (
+        f"p.npz: the joints seem to be fractions of the image, from {value_range} .scale them to m"
+    )
     with pytest.raises(InputError, match=message):
-        check_shape(moving * PX_PER_M / px_per_part, used.view.to_frame(picture), used, "p.npz")
+        check_shape(moving * PX_PER_M / px_per_unit, used.view.to_frame(joints_2d), used, "p.npz")
 
 
-def test_a_child_in_metres_is_not_refused(moving, picture):
-    check_shape(0.55 * moving, picture, header(30), "p.npz")
+def test_a_child_in_metres_is_not_refused(moving, joints_2d):
+    check_shape(0.55 * moving, joints_2d, header(30), "p.npz")
 
 
 @pytest.mark.parametrize(
@@ -129,7 +134,9 @@ def test_real_estimates_are_accepted(camera, step, caplog):
     joints = read_mediapipe_joints(DEMO, camera)
     index = np.arange(0, 100, step)
     info = VideoInfo(joints.image_size, 60.0, 100)
-    used = FramesHeader(index, index / 60, info, CropTransform.from_video_size(joints.image_size, None, 432))
+    used = FramesHeader(
+        index, index / 60, info, CropTransform.from_video_size(joints.image_size, None, 432)
+    )
     detections = read_mediapipe_detections(DEMO, camera)
     pose, _ = assemble_estimates(joints, detections, used, PinholeCamera.from_header(used))
     assert pose.missing == () and "other axes" not in caplog.text
@@ -140,72 +147,72 @@ ESTIMATES = Joints(
 )
 
 
-def at(body, heights):
+def shift_person(body, heights):
     """A person whose hips are so many of his heights to the right, px."""
-    picture = PX_PER_M * body[:, :2] + np.array([100, 250])
-    return picture + np.multiply.outer(np.asarray(heights), [[HEIGHT_PX, 0]])
+    joints_2d = PX_PER_M * body[:, :2] + np.array([100, 250])
+    return joints_2d + np.multiply.outer(np.asarray(heights), [[HEIGHT_PX, 0]])
 
 
-@pytest.mark.parametrize(("fps", "away"), [(5, 1.9), (10, -3.2), (60, 1.9)])
-def test_somebody_else_is_noticed_and_the_parts_named_have_one_person(body, fps, away):
+@pytest.mark.parametrize(("fps", "shift"), [(5, 1.9), (10, -3.2), (60, 1.9)])
+def test_somebody_else_is_noticed_and_the_suggested_segments_have_one_person(body, fps, shift):
     """From 1.4 to 3.2 s and after it, others are followed."""
     used = header(5 * fps, fps)
     first, second = np.searchsorted(used.time, [1.4 - 1e-6, 3.2 - 1e-6])
-    picture = at(body, away * (used.index >= first) + away * (used.index >= second))
+    joints_2d = shift_person(body, shift * (used.index >= first) + shift * (used.index >= second))
     with pytest.raises(InputError) as error:
-        check_one_person(picture, used, ESTIMATES)
+        check_one_person(joints_2d, used, ESTIMATES)
     text = str(error.value)
     assert f"between frames {first - 1} and {first} ({used.time[first - 1]:.2f} and 1.40 s)" in text
     assert f"; {second - 1} and {second} (" in text
-    parts = []
-    for part in text.partition("longest parts: ")[2].split("; or "):
-        keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", part)}
-        parts.append(FrameSettings(**keys).select(used.time))
-    n = len(picture)
-    assert sorted(parts, key=min) == [range(first), range(first, second), range(second, n)]
-    assert len(parts[0]) == max(map(len, parts))
+    segments = []
+    for settings in text.partition("longest parts: ")[2].split("; or "):
+        keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", settings)}
+        segments.append(FrameSettings(**keys).select(used.time))
+    n = len(joints_2d)
+    assert sorted(segments, key=min) == [range(first), range(first, second), range(second, n)]
+    assert len(segments[0]) == max(map(len, segments))
 
 
 def test_another_shot_of_the_same_place_is_noticed_by_its_scale(body):
     """Not by the person's size in the image, which changes when he crouches."""
     scale = np.where(np.arange(18) < 9, 1, 0.5)
-    picture = at(body, [0] * 18) * scale[:, None, None]
-    picture += (250 - picture[:, [2, 3]].mean(1))[:, None]
-    check_one_person(picture, header(18), ESTIMATES, np.ones(18))
+    joints_2d = shift_person(body, [0] * 18) * scale[:, None, None]
+    joints_2d += (250 - joints_2d[:, [2, 3]].mean(1))[:, None]
+    check_one_person(joints_2d, header(18), ESTIMATES, np.ones(18))
     with pytest.raises(InputError, match=r"changes size .* between frames 8 and 9 .*another shot"):
-        check_one_person(picture, header(18), ESTIMATES, scale)
+        check_one_person(joints_2d, header(18), ESTIMATES, scale)
     # He comes nearer, from 6 to 2 m in 1.7 s; in one frame the estimate fails.
     near = 1 / np.linspace(6, 2, 18)
     near[5] *= 3
-    check_one_person(picture, header(18), ESTIMATES, near)
+    check_one_person(joints_2d, header(18), ESTIMATES, near)
 
 
 def test_estimates_of_the_frames_used_are_to_be_made_again(body):
     with pytest.raises(InputError, match="with one person, and only its estimates"):
         check_one_person(
-            at(body, [0] * 9 + [2] * 9), header(18), replace(ESTIMATES, numbering="used")
+            shift_person(body, [0] * 9 + [2] * 9), header(18), replace(ESTIMATES, numbering="used")
         )
 
 
 def test_frames_without_anybody_do_not_hide_a_change(body):
-    picture = at(body, [0] * 9 + [2] * 9)
-    picture[8:10] = np.nan
+    joints_2d = shift_person(body, [0] * 9 + [2] * 9)
+    joints_2d[8:10] = np.nan
     with pytest.raises(InputError, match=r"between frames 7 and 10 \(0.70 and 1.00 s\)"):
-        check_one_person(picture, header(18), ESTIMATES)
+        check_one_person(joints_2d, header(18), ESTIMATES)
 
 
-@pytest.mark.parametrize("faults", [[0], [4, 6, 8], [16, 17]])
-def test_faults_of_single_frames_are_nobody_else(body, faults):
-    picture = at(body, 3 * np.isin(np.arange(18), faults))
-    check_one_person(picture, header(18), ESTIMATES)
+@pytest.mark.parametrize("outliers", [[0], [4, 6, 8], [16, 17]])
+def test_short_outliers_are_no_identity_switch(body, outliers):
+    joints_2d = shift_person(body, 3 * np.isin(np.arange(18), outliers))
+    check_one_person(joints_2d, header(18), ESTIMATES)
 
 
 @pytest.mark.parametrize("fps", [5, 10, 30, 60])
 def test_cyclists_are_accepted(body, fps):
-    """Of 60 km/h, ten heights a second. They cross the picture and stop in a second."""
+    """Of 60 km/h, ten heights a second. They cross the image and stop in a second."""
     time = np.arange(3 * fps) / fps
-    way = 10 * np.where(time < 2, time, 2 + (time - 2) - (time - 2) ** 2 / 2)
-    check_one_person(at(body, way), header(len(time), fps), ESTIMATES)
+    path = 10 * np.where(time < 2, time, 2 + (time - 2) - (time - 2) ** 2 / 2)
+    check_one_person(shift_person(body, path), header(len(time), fps), ESTIMATES)
 
 
 @pytest.mark.parametrize("fps", [5, 10, 30, 60])
@@ -213,10 +220,10 @@ def test_a_somersault_is_accepted(body, fps):
     """Tucked to half of his size, he leaps 2.5 m far and 1 m high in 0.9 s, and stands still."""
     time = np.arange(2 * fps) / fps
     air = ((time - 0.5) / 0.9).clip(0, 1)
-    turn = 2 * np.pi * air
-    sin, cos = np.sin(turn), np.cos(turn)
-    turned = body[:, :2] @ np.stack([cos, sin, -sin, cos], -1).reshape(-1, 2, 2)
-    tucked = turned * np.where((air > 0) & (air < 1), 0.5, 1)[:, None, None]
-    place = np.stack([2.5 * air, -4 * air * (1 - air)], -1)
-    picture = PX_PER_M * (tucked + place[:, None]) + 250
-    check_one_person(picture, header(len(time), fps), ESTIMATES)
+    angle = 2 * np.pi * air
+    sin, cos = np.sin(angle), np.cos(angle)
+    rotated = body[:, :2] @ np.stack([cos, sin, -sin, cos], -1).reshape(-1, 2, 2)
+    tucked = rotated * np.where((air > 0) & (air < 1), 0.5, 1)[:, None, None]
+    position = np.stack([2.5 * air, -4 * air * (1 - air)], -1)
+    joints_2d = PX_PER_M * (tucked + position[:, None]) + 250
+    check_one_person(joints_2d, header(len(time), fps), ESTIMATES)

@@ -263,7 +263,7 @@ def _resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Fram
 def _select_keypoints(
     detections: Detections, header: FramesHeader, pose_2d: Joints2D | None
 ) -> Keypoints:
-    """Select the keypoints and feet of the person nearest to a pose, which is in px of the video."""
+    """Select the keypoints and feet of the person nearest to a pose (px of the video)."""
     points, confidence = _select_person(detections, header, pose_2d, WITH_FEET)
     n = len(METRO_14)
     feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
@@ -275,8 +275,10 @@ def _select_person(
 ) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
     """Select the detection nearest to a pose (px of the video) in each used frame.
 
-    Without a pose, there must be only one person. Returns the joints of `skeleton` in px of the
-    frames, and their confidence.
+    Without a pose, there must be only one person.
+
+    Returns:
+        The joints of `skeleton` in px of the frames, and their confidence.
     """
     n_frames = len(header.index)
     points = convert_joints(detections.points, detections.skeleton, skeleton)
@@ -471,7 +473,8 @@ def _check_length(estimates: Estimates, header: FramesHeader) -> None:
     if estimates.numbering == "used":
         n_used = len(header.index)
         check(
-            abs(n_frames - n_used) <= FRAME_COUNT_TOLERANCE or (may_end_early and n_frames < n_used),
+            abs(n_frames - n_used) <= FRAME_COUNT_TOLERANCE
+            or (may_end_early and n_frames < n_used),
             estimates.source,
             f"estimates of {n_frames} frames, but {n_used} are used",
             "are they of another video, or do frames.first and frames.step differ from theirs?",

@@ -52,7 +52,9 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
         )
         label_times = labels.time
         frame_times = header.time
-    resample = partial(resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan)
+    resample = partial(
+        resample_linear, sample_times=label_times, query_times=frame_times, fill_value=np.nan
+    )
     problem = f"2D labels for a video of {labels.video_size} px, but it has {header.video.size}"
     remedy = "use the data set's own video, and frames.width to make its frames smaller"
     check(labels.video_size in (None, header.video.size), labels.source, problem, remedy)

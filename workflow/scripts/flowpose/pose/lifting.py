@@ -39,7 +39,7 @@ _N_JOINTS = 12
 MIRROR = MIRRORED[:_N_JOINTS]
 # The times at which the keypoints are sampled, relative to the frame that is lifted.
 TIME_OFFSETS_S = np.array([-0.8, -0.4, -0.2, -0.1, 0, 0.1, 0.2, 0.4, 0.8], np.float32)
-# The sum of the bone lengths (`compute_body_size`) of an average adult. The network's poses have it.
+# The size (`compute_body_size`) of an average adult, and of all poses that the network returns.
 AVERAGE_SIZE_M = 4.55
 # Depths are divided by this, so that they are about as large as the other features.
 _DEPTH_UNIT_M = 0.25
@@ -67,8 +67,8 @@ def lift_pose(
         confidence: Of each keypoint, 0 to 1, shape (T, 14).
         camera: The camera of the frames.
         time: The time of each frame, s, shape (T,).
-        estimate: A pose to correct, in the axes of the virtual camera, m, shape (T, 14, 3). If None,
-            gaps in the keypoints are interpolated, and the person has the size of an average adult.
+        estimate: A pose to correct, in the axes of the virtual camera, m, shape (T, 14, 3).
+            If None, gaps in the keypoints are interpolated, and the person has an average size.
         network: The file with the weights.
 
     Returns:
@@ -163,10 +163,13 @@ def _lift_rays(
     estimate: Points3D | None = None,
     network: File = WEIGHTS_FILE,
 ) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
-    """Estimate the 12 joints relative to their centroid, and their expected errors, m.
+    """Run the network on a whole sequence.
 
     `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
     average adult. The inputs may be NaN in some frames, but not in all.
+
+    Returns:
+        The 12 joints relative to their centroid, and their expected errors, m.
     """
     detected = is_finite(rays)
     has_keypoints = detected.any(-1)

@@ -1,4 +1,4 @@
-"""Choosing the crop of a video around a person's keypoints: a fixed box, or one that tracks them."""
+"""Choosing the crop around a person's keypoints: a fixed box, or one that tracks them."""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -153,6 +153,9 @@ def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np
     """Enlarge widths and heights (px) so that they have one aspect ratio and change slowly.
 
     No crop is smaller than the frames, because it would have to be scaled up.
+
+    Returns:
+        The width and the height at each keyframe, px.
     """
     largest = required.max(0)
     fraction = np.maximum((required / largest).max(1), min(1, max_side / largest.max()))
@@ -165,9 +168,12 @@ def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np
 
 
 def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance: float) -> Pixels:
-    """Find the minimum and the maximum of x and y in some rows, without outliers.
+    """Find the bounding box of the keypoints in some rows, without outliers.
 
     Keypoints are tested from the outside inward, until one is an inlier. If none is, all count.
+
+    Returns:
+        The upper left and the lower right corner, px.
     """
     detected = is_finite(points)
     selected, joints = np.nonzero(detected[rows])
@@ -192,8 +198,10 @@ def _fits_trajectory(
 ) -> bool:
     """Tell whether a keypoint is near a line through the same joint's keypoints at other times.
 
-    Three lines are fitted: to the keypoints before it, after it, and around it. One near line is
-    enough. If there are too few keypoints for any line, the keypoint is accepted.
+    Three lines are fitted: to the keypoints before it, after it, and around it.
+
+    Returns:
+        True if any line is within the tolerance (px), or if there are too few keypoints for a line.
     """
     # The windows are slightly widened, because the times of frames are rounded.
     windows = _LINEAR_MOTION_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]

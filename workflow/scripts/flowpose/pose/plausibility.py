@@ -36,7 +36,9 @@ _MAX_ADULT_LIMB_M = 0.45
 _UNIT_MISTAKES = {1000: "mm where m", 100: "cm where m", 0.001: "m where mm"}
 # Joints in units of the person's height have a height of 1, within this tolerance.
 _UNIT_HEIGHT_TOLERANCE = 0.03
-_RESCALE_REMEDY = "scale them to m. If they are in m already, multiply them by {} to pass this check"
+_RESCALE_REMEDY = (
+    "scale them to m. If they are in m already, multiply them by {} to pass this check"
+)
 
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
 # points forward. If more than this fraction points backward, the pose is mirrored.
@@ -228,7 +230,9 @@ def _split_at_switches(
         max_scale_change = _MAX_LOG_SCALE_CHANGE + _MAX_LOG_SCALE_CHANGE_PER_S * dt
         is_switch = (excess_speed * dt > max_shift) | (scale_change > max_scale_change)
         segments = np.split(rows, np.flatnonzero(is_switch) + 1)
-        lasting = [segment for segment in segments if np.ptp(time[segment]) >= _MIN_SEGMENT_S - 1e-6]
+        lasting = [
+            segment for segment in segments if np.ptp(time[segment]) >= _MIN_SEGMENT_S - 1e-6
+        ]
         if len(lasting) in (0, len(segments)):
             return lasting
         # Without the outliers, compare the frames before and after them again.

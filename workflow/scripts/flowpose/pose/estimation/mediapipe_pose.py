@@ -1,4 +1,4 @@
-"""The two networks of MediaPipe Pose (Google, Apache 2.0): a person detector and a landmark network.
+"""The person detector and the landmark network of MediaPipe Pose (Google, Apache 2.0).
 
 They are described in Bazarevsky et al., "BlazePose", 2020. Their inputs and outputs are not
 documented, but follow from MediaPipe's graphs PoseDetectionCpu and PoseLandmarkByRoiCpu.
@@ -206,6 +206,9 @@ def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
     """Remove the layers that these outputs do not need.
 
     The landmark network spends 40 % of its time on a segmentation mask, which is not used.
+
+    Returns:
+        The smaller model, serialized.
     """
     model = ModelT.InitFromPackedBuf(serialized, 0)
     graph = model.subgraphs[0]

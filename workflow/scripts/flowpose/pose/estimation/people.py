@@ -83,7 +83,7 @@ def find_people(
         crop: The region to search: x, y, width and height in px. None is the whole image.
         frames: Which frames are used.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
-        joint_network: A network whose joints replace MediaPipe's. MediaPipe still does the tracking.
+        joint_network: A network whose joints replace MediaPipe's. MediaPipe still tracks.
         images: A writer that stores the used frames, so that they need not be decoded again.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
         progress: A wrapper that shows the progress over the frames, such as tqdm.
@@ -204,9 +204,10 @@ def _select_tracked_frames(used: range, times: VideoTimes) -> range:
 
 
 def _number_people(records: np.ndarray, times: VideoTimes, used: range, rate: float) -> np.ndarray:
-    """Give each record the number of its person, or 0 for false positives and unused frames.
+    """Number the people from 1 by the sum of their sizes in the used frames, the largest first.
 
-    People are numbered from 1 by the sum of their sizes over all used frames, the largest first.
+    Returns:
+        The number for each record; 0 for false positives and for frames that are not used.
     """
     min_duration = min(_MIN_TRACK_S, _MIN_TRACK_FRACTION * (used[-1] - used[0]) / frame_rate(times))
     is_used = np.isin(records["frame"], used)
