@@ -104,7 +104,7 @@ class ScriptedMediaPipe(MediaPipe):
 
 
 @pytest.mark.parametrize(
-    ("plain", "mirrored", "x"),
+    ("original", "mirrored", "x"),
     [(100, 151, 102), (100, None, 100), (None, 151, 104), (100, 55, 100), (None, None, None)],
 )
 def test_the_flip_test_averages_results_that_agree(original, mirrored, x):

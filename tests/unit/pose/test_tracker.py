@@ -43,7 +43,7 @@ def test_a_person_is_where_the_spot_is_from_the_first_image_on(run_tracker):
         np.testing.assert_allclose(people[0], [200 + 5 * n, 240], atol=1)
 
 
-@pytest.mark.parametrize("apart", [0, 30])
+@pytest.mark.parametrize("offset_px", [0, 30])
 def test_people_who_cross_keep_their_track_ids(run_tracker, offset_px):
     """The one in front hides the other, whose landmarks would switch to the wrong person."""
     rightward, leftward = (range(120, 520, 8), range(519, 119, -8))
