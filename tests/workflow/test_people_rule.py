@@ -31,14 +31,14 @@ def without_estimates(project):
 
 @pytest.fixture
 def spots(project):
-    """Instead of the networks, tests/helpers/fake_mediapipe.py finds a person at each bright spot."""
+    """Replace the networks by fake_mediapipe.py, which finds a person at each bright spot."""
     for file in ("fetched/VERIFIED.sha256", *NETWORKS):
         path = project.folder / DOWNLOAD / file
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
     real = "from flowpose.pose.estimation.mediapipe_pose import MediaPipe"
     fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
-    path = f"import sys; sys.path.append({str(ROOT / 'tests')!r})"
+    path = f"import sys; sys.path.append({str(ROOT / 'tests' / 'helpers')!r})"
     project.edit("workflow/scripts/find_people.py", real, f"{path}\n{fake}")
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 import bvhio
 import numpy as np
 import pytest
+from bvh_reader import read_back
 from scipy.spatial.transform import Rotation
 from test_pose_exports import HEADER, write_pose_files
 
@@ -43,18 +44,6 @@ def make_motion(body, n=6):
     for t, degrees in enumerate(np.linspace(0, 400, n)):
         joints[t] = Rotation.from_euler("yx", [degrees, 20], degrees=True).apply(joints[t])
     return joints + np.linspace(0, 0.5, n)[:, None, None] * [1, 0.2, 0]
-
-
-def read_back(path, n=26):
-    """Read the trajectory of each node with bvhio: m, y up."""
-    root = bvhio.readAsHierarchy(str(path))
-    positions = {node.name: np.empty((n, 3)) for node in _NODES}
-    for t in range(n):
-        root.loadPose(t)
-        for joint, *_ in root.layout():
-            if joint.Name in positions:
-                positions[joint.Name][t] = joint.PositionWorld
-    return positions
 
 
 def write(folder, joints, provenance):

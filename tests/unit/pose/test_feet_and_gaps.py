@@ -3,8 +3,8 @@
 import numpy as np
 import pandas as pd
 import pytest
+from bvh_reader import read_back
 from puppet import SIZE, black_video, detected, filmed, puppet, squats
-from test_pose_bvh import read_back
 from video_files import decode
 from walker import JointFlow
 

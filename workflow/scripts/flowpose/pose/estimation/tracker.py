@@ -489,7 +489,7 @@ class _RoiCrop:
         self.scale = np.sqrt(np.linalg.det(self._matrix))  # px of the image per px of the crop
         self.rotation = self._matrix / self.scale  # from the crop's axes to those of the image
 
-    def extract(self, image: RgbImage) -> RgbImage:
+    def extract(self, image: RgbImage) -> UInt8[np.ndarray, "256 256 3"]:
         """Cut the crop out of the image."""
         # This repeats the border of the image. With black padding, the network would squeeze limbs
         # that are outside the image into it.
