@@ -16,7 +16,9 @@ def flow_of(project, cycle):
 
 def test_windows_change_nothing_but_the_finetuning(project):
     # The toy has 8 pairs of frames.
-    project.edit("workflow/scripts/flowpose/io/flow_file.py", "_OVERLAP_PAIRS = 10", "_OVERLAP_PAIRS = 2")
+    project.edit(
+        "workflow/scripts/flowpose/io/flow_file.py", "_OVERLAP_PAIRS = 10", "_OVERLAP_PAIRS = 2"
+    )
     config = project.config | {"frames": {"first": 0, "step": 1}, "cycles": 1}
     # Without a network, too.
     project.write_config(config | {"flow": config["flow"] | {"model": "dis", "adaptation": "fuse"}})

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.pose_file import read_exported_pose
+from flowpose.io.pose_file import read_pose_comparison
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.viz.figures import draw_angle_curves, draw_figure
 from flowpose.viz.previews import read_preview
@@ -17,7 +17,7 @@ with job(snakemake):
         MetricFiles(snakemake.input.pose_scores, snakemake.input.flow_scores)
     )
     preview = read_preview(snakemake.input.moment)
-    pose = read_exported_pose(snakemake.input.poses[0], snakemake.input.poses[-1])
+    pose = read_pose_comparison(snakemake.input.poses[0], snakemake.input.poses[-1])
     scene = read_scene(snakemake.input.poses, snakemake.input.truth)
     truth = scene.truth.joints_3d
     time, frames, t = pose.header.time, pose.header.index, preview.pair

@@ -18,7 +18,7 @@ from flowpose.io.exports.pose_formats import (
     write_openpose,
 )
 from flowpose.io.flow_file import open_flows, write_flows
-from flowpose.io.pose_file import read_exported_pose
+from flowpose.io.pose_file import read_pose_comparison
 from flowpose.io.readers.keypoints import BODY_25, read_openpose
 from flowpose.types.estimates import align_to_video
 
@@ -28,7 +28,7 @@ WIDTH = 20
 
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
-    return read_exported_pose(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
+    return read_pose_comparison(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
 
 
 def test_openpose_is_what_our_reader_reads(tmp_path, exported):

@@ -18,7 +18,7 @@ from flowpose.io.exports.pose_bvh import (
     _unwrap_euler,
     write_bvh,
 )
-from flowpose.io.pose_file import read_exported_pose
+from flowpose.io.pose_file import read_pose_comparison
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
 
@@ -49,7 +49,7 @@ def make_motion(body, n=6):
 def write(folder, joints, provenance):
     """Write pose.bvh; its path, and the joints that it should have."""
     path = folder / "pose.bvh"
-    pose = read_exported_pose(*write_pose_files(folder, joints, provenance))
+    pose = read_pose_comparison(*write_pose_files(folder, joints, provenance))
     write_bvh(path, pose)
     return path, pose.ground_aligned_joints(path)
 
@@ -57,7 +57,7 @@ def write(folder, joints, provenance):
 def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
     """All frames are used here: between frames, bones would change their length."""
     path = tmp_path / "pose.bvh"
-    pose = read_exported_pose(*write_pose_files(tmp_path, make_motion(body), provenance))
+    pose = read_pose_comparison(*write_pose_files(tmp_path, make_motion(body), provenance))
     pose = replace(pose, header=replace(HEADER, index=np.arange(6)))
     write_bvh(path, pose)
     positions = read_back(path, 6)

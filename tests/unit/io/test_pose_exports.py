@@ -16,7 +16,7 @@ from flowpose.io.exports.pose_formats import (
     write_npz,
 )
 from flowpose.io.npz import read_npz
-from flowpose.io.pose_file import read_exported_pose, write_pose
+from flowpose.io.pose_file import read_pose_comparison, write_pose
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.types.pose import Pose, RefinedPose
 
@@ -50,7 +50,7 @@ def write_pose_files(folder, joints, provenance, missing=(2,)):
 
 @pytest.fixture
 def exported(tmp_path, walk, provenance):
-    return read_exported_pose(*write_pose_files(tmp_path, walk, provenance))
+    return read_pose_comparison(*write_pose_files(tmp_path, walk, provenance))
 
 
 def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk):
@@ -95,7 +95,9 @@ def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, wal
         joints[:, METRO_14.index[f"l_{name}"]] = position
     path = tmp_path / "results" / "video" / "my" / "pose.npz"
     path.parent.mkdir(parents=True)
-    write_npz(path, read_exported_pose(*write_pose_files(tmp_path, joints, provenance, missing=())))
+    write_npz(
+        path, read_pose_comparison(*write_pose_files(tmp_path, joints, provenance, missing=()))
+    )
     (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
     run = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True

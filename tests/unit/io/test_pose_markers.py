@@ -17,7 +17,7 @@ from flowpose.io.exports.pose_formats import (
     write_c3d,
     write_trc,
 )
-from flowpose.io.pose_file import read_exported_pose
+from flowpose.io.pose_file import read_pose_comparison
 
 ANKLE_Y = 0.85
 
@@ -34,7 +34,7 @@ def standing(body, rng):
 
 @pytest.fixture
 def exported(tmp_path, standing, provenance):
-    return read_exported_pose(*write_pose_files(tmp_path, standing, provenance, missing=()))
+    return read_pose_comparison(*write_pose_files(tmp_path, standing, provenance, missing=()))
 
 
 def ground_aligned(joints):
@@ -89,7 +89,7 @@ def test_c3d_marks_missing_joints_as_invalid(tmp_path, exported):
 
 
 def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenance):
-    exported = read_exported_pose(*write_pose_files(tmp_path, standing, provenance, missing=(2,)))
+    exported = read_pose_comparison(*write_pose_files(tmp_path, standing, provenance, missing=(2,)))
     write_c3d(tmp_path / "pose.c3d", exported)
     residuals = ezc3d.c3d(str(tmp_path / "pose.c3d"))["data"]["meta_points"]["residuals"][0].T
     assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]

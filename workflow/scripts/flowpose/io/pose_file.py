@@ -123,7 +123,7 @@ def read_keypoints(path: File) -> Keypoints:
         return read_fields(h5, Keypoints)
 
 
-def read_exported_pose(before: File, after: File) -> PoseComparison:
+def read_pose_comparison(before: File, after: File) -> PoseComparison:
     """Read the initial and the refined pose of a sequence, for exports and figures.
 
     Args:
