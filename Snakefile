@@ -71,4 +71,6 @@ onsuccess:
 onerror:
     # Snakemake does not say why a job failed: its log does.
     jobs = list(workflow.dag.needrun_jobs())
-    print(describe_failure(dataset, jobs, STARTED, rules.table.input), file=sys.stderr)
+    print(
+        describe_failure(dataset, jobs, STARTED, rules.table.input), file=sys.stderr
+    )

@@ -124,9 +124,13 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
         Variant("b", "a", 0, files("b", -2)),
     ]
     table = build_ablation_table(variant_list)
-    assert {"pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_flow_px"} == {
-        name for name in table.select_dtypes(float) if not name.endswith(SUFFIXES)
-    }
+    assert {
+        "pose_detections_px",
+        "bone_sd_mm",
+        "pose_accel_m_s2",
+        "pose_flow_px",
+        "photometric_error",
+    } == {name for name in table.select_dtypes(float) if not name.endswith(SUFFIXES)}
     assert table.loc[1, "pose_flow_px_difference"] == pytest.approx(-2)
     paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
     write_ablation_table(table, "mine", paths)

@@ -5,7 +5,13 @@ import pytest
 
 from flowpose.geometry.vectors import mask_points
 from flowpose.io import hdf5
-from flowpose.metrics.flow import FLOW_METRICS, compute_dense_metrics, compute_joint_metrics
+from flowpose.metrics.flow import (
+    FLOW_METRICS,
+    _compute_network_metrics,
+    _photometric_errors,
+    compute_dense_metrics,
+    compute_joint_metrics,
+)
 from flowpose.metrics.metric import MetricValues, read_metrics
 from flowpose.metrics.pose import (
     POSE_METRICS,
@@ -46,9 +52,17 @@ def evaluate_pose(metric, pose, pose_2d, true, true_2d, available):
 
 
 def evaluate_flow(metric, flows, joints, fields):
-    return (
-        compute_joint_metrics(flows, joints, joints, False) | compute_dense_metrics(flows, fields)
-    )[metric.name]
+    # A ramp that moves by (2, 1) px per frame.
+    t, y, x = np.indices((T, HEIGHT, WIDTH))
+    frames = np.stack([50 + (x - 2 * t) + 2 * (y - t)] * 3, -1).astype(np.uint8)
+    # The person is away from the border, and only in the pairs that have a ground truth.
+    persons = np.zeros((T - 1, HEIGHT, WIDTH), bool)
+    persons[[np.isfinite(field.flow).all() for field in fields], 5:15, 5:15] = True
+    results = compute_joint_metrics(flows, joints, joints, False)
+    results |= compute_dense_metrics(flows, fields)
+    results["photometric_error"] = _photometric_errors(flows, frames, persons)
+    results |= _compute_network_metrics(flows, joints, fields, frames, persons)
+    return results[metric.name]
 
 
 def true_field(available, height, width):

@@ -65,7 +65,8 @@ def test_a_metric_without_any_value_has_no_column(metric_files, tmp_path, pose, 
     for metric in METRICS:
         # In the table and in the notes; the EPE also among the main errors.
         expected = (3 if metric.name == "epe_px" else 2) if metric.name in available else 0
-        assert readable.count(metric.heading) == expected
+        # One heading may be the end of another, so count only where a cell or a note begins.
+        assert len(re.findall(rf"[|-] +{re.escape(metric.heading)}", readable)) == expected
     assert "nan" not in readable.lower()
 
 

@@ -128,19 +128,19 @@ def test_only_rules_that_use_a_module_depend_on_it():
         closure = code_digest._closure(files)
         return {name for path in closure for name in (path.stem, path.parent.name)}
 
-    flow = used("estimate_flow.py", "method.estimate_flow")
-    adapted = used("finetune_flow.py", "method.adapt")
+    flow = used("estimate_flow.py", "flow.raft.estimation")
+    adapted = used("finetune_flow.py", "flow.raft.adaptation")
     assert "guidance" not in used("finetune_paper.py", "paper.adapt")
-    refined = used("refine_pose.py", "method.refine")
+    refined = used("refine_pose.py", "pose.refinement.refine")
     paper = used("refine_pose.py", "paper.refine")
-    assert {"refine", "minimising"} <= refined and "paper" in paper
-    assert not {"checkpoint", "paper"} & refined and "minimising" not in paper
-    assert "checkpoint" in flow and "body" in adapted
-    assert not {"refine", "minimising"} & (flow | adapted)
+    assert {"refine", "solver"} <= refined and "paper" in paper
+    assert not {"weights", "paper"} & refined and "solver" not in paper
+    assert "weights" in flow and "limbs" in adapted
+    assert not {"refine", "solver"} & (flow | adapted)
     # They read frames, and do not decode a video.
     assert "decoding" not in flow | adapted
     # How results are written and passed on matters to all.
-    assert {"stage_files", "streams"} <= flow & adapted & refined & paper
+    assert {"hdf5", "streams"} <= flow & adapted & refined & paper
     assert not {"errors", "jobs"} & (flow | adapted | refined | paper)
 
 
