@@ -35,8 +35,6 @@ TORCH_ENVIRONMENT = "../../envs/raft.yaml"
 POSE_PRIORITY = 10
 # The ground truth comes next, so that bad labels are found before RAFT runs.
 TRUTH_PRIORITY = 1
-# The adaptations that train all of RAFT.
-FULL_FINETUNINGS = ("finetune_all", "paper")
 
 if dataset.raft_weights() and not workflow.deployment_settings.deployment_method:
     if importlib.util.find_spec("torch") is None:
@@ -45,7 +43,7 @@ if dataset.raft_weights() and not workflow.deployment_settings.deployment_method
 
 
 wildcard_constraints:
-    sequence=dataset.sequence_pattern(lambda flow: True),
+    sequence=dataset.sequence_pattern(),
     cycle=r"[1-9]\d*",
     window=r"\.\d+_of_\d+",
     package=any_of(config["downloads"]),
@@ -102,7 +100,7 @@ def depth_network(w):
 def raft_weights(w):
     """The weights that a flow job starts from: the config's, or the checkpoint of the cycle before."""
     flow, cycle = sequence(w).config["flow"], int(w.get("cycle", 0))
-    if cycle > 1 and flow["adaptation"] in FULL_FINETUNINGS:
+    if cycle > 1 and flow["adaptation"] == "finetune_all":
         return sequence(w).result(f"flow_{cycle - 1}{w.get('window', '')}.pt")
     return sequence(w).as_input(flow["weights"])
 
@@ -198,6 +196,6 @@ def has_height(w):
 def raft_mem_mb(w, input, attempt):
     """The memory for a job with RAFT. It grows with each attempt."""
     flow = sequence(w).config["flow"]
-    trains_all = bool(w.get("cycle")) and flow["adaptation"] in FULL_FINETUNINGS
+    trains_all = bool(w.get("cycle")) and flow["adaptation"] == "finetune_all"
     updates = flow["updates"] if trains_all else None
     return attempt * flow_job_mb(input.frames, updates, gpu=FLOW_GPUS > 0)

@@ -191,7 +191,8 @@ rule flow_finetuned:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.sequence_pattern(
-            lambda flow: flow["adaptation"] in ("finetune", "finetune_all")
+            lambda flow: flow["adaptation"] in ("finetune", "finetune_all"),
+            mode="default",
         ),
     conda:
         TORCH_ENVIRONMENT
@@ -219,7 +220,7 @@ rule flow_paper:
     benchmark:
         f"{LOGS}/flow_{{cycle}}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.sequence_pattern(lambda flow: flow["adaptation"] == "paper"),
+        sequence=dataset.sequence_pattern(mode="paper"),
     conda:
         TORCH_ENVIRONMENT
     threads: 4

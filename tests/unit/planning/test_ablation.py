@@ -53,7 +53,7 @@ def test_a_variant_is_the_config_with_keys_changed(raw_config):
 def test_paper_mode_has_defaults_of_its_own(raw_config):
     config = expand_rows(raw_config, {"paper": {"mode": "paper"}})["paper"][1]
     assert config["paper"]["weights"]["keypoints"] == 0.01 and config["cycles"] == 2
-    assert config["flow"]["adaptation"] == "paper"
+    assert config["flow"]["adaptation"] == "finetune_all"
 
 
 def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(raw_config):

@@ -45,7 +45,7 @@ __all__ = [
     "process_video",
     "refine_pose",
 ]
-# A name is imported when it is first used: PyTorch takes seconds, and Snakemake plans without NumPy.
+# Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.
 # Those that are not listed here are in `flowpose.api`.
 _MODULES = {
     "Clip": "types.clip",

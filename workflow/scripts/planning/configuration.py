@@ -93,7 +93,7 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
         raise InputError("\n".join(sorted(lines)))
     if filled["mode"] == "paper":
         # The authors' code has no alternatives to these.
-        filled["flow"] |= {"precision": "exact", "adaptation": "paper"}
+        filled["flow"] |= {"precision": "exact", "adaptation": "finetune_all"}
     # Snakemake also removes the ./ of targets such as ./results/table.csv.
     filled["results"] = os.path.normpath(filled["results"])
     folder = f"{filled['results']}/{filled['dataset']}"

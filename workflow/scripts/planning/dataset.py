@@ -122,17 +122,25 @@ class Dataset:
             paths += [DETECTOR, self.config["mediapipe_model"]]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
-    def sequence_pattern(self, condition: Callable[[dict[str, Any]], bool]) -> str:
+    def sequence_pattern(
+        self, condition: Callable[[dict[str, Any]], bool] | None = None, mode: str | None = None
+    ) -> str:
         """Constrain the wildcard `{sequence}` to some variants.
 
         Args:
             condition: Gets the section `flow` of a variant's config, and says whether it matches.
+                None matches all.
+            mode: The mode that a variant must have. None matches both.
 
         Returns:
             A regular expression for the sequences of the matching variants.
         """
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
-        names = (name for name, config in self.variants.items() if condition(config["flow"]))
+        names = [
+            name
+            for name, config in self.variants.items()
+            if mode in (None, config["mode"]) and (condition is None or condition(config["flow"]))
+        ]
         folders = [f"{name}/" if name else "" for name in names]
         return f"(?:{any_of(folders)})[^/]+"
 

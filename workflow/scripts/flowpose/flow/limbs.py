@@ -139,8 +139,9 @@ def _rasterize_limbs(
 ) -> Int16[np.ndarray, "H W"]:
     """Draw the limbs with a z-buffer, from joints in px and their depths in m.
 
-    Each pixel gets the index in `_sample_limbs` of the nearest point of the limb that it shows, or
-    -1 for the background. Limbs with an end that is not finite are left out.
+    Returns:
+        For each pixel, the index in `_sample_limbs` of the nearest point of the limb that it shows,
+        or -1 for the background. Limbs with an end that is not finite are left out.
     """
     index_map = np.full(shape, -1, np.int16)
     z_buffer = np.full(shape, np.inf)

@@ -151,8 +151,9 @@ def _sample_bones(
 ) -> Float64[np.ndarray, "{22*len(bones)} 2"]:
     """Space points evenly along each bone, from end to end, bone after bone.
 
-    The ends and their difference have the precision of the joints. The points between them are in
-    float64, as with the authors' NumPy 1 (docs/paper.md, B27).
+    Returns:
+        The points, px. The ends and their difference have the precision of the joints. The points
+        between them are in float64, as with the authors' NumPy 1 (docs/paper.md, B27).
     """
     start, end = (joints[list(indices), None] for indices in zip(*bones, strict=True))
     step = (end - start).astype(np.float64) / (_POINTS_PER_BONE - 1)
@@ -167,6 +168,9 @@ def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -
     Later points overwrite earlier ones. Points with a coordinate of 0 or NaN are left out. Negative
     indices wrap around, so a block that crosses the upper or left border is lost, and one beyond it
     appears at the opposite border (docs/paper.md, B11).
+
+    Returns:
+        The flow with the blocks, px, in float64.
     """
     coordinates = np.concatenate([points, next_points], axis=1)
     is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)

@@ -170,6 +170,9 @@ def _fuse_convolutions(
     """Stack convolutions of (hidden state, context, motion features) into one without the context.
 
     They are linear, and the context is the same in every update. So its term is computed once.
+
+    Returns:
+        A function of the hidden state and the motion features.
     """
     weight = torch.cat([conv.weight for conv in convs])
     bias = torch.cat([conv.bias for conv in convs if conv.bias is not None])

@@ -45,7 +45,7 @@ _RENAMES = [
 ]
 
 
-def load_raft(path: File, size: Model) -> RAFT:
+def load_raft(path: File, size: Model = "raft_large") -> RAFT:
     """Load RAFT from a checkpoint of princeton-vl, torchvision or flowpose.
 
     Args:
@@ -58,6 +58,7 @@ def load_raft(path: File, size: Model) -> RAFT:
     Raises:
         InputError: The file is missing or damaged, or has the weights of another network.
     """
+    check(size in _BUILDERS, f"size: {size}", f"must be {' or '.join(_BUILDERS)}")
     state = _read_state_dict(path)
     model = _BUILDERS[size]()
     _check_shapes(state, model, size, path)
