@@ -122,7 +122,9 @@ def open_guide(
     view, crop_view = read_header(frames).view, read_header(crops).view
     assert isinstance(crop_view, TrackingCrop)
     with open_flows(flows) as reader, open_frames(crops) as images:
-        checked = LazyStream(lambda t: (reader[t], reader.fb_errors[t]), range(len(reader)))
+        fb_errors = reader.fb_errors
+        assert fb_errors is not None, "only the paper's flows have no forward-backward errors"
+        checked = LazyStream(lambda t: (reader[t], fb_errors[t]), range(len(reader)))
         pairs = get_window_pairs(window, len(reader))
         yield PoseGuide(checked, read_pose(pose), view, images, crop_view, pairs)
 
@@ -300,4 +302,4 @@ def _find_nearest(mask: Mask) -> tuple[Float[np.ndarray, "H W"], np.ndarray]:
         (~mask).astype(np.uint8), cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL
     )
     # OpenCV numbers the pixels of the mask from 1, row by row.
-    return distance, np.flatnonzero(mask)[np.asarray(labels) - 1]
+    return distance, np.flatnonzero(mask)[np.asarray(labels, np.intp) - 1]

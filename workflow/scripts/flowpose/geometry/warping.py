@@ -21,7 +21,8 @@ def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
     Returns:
         The coordinates, px. The array is shared, and cannot be changed.
     """
-    grid = np.dstack(np.indices(shape, np.float32)[::-1])
+    rows, columns = np.indices(shape, np.float32)
+    grid = np.dstack([columns, rows])
     grid.flags.writeable = False
     return grid
 
