@@ -39,7 +39,7 @@ include: "workflow/rules/fetch.smk"
 include: "workflow/rules/inputs.smk"
 include: "workflow/rules/method.smk"
 include: "workflow/rules/tables.smk"
-include: "workflow/rules/pictures.smk"
+include: "workflow/rules/figures.smk"
 include: "workflow/rules/exports.smk"
 include: "workflow/rules/motion.smk"
 

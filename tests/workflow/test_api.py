@@ -57,7 +57,7 @@ def test_the_adapted_flow_explains_the_images_better(demo):
 
 
 @pytest.mark.parametrize("adaptation", ["fuse", "finetune", "finetune_all"])
-def test_raft_is_trained_only_on_request(demo, adaptation):
+def test_only_finetune_all_changes_the_network(demo, adaptation):
     clip = flowpose.estimate_pose(demo["video"], rate=10, end=0.3)
     raft = flowpose.load_raft(demo["weights"], "raft_small")
     before = [weight.clone() for weight in raft.parameters()]
@@ -66,8 +66,15 @@ def test_raft_is_trained_only_on_request(demo, adaptation):
     changed = np.mean(
         [not torch.equal(*pair) for pair in zip(before, raft.parameters(), strict=True)]
     )
-    low, high = {"fuse": (0, 0), "finetune": (0.01, 0.1), "finetune_all": (0.8, 1)}[adaptation]
+    low, high = {"fuse": (0, 0), "finetune": (0, 0), "finetune_all": (0.8, 1)}[adaptation]
     assert low <= changed <= high
+
+
+def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
+    flows = [flowpose.FlowResult(result.flow) for result in demo["flows"]]
+    pose = flowpose.refine_pose(demo["clip"], flows)
+    assert np.abs(pose.joints_camera - demo["pose"].joints_camera).mean() < 0.01
+    assert len(flowpose.adapt_flow(demo["clip"], flows, pose)) == len(flows)
 
 
 def test_a_result_is_saved_in_the_format_of_its_suffix(demo):

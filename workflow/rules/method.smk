@@ -29,9 +29,9 @@ rule flow_fast:
         ENVIRONMENT
     threads: 4
     params:
-        code=code_digest("estimate_fast_flow.py"),
+        code=code_digest("estimate_dis_flow.py"),
     script:
-        "../scripts/estimate_fast_flow.py"
+        "../scripts/estimate_dis_flow.py"
 
 
 # With `pose_first`, if flow_0.h5 is RAFT's.
@@ -142,9 +142,9 @@ rule flow_fast_adapted:
         ENVIRONMENT
     threads: 4
     params:
-        code=code_digest("adapt_fast_flow.py"),
+        code=code_digest("adapt_dis_flow.py"),
     script:
-        "../scripts/adapt_fast_flow.py"
+        "../scripts/adapt_dis_flow.py"
 
 
 rule flow_adapted:
@@ -229,6 +229,7 @@ rule flow_paper:
         mem_mb=raft_mem_mb,
     params:
         flow=lambda w: sequence(w).config["flow"],
+        content=lambda w: content(raft_weights(w)),
         code=code_digest("finetune_paper.py"),
     script:
         "../scripts/finetune_paper.py"

@@ -332,7 +332,7 @@ properties:
         default: finetune
         description: finetune, finetune_all, fuse or none
   pose_first:
-    meaning: whether the pose uses the fast flow even if `flow.model` is RAFT, so that it does not wait for RAFT
+    meaning: whether the pose uses dense inverse search even if `flow.model` is RAFT, so that it does not wait for RAFT
     $ref: "#/$defs/switch"
     default: false
   pose:
@@ -346,11 +346,11 @@ properties:
         default: true
         description: true, false, or the path of weights from training/train_lifter.py
       repair:
-        meaning: whether exchanged sides and jumps are repaired
+        meaning: whether left/right swaps and outliers are repaired
         $ref: "#/$defs/switch"
         default: true
       follow_flow:
-        meaning: "`false` uses the flow only for the repair and for resting feet"
+        meaning: "`false` uses the flow only for the repair and for foot contacts"
         $ref: "#/$defs/switch"
         default: true
       smooth:

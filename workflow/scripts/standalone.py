@@ -25,8 +25,8 @@ _FOLDER = Path("standalone")
 _DIS = ["dataset=fast", "flow={model: dis, adaptation: fuse}"]
 _ABLATION = [*_DIS, "ablation={no repair: {pose: {repair: false}}}"]
 _CONFIGS = {
-    "estimate_fast_flow": _DIS,
-    "adapt_fast_flow": _DIS,
+    "estimate_dis_flow": _DIS,
+    "adapt_dis_flow": _DIS,
     "adapt_flow": ["dataset=fused", "flow={adaptation: fuse}"],
     "finetune_paper": ["dataset=paper", "mode=paper"],
     "join_flows": [*_DIS, "dataset=windows", "windows=2"],

@@ -167,7 +167,7 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
 
     monkeypatch.setattr(finetuning.torch, "save", refuse)
     file.write(checkpoint)
-    assert "an interruption would lose the passes so far" in caplog.text
+    assert "an interruption would lose the epochs so far" in caplog.text
     # The previous checkpoint is still there.
     assert torch.equal(file.read().losses, checkpoint.losses)
     assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]

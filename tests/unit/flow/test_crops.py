@@ -1,5 +1,7 @@
 """The crops that follow a person, and flows and errors in other views."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from guided_scene import make_pose
@@ -35,6 +37,15 @@ def test_a_large_person_is_not_scaled_down():
     header = make_header(CropTransform((0, 0, 2000, 2000)), (2000, 2000))
     view = follow_person(make_pose(T, (2000, 2000), (0, 0)), header)
     assert view.scale.min() >= 1 and view.scale.max() < 1.01
+
+
+def test_a_person_who_comes_nearer_is_never_scaled_down():
+    """In 3 s, the person grows from 400 to 800 px a metre."""
+    time = np.arange(90) / 30
+    header = FramesHeader.for_all_frames(VideoInfo((2000, 2000), 30.0, 90), time)
+    pose = make_pose(90, (2000, 2000), (0, 0))
+    joints_2d = 1000 + pose.joints_3d[..., :2] * np.linspace(400, 800, 90)[:, None, None]
+    assert follow_person(replace(pose, joints_2d=joints_2d), header).scale.min() >= 1
 
 
 def test_a_flow_in_crops_that_move_and_zoom():

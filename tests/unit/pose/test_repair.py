@@ -265,7 +265,7 @@ def test_the_log_and_the_file_say_what_was_repaired(body, tmp_path, provenance):
     fault[7:9] = ARMS
     scene.swap(fault, NO_SWAPS)
     repairs = scene.detect()
-    assert repairs.summary() == ["detections: left and right arms exchanged in frames [7, 8]"]
+    assert repairs.summary() == ["keypoints: left and right arms swapped in frames [7, 8]"]
     pose = Pose(scene.joints, np.zeros((T, 3)), scene.keypoints)
     write_pose(tmp_path / "pose_1.h5", RefinedPose(pose, repairs), provenance)
     with hdf5.open_file(tmp_path / "pose_1.h5") as h5:

@@ -1,22 +1,25 @@
 """The public API: the steps of the workflow for one video, in memory.
 
-The frames and flows of a minute take about 2 GB. Use the workflow for long videos. In the examples,
-`video` is the path of the demo's clip, and `weights` that of a checkpoint of RAFT.
+The frames and flows of a minute take about 2 GB, and a finetuning 6 GB of temporary files. Use the
+workflow for long videos. In the examples, `video` is the path of the demo's clip, and `weights`
+that of a checkpoint of RAFT.
 """
 
 from collections.abc import Sequence
+from copy import deepcopy
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 
-from flowpose.arrays import File, Flow, Times
+from flowpose.arrays import FbErrorMap, File, Flow, Times
 from flowpose.config import EnergyConfig, check_height
 from flowpose.errors import check
 from flowpose.flow import dis
 from flowpose.flow.crops import follow_person
-from flowpose.flow.dis_adaptation import adapt_fast_flow
+from flowpose.flow.dis_adaptation import adapt_dis_flow
 from flowpose.flow.guidance import PoseGuide
 from flowpose.io.exports.by_suffix import export_pose
 from flowpose.io.video.decoding import open_video
@@ -139,7 +142,7 @@ def estimate_flow(clip: Clip, raft: Raft | None = None, *, updates: int = 6) -> 
     """
     _check_counts(updates=updates)
     if raft is None:
-        return [FlowResult(*result) for result in dis.estimate_fast_flow(clip.frames)]
+        return [FlowResult(*result) for result in dis.estimate_dis_flow(clip.frames)]
     from flowpose.flow.raft import estimation
 
     results = estimation.estimate_flow(raft, clip.frames, updates=updates)
@@ -181,7 +184,7 @@ def refine_pose(
         [result.flow for result in flows],
         clip.camera,
         clip.header.time,
-        fb_errors=[result.fb_error for result in flows if result.fb_error is not None],
+        fb_errors=_get_fb_errors(flows),
         height=height,
         energy=energy or EnergyConfig(),
     )
@@ -204,9 +207,9 @@ def adapt_flow(
         clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
         flows: The result of `estimate_flow`.
         pose: The result of `refine_pose`.
-        raft: The result of `load_raft`, which a finetuning changes in place. None uses dense
-            inverse search.
-        adaptation: `fuse` trains nothing, `finetune` RAFT's heads, and `finetune_all` all of RAFT.
+        raft: The result of `load_raft`. None uses dense inverse search.
+        adaptation: `fuse` trains nothing. `finetune` trains the heads of a copy of RAFT.
+            `finetune_all` trains all of `raft` in place.
         epochs: Of the finetuning.
         updates: RAFT's number of recurrent updates.
 
@@ -223,20 +226,22 @@ def adapt_flow(
     """
     _check_counts(epochs=epochs, updates=updates)
     _check_flows(clip, flows)
-    allowed = _ADAPTATIONS if raft is not None else ("fuse",)
-    problem = f"must be {' or '.join(allowed)}"
-    check(adaptation in allowed, f"adaptation: {adaptation}", problem, "only RAFT can be finetuned")
+    check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
+    where = f"adaptation: {adaptation}"
+    check(adaptation in _ADAPTATIONS, where, f"must be one of {', '.join(_ADAPTATIONS)}")
+    check(raft is not None or adaptation == "fuse", where, "only RAFT can be finetuned")
 
     guide = _make_guide(clip, flows, pose)
     if raft is None:
-        return list(adapt_fast_flow(guide))
+        return list(adapt_dis_flow(guide))
     from flowpose.flow.raft.adaptation import adapt, finetune_all, finetune_heads
     from flowpose.flow.raft.finetuning import FinetuneConfig
 
     if adaptation == "fuse":
         return list(adapt(raft, guide, updates=updates))
     if adaptation == "finetune":
-        _, results = finetune_heads(raft, guide, FinetuneConfig(epochs), updates=updates)
+        # The new heads would spoil any other estimate of the network.
+        _, results = finetune_heads(deepcopy(raft), guide, FinetuneConfig(epochs), updates=updates)
     else:
         _, results = finetune_all(raft, clip.frames, guide, FinetuneConfig(epochs), updates=updates)
     return list(results)
@@ -264,7 +269,7 @@ def measure_motion(clip: Clip, pose: Pose, *, has_height: bool = False) -> Resul
 
 def bootstrap(
     clip: Clip, raft: Raft, *, cycles: int = 2, epochs: int = 8, updates: int = 20
-) -> tuple[Pose, list[Flow]]:
+) -> tuple[Pose, list[FlowResult]]:
     """Run the method of "Bootstrapping Human Optical Flow and Pose" (BMVC 2022) on a clip.
 
     Each cycle finetunes all of RAFT toward the motion of the pose. Between two cycles, the pose is
@@ -278,7 +283,7 @@ def bootstrap(
         updates: RAFT's number of recurrent updates.
 
     Returns:
-        The last pose, and the T-1 flows (H, W, 2) of the finetuned network, px.
+        The last pose, and the finetuned network's flow for each of the T-1 pairs of frames, px.
 
     Raises:
         InputError: A count is not a whole number from 1.
@@ -304,7 +309,7 @@ def bootstrap(
         observations = clip.keypoints, flows, clip.camera, clip.header.time
         pose = paper_pose.refine_pose(clip.pose, *observations, weights={}).pose
         flows = finetune(pose)
-    return pose, flows
+    return pose, [FlowResult(flow) for flow in flows]
 
 
 def _make_guide(clip: Clip, flows: Sequence[FlowResult], pose: Pose) -> PoseGuide:
@@ -313,8 +318,16 @@ def _make_guide(clip: Clip, flows: Sequence[FlowResult], pose: Pose) -> PoseGuid
     with open_video(clip.video) as video:
         images = video.read_images(set(clip.header.index.tolist()))
         crops = [view.at(t).apply(image) for t, (_, image) in enumerate(images)]
-    checked = [(flow, fb_error) for flow, fb_error, _ in flows if fb_error is not None]
-    return PoseGuide(checked, pose, clip.header.view, crops, view)
+    flows_with_errors = list(
+        zip((result.flow for result in flows), _get_fb_errors(flows), strict=True)
+    )
+    return PoseGuide(flows_with_errors, pose, clip.header.view, crops, view)
+
+
+def _get_fb_errors(flows: Sequence[FlowResult]) -> list[FbErrorMap]:
+    """Get the forward-backward errors. A flow without them counts as consistent everywhere."""
+    no_error = np.zeros((1, 1), np.float32)
+    return [no_error if result.fb_error is None else result.fb_error for result in flows]
 
 
 def _check_counts(**counts: object) -> None:

@@ -1,4 +1,10 @@
-"""Zoomed crops that follow the person, and the conversion of flows between crops and frames."""
+"""Zoomed crops that follow the person, and the conversion of flows between crops and frames.
+
+There are three kinds of pixels. The *video* is the original. *Frames* are its cropped and scaled
+images, on which flows and poses are computed. *Crops* are cut from the video, too, but closely
+around the person. A view (`CropTransform` or `TrackingCrop`) converts between px of the video and
+px of its own images. Its method `to_frame` leads to these images, also if they are crops.
+"""
 
 import cv2
 import numpy as np
@@ -17,7 +23,8 @@ _MARGIN_M = 0.3
 _COVERED_FRACTION = 0.95
 # The person's scale is the median over this time, so that the zoom does not flicker.
 _SCALE_WINDOW_S = 1.0
-# A crop has about as many px as a frame, so that its flow takes about as long. These are limits.
+# A crop has about as many px as a frame, so that its flow takes about as long. But the zoom stops
+# at this area, and at this factor.
 _MAX_AREA_PX = 200_000
 _MAX_ZOOM = 3.0
 # The sides of a crop are multiples of this, so that RAFT needs no padding.
@@ -35,6 +42,7 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
 
     Returns:
         The crops in px of the video. They show the person at least as large as the frames do.
+        A crop that would reach beyond the video is cut, so the person may be somewhat stretched.
     """
     if not pose.estimated.any():
         # Nothing will be taken from these crops.
@@ -53,7 +61,9 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
 
     size = np.median(sides * frame_scale, axis=0)
     area = min(np.prod(header.view.size), _MAX_AREA_PX)
-    zoom = np.clip(np.sqrt(area / size.prod()), 1, _MAX_ZOOM)
+    # Even where the person is nearest, the crop must have the resolution of the frame.
+    min_zoom = np.max(sides * frame_scale / size)
+    zoom = max(min(np.sqrt(area / size.prod()), _MAX_ZOOM), min_zoom)
     width, height = (_SIDE_STEP_PX * np.ceil(zoom * size / _SIDE_STEP_PX)).astype(int).tolist()
     return TrackingCrop(np.hstack([corners, sides]).astype(int), (width, height))
 

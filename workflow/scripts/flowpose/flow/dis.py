@@ -15,7 +15,7 @@ from flowpose.flow.consistency import add_fb_error
 from flowpose.types.flow import FlowWithError
 
 
-def estimate_fast_flow(frames: Frames, threads: int = 1) -> Iterator[FlowWithError]:
+def estimate_dis_flow(frames: Frames, threads: int = 1) -> Iterator[FlowWithError]:
     """Estimate the flow from each frame to the next by dense inverse search (DIS).
 
     Args:

@@ -8,7 +8,7 @@ from flowpose.flow.guidance import PoseGuide
 from flowpose.types.flow import FlowResult
 
 
-def adapt_fast_flow(guide: PoseGuide, threads: int = 1) -> Iterator[FlowResult]:
+def adapt_dis_flow(guide: PoseGuide, threads: int = 1) -> Iterator[FlowResult]:
     """Estimate the person's flow again by dense inverse search, guided by the pose.
 
     Args:

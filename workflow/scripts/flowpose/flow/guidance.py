@@ -1,4 +1,7 @@
-"""The pose proposes a flow, and the images decide (docs/method.md, "Adapting the flow")."""
+"""The pose proposes a flow, and the images decide (docs/method.md, "Adapting the flow").
+
+crops.py explains the px of the video, the frames and the crops.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -26,7 +29,7 @@ from flowpose.types.pose import Pose
 # The real body, with hair and clothes, reaches at most this far beyond the drawn limbs.
 _BODY_REACH_M = 0.15
 # The new flow replaces the old one up to this distance from the limbs, and then fades out.
-_REPLACED_M = 0.18
+_PASTE_DISTANCE_M = 0.18
 _FADE_M = 0.05
 # A flow with a larger forward-backward error is wrong, or its pixel becomes occluded.
 _MAX_FB_ERROR_M = 0.015
@@ -36,7 +39,7 @@ _WINDOW_SIGMA_M = 0.045
 # The pose's motion wins if its photometric error is below this fraction of the estimator's.
 _MAX_ERROR_RATIO = 2 / 3
 
-Weights = Float[np.ndarray, "H W"]  # 0 to 1
+WeightMap = Float[np.ndarray, "H W"]  # 0 to 1
 FrameFlow = Float[np.ndarray, "h w 2"]  # between frames; H and W are the size of the crops
 
 
@@ -45,8 +48,8 @@ class FusedFlow(NamedTuple):
 
     flow: Flow  # px of the crops
     fb_error: ErrorMap  # of the estimator's flow, px of the crops
-    confidence: Weights  # in the fused flow
-    visible: Weights  # 1 on the limbs that the next frame shows, too; 0 elsewhere
+    confidence: WeightMap  # in the fused flow
+    visible: WeightMap  # 1 on the limbs that the next frame shows, too; 0 elsewhere
 
 
 class PoseGuide:
@@ -124,9 +127,9 @@ def open_guide(
     with open_flows(flows) as reader, open_frames(crops) as images:
         fb_errors = reader.fb_errors
         assert fb_errors is not None, "only the paper's flows have no forward-backward errors"
-        checked = LazyStream(lambda t: (reader[t], fb_errors[t]), range(len(reader)))
+        with_errors = LazyStream(lambda t: (reader[t], fb_errors[t]), range(len(reader)))
         pairs = get_window_pairs(window, len(reader))
-        yield PoseGuide(checked, read_pose(pose), view, images, crop_view, pairs)
+        yield PoseGuide(with_errors, read_pose(pose), view, images, crop_view, pairs)
 
 
 class GuidedPair:
@@ -202,8 +205,8 @@ class GuidedPair:
         """Refine an estimator's flow, and replace it by the pose's motion where it has failed.
 
         A pixel of a limb gets the pose's motion only if three things hold. The estimator's flow
-        does not lead back. No other limb covers the pixel in the next frame, which would explain
-        that. And the pose's motion matches the images much better.
+        fails the forward-backward check. The pixel is not occluded in the next frame, which would
+        explain that. And the pose's motion matches the images much better.
 
         Args:
             forward: The estimator's flow, px.
@@ -277,7 +280,7 @@ class GuidedPair:
     @cached_property
     def _paste_weight(self) -> Float[np.ndarray, "h w"]:
         """For each pixel of the frame: 1 near the limbs, 0 far from them and outside the crop."""
-        weight = np.clip(1 - (self._distance_m - _REPLACED_M) / _FADE_M, 0, 1)
+        weight = np.clip(1 - (self._distance_m - _PASTE_DISTANCE_M) / _FADE_M, 0, 1)
         return convert_image(weight, self._crop_views[0], self._views[0], repeat_border=False)
 
     def _local_error(self, flow: Flow) -> ErrorMap:

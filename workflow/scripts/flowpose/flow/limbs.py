@@ -42,7 +42,7 @@ class RenderedLimbs(NamedTuple):
     Attributes:
         mask: The pixels that show a limb.
         flow: Their motion, px; 0 elsewhere.
-        occluded: Those of them that another limb covers in the second frame.
+        occluded: Those of them that another limb covers in the second frame, or that leave it.
         px_per_m: The scale of the person.
     """
 
@@ -93,7 +93,9 @@ class Body:
         occluders = next_index_map[rows, columns]
         depth = _sample_limbs(self._joints_3d[t + 1])[:, 2]
         occluded = np.zeros(shape, bool)
-        occluded[mask] = (occluders >= 0) & (depth[occluders] < depth[points] - _MIN_DEPTH_GAP_M)
+        is_covered = (occluders >= 0) & (depth[occluders] < depth[points] - _MIN_DEPTH_GAP_M)
+        leaves_image = ((destinations < 0) | (destinations >= shape)).any(1)
+        occluded[mask] = is_covered | leaves_image
         return RenderedLimbs(mask, flow, occluded, float(self._px_per_m[t]))
 
     def _draw(self, t: int, shape: tuple[int, int]) -> Int16[np.ndarray, "H W"]:

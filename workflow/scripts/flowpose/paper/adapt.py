@@ -10,7 +10,7 @@ from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import Flow, Frames, Pixels
-from flowpose.flow.raft.finetuning import FinetuneConfig, spool, train
+from flowpose.flow.raft.finetuning import FinetuneConfig, cache_on_disk, train
 from flowpose.flow.raft.padding import as_images, pad_image, unpad, upload
 from flowpose.flow.raft.training import predict_flow, should_recompute
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_AND_NOSE
@@ -54,7 +54,7 @@ def adapt(
         The loss before each step, px, and the T-1 flows of the finetuned network, px.
     """
     estimated = estimate_flow(model.train(), frames, updates=updates)
-    flows = spool(({"flow": flow} for flow in estimated), len(frames) - 1, config)["flow"]
+    flows = cache_on_disk(({"flow": flow} for flow in estimated), len(frames) - 1, config)["flow"]
 
     def draw_target(t: int) -> Flow:
         keypoints = pose.keypoints_with_confidence

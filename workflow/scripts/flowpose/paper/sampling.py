@@ -58,7 +58,7 @@ class FlowSampler:
         xy = points.astype(np.float64)
         floor = np.floor(xy)
         is_integer = ((floor == xy) & (xy < self.size)).all(-1, keepdims=True)
-        problem = "a joint is too far outside the image for the reference's lookup of the flow"
+        problem = "a joint is too far outside the image for the paper's lookup of the flow"
         check(not (is_integer & (floor < -self.size)).any(), "pose", problem, "use mode: default")
 
         last = self.size - 1

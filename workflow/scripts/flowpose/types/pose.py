@@ -126,14 +126,14 @@ class Repairs:
             One line for each swapped limb group and each joint with outliers, with its frames.
         """
         lines = []
-        swaps = {"detections": self.keypoints_swapped, "pose": self.pose_swapped}
+        swaps = {"keypoints": self.keypoints_swapped, "pose": self.pose_swapped}
         for source, swapped in swaps.items():
             for group, mask in zip(LIMB_GROUPS, swapped.T, strict=True):
                 if frames := np.flatnonzero(mask).tolist():
-                    lines.append(f"{source}: left and right {group} exchanged in frames {frames}")
+                    lines.append(f"{source}: left and right {group} swapped in frames {frames}")
         for joint, mask in zip(METRO_14.joints, self.outliers.T, strict=True):
             if frames := np.flatnonzero(mask).tolist():
-                lines.append(f"detections: {joint} jumps in frames {frames}, and is ignored there")
+                lines.append(f"keypoints: {joint} is ignored as an outlier in frames {frames}")
         return lines
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 import torch
-from jaxtyping import Float
+from jaxtyping import Float, Shaped
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT
 
@@ -19,7 +19,7 @@ from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Frames
 from flowpose.flow.guidance import GuidedPair, PoseGuide
 from flowpose.flow.raft.estimation import BACKWARD_UPDATES, estimate_flow
-from flowpose.flow.raft.finetuning import FinetuneConfig, spool, train
+from flowpose.flow.raft.finetuning import FinetuneConfig, cache_on_disk, train
 from flowpose.flow.raft.inference import Encoded, apply_heads, map_pairs, run_updates
 from flowpose.flow.raft.losses import distillation_loss, photometric_loss
 from flowpose.flow.raft.padding import as_array, as_images, pad_image, unpad, upload
@@ -33,6 +33,10 @@ ALL_LEARNING_RATE = 5e-5
 # A photometric error of one grey level costs as much as this distance from the teacher, px.
 PHOTOMETRIC_WEIGHT = 0.1
 
+# The arrays of a training example that the heads get, and those that `_compute_loss` gets.
+_HEAD_INPUTS = ("hidden_state", "cell_flow")
+_TARGETS = ("teacher", "confidence", "visible")
+
 Losses = Float[np.ndarray, "epochs pairs"]
 
 
@@ -42,8 +46,9 @@ class _CropEstimate(NamedTuple):
     pair: GuidedPair
     forward: Flow
     backward: Flow
-    # The input of the heads in the last update: the hidden state, then the flow so far, in cells.
-    state: Float[np.ndarray, "1 channels rows columns"]
+    # The inputs of the heads in the last update. The flow so far is in cells of 8 x 8 px.
+    hidden_state: Float[np.ndarray, "1 channels rows columns"]
+    cell_flow: Float[np.ndarray, "1 2 rows columns"]
 
 
 def adapt(
@@ -61,10 +66,12 @@ def adapt(
         The adapted flow of each pair, in px of the frames.
     """
 
-    def finish(estimate: _CropEstimate) -> FlowResult:
+    def fuse_and_paste(estimate: _CropEstimate) -> FlowResult:
         return estimate.pair.paste_result(estimate.pair.fuse(estimate.forward, estimate.backward))
 
-    return prefetch_map(finish, _estimate_on_crops(model, guide, updates, precision), threads=1)
+    return prefetch_map(
+        fuse_and_paste, _estimate_on_crops(model, guide, updates, precision), threads=1
+    )
 
 
 def finetune_heads(
@@ -97,30 +104,36 @@ def finetune_heads(
     def make_example(estimate: _CropEstimate) -> dict[str, np.ndarray]:
         teacher = estimate.pair.fuse(estimate.forward, estimate.backward)
         return {
-            "state": estimate.state,
+            "hidden_state": estimate.hidden_state,
+            "cell_flow": estimate.cell_flow,
             "backward": estimate.backward,
-            "targets": np.dstack([teacher.flow, teacher.confidence, teacher.visible]),
+            "teacher": teacher.flow,
+            "confidence": teacher.confidence,
+            "visible": teacher.visible,
         }
+
+    estimates = _estimate_on_crops(model, guide, updates, precision)
+    examples = cache_on_disk(prefetch_map(make_example, estimates, threads=1), len(guide), config)
 
     def load_pair(t: int) -> tuple[Tensor, ...]:
         images = np.stack([guide.crops[t], guide.crops[t + 1]])
-        arrays = examples[t]["state"], images, examples[t]["targets"]
-        return tuple(upload(array, device) for array in arrays)
+        arrays = (examples[t][name] for name in (*_HEAD_INPUTS, *_TARGETS))
+        return tuple(upload(array, device) for array in (images, *arrays))
 
-    def predict(state: Tensor) -> Float[Tensor, "1 2 H W"]:
-        return unpad(apply_heads(model, state[:, :-2], state[:, -2:], precision), shape)
+    def predict(hidden_state: Tensor, cell_flow: Tensor) -> Float[Tensor, "1 2 H W"]:
+        return unpad(apply_heads(model, hidden_state, cell_flow, precision), shape)
 
-    def compute_loss(state: Tensor, images: Tensor, targets: Tensor) -> Tensor:
-        return _compute_loss(predict(state), images.permute(0, 3, 1, 2), targets)
+    def compute_loss(images: Tensor, hidden: Tensor, cell_flow: Tensor, *targets: Tensor) -> Tensor:
+        return _compute_loss(predict(hidden, cell_flow), images.permute(0, 3, 1, 2), *targets)
 
     @torch.no_grad()
-    def finish(t: int) -> FlowResult:
-        pair, flow = guide[t], as_array(predict(upload(examples[t]["state"], device)))
+    def compute_final_flow(t: int) -> FlowResult:
+        pair = guide[t]
+        flow = as_array(predict(*(upload(examples[t][name], device) for name in _HEAD_INPUTS)))
+        # The backward flow is that of the old heads. It only shows where the flow is reliable.
         result = pair.paste_result(pair.fuse(flow, examples[t]["backward"]))
         return result._replace(network_flow=pair.paste(flow))
 
-    estimates = _estimate_on_crops(model, guide, updates, precision)
-    examples = spool(prefetch_map(make_example, estimates, threads=1), len(guide), config)
     adam = torch.optim.Adam(select_heads(model).values(), HEADS_LEARNING_RATE, fused=True)
     losses = train(
         model,
@@ -131,7 +144,7 @@ def finetune_heads(
         compute_loss=compute_loss,
         linear_decay=True,
     )
-    return losses, map(finish, range(len(guide)))
+    return losses, map(compute_final_flow, range(len(guide)))
 
 
 def finetune_all(
@@ -155,7 +168,7 @@ def finetune_all(
         guide: The pose, the crops of the person, and the flows to improve.
         config: The number of epochs, the checkpoints and the memory.
         updates: Number of recurrent updates.
-        precision: Of RAFT's inference. It is trained in float32.
+        precision: Of RAFT's inference. Training uses no bfloat16.
 
     Returns:
         The loss before each step, px, and the adapted flow of each pair, in px of the frames. Its
@@ -167,28 +180,31 @@ def finetune_all(
     def make_example(estimate: _CropEstimate) -> dict[str, np.ndarray]:
         pair = estimate.pair
         teacher = pair.fuse(estimate.forward, estimate.backward)
-        # Far from the person, the network should keep its flow.
-        confidence = pair.paste_map(teacher.confidence, np.ones(shape, np.float32))
-        visible = pair.paste_map(teacher.visible, np.zeros(shape, np.float32))
-        return {"targets": np.dstack([pair.paste(teacher.flow), confidence, visible])}
+        return {
+            "teacher": pair.paste(teacher.flow),
+            # Far from the person, the network should keep its flow.
+            "confidence": pair.paste_map(teacher.confidence, np.ones(shape, np.float32)),
+            "visible": pair.paste_map(teacher.visible, np.zeros(shape, np.float32)),
+        }
+
+    estimates = _estimate_on_crops(model.eval(), guide, updates, precision)
+    examples = cache_on_disk(prefetch_map(make_example, estimates, threads=1), len(guide), config)
 
     def load_pair(t: int) -> tuple[Tensor, ...]:
         images = (pad_image(frames[n], device) for n in (t, t + 1))
-        return *images, upload(examples[t]["targets"], device)
+        return *images, *(upload(examples[t][name], device) for name in _TARGETS)
 
-    def compute_loss(image: Tensor, next_image: Tensor, targets: Tensor) -> Tensor:
+    def compute_loss(image: Tensor, next_image: Tensor, *targets: Tensor) -> Tensor:
         images = torch.stack([image, next_image])
         flow = predict_flow(model, as_images(images), updates=updates, recompute=recompute)
-        return _compute_loss(unpad(flow, shape), unpad(images.float(), shape), targets)
+        return _compute_loss(unpad(flow, shape), unpad(images.float(), shape), *targets)
 
-    def finish() -> Iterator[FlowResult]:
+    def compute_final_flows() -> Iterator[FlowResult]:
         flows = estimate_flow(model, frames, updates=updates, precision=precision)
-        stored = spool(({"flow": flow} for flow, _ in flows), len(guide), config)["flow"]
+        stored = cache_on_disk(({"flow": flow} for flow, _ in flows), len(guide), config)["flow"]
         for t, result in enumerate(adapt(model, guide, updates=updates, precision=precision)):
             yield result._replace(network_flow=stored[t])
 
-    estimates = _estimate_on_crops(model.eval(), guide, updates, precision)
-    examples = spool(prefetch_map(make_example, estimates, threads=1), len(guide), config)
     adam = torch.optim.Adam(model.parameters(), ALL_LEARNING_RATE, fused=True)
     losses = train(
         model,
@@ -199,7 +215,7 @@ def finetune_all(
         compute_loss=compute_loss,
         linear_decay=True,
     )
-    return losses, finish()
+    return losses, compute_final_flows()
 
 
 def _estimate_on_crops(
@@ -215,18 +231,24 @@ def _estimate_on_crops(
             model, crop, next_crop, updates, precision, initial_flow
         )
         forward = as_array(unpad(apply_heads(model, hidden_state, cell_flow, precision), shape))
-        state = torch.cat([hidden_state.float(), cell_flow], 1).cpu().numpy()
+        head_inputs = hidden_state.float().cpu().numpy(), cell_flow.cpu().numpy()
 
         initial_flow = pad_image(pair.invert(forward), device)[None]
         back = run_updates(model, next_crop, crop, BACKWARD_UPDATES, precision, initial_flow)
         backward = as_array(unpad(apply_heads(model, *back, precision), shape))
-        return _CropEstimate(pair, forward, backward, state)
+        return _CropEstimate(pair, forward, backward, *head_inputs)
 
     return map_pairs(estimate, model, guide.crops, precision)
 
 
-def _compute_loss(flow: Float[Tensor, "1 2 H W"], images: Tensor, targets: Tensor) -> Tensor:
-    """The loss, px. The targets' channels are those of `FusedFlow`: flow, confidence, visible."""
-    teacher, confidence, visible = targets.permute(2, 0, 1).split([2, 1, 1])
-    photometric = photometric_loss(flow[0], images.float(), (confidence * visible)[0])
-    return distillation_loss(flow[0], teacher, confidence[0]) + PHOTOMETRIC_WEIGHT * photometric
+def _compute_loss(
+    flow: Float[Tensor, "1 2 H W"],
+    images: Shaped[Tensor, "2 3 H W"],
+    teacher: Float[Tensor, "H W 2"],
+    confidence: Float[Tensor, "H W"],
+    visible: Float[Tensor, "H W"],
+) -> Tensor:
+    """Add the distance from the teacher and the photometric error on the visible limbs, px."""
+    distillation = distillation_loss(flow[0], teacher.permute(2, 0, 1), confidence)
+    photometric = photometric_loss(flow[0], images.float(), confidence * visible)
+    return distillation + PHOTOMETRIC_WEIGHT * photometric

@@ -67,7 +67,7 @@ class CheckpointFile:
             with atomic_write(self.path) as temporary:
                 torch.save({**vars(checkpoint), "fingerprint": self._fingerprint}, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
-            logging.warning("an interruption would lose the passes so far: %s", error)
+            logging.warning("an interruption would lose the epochs so far: %s", error)
 
 
 @dataclass(frozen=True)
@@ -142,7 +142,7 @@ def train(
     return losses.cpu().numpy()
 
 
-def spool(
+def cache_on_disk(
     records: Iterable[Mapping[str, np.ndarray]], n_pairs: int, config: FinetuneConfig
 ) -> np.memmap:
     """Keep arrays for each pair of frames, which may take gigabytes, in a temporary file.

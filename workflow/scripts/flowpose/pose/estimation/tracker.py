@@ -14,8 +14,8 @@ identities, this one *masks* occluders: it paints over the people in front befor
 2. Predict the ROI of each track, with constant velocity.
 3. Run the landmark network on the predicted ROIs of the tracks that were in full view.
 4. Run it on those of the remaining tracks that overlap somebody already found, who is masked.
-5. About three times a second, run the detector with everybody masked. A detection continues a lost
-   track if exactly one is near it. Otherwise it starts a new track.
+5. About three times a second, and whenever nobody is observed, run the detector with everybody
+   masked. A detection continues a lost track if exactly one is near it, or starts a new track.
 6. Update the state of the tracks, and delete those that have ended.
 
 A track is in one of these states:
@@ -87,7 +87,8 @@ _SCENE_CUT_DIFFERENCE = 0.15
 # (measured on 10 people and 15 false positives in 7 videos). See `compute_bone_jitter`.
 MAX_BONE_JITTER = 0.08
 _BONE_JITTER_LAG_S = 0.05
-# Below this frame rate, the bones of people may change as much as those of false positives.
+# Below this frame rate, the bones of people may change as much as those of false positives. So
+# frames are never skipped to below it.
 _MIN_RATE_HZ = 10
 # A tentative track is confirmed after this time.
 _TENTATIVE_S = 0.5
@@ -132,7 +133,7 @@ class Observation:
         joints_2d: The landmarks in px of the image, shape (J, 2).
         joints_3d: The landmarks in m from the middle of the hips; x right, y down, z forward.
         confidence: The visibility of each landmark, 0 to 1; 0 if it lies on a masked occluder.
-        roi: The region of interest around the person, px.
+        roi: The region of interest: the middle of the hips and a point above the head, px.
         main_joints: The 14 joints of METRO_14, px. They are used to compare and to mask people.
         bone_lengths: The lengths of the 15 LENGTH_BONES, m.
         had_masked_input: Whether other people were masked in the network's input.
@@ -397,6 +398,7 @@ class Tracker:
         bones = observation.bone_lengths
         bone_change = float(np.abs(bones - previous.bone_lengths).sum() / bones.sum())
         # The bone jitter of a possible false positive must be measured in every frame.
+        # The comparison is also false for NaN.
         may_be_false = track.is_tentative or not bone_change < MAX_BONE_JITTER / 2
         track.is_slow = _mean_joint_distance(observation, previous) < slow_px and not may_be_false
 
@@ -484,6 +486,7 @@ class _RoiCrop:
 
     def __init__(self, roi: Roi) -> None:
         x, y = (roi[1] - roi[0]) * 2 * _CROP_SCALE / LANDMARK_INPUT_PX
+        # This maps the crop's upward axis onto the line from the hips to the head.
         self._matrix = np.array([[-y, -x], [x, -y]])
         self._offset = roi[0] - self._matrix @ [LANDMARK_INPUT_PX / 2, LANDMARK_INPUT_PX / 2]
         self.scale = np.sqrt(np.linalg.det(self._matrix))  # px of the image per px of the crop

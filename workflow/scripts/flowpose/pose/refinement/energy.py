@@ -10,7 +10,7 @@ Given:
 
     X0, r0   the first estimate, which is both the initial value and the prior
     proj     the projection of the pinhole camera, in px
-    s[t]     m per px at the person, r0_z[t] / focal length. It makes all residuals lengths.
+    s[t]     m per px at the person, r0_z[t] / focal length. It converts px to m.
     dt[t]    the time from frame t to t+1, in units of 0.1 s. D f[t] = (f[t+1] - f[t]) / dt[t] is
              a velocity, and DD f an acceleration. So the sigmas hold for any frame rate.
 
@@ -27,8 +27,8 @@ The energy is the sum of huber(e) over every component e of these residuals:
     acceleration  (DD [X, r] - expected_acceleration) / sigma_acceleration   the motion is smooth
     rotation      rotation_vector(R) / sigma_rotation                        R is small
 
-huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so errors above one sigma count only
-linearly. The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
+huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
+The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
 `_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
 and the expected acceleration are computed once from what is given, and do not change with the pose.
 """
@@ -55,7 +55,8 @@ TIME_UNIT_S = 0.1
 
 # A foot contact that lasts this long is a stance.
 _STANCE_WINDOW_S = 0.5
-# Between these mean contacts in that window, the sigma goes from that of contact to that of stance.
+# As the mean contact in that window rises from the first value to the second, the sigma goes from
+# `sigma_contact_m` to `sigma_stance_m`.
 _STANCE_RAMP = (0.8, 0.95)
 # An acceleration of the root that survives a Gaussian filter of this sigma is real, as in a jump.
 _ROOT_FILTER_S = 0.3
@@ -65,7 +66,8 @@ _CUTOFF_HZ = 6
 _MAX_CUTOFF_PER_FPS = 0.4
 # The power of the motion is measured from this frequency up to the cutoff.
 _MIN_MOTION_HZ = 1
-# The power of the noise in that band, as a multiple of its power above the cutoff.
+# The power of the estimate's noise from there to the cutoff, as a multiple of its power above the
+# cutoff, where there is only noise.
 _NOISE_POWER_RATIO = 8
 # The low-pass filter spreads an error of the estimate this far, forward and backward in time.
 _ERROR_SPREAD_S = 0.2
@@ -76,9 +78,8 @@ _N_JOINTS = len(METRO_14)
 # The variables of a frame: x, y and z of each joint relative to the root, then those of the root.
 N_VARIABLES = 3 * _N_JOINTS + 3
 Variables = Float[np.ndarray, "T 45"]
-_Accelerations = Float[
-    np.ndarray, "T-2 45"
-]  # of the variables, in all but the first and last frame
+# Of the variables, in all but the first and the last frame.
+_Accelerations = Float[np.ndarray, "T-2 45"]
 
 # `_BONE_MATRIX @ joints` are the vectors of the 15 bones: each row is 1 and -1 at a bone's ends.
 _BONE_MATRIX = np.array([np.eye(_N_JOINTS)[a] - np.eye(_N_JOINTS)[b] for a, b in LENGTH_BONES])
@@ -179,7 +180,7 @@ class PoseEnergy:
 
         time = observations.time
         inv_dt = TIME_UNIT_S / np.diff(time)[:, None]  # (T-1, 1)
-        m_per_px = (np.maximum(root[:, 2:], MIN_DEPTH_M) / camera.focal)[:, None]  # (T, 1, 2)
+        m_per_px = (np.maximum(root[:, 2:], MIN_DEPTH_M) / camera.focal)[:, None]  # s in x and y
         confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
         flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
         contact_sigma = _compute_contact_sigma(observations, config)
@@ -292,12 +293,12 @@ class PoseEnergy:
         each_frame = sparse.eye_array(n_frames)
         # A frame has 15 points: the 14 joints, then the root.
         each_point = np.eye(_N_JOINTS + 1)
-        joints = np.eye(_N_JOINTS, _N_JOINTS + 1)
+        select_joints = np.eye(_N_JOINTS, _N_JOINTS + 1)
         joints_plus_root = np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)]
         return {
-            "joints": combine(each_frame, joints),
+            "joints": combine(each_frame, select_joints),
             "joints_camera": combine(each_frame, joints_plus_root),
-            "bones": combine(each_frame, _BONE_MATRIX @ joints),
+            "bones": combine(each_frame, _BONE_MATRIX @ select_joints),
             "ankle_displacement": combine(_build_difference(n_frames), joints_plus_root[ANKLES]),
             "acceleration": combine(self._second_derivative, each_point),
             "rotation": d_rotation,

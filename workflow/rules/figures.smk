@@ -14,9 +14,9 @@ rule moment:
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("take_moment.py"),
+        code=code_digest("extract_preview.py"),
     script:
-        "../scripts/take_moment.py"
+        "../scripts/extract_preview.py"
 
 
 # The figures of a sequence, and what each shows.
