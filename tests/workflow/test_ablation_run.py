@@ -29,9 +29,10 @@ def test_the_rows_that_come_with_the_workflow(project):
     """config/ablation.yaml can be added to any config."""
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
     planned = project.planned(target="ablation")
-    # Only the variant in `mode: paper` needs its own frames and estimates. It uses the large
-    # RAFT, which the toy does not.
-    own = {"frames": 2, "truth": 2, "estimates": 2, "flow_initial": 2}
+    # Only the variant in `mode: paper` needs its own frames and estimates. Its finetuning does not
+    # start from flow_0.h5.
+    own = {"frames": 2, "truth": 2, "estimates": 2}
+    assert "flow_initial" not in planned
     assert {rule: planned[rule] for rule in own} == own
     assert planned["flow_paper"] == 4 and planned["flow_adapted"] == 4
     assert planned["pose_scores"] == 18

@@ -40,7 +40,7 @@ def test_finished_results_are_current(project):
         for path in results.rglob("*.*")
         if path.is_file() and "logs" not in path.parts
     }
-    assert len(made) == 47 and found == dict.fromkeys(made, "")
+    assert len(made) == 49 and found == dict.fromkeys(made, "")
 
 
 def test_changed_inputs_are_found_without_snakemakes_records(project):

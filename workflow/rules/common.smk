@@ -179,7 +179,8 @@ def crops_to_person(w):
 
 def allows_nobody(w):
     """With a true flow, a sequence can be evaluated even if MediaPipe finds nobody in it."""
-    return bool(true_flow(w)) and not crops_to_person(w) and not is_paper(w)
+    searches = sequence(w).uses_people_file() and not is_paper(w)
+    return searches and bool(true_flow(w)) and not crops_to_person(w)
 
 
 def refinement(w):
