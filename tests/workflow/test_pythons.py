@@ -64,4 +64,9 @@ def test_the_library_alone_finds_the_same_as_the_workflow(clone):
 
 
 def test_the_unit_tests_pass(clone):
-    subprocess.run(["make", "unit"], cwd=clone, check=True)
+    """`make test` has run them with the Python of this process. So that one only imports the API."""
+    version = run(clone, ".venv/bin/python", "-c", "import sys; print(sys.version_info[:2])")
+    if version.strip() == str(sys.version_info[:2]):
+        run(clone, "../python/bin/python", "-c", "import flowpose; flowpose.process_video")
+    else:
+        subprocess.run(["make", "unit"], cwd=clone, check=True)

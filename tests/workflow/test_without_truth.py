@@ -9,6 +9,7 @@ from flowpose.geometry.skeletons import METRO_14
 
 COUNTS = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
 PLAUSIBLE = ["pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3"]
+PHOTOMETRIC = ["photometric_error", "network_photometric_error"]
 AGREEMENT = ["pose_flow_px", "pose_flow_height_percent"]
 
 
@@ -31,8 +32,8 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     jobs = {"truth": 2, "pose_scores": 2, "flow_scores": 6, **tables, **pictures}
     assert run.jobs() == jobs
     table = pd.read_csv(project.folder / "results" / "table.csv")
-    assert list(table.columns) == [*COUNTS, *PLAUSIBLE, *AGREEMENT]
-    assert np.isfinite(table[[*PLAUSIBLE, *AGREEMENT]]).all(axis=None)
+    assert list(table.columns) == [*COUNTS, *PLAUSIBLE, *PHOTOMETRIC, *AGREEMENT]
+    assert np.isfinite(table[[*PLAUSIBLE, "photometric_error", *AGREEMENT]]).all(axis=None)
     # The refinement makes the pose smoother, its bones more constant, and its motion like the flow.
     cycles = table[table["sequence"] == "mean"].set_index("cycle")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
@@ -63,7 +64,8 @@ def test_with_joints_marked_in_the_picture_errors_are_those_there(project):
     run = project.snakemake()
     assert run.ok, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv")
-    flow = ["epe_px", "epe_height_percent", "epe_reference", "pose_flow_px"]
+    flow = ["epe_px", "epe_height_percent", "photometric_error"]
+    flow += ["network_epe_px", "network_photometric_error", "epe_reference", "pose_flow_px"]
     errors = ["motion_px", "error_2d_px", "pck_2d_percent"]
     assert list(table.columns) == [*COUNTS, *errors, *PLAUSIBLE, *flow]
     last = table[table["sequence"] == "right"].iloc[-1]
