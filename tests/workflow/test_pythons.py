@@ -64,7 +64,7 @@ def test_the_library_alone_finds_the_same_as_the_workflow(clone):
 
 
 def test_the_unit_tests_pass(clone):
-    """`make test` has run them with the Python of this process. So that one only imports the API."""
+    """`make test` runs them with the Python of this process, so that one only imports the API."""
     version = run(clone, ".venv/bin/python", "-c", "import sys; print(sys.version_info[:2])")
     if version.strip() == str(sys.version_info[:2]):
         run(clone, "../python/bin/python", "-c", "import flowpose; flowpose.process_video")
