@@ -83,7 +83,8 @@ def test_only_the_heads_change(with_batch_norm, guide):
 
 def test_all_weights_change_but_not_the_statistics_of_batch_norm(with_batch_norm, guide):
     before = copy.deepcopy(with_batch_norm.state_dict())
-    finetune("all", with_batch_norm.train(), guide, FinetuneConfig(1))
+    # The layer that reads the flow gets a gradient only from the second update on.
+    finetune_all(with_batch_norm.train(), SCENE.frames, guide, FinetuneConfig(1), updates=2)
     for name, value in with_batch_norm.named_parameters():
         assert not name.endswith("weight") or not torch.equal(value, before[name]), name
     for name, value in with_batch_norm.named_buffers():

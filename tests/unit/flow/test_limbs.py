@@ -114,10 +114,10 @@ def test_a_limb_is_occluded_where_a_nearer_one_will_cover_it():
 
 def test_a_limb_that_leaves_the_image_is_occluded():
     joints = np.full((2, 14, 3), np.nan)
-    joints[:, AT["r_knee"]] = [(0, 0, 0), (0.5, 0, 0)]
-    joints[:, AT["r_ankle"]] = [(0.4, 0, 0), (0.9, 0, 0)]
-    limbs = Body(far_pose(joints, PX_PER_M, [170, 100])).render(0, SIZE)
-    assert np.flatnonzero(limbs.mask[100] & ~limbs.occluded[100]).max() == SIZE[1] - 1 - 50
+    joints[:, JOINT["r_knee"]] = [(0, 0, 0), (0.5, 0, 0)]
+    joints[:, JOINT["r_ankle"]] = [(0.4, 0, 0), (0.9, 0, 0)]
+    limbs = Body(far_pose(joints, PX_PER_M, [170, 100])).render(0, SHAPE)
+    assert np.flatnonzero(limbs.mask[100] & ~limbs.occluded[100]).max() == SHAPE[1] - 1 - 50
 
 
 def test_a_body_is_drawn_where_it_was_detected_and_moves_as_the_pose_does():

@@ -62,7 +62,11 @@ class CheckpointFile:
         return None
 
     def write(self, checkpoint: Checkpoint) -> None:
-        """Replace the checkpoint. A failure is logged, and does not stop the finetuning."""
+        """Replace the checkpoint. A failure is logged, and does not stop the finetuning.
+
+        Args:
+            checkpoint: The state after the latest epoch.
+        """
         try:
             with atomic_write(self.path) as temporary:
                 torch.save({**vars(checkpoint), "fingerprint": self._fingerprint}, temporary)
