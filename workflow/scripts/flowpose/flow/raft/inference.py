@@ -204,7 +204,7 @@ def _parallel_map(device: torch.device, area_px: int) -> Iterator[Callable[..., 
     only one of these can be open at a time.
     """
     threads = torch.get_num_threads()
-    if device.type == "cuda" or threads * area_px > _MAX_PARALLEL_AREA_PX:
+    if device.type != "cpu" or threads * area_px > _MAX_PARALLEL_AREA_PX:
         yield map
         return
     try:
