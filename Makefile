@@ -49,7 +49,7 @@ test-pythons: .venv/dev
 test-conda: .venv/dev
 	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
 
-# The tests of the library alone, which take a minute or two.
+# The tests of the library alone, which take a few minutes.
 unit: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) tests/unit
 

@@ -75,7 +75,9 @@ def test_variants_are_compared(project):
     # With ground truth, the table has no metrics that work without it.
     assert not [name for name in WITHOUT_TRUTH if name in table]
     # The true flow is not known.
-    for metric in (of.name for of in MAIN_METRICS if of.name not in (*WITHOUT_TRUTH, *DENSE_NAMES)):
+    for metric in (
+        entry.name for entry in MAIN_METRICS if entry.name not in (*WITHOUT_TRUTH, *DENSE_NAMES)
+    ):
         ours, before, after = (table[metric], own.loc[0, metric], own.loc[2, metric])
         np.testing.assert_allclose(ours["as estimated"], before, rtol=1e-5)
         np.testing.assert_allclose(ours["as configured"], after, rtol=1e-5)

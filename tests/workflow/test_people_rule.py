@@ -173,7 +173,9 @@ def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
         pictures = np.zeros((12, 240, 320, 3), np.uint8)
         pictures[:, hips - 8 : hips + 8, 150:166] = 255
         write_video(project.folder / f"{name}.mkv", pictures, "ffv1", fps=30)
-        targets = [f"results/video/{of}" for of in ("table.csv", "motion.csv", f"{name}/page.html")]
+        targets = [
+            f"results/video/{file}" for file in ("table.csv", "motion.csv", f"{name}/page.html")
+        ]
         run = project.snakemake("--config", f"video={name}.mkv", target=targets)
         assert run.ok and run.text.rstrip().endswith(f"results/video/{name}/page.html"), run.text
         assert ("The legs are not in the picture" in run.text) == (name == "tuesday")

@@ -59,7 +59,7 @@ def test_the_library_alone_finds_the_same_as_the_workflow(clone):
 
     shutil.rmtree(clone / "docs/example")
     run(clone, "../python/bin/python", "-c", "".join(example))
-    drawn, shown = (sorted(os.listdir(of / "docs/example")) for of in (clone, ROOT))  # noqa: PTH208
+    drawn, shown = (sorted(os.listdir(root / "docs/example")) for root in (clone, ROOT))  # noqa: PTH208
     assert drawn == shown
 
 

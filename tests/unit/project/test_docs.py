@@ -11,7 +11,7 @@ from flowpose.config import EnergyConfig
 
 ROOT = Path(__file__).parents[3]
 PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"
-PAGES = sorted(str(page.relative_to(ROOT)) for of in PATTERNS for page in ROOT.glob(of))
+PAGES = sorted(str(page.relative_to(ROOT)) for pattern in PATTERNS for page in ROOT.glob(pattern))
 FOLDERS = "benchmarks|config|docs|envs|findings|flowpose|planning|profiles|tests|training|workflow"
 
 
