@@ -6,7 +6,7 @@ from pathlib import Path
 from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
 
 # If a training step needs more than this to store all activations, the job reserves only what it
-# needs to recompute them. That takes about 1.3 times as long.
+# needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
