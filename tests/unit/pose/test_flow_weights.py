@@ -6,7 +6,11 @@ import pytest
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.refinement.flow_weights import compute_flow_weights, detect_foot_contact
+from flowpose.pose.refinement.flow_weights import (
+    compute_flow_weights,
+    detect_foot_contact,
+    sample_joint_flow,
+)
 
 T = 3
 R_ANKLE, L_ANKLE = METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]
@@ -20,11 +24,16 @@ def keypoints():
     return keypoints
 
 
+def weigh(keypoints, fb_errors, *, image_shape, px_per_m):
+    no_flow = np.zeros((T - 1, *image_shape, 2), np.float32)
+    return compute_flow_weights(sample_joint_flow(no_flow, keypoints, fb_errors), px_per_m)
+
+
 def test_the_weight_falls_with_the_fb_error_in_metres(keypoints):
     """It is one half at 3 cm."""
     fb_errors = np.zeros((2, 50, 50), np.float32)
     fb_errors[:, 42:45, 11:14] = 6
-    weights = compute_flow_weights(
+    weights = weigh(
         keypoints, fb_errors, image_shape=(400, 400), px_per_m=np.array([200.0, 100, 50])
     )
     expected = np.ones((2, 14))
@@ -36,17 +45,16 @@ def test_fb_errors_are_interpolated_between_cells_that_need_not_be_square(keypoi
     """The cell of row 1 and column 2 has its middle at x = 24.5 and y = 29.5."""
     fb_errors = np.zeros((2, 5, 10), np.float32)
     fb_errors[:, 1, 2] = 4
+    keypoints[:] = 90
     keypoints[:, 0], keypoints[:, 1], keypoints[:, 2] = (24.5, 29.5), (29.5, 29.5), (24.5, 39.5)
-    weights = compute_flow_weights(
-        keypoints, fb_errors, image_shape=(100, 100), px_per_m=np.full(T, 100.0)
-    )
+    weights = weigh(keypoints, fb_errors, image_shape=(100, 100), px_per_m=np.full(T, 100.0))
     sampled = 100 * 0.03 * np.sqrt(1 / weights[:, :4] - 1)
     np.testing.assert_allclose(sampled, [[4, 2, 2, 0]] * 2, atol=1e-5)
 
 
 def test_the_flow_of_undetected_keypoints_has_no_weight(keypoints):
     keypoints[1, 5] = np.nan
-    weights = compute_flow_weights(
+    weights = weigh(
         keypoints, np.zeros((2, 50, 50), np.float32), image_shape=(400, 400), px_per_m=np.ones(T)
     )
     assert np.argwhere(weights != 1).tolist() == [[1, 5]] and weights[1, 5] == 0

@@ -10,7 +10,7 @@ from flowpose.geometry.skeletons import METRO_14, swap_permutations
 from flowpose.geometry.vectors import person_height
 from flowpose.io import hdf5
 from flowpose.io.pose_file import read_repairs, write_pose
-from flowpose.pose.refinement.flow_weights import propagate_points
+from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
@@ -32,9 +32,8 @@ class Scene:
     height: float
 
     def detect(self, flow_weights=FULL_WEIGHTS):
-        return detect_swaps_and_outliers(
-            self.joints, self.keypoints, self.flow, flow_weights, CAMERA
-        )
+        tracks = sample_joint_flow(self.flow, self.keypoints).tracks
+        return detect_swaps_and_outliers(self.joints, self.keypoints, tracks, flow_weights, CAMERA)
 
     def swap(self, keypoints_swapped, pose_swapped):
         self.keypoints, self.joints = (
@@ -248,7 +247,7 @@ def test_points_are_propagated_over_several_frames():
     flow[0, 5, 5], flow[1, 5, 7], flow[2, 8, 7] = (2, 0), (0, 3), (1, 1)
     points = np.full((4, 14, 2), np.nan)
     points[0, 0], points[1, 1], points[2, 2] = (5, 5), (19, 19.5), (3, 3)
-    after_1, after_2, after_3 = propagate_points(flow, points, 3)
+    after_1, after_2, after_3 = sample_joint_flow(flow, points).tracks
     np.testing.assert_array_equal(
         [after_1[0, 0], after_2[0, 0], after_3[0, 0]], [(7, 5), (7, 8), (8, 9)]
     )

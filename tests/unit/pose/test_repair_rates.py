@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
 
+from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
@@ -17,8 +18,9 @@ NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 def detect(sequence: NoisySequence) -> Repairs:
     keypoints = sequence.keypoints.detected_joints()
     flow_weights = np.isfinite(keypoints[:-1]).all(-1).astype(float)
+    tracks = sample_joint_flow(sequence.flow, keypoints).tracks
     return detect_swaps_and_outliers(
-        sequence.pose.joints_3d, keypoints, sequence.flow, flow_weights, sequence.camera
+        sequence.pose.joints_3d, keypoints, tracks, flow_weights, sequence.camera
     )
 
 

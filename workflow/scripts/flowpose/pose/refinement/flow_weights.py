@@ -1,4 +1,4 @@
-"""What the optical flow tells about the joints: its reliability, foot contacts and point tracks."""
+"""What the optical flow tells about the joints: their tracks, its reliability, foot contacts."""
 
 import numpy as np
 from jaxtyping import Float
@@ -11,49 +11,61 @@ from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.pose.refinement.energy import TIME_UNIT_S
+from flowpose.types.flow import TRACK_STEPS, JointFlow
 
 # The forward-backward error at which the flow gets the weight 1/2, in m at the person.
 _FB_ERROR_SCALE_M = 0.03
 # An ankle that moves less than this in 0.1 s is probably on the ground.
 _CONTACT_SPEED_M = 0.02
 
-FlowWeights = Float[np.ndarray, "T-1 14"]  # 0 to 1
-# `tracks[k, t]` is where the flow has moved the points of frame t by frame t + k + 1, px.
-Tracks = Float[np.ndarray, "steps T 14 2"]
+FlowWeights = Float[np.ndarray, "pairs 14"]  # 0 to 1, from each frame to the next
 
 
-def compute_flow_weights(
-    keypoints: Joints2D,
-    fb_errors: Stream[FbErrorMap] | None,
-    *,
-    image_shape: tuple[int, int],
-    px_per_m: Values,
-) -> FlowWeights:
+def sample_joint_flow(
+    flow: Flows, keypoints: Joints2D, fb_errors: Stream[FbErrorMap] | None = None
+) -> JointFlow:
+    """Track the keypoints of every frame along a dense flow. Each flow field is read once.
+
+    Args:
+        flow: The T-1 flow fields, px.
+        keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
+        fb_errors: T-1 maps of the forward-backward error in px, at any resolution. None means that
+            there is no error.
+
+    Returns:
+        The tracks, which end when they leave the image, and the errors at the keypoints.
+    """
+    tracks = np.full((TRACK_STEPS, *keypoints.shape), np.nan, np.float32)
+    fb_error = np.zeros(keypoints[:-1].shape[:2])
+    for t in range(len(keypoints) - 1):
+        field = flow[t]
+        # The tracks that started 0, 1, ... frames ago are now in frame t, and move on together.
+        age = np.arange(min(TRACK_STEPS, t + 1))
+        positions = np.stack([keypoints[t], *tracks[age[:-1], t - age[1:]]])
+        tracks[age, t - age] = positions + sample_flow(field, positions)
+        if fb_errors is not None:
+            errors = fb_errors[t]
+            cells_per_px = np.divide(errors.shape, field.shape[:2])[::-1]  # x and y
+            cells = ((np.nan_to_num(keypoints[t]) + 0.5) * cells_per_px - 0.5).astype(np.float32)
+            fb_error[t] = map_coordinates(errors, cells.T[::-1], order=1, mode="nearest")
+    return JointFlow(tracks, fb_error)
+
+
+def compute_flow_weights(flow: JointFlow, px_per_m: Values) -> FlowWeights:
     """Weight the flow at each keypoint by its forward-backward consistency.
 
     An error e gives the weight 1 / (1 + (e / 0.03 m)²) (Geman-McClure).
 
     Args:
-        keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
-        fb_errors: T-1 maps of the forward-backward error in px, at any resolution.
-            If None, every detected keypoint gets the weight 1.
-        image_shape: Height and width of the frames in px.
+        flow: The flow at the keypoints of T frames.
         px_per_m: Scale of the person in each frame, shape (T,).
 
     Returns:
-        Weights from 0 to 1, shape (T-1, 14); 0 for undetected keypoints.
+        Weights from 0 to 1, shape (T-1, 14); 0 where the keypoint or its flow is missing.
     """
-    is_detected = is_finite(keypoints[:-1])
-    if fb_errors is None:
-        return is_detected.astype(float)
-    cells_per_px = np.array(fb_errors[0].shape[::-1]) / image_shape[::-1]  # x and y
-    cells = ((np.nan_to_num(keypoints[:-1]) + 0.5) * cells_per_px - 0.5).astype(np.float32)
-    fb_error_px = [
-        map_coordinates(fb_errors[t], xy.T[::-1], order=1, mode="nearest")
-        for t, xy in enumerate(cells)
-    ]
-    fb_error_m = np.array(fb_error_px) / px_per_m[:-1, None]
-    return np.where(is_detected, 1 / (1 + (fb_error_m / _FB_ERROR_SCALE_M) ** 2), 0)
+    fb_error_m = flow.fb_error / px_per_m[:-1, None]
+    weights = 1 / (1 + (fb_error_m / _FB_ERROR_SCALE_M) ** 2)
+    return np.where(is_finite(flow.tracks[0, :-1]), np.nan_to_num(weights), 0)
 
 
 def detect_foot_contact(
@@ -94,24 +106,3 @@ def detect_foot_contact(
     contact_by_flow = flow_weights[:, ANKLES] * compute_contact(rays_after_flow)
     contact_by_keypoints = compute_contact(rays[1:])
     return np.maximum(contact_by_flow, contact_by_keypoints)
-
-
-def propagate_points(flow: Flows, points: Joints2D, n_steps: int) -> Tracks:
-    """Track the points of every frame along the flow. Each flow field is read once.
-
-    Args:
-        flow: The T-1 flow fields, px.
-        points: Where the tracks start in each frame, px, shape (T, 14, 2).
-        n_steps: For how many frames a point is tracked.
-
-    Returns:
-        The tracks, px, shape (n_steps, T, 14, 2). Element [k, t] is in frame t + k + 1. It is NaN
-        if the track has left the image before, or if the sequence has ended.
-    """
-    tracks = np.full((n_steps, *points.shape), np.nan, np.float32)
-    for t in range(len(points) - 1):
-        # The tracks that started 0, 1, ... frames ago are now in frame t, and move on together.
-        age = np.arange(min(n_steps, t + 1))
-        positions = np.stack([points[t], *tracks[age[:-1], t - age[1:]]])
-        tracks[age, t - age] = positions + sample_flow(flow[t], positions)
-    return tracks

@@ -2,7 +2,6 @@
 
 import logging
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -22,17 +21,21 @@ from flowpose.arrays import (
 from flowpose.config import EnergyConfig, check_height
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
-from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, swap_permutations
-from flowpose.geometry.vectors import is_finite, norm, root_relative
+from flowpose.geometry.vectors import norm, root_relative
 from flowpose.pose.feet import add_feet
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
 from flowpose.pose.refinement.energy import Observations
-from flowpose.pose.refinement.flow_weights import compute_flow_weights, detect_foot_contact
+from flowpose.pose.refinement.flow_weights import (
+    compute_flow_weights,
+    detect_foot_contact,
+    sample_joint_flow,
+)
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.pose.refinement.solver import minimise_energy
+from flowpose.types.flow import JointFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
@@ -52,7 +55,7 @@ _log = logging.getLogger(__name__)
 def refine_pose(
     estimate: Pose,
     keypoints: Keypoints,
-    flow: Flows,
+    flow: JointFlow | Flows,
     camera: PinholeCamera,
     time: Times,
     *,
@@ -73,11 +76,12 @@ def refine_pose(
     Args:
         estimate: The first estimate of the pose in T frames.
         keypoints: The 2D joints that were detected in these frames, with their confidence.
-        flow: The T-1 flow fields from each frame to the next, px, each of shape (H, W, 2).
+        flow: The flow at the keypoints. Or the T-1 dense fields from each frame to the next, px,
+            each of shape (H, W, 2).
         camera: The camera of the T frames.
         time: The time of each frame, s, shape (T,).
-        fb_errors: T-1 maps of the flow's forward-backward error, px, at any resolution. The flow
-            counts less where it is large. If None, the flow has its full weight everywhere.
+        fb_errors: T-1 maps of a dense flow's forward-backward error, px, at any resolution. The
+            flow counts less where it is large. If None, it has its full weight everywhere.
         height: The height of the person in m, from 0.4 to 2.6. It scales the joints and the root
             trajectory. If None, the estimate keeps its size.
         network: Whether the lifting network corrects the depth of MediaPipe's poses, or a file
@@ -109,16 +113,15 @@ def refine_pose(
             estimate = _scale_pose(estimate, height)
         return RefinedPose(smooth_pose(estimate, time, camera, smooth))
     _check_length("keypoints", len(keypoints.joints_2d), n_frames)
-    _check_length("flow", len(flow), n_frames - 1)
-    if fb_errors is not None:
-        _check_length("fb_errors", len(fb_errors), n_frames - 1)
+    if not isinstance(flow, JointFlow):
+        _check_length("flow", len(flow), n_frames - 1)
+        if fb_errors is not None:
+            _check_length("fb_errors", len(fb_errors), n_frames - 1)
+        flow = sample_joint_flow(flow, keypoints.detected_joints(), fb_errors)
+    _check_length("flow", len(flow.fb_error), n_frames - 1)
+    flow_weights = compute_flow_weights(flow, estimate.px_per_m)
+    joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
 
-    weigh_flow_at = partial(
-        compute_flow_weights,
-        fb_errors=fb_errors,
-        image_shape=flow[0].shape[:2],
-        px_per_m=estimate.px_per_m,
-    )
     # Move the root to the middle of the hips.
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
     joints = estimate.joints_3d - hips[:, None]
@@ -129,14 +132,16 @@ def refine_pose(
     # 1. Repair left/right swaps and outliers.
     repairs = None
     if repair:
-        flow_weights = weigh_flow_at(keypoints.detected_joints())
         repairs = detect_swaps_and_outliers(
-            joints, keypoints.detected_joints(), flow, flow_weights, camera
+            joints, keypoints.detected_joints(), flow.tracks, flow_weights, camera
         )
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
         permutations = swap_permutations(repairs.pose_swapped)
         joints = np.take_along_axis(joints, permutations[..., None], axis=1)
         keypoints = keypoints.apply_repairs(repairs)
+        permutations = swap_permutations(repairs.keypoints_swapped[:-1])
+        joint_flow = np.take_along_axis(joint_flow, permutations[..., None], axis=1)
+        flow_weights = np.take_along_axis(flow_weights, permutations, axis=1)
         was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
         prior_weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
 
@@ -153,15 +158,13 @@ def refine_pose(
         network=network,
     )
 
-    # 3. Sample the flow at the keypoints. Projected joints stand in for the missing ones.
+    # 3. Find the foot contacts. Projected joints stand in for the missing keypoints.
     projected = camera.project(joints + root[:, None])
     filled_keypoints = np.where(
         np.isfinite(keypoints.detected_joints()), keypoints.detected_joints(), projected
     )
-    joint_flow = sample_flow_at_joints(filled_keypoints, flow)
     # An undetected joint may be occluded. Then the flow there is that of something else.
-    has_flow = is_finite(joint_flow) & is_detected[:-1] & is_detected[1:]
-    flow_weights = np.where(has_flow, weigh_flow_at(filled_keypoints), 0)
+    flow_weights = np.where(is_detected[:-1] & is_detected[1:], flow_weights, 0)
     foot_contact = detect_foot_contact(
         filled_keypoints, joint_flow, flow_weights, root, camera, time
     )

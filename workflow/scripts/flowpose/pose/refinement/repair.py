@@ -12,7 +12,7 @@ from itertools import product
 import numpy as np
 from jaxtyping import Bool, Float, Int
 
-from flowpose.arrays import Flows, FrameMask, Joints2D, Joints3D, Pixels, Values
+from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Values
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.skeletons import (
     HEIGHT_M,
@@ -23,11 +23,12 @@ from flowpose.geometry.skeletons import (
     swap_permutations,
 )
 from flowpose.geometry.vectors import is_finite, left_to_right, norm, person_height
-from flowpose.pose.refinement.flow_weights import FlowWeights, Tracks, propagate_points
+from flowpose.pose.refinement.flow_weights import FlowWeights
+from flowpose.types.flow import TRACK_STEPS, Tracks
 from flowpose.types.pose import Repairs
 
 # The flow bridges at most this many consecutive outliers, or frames without keypoints.
-_MAX_GAP_FRAMES = 2
+_MAX_GAP_FRAMES = TRACK_STEPS - 1
 
 # An outlier counts only if the flow before or after it has at least this weight. Otherwise, the
 # flow may have lost a fast limb.
@@ -76,7 +77,7 @@ _StateCosts = Float[np.ndarray, "_ 8"]  # of each state, in each frame or pair o
 def detect_swaps_and_outliers(
     joints: Joints3D,
     keypoints: Joints2D,
-    flow: Flows,
+    tracks: Tracks,
     flow_weights: FlowWeights,
     camera: PinholeCamera,
 ) -> Repairs:
@@ -85,7 +86,7 @@ def detect_swaps_and_outliers(
     Args:
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
-        flow: The T-1 flow fields, px.
+        tracks: Where the flow moves the keypoints, px; see `JointFlow`.
         flow_weights: The reliability of the flow at the keypoints, 0 to 1, shape (T-1, 14).
         camera: The camera of the T frames.
 
@@ -93,7 +94,6 @@ def detect_swaps_and_outliers(
         What has to be repaired. The outliers refer to the joints after the swaps are undone.
     """
     height_px = person_height(keypoints)
-    tracks = propagate_points(flow, keypoints, _MAX_GAP_FRAMES + 1)
     keypoints_swapped = np.zeros((len(joints), len(LIMB_GROUPS)), bool)
     pose_swapped = np.zeros_like(keypoints_swapped)
     # During a long gap, the person may have turned around. So each segment is solved separately.
