@@ -73,3 +73,19 @@ def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
     x, y = cv2.split(forward + warp(backward, forward))
     # cv2.magnitude would round differently from run to run, depending on the memory's alignment.
     return np.sqrt(x * x + y * y)
+
+
+def apply_homography(
+    homography: Float[np.ndarray, "*batch 3 3"], points: Float[np.ndarray, "*batch n 2"]
+) -> Float[np.ndarray, "*batch n 2"]:
+    """Map points by a projective transform.
+
+    Args:
+        homography: The matrix, which acts on columns (x, y, 1), shape (..., 3, 3).
+        points: Positions, shape (..., n, 2).
+
+    Returns:
+        The new positions, shape (..., n, 2).
+    """
+    mapped = points @ homography[..., :2].mT + homography[..., None, :, 2]
+    return mapped[..., :2] / mapped[..., 2:]

@@ -14,9 +14,11 @@ from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Points2D, Points3D, Progress, Times
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
 from flowpose.paper.energy import PaperEnergy, PaperEnergy2D, PoseWeights
+from flowpose.types.flow import BackgroundFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 
@@ -46,6 +48,8 @@ def refine_pose(
     *,
     weights: Mapping[str, float],
     fb_errors: Stream[FbErrorMap] | None = None,
+    background: BackgroundFlow | None = None,
+    header: FramesHeader | None = None,
     progress: Progress = iter,
     **options: Any,
 ) -> RefinedPose:
@@ -62,6 +66,8 @@ def refine_pose(
         time: Not used.
         weights: The fields of `PoseWeights` that differ from the paper's.
         fb_errors: Not used.
+        background: Not used.
+        header: Not used.
         progress: Shows the progress of the steps.
         **options: The fields of `AdamOptions` that differ from the paper's.
 

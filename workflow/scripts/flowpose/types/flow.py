@@ -42,3 +42,35 @@ class JointFlow:
 
     tracks: Tracks
     fb_error: Float[np.ndarray, "pairs 14"]
+
+
+@dataclass(frozen=True)
+class BackgroundFlow:
+    """The flow of the background into each of T frames from the frame before, in px of the video.
+
+    A row is NaN if the flow is not known, as with a blank background or after a cut. The first row
+    is never used, so any range of consecutive rows is valid, too.
+
+    Attributes:
+        homography: Maps points of the background from frame t-1 to frame t, shape (T, 3, 3).
+        centre: The mean of the points to which it was fitted, shape (T, 2).
+        spread: Their standard deviation in x and y, shape (T, 2).
+        parallax: By how much the points have moved away from the homography, shape (T,). Its sum
+            over many frames stays small unless the camera travels past near and far things.
+    """
+
+    homography: Float[np.ndarray, "T 3 3"]
+    centre: Float[np.ndarray, "T 2"]
+    spread: Float[np.ndarray, "T 2"]
+    parallax: Float[np.ndarray, "T"]
+
+    def select_frames(self, frames: slice) -> "BackgroundFlow":
+        """Select consecutive frames.
+
+        Args:
+            frames: Their range.
+
+        Returns:
+            The flow of these frames.
+        """
+        return BackgroundFlow(*(values[frames] for values in vars(self).values()))

@@ -21,6 +21,7 @@ from flowpose.arrays import (
 from flowpose.config import EnergyConfig, check_height
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, swap_permutations
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.pose.feet import add_feet
@@ -35,7 +36,7 @@ from flowpose.pose.refinement.flow_weights import (
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.pose.refinement.solver import minimise_energy
-from flowpose.types.flow import JointFlow
+from flowpose.types.flow import BackgroundFlow, JointFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
@@ -60,6 +61,8 @@ def refine_pose(
     time: Times,
     *,
     fb_errors: Stream[FbErrorMap] | None = None,
+    background: BackgroundFlow | None = None,
+    header: FramesHeader | None = None,
     height: float | None = None,
     network: bool | File = True,
     repair: bool = True,
@@ -82,6 +85,10 @@ def refine_pose(
         time: The time of each frame, s, shape (T,).
         fb_errors: T-1 maps of a dense flow's forward-backward error, px, at any resolution. The
             flow counts less where it is large. If None, it has its full weight everywhere.
+        background: The flow of the background, with a row for each of the T frames. It shows how
+            the camera moves, and needs `header`. If None, the camera is taken to be at rest.
+        header: The header from which `camera` was made. If its video has no focal length, that is
+            estimated. If None, `camera` is taken as it is.
         height: The height of the person in m, from 0.4 to 2.6. It scales the joints and the root
             trajectory. If None, the estimate keeps its size.
         network: Whether the lifting network corrects the depth of MediaPipe's poses, or a file

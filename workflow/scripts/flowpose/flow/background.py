@@ -1,0 +1,202 @@
+"""Tracking the background of a video, whose flow shows how the camera moves.
+
+Corners outside the people are tracked by the Lucas-Kanade method, and a homography is fitted to
+them. They are tracked from a keyframe, and not from the previous frame, so that errors add up only
+when the keyframe changes.
+"""
+
+from array import array
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+from jaxtyping import Bool, Float, UInt8
+
+from flowpose.arrays import Size
+from flowpose.geometry.vectors import norm
+from flowpose.geometry.warping import apply_homography
+from flowpose.types.flow import BackgroundFlow
+
+# The longer side of the images that are tracked. The other px of this module refer to them.
+BACKGROUND_SIDE_PX = 480
+# Each cell of a grid gives one corner, so that a logo or a patterned object has few votes.
+_CELL_PX = 36
+# The weakest texture that can be tracked, in grey levels per px. Sensor noise stays below it.
+_MIN_GRADIENT = 0.6
+# The side of the window around a corner.
+_WINDOW_PX = 16
+# With this many halvings of the image, a corner is found up to 60 px from its predicted place.
+_PYRAMID_LEVELS = 3
+# The tracking of a corner ends after this many steps, or with a step of this length in px.
+_STOP_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 10, 0.02)
+# Head, hands and clothes reach beyond the joints by this fraction of their box's longer side.
+_BOX_MARGIN = 0.15
+# Four corners fit any homography. If three times as many do, it is no accident.
+_MIN_CORNERS = 12
+# Fewer are enough to show that nothing moves, as on a bare wall with a socket and a skirting board.
+_MIN_CORNERS_AT_REST = 4
+# A corner that is farther from where the homography puts it is an outlier.
+_INLIER_PX = 1.0
+# A corner that has moved less is at rest. Noise and compression shift corners by about this much.
+_REST_PX = 0.15
+# The keyframe is replaced when a smaller fraction of its corners fits the homography,
+_MIN_INLIER_FRACTION = 0.7
+# or when they have moved this far, because perspective then deforms their windows.
+_MAX_SHIFT_PX = 60
+# The numbers that are kept of each frame: 9 of the homography, centre, spread and parallax.
+_ROW_LENGTH = 14
+
+_Grey = UInt8[np.ndarray, "h w"]
+_Boxes = Float[np.ndarray, "people 4"]
+_Corners = Float[np.ndarray, "_ 2"]
+_Homography = Float[np.ndarray, "3 3"]
+
+
+@dataclass
+class _Keyframe:
+    """An image with its corners, and their homography and parallax up to the latest frame."""
+
+    image: _Grey
+    corners: _Corners
+    homography: _Homography
+    parallax: float = 0.0
+
+
+class BackgroundTracker:
+    """Measures the flow of the background, frame by frame.
+
+    Args:
+        video_size: Width and height of the video in px.
+    """
+
+    def __init__(self, video_size: Size) -> None:
+        self._video_size = video_size
+        self._keyframe: _Keyframe | None = None
+        self._step = np.eye(3)  # the latest homography between two frames predicts the next one
+        self._rows = array("f")
+
+    def update(self, grey: _Grey, boxes: _Boxes) -> None:
+        """Track the background into the next frame that is used.
+
+        Args:
+            grey: The whole image, scaled so that no side exceeds `BACKGROUND_SIDE_PX`.
+            boxes: Left, top, right and bottom of the joints of each person in px of the video,
+                shape (people, 4).
+        """
+        scale = np.divide(grey.shape[::-1], self._video_size)
+        margins = _BOX_MARGIN * (boxes[:, 2:] - boxes[:, :2]).max(1, keepdims=True)
+        boxes = (boxes + margins * [-1, -1, 1, 1]) * np.tile(scale, 2)
+        row = np.full(_ROW_LENGTH, np.nan)
+        if self._keyframe is not None and (tracked := self._track(self._keyframe, grey, boxes)):
+            corners, parallax = tracked
+            to_video = np.diag([*1 / scale, 1])
+            to_video[:2, 2] = 0.5 / scale - 0.5
+            row[:9] = (to_video @ self._step @ np.linalg.inv(to_video)).ravel()
+            corners = apply_homography(to_video, corners)
+            row[9:] = *corners.mean(0), *corners.std(0), parallax / scale[0]
+        self._rows.extend(row)
+        if self._keyframe is None:
+            corners = _detect_corners(grey)
+            corners = corners[_is_background(corners, boxes, grey)]
+            if len(corners) >= _MIN_CORNERS_AT_REST:
+                self._keyframe = _Keyframe(grey.copy(), corners, np.eye(3))
+
+    def result(self) -> BackgroundFlow:
+        """Collect the flow.
+
+        Returns:
+            A row for each call of `update`.
+        """
+        rows = np.array(self._rows, np.float32).reshape(-1, _ROW_LENGTH)
+        homography = rows[:, :9].reshape(-1, 3, 3)
+        return BackgroundFlow(homography, rows[:, 9:11], rows[:, 11:13], rows[:, 13])
+
+    def _track(
+        self, keyframe: _Keyframe, grey: _Grey, boxes: _Boxes
+    ) -> tuple[_Corners, float] | None:
+        """Find the step to this image, and drop the keyframe if it is used up.
+
+        Returns:
+            The inliers in this image, and the growth of the parallax in px. None if it fails.
+        """
+        predicted = apply_homography(self._step @ keyframe.homography, keyframe.corners)
+        # The prediction is mostly good enough without the pyramid, which saves half the time.
+        for levels in (0, _PYRAMID_LEVELS):
+            start, end = _track_corners(keyframe, grey, predicted, boxes, levels)
+            homography = _fit_homography(start, end)
+            if homography is not None:
+                errors = norm(apply_homography(homography, start) - end)
+                inliers = errors < _INLIER_PX
+                if inliers.mean() >= _MIN_INLIER_FRACTION:
+                    break
+        if homography is None:
+            self._keyframe, self._step = None, np.eye(3)
+            return None
+        parallax = min(np.sort(errors)[int(_MIN_INLIER_FRACTION * len(errors))], _INLIER_PX)
+        growth = parallax - keyframe.parallax
+        self._step = homography @ np.linalg.inv(keyframe.homography)
+        self._step /= self._step[2, 2]
+        keyframe.homography, keyframe.parallax = homography, parallax
+        too_few = inliers.sum() < _MIN_INLIER_FRACTION * len(keyframe.corners)
+        if too_few or norm(end - start)[inliers].mean() > _MAX_SHIFT_PX:
+            self._keyframe = None
+        return end[inliers], growth
+
+
+def _detect_corners(grey: _Grey) -> _Corners:
+    """Find the best corner in each cell of a grid, by the measure of Shi and Tomasi (1994)."""
+    if min(grey.shape) < _CELL_PX:
+        return np.empty((0, 2))
+    # Half the resolution is four times as fast, and has less noise.
+    half = cv2.pyrDown(grey)
+    cell, border = _CELL_PX // 2, _WINDOW_PX // 4
+    strength = cv2.cornerMinEigenVal(half, _WINDOW_PX // 2 - 1)
+    # Only local maxima count, or else neighbouring cells would share a corner.
+    strength *= strength == cv2.dilate(strength, np.ones((border + 1, border + 1), np.uint8))
+    strength = strength[border:-border, border:-border]
+    strength = np.pad(strength, [(0, -side % cell) for side in strength.shape])
+    n_rows, n_columns = np.array(strength.shape) // cell
+    cells = strength.reshape(n_rows, cell, n_columns, cell).swapaxes(1, 2).reshape(-1, cell**2)
+    row, column = np.divmod(np.arange(len(cells)), n_columns)
+    y, x = np.divmod(cells.argmax(1), cell)
+    corners = 2.0 * (np.column_stack([column * cell + x, row * cell + y]) + border)
+    # OpenCV's measure is the square of twice the gradient, for grey levels from 0 to 1.
+    return corners[cells.max(1) > (2 * 2 * _MIN_GRADIENT / 255) ** 2]
+
+
+def _is_background(points: _Corners, boxes: _Boxes, grey: _Grey) -> Bool[np.ndarray, "_"]:
+    """Tell which points are inside the image, and outside all boxes."""
+    in_image = (points >= _WINDOW_PX / 2) & (points < np.array(grey.shape[::-1]) - _WINDOW_PX / 2)
+    in_box = (points[:, None] > boxes[:, :2]) & (points[:, None] < boxes[:, 2:])
+    return in_image.all(1) & ~in_box.all(2).any(1)
+
+
+def _track_corners(
+    keyframe: _Keyframe, grey: _Grey, predicted: _Corners, boxes: _Boxes, levels: int
+) -> tuple[_Corners, _Corners]:
+    """Return the corners that are found again: in the keyframe, and in this image."""
+    end, found, _ = cv2.calcOpticalFlowPyrLK(
+        keyframe.image,
+        grey,
+        keyframe.corners.astype(np.float32),
+        predicted.astype(np.float32),
+        winSize=(_WINDOW_PX, _WINDOW_PX),
+        maxLevel=levels,
+        criteria=_STOP_CRITERIA,
+        flags=cv2.OPTFLOW_USE_INITIAL_FLOW,
+    )
+    end = end.reshape(-1, 2).astype(float)
+    valid = (found.ravel() > 0) & _is_background(end, boxes, grey)
+    return keyframe.corners[valid], end[valid]
+
+
+def _fit_homography(start: _Corners, end: _Corners) -> _Homography | None:
+    """Fit the homography that a majority of the corners follows. None if there is none."""
+    if (norm(end - start) < _REST_PX).sum() >= max(_MIN_CORNERS_AT_REST, len(start) / 2):
+        return np.eye(3)
+    if len(start) < _MIN_CORNERS:
+        return None
+    homography, inliers = cv2.findHomography(start, end, cv2.RANSAC, _INLIER_PX, maxIters=50)
+    if homography is None or inliers.sum() < max(_MIN_CORNERS, len(start) / 2):
+        return None
+    return homography if np.linalg.det(homography) > 0 else None
