@@ -1,9 +1,11 @@
 import atexit
+import gc
 import inspect
 import sys
 import time
 from pathlib import Path
 
+from snakemake.logging import logger
 from snakemake.utils import min_version
 
 min_version("9.21.1")
@@ -13,7 +15,11 @@ HOME = Path(inspect.getfile(inspect.currentframe())).resolve().parent
 IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
 sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 
-from planning.end_of_run import describe_failure, describe_success
+# Snakemake's own modules stay. Searching them for garbage takes a tenth of the planning.
+gc.freeze()
+
+from planning.end_of_run import cancel_timers, describe_failure, describe_success
+from planning.terminal import shorten_terminal
 
 STARTED = time.time()
 # Whether videos, or a table of them, are given by --config.
@@ -44,6 +50,10 @@ include: "workflow/rules/exports.smk"
 include: "workflow/rules/motion.smk"
 
 
+if config["pose_first"] and not IS_MODULE:
+    shorten_terminal(logger)
+
+
 if config["ablation"]:
 
     include: "workflow/rules/ablation.smk"
@@ -62,6 +72,7 @@ rule all:
 
 # `workflow.dag` is internal to Snakemake, but only it knows which results are out of date.
 onsuccess:
+    cancel_timers()
     if Path(TABLES).exists():
         message = describe_success(dataset, workflow.dag.jobs)
         # At the exit, so that it comes after Snakemake's own last lines.
@@ -69,6 +80,7 @@ onsuccess:
 
 
 onerror:
+    cancel_timers()
     # Snakemake does not say why a job failed: its log does.
     jobs = list(workflow.dag.needrun_jobs())
     print(

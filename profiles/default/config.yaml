@@ -15,6 +15,8 @@ rerun-triggers: [mtime, params, input, software-env]
 max-checksum-file-size: 100GB
 rerun-incomplete: true
 show-failed-logs: false
+# The default scheduler starts a solver whenever a job has ended.
+scheduler: greedy
 # MB of memory that a job needs, unless its rule says otherwise.
 default-resources:
   mem_mb: 1000

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -58,7 +59,9 @@ class Run:
     text: str
 
     def jobs(self) -> dict[str, int]:
-        """Number of jobs of each rule, from the table of job statistics."""
+        """Number of jobs of each rule, from the table of job statistics or the lines of jobs."""
+        if started := re.findall(r"\[\d+/\d+\] (\w+)", self.text):
+            return dict(Counter(started))
         table = self.text.partition("Job stats:")[2].partition("total")[0]
         return {name: int(n) for name, n in re.findall(r"^(\w+) +(\d+)$", table, re.MULTILINE)}
 

@@ -3,6 +3,7 @@
 import json
 import shutil
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -179,6 +180,7 @@ def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
         run = project.snakemake("--config", f"video={name}.mkv", target=targets)
         assert run.ok and run.text.rstrip().endswith(f"results/video/{name}/page.html"), run.text
         assert ("The legs are not in the picture" in run.text) == (name == "tuesday")
+        assert f"results/video/{name}/flow/flo" in (folder / name / "page.html").read_text()
     assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"tuesday", "mean"}
     assert "monday" not in (folder / "motion.md").read_text()
     run = project.snakemake("--config", "video=tuesday.mkv", target="all_motions")
@@ -202,6 +204,10 @@ def test_a_video_is_decoded_once_for_its_pose(project, spots):
     run = project.snakemake("--config", "video=a.mp4", target="results/video/a/pose.csv")
     assert run.ok, run.text
     assert (project.folder / "decoded.txt").read_text() == "decoding\n"
+    # The terminal is short. The details are in the log that it names.
+    assert len(run.text.splitlines()) <= 25 and "] pose_export: results/video/a/" in run.text
+    log = run.text.partition("Complete log(s): ")[2].splitlines()[0]
+    assert "reason: Missing output files" in Path(log).read_text()
 
 
 def test_a_stronger_network_finds_the_joints(project, spots):

@@ -6,6 +6,7 @@ import shutil
 from planning.code_digest import code_digest
 from planning.configuration import DOWNLOADS, DIS_MODEL
 from planning.dataset import DETECTOR, Dataset, any_of, exit_on_input_error
+from planning.end_of_run import list_further_targets
 from planning.given_files import digest_files
 from planning.human36m import raw_files
 from planning.memory import flow_job_mb

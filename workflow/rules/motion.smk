@@ -8,7 +8,8 @@ rule motion:
         md=f"{RESULTS}/motion.md",
     log:
         f"{LOGS}/motion.log",
-    priority: POSE_PRIORITY
+    # After pose.csv.
+    priority: POSE_PRIORITY - 1
     conda:
         ENVIRONMENT
     params:
@@ -89,6 +90,7 @@ rule page:
         ENVIRONMENT
     params:
         has_height=has_height,
+        further_targets=lambda w: list_further_targets(dataset, w.sequence),
         code=code_digest("draw_page.py"),
     script:
         "../scripts/draw_page.py"

@@ -16,4 +16,5 @@ with job(snakemake):
         Path(snakemake.input.overlay),
         title=snakemake.wildcards.sequence,
         slowdown=compute_slowdown(pose.header.video.fps),
+        further_targets=snakemake.params.further_targets,
     )

@@ -1,6 +1,7 @@
 """The log, progress bar, error messages and record of a rule's script."""
 
 import builtins
+import gc
 import logging
 import os
 import platform
@@ -14,7 +15,6 @@ from pathlib import Path
 from typing import Any
 
 from filelock import FileLock, Timeout
-from tqdm import tqdm
 
 from flowpose.errors import FlowposeError, check
 from flowpose.io.atomic import sha256
@@ -23,6 +23,11 @@ from flowpose.io.provenance import Provenance, get_software_versions, read_recor
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+# Imports make no garbage, so it is not collected until the job begins.
+gc.disable()
+# Many containers forbid this. Then every job would compile the library anew, in up to 0.3 s.
+sys.dont_write_bytecode = False
 
 # OpenCV would use all cores, also those of other jobs. Our images are too small to gain from it.
 os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
@@ -35,7 +40,9 @@ if _STANDALONE:
 
     builtins.snakemake = mock_snakemake(_SCRIPT)
 
-# The time between two lines of progress if the output is a file, which would grow quickly.
+# The time until a progress bar appears, and between its updates.
+_TERMINAL_INTERVAL_S = 0.5
+# The same if the output is a file, which would grow quickly.
 _LOG_INTERVAL_S = 15
 
 
@@ -52,6 +59,9 @@ def job(snakemake) -> Iterator[Provenance]:
     Yields:
         The provenance, which is stored in HDF5 outputs.
     """
+    # The modules are not searched for garbage again, not even at the exit.
+    gc.freeze()
+    gc.enable()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, _raise_on_sigterm)
     log = Path(snakemake.log[0])
@@ -122,12 +132,22 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
     Returns:
         A function that wraps an iterable, like `tqdm`.
     """
+    # Most jobs have no bar, and need not wait for this import.
+    from tqdm import tqdm
+
+    in_terminal = sys.stderr.isatty()
+    interval = _TERMINAL_INTERVAL_S if in_terminal else _LOG_INTERVAL_S
 
     def bar(iterable: Iterable) -> Iterable:
-        total = n_items if not hasattr(iterable, "__len__") else None
-        interval = 0.5 if sys.stderr.isatty() else _LOG_INTERVAL_S
         return tqdm(
-            iterable, desc=_describe_job(snakemake), unit=unit, total=total, mininterval=interval
+            iterable,
+            desc=_describe_job(snakemake),
+            unit=unit,
+            total=n_items if not hasattr(iterable, "__len__") else None,
+            delay=interval,
+            mininterval=interval,
+            # A file cannot erase a line.
+            leave=not in_terminal,
         )
 
     return bar

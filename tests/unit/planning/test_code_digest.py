@@ -42,6 +42,7 @@ def digest(script="rule.py", *modules):
     """The digest that a new process would come to."""
     code_digest.code_digest.cache_clear()
     code_digest._parse.cache_clear()
+    code_digest._content.cache_clear()
     code_digest._module_files.cache_clear()
     return code_digest.code_digest(script, *modules)
 

@@ -43,10 +43,16 @@ def code_digest(script: str, *modules: str) -> str:
     digest = hashlib.sha256()
     files = [file for module in modules for file in _module_files(module)]
     for path in sorted(_closure([SCRIPTS / script, *files])):
-        digest.update(f"{path.relative_to(SCRIPTS).as_posix()}\n{_parse(path)[0]}\n".encode())
-        for data_file in filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES)):
-            digest.update(data_file.read_bytes())
+        digest.update(_content(path))
     return digest.hexdigest()[:12]
+
+
+@cache
+def _content(path: Path) -> bytes:
+    """What counts of a module: its name, the digest of its code, and its data files."""
+    code = f"{path.relative_to(SCRIPTS).as_posix()}\n{_parse(path)[0]}\n".encode()
+    data_files = filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES))
+    return b"".join([code, *map(Path.read_bytes, data_files)])
 
 
 def _closure(files: Iterable[Path]) -> set[Path]:

@@ -1,6 +1,8 @@
 """The last lines of a run: where the results are, or why jobs failed."""
 
 import re
+import shlex
+import threading
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
@@ -13,6 +15,33 @@ _LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M
 _KILLED_MESSAGE = (
     "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
 )
+
+
+def cancel_timers() -> None:
+    """Cancel the timer of Snakemake's scheduler. Python would wait for it, for up to a second."""
+    for thread in threading.enumerate():
+        if isinstance(thread, threading.Timer) and not thread.daemon:
+            thread.cancel()
+
+
+def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
+    """List the results that an own video gets only on request.
+
+    Args:
+        dataset: The data set of the run.
+        sequence: The name of a sequence.
+
+    Returns:
+        What each result is, by its path, which is quoted for a shell. For other data, it is empty.
+    """
+    folder = f"{dataset.folder}/{sequence}"
+    targets = {
+        f"{dataset.config['results']}/table.csv": "scores of the pose and the flow",
+        f"{folder}/figure.png": "figures of both",
+        f"{folder}/flow/flo": "the dense flow, adapted to the pose",
+    }
+    is_own = dataset.config["pose_first"]
+    return {shlex.quote(path): meaning for path, meaning in targets.items() if is_own}
 
 
 def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
@@ -34,6 +63,11 @@ def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
     outputs = {str(path) for job in jobs for path in job.output}
     if f"{folder}/motion.md" in outputs:
         lines.insert(0, (folder / "motion.md").read_text(encoding="utf-8").split("\n\n")[1] + "\n")
+    further = list_further_targets(dataset, next(iter(dataset.sequences), ""))
+    if further and f"{dataset.folder}/table.csv" not in outputs:
+        lines.append("For more, put one of these into the same command, before --config:")
+        width = max(map(len, further))
+        lines += [f"    {path:{width}}  {meaning}" for path, meaning in further.items()]
     if f"{folder}/page.html" in outputs:
         lines.append(f"Open in a browser: {(folder / 'page.html').resolve().as_uri()}")
     return "\n".join(["", *lines])

@@ -2,6 +2,7 @@
 
 import base64
 import html
+from collections.abc import Mapping
 from pathlib import Path
 
 import numpy as np
@@ -16,7 +17,13 @@ _MAX_EMBEDDED_BYTES = 50_000_000
 
 
 def write_motion_page(
-    path: File, motion: Motion, overlay: Path, *, title: str, slowdown: float
+    path: File,
+    motion: Motion,
+    overlay: Path,
+    *,
+    title: str,
+    slowdown: float,
+    further_targets: Mapping[str, str] | None = None,
 ) -> None:
     """Write page.html.
 
@@ -26,6 +33,7 @@ def write_motion_page(
         overlay: overlay.mp4, in the same folder as the page.
         title: The title of the page.
         slowdown: How many times slower than real time the overlay plays.
+        further_targets: The results that the workflow makes on request: what each is, by its path.
     """
     video = overlay.name
     if overlay.stat().st_size <= _MAX_EMBEDDED_BYTES:
@@ -49,7 +57,17 @@ def write_motion_page(
         rows = format_table(table).to_html(index=False, border=0)
         tables += f'<h2>{name.capitalize()}</h2><div class="table">{rows}</div>'
     fragments = {**SIDE_COLOURS, "video": video, "sentences": sentences, "tables": tables}
+    fragments["further"] = _describe_targets(further_targets) if further_targets else ""
     write_page(path, Path(__file__).with_suffix(".html"), title, data, **fragments)
+
+
+def _describe_targets(targets: Mapping[str, str]) -> str:
+    """Say in HTML how to ask for further results."""
+    lines = (f"<code>{html.escape(path)}</code>: {meaning}" for path, meaning in targets.items())
+    return (
+        "<h2>More results</h2><p>Put one of these into the same command of Snakemake, before "
+        f"<code>--config</code>:</p><p>{'<br>'.join(lines)}</p>"
+    )
 
 
 def _group_angles(motion: Motion) -> dict[str, dict[str, list]]:

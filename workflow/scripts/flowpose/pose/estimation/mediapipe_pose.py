@@ -17,6 +17,7 @@ from ai_edge_litert.interpreter import Interpreter
 from ai_edge_litert.schema_py_generated import ModelT
 from jaxtyping import Float, UInt8
 
+from flowpose._utils.stderr import silence_stderr
 from flowpose.arrays import File, Pixels
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.skeletons import MEDIAPIPE_33
@@ -188,7 +189,9 @@ class _Network:
         self._idle = SimpleQueue[Interpreter]()
         for _ in range(threads):
             interpreter = Interpreter(model_content=model, num_threads=1)
-            interpreter.allocate_tensors()
+            # LiteRT announces its XNNPACK delegate, and has no setting against that.
+            with silence_stderr():
+                interpreter.allocate_tensors()
             self._idle.put(interpreter)
         self._input = interpreter.get_input_details()[0]["index"]
 
