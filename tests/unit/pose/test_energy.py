@@ -63,8 +63,16 @@ def differentiate(energy, variables, rotation):
 
 
 def compute_gradient(energy, state):
-    residuals = np.concatenate([*state.residuals.values()], axis=None)
-    return residuals.clip(-1, 1) @ energy.compute_jacobian(state)
+    equations = energy.linearise(state)
+    return np.r_[equations.gradient, equations.rotation_gradient]
+
+
+def compute_hessian(energy, state):
+    """The Hessian by the variables and the rotation, as a full matrix."""
+    _, _, bands, coupling, rotation_hessian = energy.linearise(state)
+    n = bands.shape[1]
+    lower = sum(np.diag(band[: n - k], -k) for k, band in enumerate(bands))
+    return np.block([[lower + np.tril(lower, -1).T, coupling.T], [coupling, rotation_hessian]])
 
 
 def test_gradient_is_the_derivative_of_every_term(energy, perturbed):
@@ -79,8 +87,12 @@ def test_gradient_is_the_derivative_of_every_term(energy, perturbed):
     assert all(
         (np.abs(term) > 1).any() for name, term in state.residuals.items() if name != "rotation"
     )
-    expected = np.concatenate([derivative[name] for name in TERMS[:-1]])
-    np.testing.assert_allclose(energy.compute_jacobian(state).toarray()[:-3], expected, atol=1e-4)
+    # The rotation's own residual is linearised at the identity.
+    derivative["rotation"][:, -3:] = np.eye(3) / np.radians(CONFIG.sigma_rotation_deg)
+    rows = np.concatenate([derivative[name] for name in TERMS])
+    sizes = np.abs(np.concatenate([state.residuals[name].ravel() for name in TERMS]))
+    expected = rows.T / np.maximum(sizes, 1) @ rows
+    np.testing.assert_allclose(compute_hessian(energy, state), expected, atol=1e-3)
     np.testing.assert_allclose(compute_gradient(energy, state), sum(gradients.values()), atol=1e-4)
 
 

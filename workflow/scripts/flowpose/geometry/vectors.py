@@ -142,12 +142,11 @@ def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
     Returns:
         The height in px. It is NaN if no joint is valid, or if all are at one point.
     """
-    longer_sides = [
-        np.ptp(points[valid], axis=0).max()
-        for points, valid in zip(joints, is_finite(joints), strict=True)
-        if valid.any()
-    ]
-    height = float(np.median(longer_sides)) if longer_sides else 0.0
+    valid = is_finite(joints)
+    points = mask_points(joints, valid)[valid.any(1)]
+    if not len(points):
+        return float("nan")
+    height = float(np.median((np.nanmax(points, axis=1) - np.nanmin(points, axis=1)).max(1)))
     return height if height > 0 else float("nan")
 
 

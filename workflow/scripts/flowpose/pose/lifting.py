@@ -44,7 +44,7 @@ AVERAGE_SIZE_M = 4.55
 # Depths are divided by this, so that they are about as large as the other features.
 _DEPTH_UNIT_M = 0.25
 # The network gets this many frames at a time, which limits the memory.
-_BATCH_FRAMES = 2000
+_BATCH_FRAMES = 500
 # The error assumed for MediaPipe's joints when they are fused with the network's. It is larger than
 # their real error, because the network has already used MediaPipe's depths.
 _ESTIMATE_SIGMA_M = 0.15
@@ -187,12 +187,12 @@ def _lift_rays(
 
     joints = np.zeros(rays.shape)
     errors = np.zeros(confidence.shape)
+    keypoint_samples = time[has_keypoints], points[has_keypoints], confidence[has_keypoints]
+    depth_samples = time[has_depths], depths, np.ones(depths.shape[:2])
     for start in range(0, len(time), _BATCH_FRAMES):
         batch = slice(start, start + _BATCH_FRAMES)
-        xy, weights = _sample_windows(
-            time[batch], time[has_keypoints], points[has_keypoints], confidence[has_keypoints]
-        )
-        z, _ = _sample_windows(time[batch], time[has_depths], depths, np.ones(depths.shape[:2]))
+        xy, weights = _sample_windows(time[batch], *keypoint_samples)
+        z, _ = _sample_windows(time[batch], *depth_samples)
         # Test-time augmentation: the mean of four runs, mirrored or not, with depths or without.
         # Their errors differ, so the mean is more accurate than each of them.
         flips = [(range(_N_JOINTS), 1), (MIRROR, -1)]
@@ -212,6 +212,9 @@ def _sample_windows(
     """Interpolate weighted values, and their weights, at the time offsets around each frame."""
     query_times = time[:, None] + TIME_OFFSETS_S
     shape = (*query_times.shape, _N_JOINTS)
+    first, last = np.searchsorted(sample_times, [query_times.min(), query_times.max()])
+    near = slice(max(first - 1, 0), last + 1)
+    sample_times, values, weights = sample_times[near], values[near], weights[near]
     weighted = resample_linear(weights[..., None] * values, sample_times, query_times.ravel())
     new_weights = resample_linear(weights[..., None], sample_times, query_times.ravel())
     new_values = weighted / np.maximum(new_weights, 1e-6)

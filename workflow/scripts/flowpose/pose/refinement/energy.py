@@ -1,4 +1,4 @@
-"""The energy of a 3D pose sequence: its residuals and their Jacobian. solver.py minimises it.
+"""The energy of a 3D pose sequence: its residuals and normal equations. solver.py minimises it.
 
 Unknowns, for frame t and joint j, in m and in the axes of the camera:
 
@@ -31,17 +31,21 @@ huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count on
 The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
 `_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
 and the expected acceleration are computed once from what is given, and do not change with the pose.
+
+Every term but the last is a finite difference in time, of order 0, 1 or 2, of a *feature* of single
+frames: a variable, a projected joint, the length of a bone, or the position of an ankle. So the
+normal equations are banded, and follow from the small Jacobian of each frame's features.
 """
 
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import combinations_with_replacement
+from typing import NamedTuple
 
 import numpy as np
 from jaxtyping import Float
-from scipy import sparse
 from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
-from scipy.special import huber
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
 from flowpose.config import EnergyConfig
@@ -84,6 +88,22 @@ _Accelerations = Float[np.ndarray, "T-2 45"]
 # `_BONE_MATRIX @ joints` are the vectors of the 15 bones: each row is 1 and -1 at a bone's ends.
 _BONE_MATRIX = np.array([np.eye(_N_JOINTS)[a] - np.eye(_N_JOINTS)[b] for a, b in LENGTH_BONES])
 _TRUNK_BONES = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
+
+# Where the features of a frame are in their vector. The variables come first.
+_JOINTS = slice(0, 3 * _N_JOINTS)
+_VARIABLES = slice(0, N_VARIABLES)
+_PROJECTED = slice(N_VARIABLES, N_VARIABLES + 2 * _N_JOINTS)
+_LENGTHS = slice(_PROJECTED.stop, _PROJECTED.stop + len(LENGTH_BONES))
+_ANKLES = slice(_LENGTHS.stop, _LENGTHS.stop + 3 * len(ANKLES))
+_N_FEATURES = _ANKLES.stop
+# The derivatives of X + r, and of the bones' vectors, by a frame's variables: (14 or 15, 3, 45).
+_D_POSITIONS = np.kron(np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)], np.eye(3)).reshape(
+    _N_JOINTS, 3, N_VARIABLES
+)
+_D_BONES = np.tensordot(_BONE_MATRIX, _D_POSITIONS, 1)
+
+# A finite difference: for each of n results, the coefficients of consecutive frames.
+_Stencil = Float[np.ndarray, "n width"]
 
 
 @dataclass(frozen=True)
@@ -144,11 +164,34 @@ class State:
     @cached_property
     def energy(self) -> float:
         """The sum of the Huber loss over all residuals."""
-        return float(sum(huber(1, residual).sum() for residual in self.residuals.values()))
+        residuals = np.concatenate([*self.residuals.values()], axis=None)
+        clipped = residuals.clip(-1, 1)
+        return float(clipped @ (residuals - clipped / 2))
+
+
+class NormalEquations(NamedTuple):
+    """The gradient of the energy, and the Gauss-Newton approximation of its Hessian.
+
+    The unknowns are the n = 45 T variables, frame by frame, and the vector w of a small further
+    rotation, R <- exp(w) R.
+
+    Attributes:
+        gradient: By the variables.
+        rotation_gradient: By w.
+        bands: The Hessian by the variables. Element [k, i] is its element [i + k, i].
+        coupling: The Hessian by w and the variables.
+        rotation_hessian: The Hessian by w.
+    """
+
+    gradient: Float[np.ndarray, "n"]
+    rotation_gradient: Float[np.ndarray, "3"]
+    bands: Float[np.ndarray, "91 n"]
+    coupling: Float[np.ndarray, "3 n"]
+    rotation_hessian: Float[np.ndarray, "3 3"]
 
 
 class PoseEnergy:
-    """The residuals of a pose sequence and their Jacobian. The module's docstring has the formulas.
+    """The energy of a pose sequence. The module's docstring has the formulas.
 
     Args:
         joints: X0, the estimated joints relative to the root, m, shape (T, 14, 3).
@@ -203,7 +246,7 @@ class PoseEnergy:
         self._second_derivative = _build_second_derivative(inv_dt)
         self._expected_acceleration = _compute_expected_acceleration(
             self.initial_variables,
-            self._second_derivative @ self.initial_variables,
+            _apply_stencil(self._second_derivative, self.initial_variables),
             prior_weights,
             time,
         )
@@ -221,88 +264,99 @@ class PoseEnergy:
         joints, root = split_variables(variables)
         joints_camera = joints + root[:, None]
         projected = self._camera.project(joints_camera)
+        acceleration = _apply_stencil(self._second_derivative, variables)
         errors = {
             "prior": joints - self._prior_joints @ rotation.as_matrix().T,
             "keypoints": projected - self._keypoints,
             "flow": np.diff(projected, axis=0) - self._joint_flow,
             "bones": np.diff(_compute_lengths(_BONE_MATRIX @ joints), axis=0),
             "contact": np.diff(joints_camera[:, ANKLES], axis=0),
-            "acceleration": self._second_derivative @ variables - self._expected_acceleration,
+            "acceleration": acceleration - self._expected_acceleration,
             "rotation": rotation.as_rotvec(),
         }
         residuals = {term: self._factors[term] * error for term, error in errors.items()}
         return State(variables, rotation, residuals)
 
-    def compute_jacobian(self, state: State) -> sparse.csr_array:
-        """Differentiate the residuals by the unknowns.
+    def linearise(self, state: State) -> NormalEquations:
+        """Build the normal equations of iteratively reweighted least squares.
+
+        For the residuals e and their Jacobian J, the gradient is J' W e, and the Hessian J' W J.
+        The weights W = 1 / max(|e|, 1) give the Huber loss.
 
         Args:
             state: A result of `evaluate`.
 
         Returns:
-            A row for each residual, in the order of `state.residuals`. The first 45 T columns are
-            for the variables, frame by frame. The last three are for the vector w of a small
-            further rotation, R <- exp(w) R.
+            The gradient and the Hessian at this state.
         """
-        # `d_f` is the Jacobian of f. It has a row for each element of f, frame by frame.
-        linear = self._linear_jacobians
-        joints, root = split_variables(state.variables)
+        # The first and second derivative of the loss by each error, before it gets its factor.
+        slopes, curvatures = {}, {}
+        for term, residual in state.residuals.items():
+            slopes[term] = self._factors[term] * residual.clip(-1, 1)
+            curvatures[term] = self._factors[term] ** 2 / np.maximum(np.abs(residual), 1)
 
-        # The further rotation moves a point p by cross(w, p).
-        rotated_prior = (self._prior_joints @ state.rotation.as_matrix().T).reshape(-1, 1, 3)
-        cross_products = sparse.csr_array(np.cross(np.eye(3), rotated_prior).reshape(-1, 3))
-        d_prior = linear["joints"] + cross_products @ linear["rotation"]
+        by_features, couplings = self._differentiate_by_features(slopes, curvatures)
+        jacobian = self._differentiate_features(state.variables)
+        gradient = (
+            by_features[:, _VARIABLES] + (by_features[:, None, N_VARIABLES:] @ jacobian)[:, 0]
+        )
 
-        projection_jacobians = self._camera.jacobian(joints + root[:, None])  # (T, 14, 2, 3)
-        d_projected = _build_block_diagonal(projection_jacobians) @ linear["joints_camera"]
+        # The further rotation moves a point p by cross(w, p), which the prior's error subtracts.
+        rotated_prior = self._prior_joints @ state.rotation.as_matrix().T
+        d_prior = np.cross(rotated_prior, np.eye(3)[:, None, None]).reshape(3, -1)
+        weighted = d_prior * curvatures["prior"].ravel()
+        coupling = np.zeros((3, *gradient.shape))
+        coupling[..., _JOINTS] = weighted.reshape(3, len(gradient), -1)
+        return NormalEquations(
+            gradient=gradient.ravel(),
+            rotation_gradient=d_prior @ slopes["prior"].ravel() + slopes["rotation"],
+            bands=_build_bands(jacobian, couplings),
+            coupling=coupling.reshape(3, -1),
+            rotation_hessian=weighted @ d_prior.T + np.diag(curvatures["rotation"]),
+        )
 
+    def _differentiate_by_features(
+        self, slopes: dict[str, np.ndarray], curvatures: dict[str, np.ndarray]
+    ) -> tuple[Float[np.ndarray, "T 94"], Float[np.ndarray, "3 T 94"]]:
+        """Apply the chain rule to the finite differences of all terms.
+
+        Returns:
+            The gradient by the features, and the Hessian. It couples a feature only with itself:
+            element [k, t] belongs to the frames t and t + k.
+        """
+        n_frames = len(self.initial_variables)
+        identity = np.ones((n_frames, 1))
+        difference = np.tile([-1.0, 1.0], (n_frames - 1, 1))
+        terms = {
+            "prior": (_JOINTS, identity),
+            "keypoints": (_PROJECTED, identity),
+            "flow": (_PROJECTED, difference),
+            "bones": (_LENGTHS, difference),
+            "contact": (_ANKLES, difference),
+            "acceleration": (_VARIABLES, self._second_derivative),
+        }
+        gradient = np.zeros((n_frames, _N_FEATURES))
+        hessian = np.zeros((3, n_frames, _N_FEATURES))
+        for term, (features, stencil) in terms.items():
+            n, width = stencil.shape
+            shape = (n, features.stop - features.start)
+            slope, curvature = slopes[term].reshape(shape), curvatures[term].reshape(shape)
+            for i in range(width):
+                gradient[i : i + n, features] += stencil[:, [i]] * slope
+            for i, j in combinations_with_replacement(range(width), 2):
+                hessian[j - i, i : i + n, features] += stencil[:, [i]] * stencil[:, [j]] * curvature
+        return gradient, hessian
+
+    def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T 49 45"]:
+        """Compute each frame's Jacobian of the features that are not variables themselves."""
+        joints, root = split_variables(variables)
+        d_projected = self._camera.jacobian(joints + root[:, None]) @ _D_POSITIONS
         # The gradient of a vector's length is its direction.
         bones = _BONE_MATRIX @ joints
-        directions = bones / _compute_lengths(bones)[..., None]
-        d_lengths = _build_block_diagonal(directions[:, :, None]) @ linear["bones"]
-
-        d_errors = {
-            "prior": d_prior,
-            "keypoints": d_projected,
-            "flow": _diff_frames(d_projected, rows_per_frame=2 * _N_JOINTS),
-            "bones": _diff_frames(d_lengths, rows_per_frame=len(LENGTH_BONES)),
-            "contact": linear["ankle_displacement"],
-            "acceleration": linear["acceleration"],
-            "rotation": linear["rotation"],
-        }
-        factors = [
-            np.broadcast_to(self._factors[term], residual.shape)
-            for term, residual in state.residuals.items()
-        ]
-        stacked = sparse.vstack([d_errors[term] for term in state.residuals])
-        return sparse.diags_array(np.concatenate(factors, axis=None), format="csr") @ stacked
-
-    @cached_property
-    def _linear_jacobians(self) -> dict[str, sparse.csr_array]:
-        """The constant Jacobians of the quantities that are linear in the unknowns."""
-        n_frames = len(self.initial_variables)
-        n_variables = self.initial_variables.size
-        # These select the variables or the rotation from all unknowns.
-        d_variables = sparse.eye_array(n_variables, n_variables + 3, format="csr")
-        d_rotation = sparse.eye_array(3, n_variables + 3, k=n_variables, format="csr")
-
-        def combine(over_frames: sparse.sparray, over_points: np.ndarray) -> sparse.csr_array:
-            """Apply one matrix along the frames and one along the points, to x, y and z alike."""
-            return sparse.kron(over_frames, np.kron(over_points, np.eye(3)), "csr") @ d_variables
-
-        each_frame = sparse.eye_array(n_frames)
-        # A frame has 15 points: the 14 joints, then the root.
-        each_point = np.eye(_N_JOINTS + 1)
-        select_joints = np.eye(_N_JOINTS, _N_JOINTS + 1)
-        joints_plus_root = np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)]
-        return {
-            "joints": combine(each_frame, select_joints),
-            "joints_camera": combine(each_frame, joints_plus_root),
-            "bones": combine(each_frame, _BONE_MATRIX @ select_joints),
-            "ankle_displacement": combine(_build_difference(n_frames), joints_plus_root[ANKLES]),
-            "acceleration": combine(self._second_derivative, each_point),
-            "rotation": d_rotation,
-        }
+        d_lengths = (bones / _compute_lengths(bones)[..., None])[:, :, None] @ _D_BONES
+        d_ankles = np.tile(_D_POSITIONS[ANKLES], (len(joints), 1, 1, 1))
+        parts = (d_projected, d_lengths, d_ankles)
+        return np.hstack([part.reshape(len(joints), -1, N_VARIABLES) for part in parts])
 
 
 def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
@@ -411,26 +465,35 @@ def _compute_lengths(bones: Float[np.ndarray, "T 15 3"]) -> Float[np.ndarray, "T
     return np.sqrt((bones**2).sum(-1) + _EPSILON_M2)
 
 
-def _build_difference(n: int) -> sparse.csr_array:
-    """Build the (n-1, n) matrix that subtracts each of n values from the next one."""
-    return sparse.csr_array(np.diff(np.eye(n), axis=0))
-
-
-def _build_second_derivative(inv_dt: Float[np.ndarray, "pairs 1"]) -> sparse.csr_array:
-    """Build DD as a (T-2, T) matrix. The frames need not be evenly spaced."""
-    n_pairs = len(inv_dt)
-    first_derivative = _build_difference(n_pairs + 1) * inv_dt
+def _build_second_derivative(
+    inv_dt: Float[np.ndarray, "pairs 1"],
+) -> Float[np.ndarray, "pairs-1 3"]:
+    """Build the stencil of DD. The frames need not be evenly spaced."""
+    before, after = inv_dt[:-1], inv_dt[1:]
     # A velocity belongs to the middle of its pair of frames.
-    inv_dt_between_pairs = 2 / (1 / inv_dt[:-1] + 1 / inv_dt[1:])
-    return (_build_difference(n_pairs) * inv_dt_between_pairs) @ first_derivative
+    inv_dt_between_pairs = 2 / (1 / before + 1 / after)
+    return inv_dt_between_pairs * np.hstack([before, -before - after, after])
 
 
-def _build_block_diagonal(blocks: Float[np.ndarray, "T n rows 3"]) -> sparse.csr_array:
-    """Build the matrix that has these T n blocks on its diagonal."""
-    blocks = blocks.reshape(-1, *blocks.shape[2:])
-    return sparse.bsr_array((blocks, np.arange(len(blocks)), np.arange(len(blocks) + 1))).tocsr()
+def _apply_stencil(stencil: _Stencil, variables: Variables) -> Float[np.ndarray, "n 45"]:
+    """Compute a finite difference of the variables in time."""
+    n, width = stencil.shape
+    return np.sum([stencil[:, [i]] * variables[i : i + n] for i in range(width)], axis=0)
 
 
-def _diff_frames(jacobian: sparse.csr_array, rows_per_frame: int) -> sparse.csr_array:
-    """Turn the Jacobian of f[t] into that of f[t+1] - f[t]."""
-    return jacobian[rows_per_frame:] - jacobian[:-rows_per_frame]
+def _build_bands(
+    jacobian: Float[np.ndarray, "T 49 45"], couplings: Float[np.ndarray, "3 T 94"]
+) -> Float[np.ndarray, "91 45*T"]:
+    """Turn the Hessian by the features into that by the variables, in LAPACK's band storage."""
+    n_frames = len(jacobian)
+    # Axes: frame, its variable, and how many places later the other variable comes.
+    bands = np.zeros((n_frames, N_VARIABLES, 2 * N_VARIABLES + 1))
+    of_variables, of_others = np.split(couplings, [N_VARIABLES], axis=-1)
+    within = jacobian.mT @ (of_others[0, ..., None] * jacobian)
+    to_next = jacobian[:-1].mT @ (of_others[1, :-1, :, None] * jacobian[1:])
+    for i in range(N_VARIABLES):
+        n_within = N_VARIABLES - i
+        bands[:, i, :n_within] = within[:, i, i:]
+        bands[:-1, i, n_within : n_within + N_VARIABLES] = to_next[:, i]
+    bands[..., ::N_VARIABLES] += np.moveaxis(of_variables, 0, -1)
+    return bands.reshape(n_frames * N_VARIABLES, -1).T

@@ -139,23 +139,27 @@ def _detect_outliers(
         Which keypoints are outliers. The first and the last one never are.
     """
     n_frames, n_joints = keypoints.shape[:2]
-    path_costs = np.zeros((n_frames, n_joints))
+    # Element [t, k] is the cost of the step to frame t that skips k frames.
+    step_costs = np.full((n_frames, len(tracks), n_joints), np.inf)
+    for n_skipped, track in enumerate(tracks):
+        distance = norm(keypoints[n_skipped + 1 :] - track[: -n_skipped - 1]) / height_px
+        if n_skipped == 0:
+            # The step from the previous frame is always possible.
+            costs = np.nan_to_num(np.minimum(distance, _MAX_TRACK_DISTANCE))
+        else:
+            # Frames can be skipped only if the track leads past them to the keypoint.
+            skip_cost = _FIRST_OUTLIER_COST + _NEXT_OUTLIER_COST * (n_skipped - 1)
+            costs = np.where(distance < _MAX_TRACK_DISTANCE, distance + skip_cost, np.inf)
+        step_costs[n_skipped + 1 :, n_skipped] = costs
+
+    # The costs of the best paths to the last few frames, the latest first.
+    path_costs = np.zeros((len(tracks), n_joints))
     predecessors = np.full((n_frames, n_joints), -1)
     for t in range(1, n_frames):
-        n_skipped = np.arange(min(t, len(tracks)))
-        sources = t - 1 - n_skipped
-        distance = norm(keypoints[t] - tracks[n_skipped, sources]) / height_px
-        # Frames can be skipped only if the track leads past them to the keypoint.
-        step_costs = np.where(
-            distance < _MAX_TRACK_DISTANCE,
-            distance + _FIRST_OUTLIER_COST + _NEXT_OUTLIER_COST * (n_skipped[:, None] - 1),
-            np.inf,
-        )
-        # The step from the previous frame is always possible.
-        step_costs[0] = np.nan_to_num(np.minimum(distance[0], _MAX_TRACK_DISTANCE))
-        candidates = path_costs[sources] + step_costs
-        path_costs[t] = candidates.min(0)
-        predecessors[t] = sources[candidates.argmin(0)]
+        candidates = path_costs + step_costs[t]
+        predecessors[t] = t - 1 - candidates.argmin(0)
+        path_costs[1:] = path_costs[:-1]
+        path_costs[0] = candidates.min(0)
 
     # Follow the paths of all joints back from the last frame.
     is_outlier = np.ones((n_frames, n_joints), bool)
@@ -273,21 +277,18 @@ def _run_viterbi(
         For each frame, 8 * state of the keypoints + state of the pose.
     """
     path_costs = unary_costs[0].ravel()
-    change_costs = _STATE_CHANGE_COST * (1 - np.eye(path_costs.size))
-    predecessors = []
-    for unary, keypoint_costs, pose_costs in zip(
-        unary_costs[1:], keypoint_transitions, pose_transitions, strict=True
-    ):
-        # Axes: previous state of the keypoints and of the pose, then the next state of both.
-        transitions = (
-            keypoint_costs[_RELATIVE_STATE][:, None, :, None]
-            + pose_costs[_RELATIVE_STATE][None, :, None, :]
-        )
-        candidates = path_costs[:, None] + transitions.reshape(change_costs.shape) + change_costs
-        predecessors.append(candidates.argmin(0).astype(np.uint8))
-        path_costs = candidates.min(0) + unary.ravel()
+    states = np.arange(path_costs.size)
+    # Rows are the next state, and columns the previous one.
+    relative_states = np.bitwise_xor.outer(states, states)
+    change_costs = _STATE_CHANGE_COST * (states > 0)
+    predecessors = np.empty((len(keypoint_transitions), len(states)), np.uint8)
+    for t, unary in enumerate(unary_costs[1:]):
+        transitions = np.add.outer(keypoint_transitions[t], pose_transitions[t]).ravel()
+        candidates = (transitions + change_costs).take(relative_states) + path_costs
+        predecessors[t] = best = candidates.argmin(1)
+        path_costs = candidates[states, best] + unary.ravel()
 
-    states = [int(path_costs.argmin())]
-    for predecessor in reversed(predecessors):
-        states.append(int(predecessor[states[-1]]))
-    return np.array(states[::-1])
+    path = [int(path_costs.argmin())]
+    for predecessor in predecessors[::-1]:
+        path.append(int(predecessor[path[-1]]))
+    return np.array(path[::-1])

@@ -3,7 +3,6 @@
 from contextlib import suppress
 
 import numpy as np
-from scipy import sparse
 from scipy.linalg import LinAlgError, solveh_banded
 from scipy.spatial.transform import Rotation
 
@@ -26,10 +25,12 @@ _OVERLAP_FRAMES = 60
 
 # Limits the run time in a window that does not converge.
 _MAX_ITERATIONS = 100
-# The solver has converged when a step lowers the energy by less than this fraction.
-_RELATIVE_TOLERANCE = 1e-5
-# The damping is relative to the diagonal of the Hessian. It starts low, as the estimate is close.
-_INITIAL_DAMPING = 1e-3
+# The solver has converged when a step lowers the energy by less than this fraction. The joints
+# are then about 0.1 mm from the minimum, which takes three times as many steps to reach.
+_RELATIVE_TOLERANCE = 2e-3
+# The damping is relative to the diagonal of the Hessian, which the acceleration term dominates.
+# It starts low, or it would hold back all slow changes.
+_INITIAL_DAMPING = 1e-6
 # Keeps the equations regular after many successful steps.
 _MIN_DAMPING = 1e-9
 # If no step with less damping lowers the energy, the state is a minimum.
@@ -121,32 +122,21 @@ def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, Values]:
 def _compute_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
     """Compute the damped Gauss-Newton step.
 
-    It solves (H + damping * diag(H)) step = -J' W e for the residuals e, with H = J' W J. The
-    weights W = 1 / max(|e|, 1) give the Huber loss (iteratively reweighted least squares).
+    It solves (H + damping * diag(H)) step = -gradient.
 
     Returns:
         The step of the variables, m, and that of the rotation as a rotation vector, rad.
     """
-    jacobian = energy.compute_jacobian(state)
-    residuals = np.concatenate([*state.residuals.values()], axis=None)
-    weighted_transpose = jacobian.T.tocsr()
-    weighted_transpose.data /= np.maximum(np.abs(residuals), 1)[weighted_transpose.indices]
-    hessian = weighted_transpose @ jacobian
-    gradient = weighted_transpose @ residuals
-
-    # H has the blocks [[A, coupling'], [coupling, rotation_block]]. A belongs to the variables.
-    # It is banded, because a residual spans at most three frames. `bands` has its lower diagonals.
-    lower = sparse.tril(hessian[:-3])
-    bands = np.zeros((2 * N_VARIABLES + 1, state.variables.size), order="F")
-    bands[lower.row - lower.col, lower.col] = lower.data
+    gradient, rotation_gradient, bands, coupling, rotation_hessian = energy.linearise(state)
     bands[0] += damping * (bands[0] + _MIN_RELATIVE_CURVATURE * bands[0].max())
-    coupling, rotation_block = np.hsplit(hessian[-3:].toarray(), [-3])
-    rotation_block = rotation_block * (1 + damping * np.eye(3))
+    rotation_hessian *= 1 + damping * np.eye(3)
 
     # Eliminate the variables, solve for the rotation (Schur complement), and substitute back.
-    solved = solveh_banded(bands, np.c_[gradient[:-3], coupling.T], lower=True, overwrite_ab=True)
+    solved = solveh_banded(bands, np.c_[gradient, coupling.T], lower=True, overwrite_ab=True)
     solved_gradient, solved_coupling = solved[:, 0], solved[:, 1:]
-    schur_complement = rotation_block - coupling @ solved_coupling
-    rotation_step = -np.linalg.solve(schur_complement, gradient[-3:] - coupling @ solved_gradient)
+    schur_complement = rotation_hessian - coupling @ solved_coupling
+    rotation_step = -np.linalg.solve(
+        schur_complement, rotation_gradient - coupling @ solved_gradient
+    )
     step = -(solved_coupling @ rotation_step) - solved_gradient
     return step.reshape(-1, N_VARIABLES), rotation_step
