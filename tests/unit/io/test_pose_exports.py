@@ -3,6 +3,7 @@
 import re
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -36,13 +37,14 @@ def project(joints):
     return 600 * joints_camera[..., :2] / joints_camera[..., 2:] + [319.5, 239.5]
 
 
-def write_pose_files(folder, joints, provenance, missing=(2,)):
+def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=None):
     """Write the joints to pose_2.h5, and the same joints shifted by 1 cm to pose_0.h5."""
     root_trajectory = np.tile(ROOT_TRANSLATION, (len(joints), 1))
     before, after = (
         Pose(points, root_trajectory, (project(points) - [40, 20] + 0.5) / 2 - 0.5, missing_frames)
         for points, missing_frames in ((joints + 0.01, missing), (joints, ()))
     )
+    after = replace(after, camera_to_world=camera_to_world)
     write_pose(folder / "pose_0.h5", RefinedPose(before), provenance, HEADER)
     write_pose(folder / "pose_2.h5", RefinedPose(after), provenance)
     return folder / "pose_0.h5", folder / "pose_2.h5"
@@ -76,11 +78,14 @@ def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
     np.testing.assert_array_equal(arrays["time_s"], INDEX / 50)
     np.testing.assert_array_equal(arrays["joints_3d_after"], walk + ROOT_TRANSLATION)
     np.testing.assert_array_equal(arrays["joints_3d_before"], walk + 0.01 + ROOT_TRANSLATION)
-    for name, angles in joint_angles(walk).items():
+    for name, angles in joint_angles(walk, arrays["camera_to_world"][1, :3]).items():
         # Nobody was detected in this frame.
         angles[2] = np.nan
         np.testing.assert_allclose(arrays[f"{name}_deg_after"], angles, atol=1e-9)
         np.testing.assert_allclose(arrays[f"{name}_deg_before"], angles, atol=1e-9)
+    homogeneous = np.dstack([arrays["joints_3d_after"], np.ones(walk.shape[:2])])
+    world = homogeneous @ arrays["camera_to_world"][:3].T
+    np.testing.assert_allclose(arrays["joints_world"], world, atol=1e-9)
     principal_point = arrays["principal_point_px"]
     np.testing.assert_array_equal(principal_point, (arrays["video_size_px"] - 1) / 2)
     for stage in ("before", "after"):
@@ -115,6 +120,8 @@ def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
     assert row["time_s"] == 0.22 and row["estimated"] == 0
     after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
     np.testing.assert_allclose(after, walk[2, wrist] + ROOT_TRANSLATION, atol=1e-6)
+    world = row[["x_world_m", "y_world_m", "z_world_m"]].to_numpy(float)
+    np.testing.assert_allclose(world, exported.joints_world[2, wrist], atol=1e-6)
     table = table.set_index(["frame", "joint"])
     flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
     assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=1e-6)

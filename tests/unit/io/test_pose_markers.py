@@ -11,7 +11,7 @@ import pytest
 from test_pose_exports import HEADER, INDEX, write_pose_files
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import HIPS, METRO_14
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.exports.pose_bvh import write_bvh
 from flowpose.io.exports.pose_formats import (
     write_c3d,
@@ -20,6 +20,8 @@ from flowpose.io.exports.pose_formats import (
 from flowpose.io.pose_file import read_pose_comparison
 
 ANKLE_Y = 0.85
+# The man faces a level camera, and his ankles are 8 cm above the ground.
+CAMERA_TO_WORLD = np.array([[0, 0, -1, 4], [0, -1, 0, 0.73], [-1, 0, 0, 0.1], [0, 0, 0, 1]])
 
 
 @pytest.fixture
@@ -34,13 +36,13 @@ def standing(body, rng):
 
 @pytest.fixture
 def exported(tmp_path, standing, provenance):
-    return read_pose_comparison(*write_pose_files(tmp_path, standing, provenance, missing=()))
+    files = write_pose_files(tmp_path, standing, provenance, (), CAMERA_TO_WORLD)
+    return read_pose_comparison(*files)
 
 
 def ground_aligned(joints):
-    """With y up, the hips above x = z = 0, and the ankles 8 cm above y = 0."""
-    x, _, z = joints[0, HIPS].mean(0)
-    return (joints - [x, ANKLE_Y + 0.08, z]) * [1, -1, -1]
+    """Root-relative joints in the world of CAMERA_TO_WORLD."""
+    return ([0, ANKLE_Y + 0.08, 0] - joints)[..., ::-1]
 
 
 def test_trc_is_a_table_below_five_lines(tmp_path, exported, standing):
@@ -95,7 +97,7 @@ def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenan
     assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]
     write_trc(tmp_path / "pose.trc", exported)
     row = (tmp_path / "pose.trc").read_text().splitlines()[16].split("\t")
-    assert row[0] == "11" and row[2:] == [""] * 42
+    assert row[0] == "11" and row[2:] == ["NaN"] * 42
 
 
 def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):

@@ -23,6 +23,7 @@ VideoTimes = Float[np.ndarray, "F"]  # like Times, for all frames of the video
 FrameMask = Bool[np.ndarray, "T"]  # selects frames
 Angle = Float[np.ndarray, "T"]  # degrees
 Vectors = Float[np.ndarray, "T 3"]  # a point or a direction in each frame
+Transform = Float[np.ndarray, "4 4"]  # rigid, for homogeneous column vectors in m
 Joints3D = Float[np.ndarray, "T 14 3"]
 Joints2D = Float[np.ndarray, "T 14 2"]
 Weights = Float[np.ndarray, "T 14"]  # a confidence or weight for each joint, 0 to 1

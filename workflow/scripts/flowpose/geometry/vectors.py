@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import Points3D, Vectors
+from flowpose.arrays import Points3D, Transform, Vectors
 from flowpose.geometry.skeletons import HIPS, LENGTH_BONES
 
 
@@ -116,6 +116,21 @@ def body_axes(up: Vectors, right: Vectors) -> Float[np.ndarray, "T 3 3"]:
         Matrices whose rows point forward, up and to the right, shape (T, 3, 3).
     """
     return np.roll(orthonormal_axes(up, right), 1, axis=1)
+
+
+def transform_points(
+    points: Float[np.ndarray, "*n 3"], transform: Transform
+) -> Float[np.ndarray, "*n 3"]:
+    """Apply a rigid transform to points.
+
+    Args:
+        points: Shape (..., 3).
+        transform: The matrix for homogeneous column vectors, shape (4, 4).
+
+    Returns:
+        The transformed points.
+    """
+    return points @ transform[:3, :3].T + transform[:3, 3]
 
 
 def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:

@@ -34,6 +34,8 @@ def write_pose(
         add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
         add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
+        if pose.camera_to_world is not None:
+            add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
         if pose.keypoints_with_confidence is not None:
             add(
                 h5,

@@ -8,14 +8,14 @@ import numpy as np
 from jaxtyping import Float
 from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose.arrays import File, FrameMask, JointMask, Points2D, Points3D, Values
+from flowpose.arrays import File, FrameMask, JointMask, Points2D, Points3D, Transform, Values
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
-from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14, WITH_FEET, Skeleton
-from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.kinematics.ground import align_to_ground
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.geometry.vectors import is_finite, mask_points, transform_points
+from flowpose.kinematics.ground import add_world_frame
 from flowpose.kinematics.joint_angles import joint_angles, unwrap_degrees
 from flowpose.types.pose import Pose
 
@@ -48,12 +48,10 @@ class VideoPose:
         Returns:
             Its joints, followed by its feet if it has any.
         """
-        joints_3d = pose.joints_camera
+        joints_3d = pose.joints_and_feet
         joints_2d = pose.joints_2d.astype(np.float64)
         if pose.feet is not None:
-            feet_3d = joints_3d[:, ANKLE_OF] + pose.feet
-            feet_2d = PinholeCamera.from_header(header).project(feet_3d)
-            joints_3d = np.concatenate([joints_3d, feet_3d], axis=1)
+            feet_2d = PinholeCamera.from_header(header).project(joints_3d[:, len(METRO_14) :])
             joints_2d = np.concatenate([joints_2d, feet_2d], axis=1)
         return cls(joints_3d, header.view.to_video(joints_2d))
 
@@ -69,6 +67,7 @@ class PoseComparison:
         estimated: False for frames without an estimate, in which the pose is interpolated.
         confidence: The detector's confidence from 0 to 1, shape (T, J). It is NaN for joints that
             the detector does not have, and 0 outside the image and in frames without an estimate.
+        camera_to_world: The world frame of the refined pose; see `Pose`.
     """
 
     header: FramesHeader
@@ -76,11 +75,22 @@ class PoseComparison:
     after: VideoPose
     estimated: FrameMask
     confidence: Float[np.ndarray, "T J"]
+    camera_to_world: Transform
 
     @property
     def skeleton(self) -> Skeleton:
         """The J joints: METRO_14 or WITH_FEET."""
         return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
+
+    @property
+    def joints_world(self) -> Points3D:
+        """The refined joints in m, with y up and the ground at y = 0, shape (T, J, 3)."""
+        return transform_points(self.after.joints_3d, self.camera_to_world)
+
+    @property
+    def up(self) -> Float[np.ndarray, "3"]:
+        """The vertical in the axes of the camera."""
+        return self.camera_to_world[1, :3]
 
     @cached_property
     def in_image(self) -> JointMask:
@@ -119,7 +129,7 @@ class PoseComparison:
         # The arms need only the rough direction of the trunk, for which inferred hips will do.
         usable = self.visible.copy()
         usable[:, HIPS] = True
-        angles = joint_angles(mask_points(pose.joints_3d, usable))
+        angles = joint_angles(mask_points(pose.joints_3d, usable), self.up)
         is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints])
         valid = self.visible[:, HIPS].any(1, keepdims=True) | is_arm
         return {
@@ -152,17 +162,16 @@ class PoseComparison:
             required: The METRO_14 joints that must be finite in every frame.
 
         Returns:
-            The joints at `uniform_times` in m, with the axes of `align_to_ground`.
+            The joints at `uniform_times` in m, with the axes of `joints_world`.
 
         Raises:
             InputError: A required joint has no 3D position.
         """
-        joints = self.after.joints_3d.astype(np.float64)
+        joints = self.joints_world
         missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
         problem = f"the 3D positions of {', '.join(missing)} are not known, but needed"
         check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
-        time = self.header.time
-        return resample_cubic(align_to_ground(joints, time), time, self.uniform_times)
+        return resample_cubic(joints, self.header.time, self.uniform_times)
 
 
 def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseComparison:
@@ -170,7 +179,7 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
 
     Args:
         estimate: The initial estimate.
-        refined: The refined pose.
+        refined: The refined pose. If it has no world frame yet, that is found here.
         header: The frames that both refer to.
 
     Returns:
@@ -181,7 +190,12 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
     observable = _is_in_image(after.joints_2d, header) & estimate.estimated[:, None]
     confidence = np.nan if refined.confidence is None else refined.confidence
     confidence = np.where(observable, confidence, 0)
-    return PoseComparison(header, before, after, estimate.estimated, confidence)
+    if refined.camera_to_world is None:
+        refined = add_world_frame(refined)
+    assert refined.camera_to_world is not None
+    return PoseComparison(
+        header, before, after, estimate.estimated, confidence, refined.camera_to_world
+    )
 
 
 def mask_outside_image(points: Points2D, header: FramesHeader) -> Points2D:

@@ -14,7 +14,7 @@ from flowpose.geometry.vectors import body_axes, left_to_right, mask_points, nor
 
 ANGLES = ("flexion", "adduction", "elevation", "elevation_plane", "lean_forward", "lean_right")
 # Up in the image, in camera coordinates.
-_UP = np.array([0.0, -1.0, 0.0])
+_IMAGE_UP = np.array([0.0, -1.0, 0.0])
 # Nearer than this to gimbal lock, the first of two Euler angles is undefined: an error in the
 # limb's direction changes it by more than three times as much. For the plane of an arm's elevation,
 # gimbal lock is along the trunk. For flexion and forward lean, it is to the left and to the right.
@@ -27,14 +27,18 @@ _MIN_FROM_VERTICAL_DEG = 30
 Degrees = Float[np.ndarray, "*n"]
 
 
-def joint_angles(joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
+def joint_angles(
+    joints: Points3D, up: Float[np.ndarray, "3"] = _IMAGE_UP
+) -> dict[str, Float[np.ndarray, "T J"]]:
     """Compute the joint angles of a pose.
 
     Joint centres do not show whether a knee or elbow is hyperextended, or how the pelvis tilts. So
     their flexion is never negative, and hip flexion is relative to the trunk.
 
     Args:
-        joints: METRO_14 or WITH_FEET in the axes of the camera, shape (T, J, 3).
+        joints: METRO_14 or WITH_FEET in right-handed axes, shape (T, J, 3).
+        up: The vertical in these axes, on which only the leans depend. The default is that of a
+            level camera.
 
     Returns:
         Each of the `ANGLES` in degrees, shape (T, J). It is NaN for joints that do not have this
@@ -51,8 +55,8 @@ def joint_angles(joints: Points3D) -> dict[str, Float[np.ndarray, "T J"]]:
     pelvis_axes = body_axes(np.cross(hip_axis, np.cross(trunk, hip_axis)), hip_axis)
     thorax_axes = body_axes(trunk, left_to_right(joints, SHOULDERS))
     # If a person lies on their side, the hips do not show which way is forward.
-    has_heading = np.abs(_angle_between(hip_axis, _UP) - 90) < 90 - _GIMBAL_MARGIN_DEG
-    upright_axes = body_axes(np.broadcast_to(_UP, trunk.shape), mask_points(hip_axis, has_heading))
+    has_heading = np.abs(_angle_between(hip_axis, up) - 90) < 90 - _GIMBAL_MARGIN_DEG
+    upright_axes = body_axes(np.broadcast_to(up, trunk.shape), mask_points(hip_axis, has_heading))
 
     # The upper end of a segment leans in the opposite direction of its lower end.
     lean_forward[:, NECK], lean_right[:, NECK] = np.negative(_swing_angles(-trunk, upright_axes))

@@ -11,7 +11,6 @@ from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
 from flowpose.kinematics.comparison import PoseComparison
 from flowpose.kinematics.gait import SIDES, Walk, find_walks
-from flowpose.kinematics.ground import align_to_ground
 from flowpose.kinematics.repetitions import Repetition, find_repetitions
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
@@ -116,7 +115,7 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
 
 def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
     """Return the walking bouts in the frames that show both legs, apart from brief occlusions."""
-    joints = pose.after.joints_3d.astype(np.float64)
+    joints = pose.joints_world
     legs = ANKLES + KNEES + HIPS
     if not np.isfinite(joints[:, legs]).all():
         return []
@@ -124,7 +123,7 @@ def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
     ankles_visible = maximum_filter1d(pose.visible[:, ANKLES], window, axis=0)
     visible = np.all(ankles_visible, axis=1) & np.all(pose.in_image[:, legs], axis=1)
     time = pose.header.time
-    return find_walks(align_to_ground(joints, time), time, visible)
+    return find_walks(joints, time, visible)
 
 
 def _count_repetitions(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetition], int]:

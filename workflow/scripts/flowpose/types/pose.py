@@ -5,10 +5,10 @@ from dataclasses import dataclass, replace
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import FrameMask, Joints2D, Joints3D, Values, Vectors, Weights
+from flowpose.arrays import FrameMask, Joints2D, Joints3D, Transform, Values, Vectors, Weights
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
-from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean
+from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean, transform_points
 from flowpose.geometry.weak_perspective import WeakCamera
 
 _LEGS = list(LIMB_GROUPS).index("legs")
@@ -35,6 +35,9 @@ class Pose:
         feet: The FEET, each relative to its ankle in m, shape (T, 4, 3).
         confidence: The detector's confidence in the joints and feet, from 0 to 1, shape (T, J).
             It is NaN for joints that the detector does not have.
+        camera_to_world: The rigid transform from `joints_camera` to the world, shape (4, 4). There
+            y is up, the ground is at y = 0, and the person mostly faces +x. The refinement finds
+            it; a first estimate has none.
     """
 
     joints_3d: Joints3D
@@ -48,11 +51,27 @@ class Pose:
     keypoints_with_confidence: Float[np.ndarray, "T 15 3"] | None = None
     feet: Float[np.ndarray, "T 4 3"] | None = None
     confidence: Float[np.ndarray, "T J"] | None = None
+    camera_to_world: Transform | None = None
 
     @property
     def joints_camera(self) -> Joints3D:
         """The joints in camera coordinates in m, shape (T, 14, 3)."""
         return self.joints_3d + self.root_translation[:, None]
+
+    @property
+    def joints_and_feet(self) -> Float[np.ndarray, "T _ 3"]:
+        """`joints_camera`, followed by the FEET if there are any, shape (T, 14 or 18, 3)."""
+        joints = self.joints_camera
+        if self.feet is None:
+            return joints
+        return np.concatenate([joints, joints[:, ANKLE_OF] + self.feet], axis=1)
+
+    @property
+    def joints_world(self) -> Joints3D | None:
+        """The joints in the world in m, shape (T, 14, 3). None without `camera_to_world`."""
+        if self.camera_to_world is None:
+            return None
+        return transform_points(self.joints_camera, self.camera_to_world)
 
     @property
     def estimated(self) -> FrameMask:

@@ -123,7 +123,7 @@ def draw_angle_curves(
     if np.isfinite(truth).any():
         true_angles = {
             name: np.apply_along_axis(unwrap_degrees, 0, values)
-            for name, values in joint_angles(truth).items()
+            for name, values in joint_angles(truth, pose.up).items()
         }
         angles = {"truth": true_angles} | angles
     shown = [("lean_forward", "neck"), ("lean_right", "neck")]

@@ -48,6 +48,8 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         "principal_point_px": get_principal_point(header.video),
         "confidence": pose.confidence,
         "seen": pose.visible,
+        "camera_to_world": pose.camera_to_world,
+        "joints_world": pose.joints_world,
     }
     for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
         arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
@@ -73,6 +75,8 @@ def write_csv(path: File, pose: PoseComparison) -> None:
             measurements[f"{axis}_{stage}_px"] = stage_pose.joints_2d[..., i]
         for name, angles in pose.angles(stage_pose).items():
             measurements[f"{name}_{stage}_deg"] = angles
+    for axis, values in zip("xyz", np.moveaxis(pose.joints_world, -1, 0), strict=True):
+        measurements[f"{axis}_world_m"] = values
     column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
     row_format = "%d,%.6f,%s,%d,%.6f,%d" + ",%.6f" * len(measurements) + "\n"
     joint_columns = [pose.confidence, pose.visible, *measurements.values()]
@@ -92,10 +96,10 @@ def write_trc(path: File, pose: PoseComparison) -> None:
 
     Args:
         path: The file to write.
-        pose: The pose before and after the refinement. Joints that are not visible get empty cells.
+        pose: The pose before and after the refinement. Joints that are not visible are NaN.
 
     Raises:
-        InputError: A hip or an ankle has no 3D position, so the ground plane cannot be estimated.
+        InputError: A hip or an ankle has no 3D position.
     """
     markers = pose.markers(path)
     n_frames, n_markers = markers.shape[:2]
@@ -120,8 +124,11 @@ def write_trc(path: File, pose: PoseComparison) -> None:
         [],
     ]
     rows = np.column_stack([pose.uniform_times, markers.reshape(n_frames, -1)])
+    # OpenSim refuses a row that ends in empty cells.
     for number, row in enumerate(rows, start=1):
-        lines.append([str(number), *("" if np.isnan(value) else f"{value:.6f}" for value in row)])
+        lines.append(
+            [str(number), *("NaN" if np.isnan(value) else f"{value:.6f}" for value in row)]
+        )
     write_text(path, "".join("\t".join(line) + "\n" for line in lines))
 
 

@@ -24,6 +24,7 @@ from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, sol
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, swap_permutations
 from flowpose.geometry.vectors import norm, root_relative
+from flowpose.kinematics.ground import add_world_frame
 from flowpose.pose.feet import add_feet
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
@@ -102,8 +103,8 @@ def refine_pose(
         progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
     Returns:
-        The refined pose in m, in camera coordinates, with the repairs and the energy after each
-        iteration. If no frame has an estimate, the pose is returned as it is.
+        The refined pose in m, in camera coordinates, with its world frame, the repairs and the
+        energy after each iteration. If no frame has an estimate, the pose is returned as it is.
 
     Raises:
         InputError: An option is invalid, the times do not increase, the numbers of frames do not
@@ -198,7 +199,7 @@ def refine_pose(
     pose = replace(pose, in_crop_camera=False, needs_lifting=False)
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(observations.keypoints, confidence)
-    return RefinedPose(pose, repairs, energy_history)
+    return RefinedPose(add_world_frame(pose), repairs, energy_history)
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:
