@@ -31,7 +31,7 @@ def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path
     np.testing.assert_allclose(ankle[[0, 30]], [0, 25], atol=1.5)
     markers = pose.markers("pose.trc")
     np.testing.assert_allclose(markers[:, 14:, 1], 0, atol=0.015)
-    assert np.ptp(markers[:, INDEX["l_hip"], 1]) == pytest.approx(0.282, abs=0.002)
+    assert np.ptp(pose.after.joints_3d[:, INDEX["l_hip"], 1]) == pytest.approx(0.282, abs=0.002)
     write_bvh(tmp_path / "pose.bvh", pose)
     toe = read_back(tmp_path / "pose.bvh", len(time))["LeftToeBase"]
     np.testing.assert_allclose(toe, markers[:, INDEX["l_toe"]], atol=1e-4)
