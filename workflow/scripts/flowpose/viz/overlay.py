@@ -13,9 +13,8 @@ from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_vid
 from flowpose.kinematics.comparison import PoseComparison
 from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines
 
-# The longer side of the video. Slow motion has many times as many frames, so they are smaller.
-_MAX_SIDE_PX = 960
-_MAX_SIDE_SLOW_MOTION_PX = 640
+# The longer side of the video: about as large as the page shows it. More takes longer to encode.
+_MAX_SIDE_PX = 720
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24
 # The width of the lines, relative to the size of the person.
@@ -23,9 +22,12 @@ _LINE_WIDTH_FRACTION = 1 / 120
 
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
-_BONES = (HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2)))
-# The names of joints begin with "r_" or "l_".
-_COLOURS_BY_PREFIX = {side[0] + "_": colour for side, colour in SIDE_COLOURS.items()}
+_BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
+# The joints of each side, by its colour. Their names begin with "r_" or "l_".
+_SIDES = {
+    colour: np.char.startswith(WITH_FEET.joints, f"{side[0]}_")
+    for side, colour in SIDE_COLOURS.items()
+}
 
 
 def write_overlay(path: File, video: VideoSource, pose: PoseComparison, *, title: str) -> None:
@@ -45,8 +47,8 @@ def write_overlay(path: File, video: VideoSource, pose: PoseComparison, *, title
     header = pose.header
     info = header.video
     slowdown = compute_slowdown(info.fps)
-    max_side = _MAX_SIDE_PX if slowdown == 1 else _MAX_SIDE_SLOW_MOTION_PX
-    width, height = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect).size
+    view = CropTransform.from_video_size(info.size, None, None, _MAX_SIDE_PX, info.aspect)
+    width, height = view.size
     # H.264 needs even sides.
     size = width - width % 2, height - height % 2
 
@@ -57,26 +59,25 @@ def write_overlay(path: File, video: VideoSource, pose: PoseComparison, *, title
     playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
     rate = len(time) / playback_time[-1]
 
-    joints = resample_cubic(pose.after.joints_2d, header.time, time)
-    joints = (joints + 0.5) * size / info.size - 0.5
-    visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
-    with create_video(path, size, rate, title=title, threads=video.threads) as add_frame:
+    joints, visible = pose.after.joints_2d, pose.visible
+    if not np.array_equal(frames, header.index):
+        joints = resample_cubic(joints, header.time, time)
+        visible = resample_linear(visible.astype(float), header.time, time) >= 0.5
+    with create_video(path, size, rate, title=title, threads=video.threads, fast=True) as add_frame:
         for t, image in enumerate(video.read_images(info, frames, size)):
             if visible[t].any():
-                _draw_skeleton(image, joints[t], visible[t])
+                _draw_skeleton(image, (joints[t] + 0.5) * size / info.size - 0.5, visible[t])
             add_frame(image, playback_time[t], playback_time[t + 1])
 
 
 def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"]) -> None:
     """Draw the visible joints, and the bones between them in the colour of their side."""
     width = max(2, round(_LINE_WIDTH_FRACTION * np.ptp(joints[visible], axis=0).max()))
-    for bone in map(list, _BONES):
-        # Not every pose has feet.
-        if max(bone) >= len(visible) or not visible[bone].all():
-            continue
-        prefix, other_prefix = (WITH_FEET.joints[joint][:2] for joint in bone)
-        colour = _COLOURS_BY_PREFIX[prefix] if prefix == other_prefix else WHITE
-        # Without an outline, orange is hard to see on skin.
-        draw_lines(image, joints[None, bone], WHITE, width + 2)
-        draw_lines(image, joints[None, bone], colour, width)
+    # Not every pose has feet.
+    bones = _BONES[_BONES.max(1) < len(visible)]
+    bones = bones[visible[bones].all(1)]
+    # Without an outline, orange is hard to see on skin. Bones between the sides stay white.
+    draw_lines(image, joints[bones], WHITE, width + 2)
+    for colour, is_of_side in _SIDES.items():
+        draw_lines(image, joints[bones[is_of_side[bones].all(1)]], colour, width)
     draw_lines(image, joints[visible, None], WHITE, 2 * width)

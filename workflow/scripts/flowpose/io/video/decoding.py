@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 from av.container import InputContainer
 from av.sidedata.sidedata import Type
-from av.video.reformatter import Interpolation
+from av.video.reformatter import Interpolation, VideoReformatter
 
 from flowpose.arrays import File, RgbImage, Size, VideoTimes
 from flowpose.errors import InputError, check
@@ -104,6 +104,8 @@ class Video:
         Raises:
             InputError: The video is truncated or damaged, changes its size, or has no timestamps.
         """
+        # Setting these up anew for each frame would take a third of the conversion's time.
+        scaler, converter = VideoReformatter(), VideoReformatter()
         damaged = []
         for index, frame in enumerate(self._frames):
             self._timestamps.append(self._get_timestamp(frame))
@@ -118,7 +120,7 @@ class Video:
             check((width, height) == self.size, self._path, problem, remedy)
             if frame.is_corrupt:
                 damaged.append(index)
-            yield index, _to_upright_rgb(frame, size)
+            yield index, _to_upright_rgb(frame, size, scaler, converter)
         if damaged:
             _log.warning("%s: damaged frames: %s", self._path, damaged)
         # Some containers store the times of packets, which may have another order.
@@ -353,12 +355,16 @@ def _rotate_size(size: Size, frame: av.VideoFrame) -> Size:
     return size[::-1] if frame.rotation % 180 == 90 else size
 
 
-def _to_upright_rgb(frame: av.VideoFrame, size: Size | None) -> RgbImage:
+def _to_upright_rgb(
+    frame: av.VideoFrame, size: Size | None, scaler: VideoReformatter, converter: VideoReformatter
+) -> RgbImage:
     """Return a frame as RGB: scaled, then rotated and mirrored as its file specifies."""
-    scaled = frame if size is None else frame.reformat(*_rotate_size(size, frame), threads=1)
+    scaled = (
+        frame if size is None else scaler.reformat(frame, *_rotate_size(size, frame), threads=1)
+    )
     # Converting by way of BGR gives OpenCV's pixels. Otherwise, 10-bit videos round differently.
-    bgr = scaled.to_ndarray(format="bgr24", interpolation=Interpolation.BICUBIC, threads=1)
-    rgb = cv2.cvtColor(bgr, cv2.COLOR_BGR2RGB)
+    bgr = converter.reformat(scaled, format="bgr24", interpolation=Interpolation.BICUBIC, threads=1)
+    rgb = cv2.cvtColor(bgr.to_ndarray(), cv2.COLOR_BGR2RGB)
     matrix = frame.side_data.get(Type.DISPLAYMATRIX)
     if matrix is None or frame.rotation % 90:
         return rgb

@@ -21,6 +21,8 @@ from flowpose.io.video.decoding import open_video
 _TIME_BASE_S = Fraction(1, 240_000)
 # Fast, without visible artefacts. Without B-frames (bf), the container has each frame's duration.
 _X264_OPTIONS = {"preset": "veryfast", "crf": "20", "bf": "0"}
+# A fifth faster, and a little softer. That suits filmed images, but not text or pictures of flow.
+_FAST_X264_OPTIONS = _X264_OPTIONS | {"preset": "superfast", "crf": "24"}
 # With the index at the start, a browser can play the video while it loads.
 _MP4_OPTIONS = {"movflags": "+faststart"}
 # A recording with a higher frame rate is slow motion.
@@ -43,7 +45,7 @@ def compute_slowdown(fps: float) -> float:
 
 @contextmanager
 def create_video(
-    path: File, size: Size, fps: float, *, title: str, threads: int = 1
+    path: File, size: Size, fps: float, *, title: str, threads: int = 1, fast: bool = False
 ) -> Iterator[Callable[[np.ndarray, float, float], None]]:
     """Write an MP4 file atomically, frame by frame.
 
@@ -53,6 +55,7 @@ def create_video(
         fps: The nominal frame rate, Hz. Each frame has its own time.
         title: The title in the file's metadata.
         threads: Number of encoder threads.
+        fast: Whether to give up a little quality for speed.
 
     Yields:
         A function `add_frame(image, start, end)`. It adds an RGB image of shape (H, W, 3), which is
@@ -64,7 +67,8 @@ def create_video(
     ):
         container.metadata["title"] = title
         rate = Fraction(fps).limit_denominator(1001)
-        stream = container.add_stream("libx264", rate=rate, options=_X264_OPTIONS)
+        options = _FAST_X264_OPTIONS if fast else _X264_OPTIONS
+        stream = container.add_stream("libx264", rate=rate, options=options)
         stream.width, stream.height = size
         stream.pix_fmt = "yuv420p"
         codec = stream.codec_context
