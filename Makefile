@@ -76,8 +76,13 @@ faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
 # Compare speeds with the authors' code. BASELINE=<commit> compares the demo, or VIDEO=<file>, with that commit.
-bench: .venv/workflow
-	$(BIN)/python benchmarks/bench.py --device $(DEVICE) --baseline "$(BASELINE)" --video "$(VIDEO)"
+# Each number is the median of REPEATS runs, by default 3.
+bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow)
+ifdef BASELINE
+	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)"
+else
+	$(BIN)/python benchmarks/bench.py --device $(DEVICE)
+endif
 
 # Render the scenes of config/scenes.yaml to data/scenes.
 scenes: .venv/scenes/installed

@@ -17,15 +17,13 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
 import cv2
 import numpy as np
-import pandas as pd
 import torch
 
 ROOT = Path(__file__).parents[1]
 sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
 
-from bench_baseline import baseline_rows  # noqa: E402
 from bench_flow import flow_rows  # noqa: E402
-from measure import make_row, time_alternately  # noqa: E402
+from measure import make_row, time_alternately, write_rows  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.geometry.camera import PinholeCamera  # noqa: E402
@@ -90,9 +88,6 @@ def time_pose_step(n_frames: int) -> dict[str, object]:
 
 def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
     """Yield the rows of the table that the command line asks for."""
-    if arguments.baseline:
-        yield from baseline_rows(arguments.baseline, arguments.video)
-        return
     torch.set_num_threads(1)
     yield from map(time_pose_step, arguments.frames)
     torch.set_num_threads(len(os.sched_getaffinity(0)))
@@ -104,8 +99,6 @@ def main() -> None:
     """Run the benchmarks, and print and write their table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
-    parser.add_argument("--baseline", default="", help="only compare with this commit")
-    parser.add_argument("--video", default="", help="an own video for that comparison")
     parser.add_argument("--frames", type=int, nargs="+", default=[50, 1000], help="of the pose")
     parser.add_argument("--sides", type=int, nargs="+", default=[256, 512], help="of the flow, px")
     arguments = parser.parse_args()
@@ -113,11 +106,7 @@ def main() -> None:
     for row in run_benchmarks(arguments):
         print(" ".join(f"{v:.4g}" if isinstance(v, float) else str(v) for v in row.values()))
         rows.append(row)
-    table = pd.DataFrame(rows)
-    path = ROOT / "results" / "bench.csv"
-    path.parent.mkdir(exist_ok=True)
-    table.to_csv(path, index=False, float_format="%.4g")
-    print(table.to_string(index=False, float_format="%.4g"))
+    write_rows(rows)
 
 
 if __name__ == "__main__":

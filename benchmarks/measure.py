@@ -1,11 +1,14 @@
-"""Functions that measure time."""
+"""Functions that measure time, and write the table of benchmarks."""
 
+import os
 import statistics
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from pathlib import Path
 
-# Each measurement is the median of this many runs.
-REPEATS = 3
+ROOT = Path(__file__).parents[1]
+# Each measurement is the median of this many runs: `make bench REPEATS=5`.
+REPEATS = int(os.environ.get("REPEATS", "3"))
 
 
 def _time_call(run: Callable[[], object]) -> float:
@@ -51,3 +54,20 @@ def make_row(
         "baseline": baseline,
         "ratio": baseline / value if baseline is not None else None,
     }
+
+
+def write_rows(rows: Iterable[dict[str, object]]) -> None:
+    """Print the table of benchmarks, and write it to results/bench.csv.
+
+    Args:
+        rows: The results of `make_row`.
+    """
+    measured = list(rows)
+    # Only after the measurements: the peak memory of a child process counts that of its parent.
+    import pandas as pd
+
+    table = pd.DataFrame(measured)
+    path = ROOT / "results" / "bench.csv"
+    path.parent.mkdir(exist_ok=True)
+    table.to_csv(path, index=False, float_format="%.4g")
+    print(table.to_string(index=False, float_format="%.4g"))
