@@ -72,7 +72,6 @@ def test_steps_are_no_repetitions_and_pedalling_is_no_walk():
     joints, time = striding()
     motion = measure_motion(filmed(joints, time))
     assert (len(motion.walks), motion.repetitions) == (1, [])
-    assert not measure_motion(filmed(joints[::-1], time)).walks
     crank = 2 * np.pi * time[:, None] / 1.1 + [0, np.pi]
     motion = measure_motion(
         filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time)

@@ -1,7 +1,7 @@
-"""Gait events and parameters of forward walking and running. docs/motion.md defines them.
+"""Steps and their parameters, from the contacts of the feet. docs/motion.md defines them.
 
-Steps are detected in the motion of the feet relative to the hips. So the person may be on a
-treadmill, and the camera may follow them.
+A walk is a series of swings of alternating feet that carry a person over the ground. Nothing is
+assumed about the joint angles, the direction of travel, or the symmetry of the steps.
 """
 
 from dataclasses import dataclass
@@ -10,32 +10,38 @@ from itertools import pairwise
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import FrameMask, Indices, Points3D, Times, Values
-from flowpose.geometry.interpolation import find_runs, low_pass, resample_linear
-from flowpose.geometry.skeletons import HIPS, KNEES, WITH_FEET
-from flowpose.geometry.vectors import left_to_right, norm, normalize
-from flowpose.kinematics.joint_angles import joint_angles
+from flowpose.arrays import Angle, FrameMask, Indices, Points3D, Times, Values
+from flowpose.geometry.interpolation import find_runs
+from flowpose.geometry.skeletons import HIPS
+from flowpose.geometry.vectors import norm, normalize
+from flowpose.kinematics.contacts import (
+    HORIZONTAL,
+    MIN_MOTION_M,
+    Contact,
+    estimate_contact,
+    get_both_sides,
+    time_run,
+)
 
 SIDES = ("right", "left")
-# A leg leads while it is this far ahead of the other one.
-_MIN_LEAD_M = 0.02
-# In a step, the lead grows to at least this.
-_MIN_PEAK_LEAD_M = 0.1
-# A leg that leads for longer is standing, not stepping.
-_MAX_STEP_TIME_S = 2.0
-# A walking bout ends if no leg leads for longer than this.
-_MAX_PAUSE_S = 0.4
-# The heading is smoothed by this much, because the pelvis rotates in each step.
-_HEADING_SIGMA_S = 0.4
-# At least this fraction of the steps must have a flexed swing leg and a stance foot moving back.
-_MIN_NORMAL_STEP_FRACTION = 2 / 3
-# In gait, the trailing thigh points forward by less than this. On a bicycle, it never does.
+# The points of a gait cycle, in % of the time from a foot strike to the next one of the same foot.
+CYCLE_PERCENT = np.arange(0, 101, 2)
+
+# Two feet on the ground for longer than this are standing. People with a walking frame pause for
+# almost as long.
+_MAX_PAUSE_S = 2.0
+# A foot that is in the air for longer is held there, as in balancing on one leg.
+_MAX_SWING_S = 2.5
+# If the hips sink further between two swings, the person lunges or sits down.
+_MAX_HIP_DROP_M = 0.2
+# Somebody who lies, kneels or crawls has the hips lower above the foot than this, in leg lengths.
+_MIN_HIP_HEIGHT_FRACTION = 0.65
+# Fewer swings are only a change of stance: one foot moves, and the other one follows.
+_MIN_SWINGS = 3
+# With shorter strides, a person steps on the spot.
+_MIN_STRIDE_M = 0.12
+# In running, the trailing thigh points forward by less than this. On a bicycle, it never does.
 _MAX_TRAILING_THIGH_DEG = 12
-# In running, the swing knee is flexed by more than this at midstance, and the hips are low then. In
-# walking, they are high.
-_MIN_RUNNING_KNEE_FLEXION_DEG = 75
-# A runner's foot strikes when it moves back at this fraction of its top speed relative to the hips.
-_STRIKE_SPEED_FRACTION = 0.7
 # The foot is flat on the ground after this fraction of the contact time.
 _FOOT_FLAT_FRACTION = 0.42
 # This near to the first and the last frame, the velocity of a foot is too uncertain for events.
@@ -44,8 +50,8 @@ _EDGE_MARGIN_S = 0.06
 _MIN_GROUND_SPEED_FRACTION_WALKING = 0.15
 # A runner's stance is too brief to measure this as precisely.
 _MIN_GROUND_SPEED_FRACTION_RUNNING = 0.3
-# Multiplying by this projects a vector onto the ground.
-_HORIZONTAL = (1, 0, 1)
+# A slower ground cannot be told from the errors of the path.
+_MIN_GROUND_SPEED_M_S = 0.1
 
 
 @dataclass(frozen=True)
@@ -57,7 +63,8 @@ class Step:
         time: The time of the foot strike in s.
         contact: The contact time in s, from the foot strike to the toe-off.
         duration: The step time in s, since the strike of the other foot.
-        length: The step length in m, from the heel of the other foot at its strike.
+        length: The step length in m, from the heel of the other foot at its strike, in the
+            direction of travel. It is 0 or negative if the foot does not pass the other one.
     """
 
     side: str
@@ -76,7 +83,7 @@ class Walk:
         frames: The frames of the bout.
         cadence: Steps per minute.
         speed: The speed of the hips over the ground in m/s.
-        running: Whether the person runs.
+        running: Whether the person runs: both feet are in the air between the steps.
         ground_moves: Whether the ground moves in the image, on a treadmill or with a moving camera.
     """
 
@@ -88,7 +95,9 @@ class Walk:
     ground_moves: bool
 
 
-def find_walks(joints: Points3D, time: Times, visible: FrameMask) -> list[Walk]:
+def find_walks(
+    joints: Points3D, time: Times, visible: FrameMask, contact: Contact | None = None
+) -> list[Walk]:
     """Find the bouts of walking or running.
 
     Args:
@@ -96,180 +105,223 @@ def find_walks(joints: Points3D, time: Times, visible: FrameMask) -> list[Walk]:
             replace the heels and toes.
         time: The time of each frame in s, shape (T,).
         visible: The frames in which the legs are visible. The others are ignored.
+        contact: The contact of the right and the left foot from 0 to 1, shape (T, 2). If None, it
+            is that of `estimate_contact`.
 
     Returns:
         The bouts with at least two steps, in order.
     """
-    legs = _Legs(joints, time)
-    right_lead = (legs.forward_offset("ankle") + legs.forward_offset("knee")) @ [0.5, -0.5]
-    phases = [
-        _LeadPhase(frames, side)
-        for side, sign in enumerate((1, -1))
-        for frames in find_runs(visible & (sign * right_lead > _MIN_LEAD_M))
-        if np.abs(right_lead[frames]).max() > _MIN_PEAK_LEAD_M
-        and np.ptp(time[frames]) < _MAX_STEP_TIME_S
-    ]
-    phases.sort(key=lambda phase: phase.frames.start)
-    walks = [legs.measure_walk(bout) for bout in _split_into_bouts(phases, time) if len(bout) > 1]
-    return [walk for walk in walks if walk is not None]
+    walks = []
+    for seen in find_runs(visible):
+        if seen.stop - seen.start <= _MIN_SWINGS:
+            continue
+        legs = _Legs(joints[seen], time[seen], first_frame=seen.start)
+        seen_contact = (
+            estimate_contact(joints[seen], time[seen]) if contact is None else contact[seen]
+        )
+        for bout in legs.split_into_bouts(legs.find_swings(seen_contact)):
+            if len(bout) >= _MIN_SWINGS and (walk := legs.measure_walk(bout)):
+                walks.append(walk)
+    return walks
+
+
+def compute_symmetry_index(right: float, left: float) -> float:
+    """Compute the symmetry index of Robinson et al. (J. Manipulative Physiol. Ther. 1987).
+
+    Args:
+        right: A parameter of the right side, such as the step time.
+        left: The same parameter of the left side.
+
+    Returns:
+        The difference in % of the mean. It is positive if the right side has the larger value, and
+        NaN if the mean is not positive.
+
+    Example:
+        >>> compute_symmetry_index(0.75, 0.5)
+        40.0
+    """
+    return 200 * (right - left) / (right + left) if right + left > 0 else float("nan")
+
+
+def resample_gait_cycles(
+    angle: Angle, time: Times, walks: list[Walk], side: str
+) -> Float[np.ndarray, "cycles percent"]:
+    """Cut an angle into the gait cycles of one leg, and normalise their durations.
+
+    Args:
+        angle: The angle in degrees, shape (T,); NaN where it was not seen.
+        time: The time of each frame in s, shape (T,).
+        walks: The bouts in these frames.
+        side: "right" or "left". A cycle lasts from a strike of this foot to its next one.
+
+    Returns:
+        The angle in each cycle at `CYCLE_PERCENT`, in degrees; NaN where it was not seen.
+    """
+    strikes = ([step.time for step in walk.steps if step.side == side] for walk in walks)
+    starts, ends = np.reshape([pair for times in strikes for pair in pairwise(times)], (-1, 2)).T
+    return np.interp(starts[:, None] + np.outer(ends - starts, CYCLE_PERCENT / 100), time, angle)
 
 
 @dataclass(frozen=True)
-class _LeadPhase:
-    """The frames in which one leg is ahead. Its foot strikes, and the other one lifts off."""
+class _Swing:
+    """The time in which one foot is in the air."""
 
-    frames: slice
     side: int  # index into SIDES
+    frames: slice
+    toe_off: float  # s; NaN if it is not seen
+    strike: float  # s; NaN if it is not seen
 
-
-def _split_into_bouts(phases: list[_LeadPhase], time: Times) -> list[list[_LeadPhase]]:
-    """Return the phases in groups, split at pauses and wherever the sides do not alternate."""
-    bouts = [[phases[0]]] if phases else []
-    for previous, phase in pairwise(phases):
-        pause = time[phase.frames.start] - time[previous.frames.stop - 1]
-        if phase.side == previous.side or pause > _MAX_PAUSE_S:
-            bouts.append([])
-        bouts[-1].append(phase)
-    return bouts
+    @property
+    def middle(self) -> int:
+        """The frame in the middle, in which the other foot supports the body."""
+        return (self.frames.start + self.frames.stop - 1) // 2
 
 
 class _Legs:
-    """The kinematics of both legs. Arrays have the right leg first."""
+    """The motion of both legs in frames that show them. Arrays have the right leg first."""
 
-    def __init__(self, joints: Points3D, time: Times) -> None:
-        self.joints = joints
+    def __init__(self, joints: Points3D, time: Times, first_frame: int) -> None:
         self.time = time
-        self.mid_hips = joints[:, HIPS].mean(1)
-        hip_axis = low_pass(left_to_right(joints, HIPS), _HEADING_SIGMA_S, time)
-        self.heading = normalize(np.cross([0, 1, 0], hip_axis))
-        # Forward velocities relative to the hips, m/s.
-        self.heel_velocity = np.gradient(self.forward_offset("heel"), time, axis=0)
-        self.toe_velocity = np.gradient(self.forward_offset("toe"), time, axis=0)
-        # Angles in degrees. That of the thigh is forward from the vertical.
-        self.knee_flexion = joint_angles(joints)["flexion"][:, KNEES]
-        knee_drop = self.mid_hips[:, 1:2] - self.positions("knee")[..., 1]
-        self.thigh_angle = np.degrees(np.arctan2(self.forward_offset("knee"), knee_drop))
-
-    def positions(self, joint: str) -> Float[np.ndarray, "T 2 3"]:
-        """Return a joint of both legs in m, or the ankles if the pose lacks it."""
-        indices = WITH_FEET.sides(joint)
-        if indices[0] >= self.joints.shape[1]:
-            indices = WITH_FEET.sides("ankle")
-        return self.joints[:, indices]
-
-    def forward_offset(self, joint: str) -> Float[np.ndarray, "T 2"]:
-        """Return how far a joint of both legs is ahead of the hips, in m."""
-        return np.einsum("tsi,ti->ts", self.positions(joint) - self.mid_hips[:, None], self.heading)
-
-    def measure_walk(self, phases: list[_LeadPhase]) -> Walk | None:
-        """Return the walk that alternating lead phases make, or None if they are not gait."""
-        sides = np.array([phase.side for phase in phases])
-        # Between two phases, the swing leg passes the stance leg, which moves back with the ground.
-        midstances = np.array([(a.frames.stop + b.frames.start) // 2 for a, b in pairwise(phases)])
-        stance_sides = sides[:-1]
-        stance_flexion = self.knee_flexion[midstances, stance_sides]
-        swing_flexion = self.knee_flexion[midstances, sides[1:]]
-        stance_velocity = self.heel_velocity[midstances, stance_sides]
-        is_normal = (swing_flexion > stance_flexion) & (stance_velocity < 0)
-        if is_normal.mean() < _MIN_NORMAL_STEP_FRACTION or self.is_cycling(phases):
-            return None
-        running = bool(
-            self.hips_dip_at_midstance(phases, midstances)
-            and np.median(swing_flexion) > _MIN_RUNNING_KNEE_FLEXION_DEG
+        self.first_frame = first_frame
+        self.hips = joints[:, HIPS].mean(1)
+        self.knees, self.ankles, self.heels, self.toes = (
+            get_both_sides(joints, name) for name in ("knee", "ankle", "heel", "toe")
         )
+        thighs, shanks = get_both_sides(joints, "hip") - self.knees, self.knees - self.ankles
+        self.leg_length = np.median(norm(thighs) + norm(shanks))
 
-        # The rows of `events` and `step_times` are for the foot strikes and the toe-offs.
-        events = np.array([self.find_events(phase, running) for phase in phases]).T
-        start, end = self.time[[0, -1]]
-        events[(events < start + _EDGE_MARGIN_S) | (events > end - _EDGE_MARGIN_S)] = np.nan
-        strikes, toe_offs = events
-        step_times = np.diff(events)
-        if np.isnan(step_times[0]).all():
-            return None
-        contact_times = np.append(toe_offs[1:], np.nan) - strikes
+    def find_swings(self, contact: Contact) -> list[_Swing]:
+        """Return the swings that move one foot relative to the other, in order."""
+        first, last = self.time[0] + _EDGE_MARGIN_S, self.time[-1] - _EDGE_MARGIN_S
+        separation = self.ankles[:, 0] - self.ankles[:, 1]
+        swings = []
+        for side, in_air in enumerate(0.5 - contact.T):
+            for frames in find_runs(in_air > 0):
+                # If both feet move together, the person jumps, or the path is wrong.
+                if norm(np.ptp(separation[frames], axis=0)) < MIN_MOTION_M:
+                    continue
+                events = time_run(in_air, self.time, frames)
+                toe_off, strike = (t if first < t < last else np.nan for t in events)
+                swings.append(_Swing(side, frames, toe_off, strike))
+        return sorted(swings, key=lambda swing: swing.frames.start + swing.frames.stop)
 
-        foot_flat_times = (strikes + _FOOT_FLAT_FRACTION * contact_times)[:-1]
-        stance_times = np.where(np.isnan(foot_flat_times), self.time[midstances], foot_flat_times)
-        median_step_time = float(np.nanmedian(step_times))
-        ground_velocity = self.ground_velocity(stance_times, stance_sides, median_step_time)
-        ground_speed = abs(np.median((ground_velocity * self.heading[midstances]).sum(-1)))
-        min_fraction = (
-            _MIN_GROUND_SPEED_FRACTION_RUNNING if running else _MIN_GROUND_SPEED_FRACTION_WALKING
+    def split_into_bouts(self, swings: list[_Swing]) -> list[list[_Swing]]:
+        """Return the swings in groups, in which each one follows the one before it."""
+        bouts = [swings[:1]]
+        for previous, swing in pairwise(swings):
+            if not self.follows(previous, swing):
+                bouts.append([])
+            bouts[-1].append(swing)
+        return bouts
+
+    def follows(self, first: _Swing, second: _Swing) -> bool:
+        """Return whether two swings are consecutive steps, with the body upright on its legs."""
+        pause = self.time[second.frames.start] - self.time[first.frames.stop - 1]
+        # In running, the swings overlap, but each begins and ends before the next.
+        in_turn = (
+            first.frames.start < second.frames.start and first.frames.stop < second.frames.stop
         )
-        ground_moves = bool(ground_speed > min_fraction * np.median(-stance_velocity))
+        if first.side == second.side or not in_turn or pause > _MAX_PAUSE_S:
+            return False
+        if max(np.ptp(self.time[swing.frames]) for swing in (first, second)) > _MAX_SWING_S:
+            return False
+        height = self.hips[first.middle : second.middle + 1, 1]
+        # The first foot lands between the two swings, and then the hips pass over it.
+        between = slice(first.frames.stop, second.frames.stop)
+        above_foot = self.hips[between, 1] - self.ankles[between, first.side, 1]
+        is_upright = above_foot.max() > _MIN_HIP_HEIGHT_FRACTION * self.leg_length
+        return bool(is_upright and min(height[0], height[-1]) - height.min() < _MAX_HIP_DROP_M)
 
+    def measure_walk(self, swings: list[_Swing]) -> Walk | None:
+        """Return the walk that alternating swings make, or None if they lead nowhere."""
+        sides = np.array([swing.side for swing in swings])
+        toe_offs, strikes = np.array([(swing.toe_off, swing.strike) for swing in swings]).T
+        step_times = np.diff(strikes)
+        if np.isnan(step_times).all():
+            return None
+        # A foot stays on the ground until its next swing.
+        contact_times = np.append(toe_offs[2:], [np.nan] * 2) - strikes
+        double_support = toe_offs[1:] - strikes[:-1]
+        running = bool((double_support < 0).sum() > (double_support >= 0).sum())
+
+        # From here on, row n is for the step that swing n + 1 makes, while the other foot stands.
+        middles = self.time[[swing.middle for swing in swings[1:]]]
+        foot_flat = (strikes + _FOOT_FLAT_FRACTION * contact_times)[:-1]
+        stance_times = np.where(np.isnan(foot_flat), middles, foot_flat)
+        ground = self.measure_ground_velocity(stance_times, sides[:-1], np.nanmedian(step_times))
+        strides = np.array(
+            [self.measure_stride(*pair) for pair in zip(swings[1:], ground, strict=True)]
+        )
+        forward = np.nan_to_num(normalize(strides))
+        if np.median(norm(strides)) < _MIN_STRIDE_M or (
+            running and self.is_seated(swings, forward)
+        ):
+            return None
+
+        # The toe-offs give a second measurement of each step.
+        events = np.array([strikes, np.append(toe_offs[1:], np.nan)])
+        durations = np.diff(events)
+        hips = _interpolate(self.hips, self.time, events)
+        hip_advance = (np.diff(hips, axis=1) * forward).sum(-1)
+        ground_speed = (ground * forward).sum(-1)
+        duration = _average_sides(durations)
+        speed = _average_sides(hip_advance - ground_speed * durations) / duration
+        ground_moves = _is_ground_moving(abs(np.median(ground_speed)), speed, running)
         # A walker is always measured against the stance foot, because a wrong focal length makes
         # that foot slide. A runner is only if the ground moves.
-        ground_weight = 1.0 if ground_moves or not running else 0.0
-        ground_displacement = ground_weight * ground_velocity * step_times[..., None]
-        hips = np.array([resample_linear(self.mid_hips, self.time, times) for times in events])
-        hip_displacement = np.diff(hips, axis=1) * _HORIZONTAL - ground_displacement
-        both_heels = resample_linear(self.positions("heel"), self.time, strikes)
-        heels = both_heels[np.arange(len(phases)), sides]
-        heel_displacement = np.diff(heels, axis=0) - ground_displacement[0]
-        step_lengths = (heel_displacement * normalize(hip_displacement[0])).sum(-1)
+        if running and not ground_moves:
+            ground_speed[:] = 0
+            speed = _average_sides(hip_advance) / duration
 
-        cadence = 60 / np.nanmean(step_times)
-        speed = np.nansum(norm(hip_displacement)) / np.nansum(step_times)
-        # The steps of a dancer or a climber do not explain the speed.
-        if not abs(np.nanmean(step_lengths) * cadence / 60 - speed) < speed / 3:
-            return None
-
+        heels = _interpolate(self.heels, self.time, strikes)[np.arange(len(swings)), sides]
+        lengths = (np.diff(heels, axis=0) * forward).sum(-1) - ground_speed * step_times
         # The first step has no predecessor, and so neither a step time nor a length.
-        rows = np.column_stack(
-            [strikes, contact_times, [np.nan, *step_times[0]], [np.nan, *step_lengths]]
-        )
+        rows = np.column_stack([strikes, contact_times, [np.nan, *step_times], [np.nan, *lengths]])
         steps = [Step(SIDES[side], *row) for side, row in zip(sides, rows.tolist(), strict=True)]
         steps = [step for step in steps if np.isfinite(step.time)]
-        frames = slice(phases[0].frames.start, phases[-1].frames.stop)
-        return Walk(steps, frames, cadence, speed, running, ground_moves)
+        start, stop = swings[0].frames.start, swings[-1].frames.stop
+        frames = slice(self.first_frame + start, self.first_frame + stop)
+        return Walk(steps, frames, 60 / duration, speed, running, ground_moves)
 
-    def is_cycling(self, phases: list[_LeadPhase]) -> bool:
-        """Return whether the trailing thigh keeps pointing forward."""
-        min_angles = [self.thigh_angle[phase.frames, 1 - phase.side].min() for phase in phases]
-        return bool(np.median(min_angles) > _MAX_TRAILING_THIGH_DEG)
-
-    def hips_dip_at_midstance(self, phases: list[_LeadPhase], midstances: Indices) -> bool:
-        """Return whether the hips are lower at midstance than in the phases before and after it."""
-        heights = np.array([self.mid_hips[phase.frames, 1].mean() for phase in phases])
-        return bool(np.median(2 * self.mid_hips[midstances, 1] - heights[1:] - heights[:-1]) < 0)
-
-    def find_events(self, phase: _LeadPhase, running: bool) -> tuple[float, float]:
-        """Return the times of the leading foot's strike and the other's toe-off; NaN if unseen."""
-        frames = slice(max(phase.frames.start - 1, 0), phase.frames.stop + 1)
-        time = self.time[frames]
-        heel_velocity = self.heel_velocity[frames, phase.side]
-        trailing_side = 1 - phase.side
-        if running:
-            threshold = _STRIKE_SPEED_FRACTION * min(heel_velocity.min(), 0)
-            until_peak = slice(heel_velocity.argmin() + 1)
-            strike = _find_zero_crossing(heel_velocity[until_peak] - threshold, time[until_peak])
-            # The toe leaves the ground at peak knee extension (Fellin et al. 2010).
-            extension_rate = -np.gradient(self.knee_flexion[frames, trailing_side], time)
-            toe_off = _find_zero_crossing(extension_rate, time)
-        else:
-            # The heel is farthest ahead of the hips, the toe farthest behind (Zeni et al. 2008).
-            strike = _find_zero_crossing(heel_velocity, time)
-            toe_off = _find_zero_crossing(-self.toe_velocity[frames, trailing_side], time)
-        return strike, toe_off
-
-    def ground_velocity(
+    def measure_ground_velocity(
         self, times: Values, sides: Indices, step_time: float
     ) -> Float[np.ndarray, "n 3"]:
         """Return the horizontal velocity of stance feet in m/s, over a third of a step time."""
-        half_window = step_time / 6
-        toes = self.positions("toe")
-        before = resample_linear(toes, self.time, times - half_window)
-        after = resample_linear(toes, self.time, times + half_window)
-        return (after - before)[np.arange(len(sides)), sides] * _HORIZONTAL / (2 * half_window)
+        windows = np.clip(times + [[-step_time / 6], [step_time / 6]], *self.time[[0, -1]])
+        before, after = _interpolate(self.toes, self.time, windows)[:, np.arange(len(sides)), sides]
+        return (after - before) * HORIZONTAL / np.diff(windows, axis=0).T
+
+    def measure_stride(self, swing: _Swing, ground_velocity: Values) -> Values:
+        """Return by which horizontal vector a swing moves its foot over the ground, in m."""
+        ends = [max(swing.frames.start - 1, 0), min(swing.frames.stop, len(self.time) - 1)]
+        start, end = self.ankles[ends, swing.side]
+        return (end - start) * HORIZONTAL - ground_velocity * np.ptp(self.time[ends])
+
+    def is_seated(self, swings: list[_Swing], forward: Float[np.ndarray, "n 3"]) -> bool:
+        """Return whether the thighs keep pointing forward in at least three of four steps."""
+        min_angles = []
+        for swing, direction in zip(swings[1:], forward, strict=True):
+            thigh = self.knees[swing.frames, swing.side] - self.hips[swing.frames]
+            min_angles.append(np.degrees(np.arctan2(thigh @ direction, -thigh[:, 1])).min())
+        return bool(np.quantile(min_angles, 0.25) > _MAX_TRAILING_THIGH_DEG)
 
 
-def _find_zero_crossing(values: Values, time: Values) -> float:
-    """Return the time at which values change from positive to negative; NaN if they do not.
+def _is_ground_moving(ground_speed: float, speed: float, running: bool) -> bool:
+    """Return whether the stance feet are too fast for errors of a person's path; in m/s."""
+    fraction = _MIN_GROUND_SPEED_FRACTION_RUNNING if running else _MIN_GROUND_SPEED_FRACTION_WALKING
+    return bool(ground_speed > max(fraction * speed, _MIN_GROUND_SPEED_M_S))
 
-    Of several crossings, this is the one at which the cumulative sum is largest.
-    """
-    last = int(np.cumsum(values).argmax())
-    if values[last] <= 0 or last == len(values) - 1:
-        return float("nan")
-    return float(np.interp(0, -values[last : last + 2], time[last : last + 2]))
+
+def _average_sides(values: Float[np.ndarray, "2 n"]) -> float:
+    """Return the mean of alternating steps, with equal weights for both sides. NaN is ignored."""
+    sides = (values[:, first::2] for first in (0, 1))
+    return float(np.mean([np.nanmean(side) for side in sides if np.isfinite(side).any()]))
+
+
+def _interpolate(points: np.ndarray, time: Times, query_times: np.ndarray) -> np.ndarray:
+    """Interpolate the points of each frame linearly, at times of any shape. NaN gives NaN."""
+    # Unlike `resample_linear`, this reads only the frames that it needs: an hour has many bouts.
+    after = np.searchsorted(time, query_times).clip(1, len(time) - 1)
+    weight = (query_times - time[after - 1]) / (time[after] - time[after - 1])
+    weight = weight.reshape(*weight.shape, *[1] * (points.ndim - 1))
+    return (1 - weight) * points[after - 1] + weight * points[after]
