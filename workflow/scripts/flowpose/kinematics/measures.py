@@ -10,7 +10,7 @@ from flowpose.arrays import Angle, Times
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
 from flowpose.kinematics.comparison import PoseComparison
-from flowpose.kinematics.gait import SIDES, Walk, find_walks
+from flowpose.kinematics.gait import SIDES, Walk, compute_symmetry_index, find_walks
 from flowpose.kinematics.repetitions import Repetition, find_repetitions
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
@@ -34,6 +34,12 @@ _ALWAYS_INVISIBLE_FRACTION = 0.9
 _WALK_MARGIN_S = 0.5
 # From the side, the far ankle is occluded in every step, but not for longer than this.
 _MAX_OCCLUSION_S = 1.0
+# A gap in the estimates of up to this length is too short to hide a step.
+_MAX_GAP_S = 0.2
+# The parameters of the steps that are compared between the right and the left side.
+_SIDE_COLUMNS = ["step time (s)", "step length (m)", "contact time (s)"]
+# With fewer steps, a difference between the sides is chance, and the summary leaves it out.
+_MIN_STEPS_PER_SIDE = 3
 # The number of decimals for each unit, in tables that people read.
 _DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
 # Nobody runs with a lower cadence, so the video must be in slow motion.
@@ -121,9 +127,12 @@ def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
         return []
     window = round(_MAX_OCCLUSION_S * pose.header.fps) + 1
     ankles_visible = maximum_filter1d(pose.visible[:, ANKLES], window, axis=0)
-    visible = np.all(ankles_visible, axis=1) & np.all(pose.in_image[:, legs], axis=1)
     time = pose.header.time
-    return find_walks(joints, time, visible)
+    in_view = pose.estimated & pose.in_image[:, legs].all(1)
+    for gap in find_runs(~in_view):
+        if gap.start > 0 and gap.stop < len(time):
+            in_view[gap] = time[gap.stop] - time[gap.start] <= _MAX_GAP_S
+    return find_walks(joints, time, in_view & np.all(ankles_visible, axis=1))
 
 
 def _count_repetitions(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetition], int]:
@@ -177,13 +186,15 @@ def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
         motion: The measurements.
 
     Returns:
-        The tables "angles", "repetitions" and "steps", without those that would be empty. The first
-        column names the row. The others have headings of the form "quantity (unit)".
+        The tables "angles", "repetitions", "sides" and "steps", without those that would be empty.
+        The first column names the row. The others have headings of the form "quantity (unit)".
     """
     tables = {"angles": pd.DataFrame(_summarize_angle(name, motion) for name in motion.angles)}
     if motion.repetitions:
         tables["repetitions"] = _tabulate_repetitions(motion)
-    tables["steps"] = _tabulate_steps(motion.walks)
+    if motion.walks:
+        steps = _tabulate_steps(motion.walks)
+        tables |= {"sides": _tabulate_sides(steps), "steps": steps}
     return {name: table for name, table in tables.items() if len(table)}
 
 
@@ -210,7 +221,12 @@ def compute_totals(motion: Motion) -> dict[str, float]:
     if walks:
         totals["cadence (1/min)"] = np.average([walk.cadence for walk in walks], weights=n_steps)
         totals["speed (m/s)"] = np.average([walk.speed for walk in walks], weights=n_steps)
-        totals |= tables["steps"][["step length (m)", "contact time (s)"]].mean().to_dict()
+        # Both sides count alike, even if one has made more steps.
+        means = _group_by_side(tables["steps"])[["step length (m)", "contact time (s)"]].mean()
+        totals |= means.mean().to_dict()
+        for column in _SIDE_COLUMNS:
+            quantity, _ = split_column(column)
+            totals[f"{quantity} asymmetry (%)"] = compute_symmetry_index(*tables["sides"][column])
     return totals
 
 
@@ -228,10 +244,7 @@ def describe_motion(motion: Motion) -> list[str]:
     if motion.repetitions:
         sentences += _describe_repetitions(motion, totals["period (s)"])
     if motion.walks:
-        sentences.append(
-            f"{totals['steps']} steps: {totals['cadence (1/min)']:.0f} per minute, "
-            f"{totals['step length (m)']:.2f} m long, at {totals['speed (m/s)']:.2f} m/s."
-        )
+        sentences += _describe_steps(motion, totals)
     if not sentences:
         sentences.append("No steps and no repetitions were found.")
 
@@ -267,6 +280,25 @@ def _describe_repetitions(motion: Motion, period_s: float) -> list[str]:
     gaps = find_runs(np.isnan(motion.angles[motion.counted_angle][exercise]))
     if any(np.ptp(motion.time[exercise][gap]) > period_s / 2 for gap in gaps):
         sentences.append("There may be more, because this angle was not seen for a while.")
+    return sentences
+
+
+def _describe_steps(motion: Motion, totals: dict[str, float]) -> list[str]:
+    """Return the sentences about the steps of a motion that has some."""
+    sentences = [
+        f"{totals['steps']} steps: {totals['cadence (1/min)']:.0f} per minute, "
+        f"{totals['step length (m)']:.2f} m long, at {totals['speed (m/s)']:.2f} m/s."
+    ]
+    sides = _tabulate_sides(_tabulate_steps(motion.walks))
+    comparisons = []
+    for column in _SIDE_COLUMNS:
+        (quantity, unit), (right, left) = split_column(column), sides[column]
+        if np.isfinite(asymmetry := totals[f"{quantity} asymmetry (%)"]):
+            comparisons.append(
+                f"{quantity} {right:z.2f} and {left:z.2f} {unit} ({abs(asymmetry):.0f} % apart)"
+            )
+    if comparisons and (sides["steps"] >= _MIN_STEPS_PER_SIDE).all():
+        sentences.append(f"Right and left: {', '.join(comparisons)}.")
     return sentences
 
 
@@ -345,3 +377,16 @@ def _tabulate_steps(walks: list[Walk]) -> pd.DataFrame:
         }
         for number, step in enumerate(steps, 1)
     )
+
+
+def _tabulate_sides(steps: pd.DataFrame) -> pd.DataFrame:
+    """Return a row for each side. Its medians ignore the odd steps of a start or a turn."""
+    groups = _group_by_side(steps)
+    table = groups[_SIDE_COLUMNS].median()
+    table.insert(0, "steps", groups.size())
+    return table.reindex(SIDES).rename_axis("side").reset_index()
+
+
+def _group_by_side(steps: pd.DataFrame) -> "pd.api.typing.DataFrameGroupBy":
+    """Group the rows of `_tabulate_steps` into "right" and "left"."""
+    return steps.groupby(steps["step"].str.split().str[1])

@@ -3,17 +3,21 @@
 import base64
 import html
 from collections.abc import Mapping
+from itertools import pairwise, product
 from pathlib import Path
 
 import numpy as np
 
 from flowpose.arrays import File
+from flowpose.kinematics.gait import SIDES, Walk, resample_gait_cycles
 from flowpose.kinematics.measures import Motion, build_tables, describe_motion, format_table
 from flowpose.viz.page import to_json_list, write_page
 from flowpose.viz.palette import BLACK, SIDE_COLOURS
 
 # A larger video is not copied into the page, and has to stay beside it.
 _MAX_EMBEDDED_BYTES = 50_000_000
+# The angles whose mean gait cycle is drawn.
+_CYCLE_ANGLES = ("hip flexion", "knee flexion", "ankle dorsiflexion")
 
 
 def write_motion_page(
@@ -48,6 +52,7 @@ def write_motion_page(
         "time": motion.time.round(4).tolist(),
         "slowdown": slowdown,
         "panels": _group_angles(motion),
+        "cycles": _average_gait_cycles(motion),
         "bands": bands,
         "events": [[step.time, SIDE_COLOURS[step.side]] for step in steps],
     }
@@ -80,3 +85,26 @@ def _group_angles(motion: Motion) -> dict[str, dict[str, list]]:
             curves = panels.setdefault(title.capitalize(), {})
             curves[SIDE_COLOURS.get(side, BLACK)] = to_json_list(angle, 1)
     return panels
+
+
+def _average_gait_cycles(motion: Motion) -> dict[str, dict[str, dict]]:
+    """Return the mean gait cycle and its spread by chart title and colour, where it was seen."""
+    panels: dict[str, dict[str, dict]] = {}
+    for name, side in product(_CYCLE_ANGLES, SIDES):
+        angle = motion.angles[f"{side} {name}"]
+        cycles = np.ma.masked_invalid(resample_gait_cycles(angle, motion.time, motion.walks, side))
+        if cycles.count():
+            panels.setdefault(name.capitalize(), {})[SIDE_COLOURS[side]] = {
+                "count": int(cycles.count(1).astype(bool).sum()),
+                "mean": to_json_list(cycles.mean(0).filled(np.nan), 1),
+                "deviation": to_json_list(cycles.std(0).filled(np.nan), 1),
+                "toeOff": _find_toe_off_percent(motion.walks, side),
+            }
+    return panels
+
+
+def _find_toe_off_percent(walks: list[Walk], side: str) -> float:
+    """Return after how many percent of its gait cycle a foot typically lifts off."""
+    by_walk = ([step for step in walk.steps if step.side == side] for walk in walks)
+    fractions = [a.contact / (b.time - a.time) for steps in by_walk for a, b in pairwise(steps)]
+    return round(100 * float(np.median(fractions)), 1)
