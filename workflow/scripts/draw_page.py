@@ -3,13 +3,13 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.pose_file import read_pose_comparison
+from flowpose.io.pose_file import read_refined_pose
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.kinematics.measures import measure_motion
 from flowpose.viz.motion_page import write_motion_page
 
 with job(snakemake):
-    pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)
+    pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
     write_motion_page(
         snakemake.output[0],
         measure_motion(pose, snakemake.params.has_height),

@@ -2,10 +2,10 @@
 
 from jobs import job
 from flowpose.io.exports.motion_report import write_motion
-from flowpose.io.pose_file import read_pose_comparison
+from flowpose.io.pose_file import read_refined_pose
 from flowpose.kinematics.measures import measure_motion
 
 with job(snakemake):
-    pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)
+    pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
     motion = measure_motion(pose, snakemake.params.has_height)
     write_motion(snakemake.output.csv, snakemake.output.md, motion, snakemake.wildcards.sequence)

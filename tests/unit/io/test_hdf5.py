@@ -10,7 +10,7 @@ import pytest
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.io.hdf5 import append, create, open_file, read, read_text_attribute
+from flowpose.io.hdf5 import add_joints, append, create, open_file, read, read_text_attribute
 from flowpose.io.pose_file import (
     read_keypoints,
     read_pose,
@@ -155,3 +155,18 @@ def test_appended_frames_have_a_checksum(tmp_path, provenance):
     path.write_bytes(content)
     with open_file(path) as h5, pytest.raises(InputError, match=r"frames\.h5: damaged"):
         read(h5, "frames")
+
+
+@pytest.mark.parametrize(
+    ("shape", "scale", "error"), [((3,), 0.3, 1e-5), ((2,), 200, 0.004), ((), 0.3, 0.0005)]
+)
+def test_compact_joints_lose_little_and_take_half(tmp_path, provenance, rng, shape, scale, error):
+    values = rng.normal(0, scale, (200, 14, *shape))
+    values[3] = np.nan
+    with create(tmp_path / "joints.h5", provenance) as h5:
+        add_joints(h5, "exact", values, METRO_14.joints)
+        add_joints(h5, "compact", values, METRO_14.joints, compact=True)
+    with open_file(tmp_path / "joints.h5") as h5:
+        np.testing.assert_array_equal(read(h5, "exact"), values)
+        np.testing.assert_allclose(read(h5, "compact"), values, rtol=0, atol=error)
+        assert h5["compact"].id.get_storage_size() < h5["exact"].id.get_storage_size() / 2

@@ -17,7 +17,7 @@ from flowpose.io.exports.pose_formats import (
     write_npz,
 )
 from flowpose.io.npz import read_npz
-from flowpose.io.pose_file import read_pose_comparison, write_pose
+from flowpose.io.pose_file import read_pose_comparison, read_refined_pose, write_pose
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.types.pose import Pose, RefinedPose
 
@@ -29,6 +29,10 @@ VIDEO = VideoInfo((640, 480), 50.0, 30, focal_length="600 px")
 HEADER = FramesHeader(INDEX, INDEX / 50, VIDEO, VIEW)
 # In camera coordinates, m.
 ROOT_TRANSLATION = np.array([0.1, -0.2, 4])
+# Exports have single precision.
+EXACT_M, EXACT_PX, EXACT_DEG = 1e-6, 1e-4, 1e-3
+# Half of the last decimal in a CSV file, and that.
+CSV_M, CSV_PX, CSV_DEG = 5e-5 + EXACT_M, 5e-3 + EXACT_PX, 5e-3 + EXACT_DEG
 
 
 def project(joints):
@@ -57,10 +61,23 @@ def exported(tmp_path, walk, provenance):
 
 def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk):
     for video_pose, joints in ((exported.before, walk + 0.01), (exported.after, walk)):
-        np.testing.assert_array_equal(video_pose.joints_3d, joints + ROOT_TRANSLATION)
-        np.testing.assert_allclose(video_pose.joints_2d, project(joints))
+        np.testing.assert_allclose(video_pose.joints_3d, joints + ROOT_TRANSLATION, atol=EXACT_M)
+        np.testing.assert_allclose(video_pose.joints_2d, project(joints), atol=EXACT_PX)
     assert exported.estimated.tolist() == [True, True, False, True, True, True]
     assert exported.header.index.tolist() == INDEX.tolist()
+
+
+def test_the_refined_pose_alone_is_that_of_the_comparison(tmp_path, exported):
+    alone = read_refined_pose(tmp_path / "pose_2.h5", tmp_path / "pose_0.h5")
+    assert alone.before is alone.after and alone.after.joints_2d.dtype == np.float32
+    np.testing.assert_array_equal(alone.after.joints_3d, exported.after.joints_3d)
+    np.testing.assert_array_equal(alone.visible, exported.visible)
+
+
+def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):
+    whole = exported.angles(exported.after)
+    monkeypatch.setattr("flowpose.kinematics.comparison._BLOCK_FRAMES", 4)
+    np.testing.assert_equal(exported.angles(exported.after), whole)
 
 
 def test_a_view_gives_back_the_video_px():
@@ -76,22 +93,24 @@ def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
     assert tuple(arrays["joints"]) == METRO_14.joints and arrays["fps"] == pytest.approx(10)
     np.testing.assert_array_equal(arrays["frame"], INDEX)
     np.testing.assert_array_equal(arrays["time_s"], INDEX / 50)
-    np.testing.assert_array_equal(arrays["joints_3d_after"], walk + ROOT_TRANSLATION)
-    np.testing.assert_array_equal(arrays["joints_3d_before"], walk + 0.01 + ROOT_TRANSLATION)
+    np.testing.assert_allclose(arrays["joints_3d_after"], walk + ROOT_TRANSLATION, atol=EXACT_M)
+    np.testing.assert_allclose(
+        arrays["joints_3d_before"], walk + 0.01 + ROOT_TRANSLATION, atol=EXACT_M
+    )
     for name, angles in joint_angles(walk, arrays["camera_to_world"][1, :3]).items():
         # Nobody was detected in this frame.
         angles[2] = np.nan
-        np.testing.assert_allclose(arrays[f"{name}_deg_after"], angles, atol=1e-9)
-        np.testing.assert_allclose(arrays[f"{name}_deg_before"], angles, atol=1e-9)
+        np.testing.assert_allclose(arrays[f"{name}_deg_after"], angles, atol=EXACT_DEG)
+        np.testing.assert_allclose(arrays[f"{name}_deg_before"], angles, atol=EXACT_DEG)
     homogeneous = np.dstack([arrays["joints_3d_after"], np.ones(walk.shape[:2])])
     world = homogeneous @ arrays["camera_to_world"][:3].T
-    np.testing.assert_allclose(arrays["joints_world"], world, atol=1e-9)
+    np.testing.assert_allclose(arrays["joints_world"], world, atol=EXACT_M)
     principal_point = arrays["principal_point_px"]
     np.testing.assert_array_equal(principal_point, (arrays["video_size_px"] - 1) / 2)
     for stage in ("before", "after"):
         joints = arrays[f"joints_3d_{stage}"]
         pixels = arrays["focal_length_px"] * joints[..., :2] / joints[..., 2:] + principal_point
-        np.testing.assert_allclose(arrays[f"joints_2d_{stage}"], pixels)
+        np.testing.assert_allclose(arrays[f"joints_2d_{stage}"], pixels, atol=EXACT_PX)
 
 
 def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
@@ -119,16 +138,16 @@ def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
     wrist = METRO_14.index["l_wrist"]
     assert row["time_s"] == 0.22 and row["estimated"] == 0
     after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
-    np.testing.assert_allclose(after, walk[2, wrist] + ROOT_TRANSLATION, atol=1e-6)
+    np.testing.assert_allclose(after, walk[2, wrist] + ROOT_TRANSLATION, atol=CSV_M)
     world = row[["x_world_m", "y_world_m", "z_world_m"]].to_numpy(float)
-    np.testing.assert_allclose(world, exported.joints_world[2, wrist], atol=1e-6)
+    np.testing.assert_allclose(world, exported.joints_world[2, wrist], atol=CSV_M)
     table = table.set_index(["frame", "joint"])
     flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
-    assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=1e-6)
+    assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=CSV_DEG)
     assert np.isnan(table.loc[(16, "l_wrist"), "flexion_after_deg"])
     assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
     before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
-    np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ROOT_TRANSLATION, atol=1e-6)
+    np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ROOT_TRANSLATION, atol=CSV_M)
     for stage, video_pose in (("before", exported.before), ("after", exported.after)):
         pixels = row[[f"x_{stage}_px", f"y_{stage}_px"]].to_numpy(float)
-        np.testing.assert_allclose(pixels, video_pose.joints_2d[2, wrist], atol=1e-6)
+        np.testing.assert_allclose(pixels, video_pose.joints_2d[2, wrist], atol=CSV_PX)

@@ -1,5 +1,7 @@
 """Reading and writing pose_k.h5 and keypoints.h5. docs/results.md lists their datasets."""
 
+from dataclasses import replace
+
 import h5py
 import numpy as np
 
@@ -70,7 +72,7 @@ def read_pose(path: File) -> Pose:
         return read_fields(
             h5,
             Pose,
-            missing=tuple(np.flatnonzero(~read(h5, "estimated")).tolist()),
+            missing=_read_missing(h5),
             weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
@@ -133,12 +135,46 @@ def read_pose_comparison(before: File, after: File) -> PoseComparison:
         after: The last pose_k.h5.
 
     Returns:
-        Both poses, as `compare_poses` combines them.
+        Both poses, as `compare_poses` combines them. They have single precision, which is exact to
+        a micrometre and halves the memory for a long video.
 
     Raises:
         InputError: A file is missing or damaged.
     """
-    return compare_poses(read_pose(before), read_pose(after), read_header(before))
+    estimate, refined = (_to_single_precision(read_pose(path)) for path in (before, after))
+    return compare_poses(estimate, refined, read_header(before))
+
+
+def read_refined_pose(path: File, estimate_file: File) -> PoseComparison:
+    """Read the refined pose alone, for measures and pictures. That takes half the memory.
+
+    Args:
+        path: The last pose_k.h5.
+        estimate_file: pose_0.h5, for the header and the frames without an estimate.
+
+    Returns:
+        The pose in single precision, compared with itself: `before` is `after`.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
+    with open_file(estimate_file) as h5:
+        missing = _read_missing(h5)
+    pose = replace(_to_single_precision(read_pose(path)), missing=missing)
+    return compare_poses(pose, pose, read_header(estimate_file))
+
+
+def _read_missing(h5: h5py.File) -> tuple[int, ...]:
+    """Return the frames without an estimate."""
+    return tuple(np.flatnonzero(~read(h5, "estimated")).tolist())
+
+
+def _to_single_precision(pose: Pose) -> Pose:
+    """Convert the arrays that a comparison needs to float32."""
+    names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
+    arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
+    single = {name: array.astype(np.float32) for name, array in arrays.items()}
+    return replace(pose, fused_2d=None, **single)
 
 
 def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:

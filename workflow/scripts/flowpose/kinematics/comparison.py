@@ -16,13 +16,15 @@ from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skeleton
 from flowpose.geometry.vectors import is_finite, mask_points, transform_points
 from flowpose.kinematics.ground import add_world_frame
-from flowpose.kinematics.joint_angles import joint_angles, unwrap_degrees
+from flowpose.kinematics.joint_angles import ANGLES, joint_angles, unwrap_degrees
 from flowpose.types.pose import Pose
 
 # A joint is visible if the detector's confidence is at least this in most frames of a window.
 _MIN_CONFIDENCE = 0.5
 # The window is so long that a limb that passes behind another one leaves no gap.
 _VISIBILITY_WINDOW_S = 0.4
+# Angles are computed for this many frames at a time, so that a long video needs little memory.
+_BLOCK_FRAMES = 2000
 
 
 @dataclass(frozen=True)
@@ -49,11 +51,12 @@ class VideoPose:
             Its joints, followed by its feet if it has any.
         """
         joints_3d = pose.joints_and_feet
-        joints_2d = pose.joints_2d.astype(np.float64)
+        joints_2d = np.empty_like(joints_3d[..., :2])
+        joints_2d[:, : len(METRO_14)] = header.view.to_video(pose.joints_2d)
         if pose.feet is not None:
             feet_2d = PinholeCamera.from_header(header).project(joints_3d[:, len(METRO_14) :])
-            joints_2d = np.concatenate([joints_2d, feet_2d], axis=1)
-        return cls(joints_3d, header.view.to_video(joints_2d))
+            joints_2d[:, len(METRO_14) :] = header.view.to_video(feet_2d)
+        return cls(joints_3d, joints_2d)
 
 
 @dataclass(frozen=True)
@@ -129,13 +132,18 @@ class PoseComparison:
         # The arms need only the rough direction of the trunk, for which inferred hips will do.
         usable = self.visible.copy()
         usable[:, HIPS] = True
-        angles = joint_angles(mask_points(pose.joints_3d, usable), self.up)
         is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints])
         valid = self.visible[:, HIPS].any(1, keepdims=True) | is_arm
-        return {
-            name: np.apply_along_axis(unwrap_degrees, 0, np.where(valid, values, np.nan))
-            for name, values in angles.items()
-        }
+        angles = {name: np.empty(valid.shape, pose.joints_3d.dtype) for name in ANGLES}
+        for start in range(0, len(valid), _BLOCK_FRAMES):
+            block = slice(start, start + _BLOCK_FRAMES)
+            joints = mask_points(pose.joints_3d[block], usable[block])
+            for name, values in joint_angles(joints, self.up).items():
+                angles[name][block] = np.where(valid[block], values, np.nan)
+        for values in angles.values():
+            for joint in np.flatnonzero(np.isfinite(values).any(0)):
+                values[:, joint] = unwrap_degrees(values[:, joint])
+        return angles
 
     def markers(self, path: File) -> Points3D:
         """Convert the refined joints to marker trajectories, as in motion capture.
@@ -185,8 +193,8 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
     Returns:
         Both poses in the coordinates of the video.
     """
-    before = VideoPose.from_pose(estimate, header)
     after = VideoPose.from_pose(refined, header)
+    before = after if estimate is refined else VideoPose.from_pose(estimate, header)
     observable = _is_in_image(after.joints_2d, header) & estimate.estimated[:, None]
     confidence = np.nan if refined.confidence is None else refined.confidence
     confidence = np.where(observable, confidence, 0)

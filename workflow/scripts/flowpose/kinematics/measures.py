@@ -88,9 +88,11 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
     time = pose.header.time
     all_angles = pose.angles(pose.after)
     angles = {
-        name: all_angles[angle][:, METRO_14.index[joint]]
+        name: all_angles[angle][:, METRO_14.index[joint]].astype(float)
         for name, (angle, joint) in _REPORTED_ANGLES.items()
     }
+    # For an hour of video, these are 50 MB.
+    del all_angles
 
     walks = _find_visible_walks(pose)
     walking = np.zeros(len(time), bool)

@@ -14,8 +14,8 @@ from flowpose.kinematics.measures import Motion, build_tables, describe_motion, 
 from flowpose.viz.page import to_json_list, write_page
 from flowpose.viz.palette import BLACK, SIDE_COLOURS
 
-# A larger video is not copied into the page, and has to stay beside it.
-_MAX_EMBEDDED_BYTES = 50_000_000
+# A larger video is not copied into the page, and has to stay beside it. This is about two minutes.
+_MAX_EMBEDDED_BYTES = 20_000_000
 # The angles whose mean gait cycle is drawn.
 _CYCLE_ANGLES = ("hip flexion", "knee flexion", "ankle dorsiflexion")
 

@@ -27,6 +27,8 @@ _COCO_VISIBLE = 2
 _COCO_PERSON_ID = 1
 # JSON files are rounded to 0.001 px, which keeps them small.
 _JSON_DECIMALS = 3
+# The decimals in pose.csv for each unit: 0.1 mm, or about as fine. That is far below the errors.
+_CSV_DECIMALS = {"m": 4, "px": 2, "deg": 2}
 
 
 def write_npz(path: File, pose: PoseComparison) -> None:
@@ -49,7 +51,7 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         "confidence": pose.confidence,
         "seen": pose.visible,
         "camera_to_world": pose.camera_to_world,
-        "joints_world": pose.joints_world,
+        "joints_world": pose.joints_world.astype(pose.after.joints_3d.dtype),
     }
     for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
         arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
@@ -67,6 +69,7 @@ def write_csv(path: File, pose: PoseComparison) -> None:
         path: The file to write.
         pose: The pose before and after the refinement. Both are written; NaN is an empty cell.
     """
+    joints_world = pose.joints_world
     measurements = {}  # each of shape (T, J)
     for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
         for i, axis in enumerate("xyz"):
@@ -75,10 +78,11 @@ def write_csv(path: File, pose: PoseComparison) -> None:
             measurements[f"{axis}_{stage}_px"] = stage_pose.joints_2d[..., i]
         for name, angles in pose.angles(stage_pose).items():
             measurements[f"{name}_{stage}_deg"] = angles
-    for axis, values in zip("xyz", np.moveaxis(pose.joints_world, -1, 0), strict=True):
+    for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
         measurements[f"{axis}_world_m"] = values
     column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
-    row_format = "%d,%.6f,%s,%d,%.6f,%d" + ",%.6f" * len(measurements) + "\n"
+    formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
+    row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d", *formats]) + "\n"
     joint_columns = [pose.confidence, pose.visible, *measurements.values()]
 
     # Write frame by frame, because an hour of video has two million rows.
@@ -178,7 +182,7 @@ def write_openpose(path: File, pose: PoseComparison) -> None:
         path: The folder to create or replace.
         pose: The pose before and after the refinement.
     """
-    joints_2d = pose.after.joints_2d
+    joints_2d = pose.after.joints_2d.astype(float)
     names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
@@ -204,7 +208,7 @@ def write_coco(path: File, pose: PoseComparison) -> None:
         path: The file to write.
         pose: The pose before and after the refinement.
     """
-    points = mask_outside_image(pose.after.joints_2d, pose.header)
+    points = mask_outside_image(pose.after.joints_2d.astype(float), pose.header)
     points = convert_joints(points, METRO_14, COCO_17)
     width, height = pose.header.video.size
     images = []
