@@ -1,0 +1,213 @@
+"""The rotation of the camera, from the flow of the background (docs/method.md).
+
+A camera that turns by the small angles w moves the image point (x, y), in focal lengths from the
+principal point, by
+
+    u = -w_x x y      + w_y (1 + x²) - w_z y
+    v = -w_x (1 + y²) + w_y x y      + w_z x
+
+whatever its depth (Longuet-Higgins and Prazdny 1980). The quadratic terms show the focal length.
+Flow that no rotation explains shows that the camera travels or zooms.
+"""
+
+from itertools import accumulate, product
+
+import numpy as np
+from jaxtyping import Bool, Float
+from scipy.spatial.transform import Rotation
+
+from flowpose.arrays import FrameMask, Values
+from flowpose.geometry.camera import get_focal_length, get_principal_point
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.interpolation import find_runs, resample_linear
+from flowpose.geometry.vectors import norm
+from flowpose.geometry.warping import apply_homography
+from flowpose.types.camera import Rotations
+from flowpose.types.flow import BackgroundFlow
+
+# The flow is sampled at these nine points, which have the mean 0 and the standard deviation 1.
+_GRID = np.sqrt(1.5) * np.array(list(product((-1, 0, 1), repeat=2)))
+# A camera rests if the background stays within this fraction of the image: 1 cm at a person.
+_MAX_REST_SHIFT = 0.002
+# No hand is that still for so long. So the camera also rests while the background is hidden.
+_MIN_REST_S = 1.0
+# A shorter gap in the flow, as from motion blur, is bridged by interpolation.
+_MAX_GAP_S = 0.5
+# The flow is summed over windows of about this length, in which noise and tremor cancel.
+_WINDOW_S = 1.5
+# The camera travels if more flow than this is not explained, in image sides per s. A hand that
+# sways by 2 cm in a room causes about half as much.
+_MAX_MISFIT_PER_S = 0.003
+# Lens distortion and a rolling shutter add about this fraction of the flow to the misfit.
+_MISFIT_PER_FLOW = 0.015
+# The error of the summed flow, as a fraction of the image, even if it fits perfectly.
+_MIN_FLOW_ERROR = 0.0003
+# Errors of lens and hand repeat in each window. So the whole video counts only as the five
+# parameters that a homography has beyond a rotation.
+_DEGREES_OF_FREEDOM = 5
+
+_Field = Float[np.ndarray, "n 9 2"]  # points or their flow, for each frame or window
+_Angles = Float[np.ndarray, "n 3"]  # w, rad
+
+
+class CameraMotion:
+    """The flow of a background, explained by the motion of the camera.
+
+    Focal lengths are given as `zoom`: a multiple of the one that the header has or implies.
+
+    Args:
+        background: The flow into each of T frames.
+        header: These frames.
+
+    Attributes:
+        rests: Whether the camera is seen to be at rest in the whole video.
+        unseen: The frames in which the background does not show the motion, apart from short gaps.
+    """
+
+    def __init__(self, background: BackgroundFlow, header: FramesHeader) -> None:
+        self._time = time = header.time
+        self._focal = get_focal_length(header.video)
+        self._centre = get_principal_point(header.video)
+        self._side = max(header.video.size)
+        self._known = known = np.isfinite(background.parallax) & (time > time[0])
+        self.unseen: FrameMask = np.zeros(len(time), bool)
+        for gap in find_runs(~known):
+            duration = time[gap.stop - 1] - time[max(gap.start - 1, 0)]
+            self.unseen[gap] = duration > _MAX_GAP_S or not known.any()
+
+        homography = background.homography[known].astype(float)
+        centre, spread = background.centre[known], background.spread[known]
+        self._points = centre[:, None] + spread[:, None] * _GRID
+        self._flow = _sample_flow(homography, self._points)
+        self._moves = norm(self._flow.cumsum(0)).max(initial=0) > _MAX_REST_SHIFT * self._side
+        longest_view = max((np.ptp(time[run]) for run in find_runs(known)), default=0)
+        self.rests = not self._moves and (longest_view > _MIN_REST_S or not self.unseen.any())
+        if self.rests:
+            self.unseen[:] = False
+
+        # Windows count the frames with a flow, so that none is empty or short.
+        interval = np.diff(time, prepend=time[0])[known]
+        n_windows = min(max(round(interval.sum() / _WINDOW_S), 1), len(interval))
+        self._window = np.arange(len(interval)) * n_windows // max(len(interval), 1)
+        self._window_size = np.bincount(self._window)
+        self._window_s = self._sum(interval)
+        self._window_points = self._sum(self._points) / self._window_size[:, None, None]
+        self._window_flow = self._sum(_sample_flow(homography, self._window_points[self._window]))
+        self._window_parallax = self._sum(background.parallax[known])
+
+    def score_focal_lengths(self, zooms: Values) -> Values:
+        """Compute how well a turning camera with each focal length explains the flow.
+
+        Args:
+            zooms: Increasing focal lengths.
+
+        Returns:
+            Their log-likelihoods. They are all 0 if the camera does not turn on the spot.
+        """
+        if not self._moves:
+            return np.zeros(len(zooms))
+        squares = np.array([self._compute_misfit(zoom) for zoom in zooms]) ** 2
+        best = squares.sum(1).argmin()
+        turns = ~self._travels(zooms[best])
+        # Travelling along a wall looks like a pan with an endless focal length.
+        if best == len(zooms) - 1 or turns.mean() <= 0.5:
+            return np.zeros(len(zooms))
+        squares = squares[:, turns].mean(1)
+        variance = squares.min() + (_MIN_FLOW_ERROR * self._side) ** 2
+        return -_DEGREES_OF_FREEDOM / 2 * squares / variance
+
+    def find_travel(self, zoom: float) -> FrameMask:
+        """Find the frames in which the camera travels or zooms.
+
+        Args:
+            zoom: The focal length.
+
+        Returns:
+            Their mask, shape (T,).
+        """
+        if not self._moves:
+            return np.zeros(len(self._time), bool)
+        travels = self._travels(zoom)[self._window]
+        return (np.interp(self._time, self._time[self._known], travels) > 0.5) & ~self.unseen
+
+    def estimate_rotation(self, zoom: float) -> Rotations | None:
+        """Estimate the orientation of the camera in each frame.
+
+        Args:
+            zoom: The focal length.
+
+        Returns:
+            The rotations from the axes of each frame to those of the first one, shape (T, 3, 3).
+            None if the camera is not seen to move.
+        """
+        if not self._moves:
+            return None
+        angles, _ = _fit_rotation(*self._normalise(self._points, self._flow, zoom))
+        false_angles = _find_false_rotation(
+            *self._normalise(self._window_points, self._window_flow, zoom)
+        )
+        angles -= (false_angles * (self._travels(zoom) / self._window_size)[:, None])[self._window]
+        angles = resample_linear(angles, self._time[self._known], self._time)
+        angles[self.unseen] = angles[0] = 0
+        # The camera turns the other way than the background.
+        return np.array(list(accumulate(Rotation.from_rotvec(-angles).as_matrix(), np.matmul)))
+
+    def _sum(self, values: np.ndarray) -> np.ndarray:
+        """Sum the values of the frames with a flow over each window."""
+        sums = np.zeros((len(self._window_size), *values.shape[1:]))
+        np.add.at(sums, self._window, values)
+        return sums
+
+    def _normalise(self, points: _Field, flow: _Field, zoom: float) -> tuple[_Field, _Field]:
+        """Convert points and their flow from px to focal lengths."""
+        return (points - self._centre) / (zoom * self._focal), flow / (zoom * self._focal)
+
+    def _compute_misfit(self, zoom: float) -> Values:
+        """Compute the RMS of the flow that no rotation explains in each window, px."""
+        _, residuals = _fit_rotation(*self._normalise(self._window_points, self._window_flow, zoom))
+        return np.sqrt((norm(residuals * zoom * self._focal) ** 2).mean(1))
+
+    def _travels(self, zoom: float) -> Bool[np.ndarray, "windows"]:
+        """Tell in which windows the camera travels or zooms."""
+        allowed = _MAX_MISFIT_PER_S * self._side * self._window_s
+        allowed += _MISFIT_PER_FLOW * norm(self._window_flow).mean(1)
+        return np.hypot(self._compute_misfit(zoom), self._window_parallax) > allowed
+
+
+def _sample_flow(homography: Float[np.ndarray, "n 3 3"], points: _Field) -> _Field:
+    """Compute the flow at points by central differences, which suit the model of small angles."""
+    backward = apply_homography(np.linalg.inv(homography), points)
+    return (apply_homography(homography, points) - backward) / 2
+
+
+def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:
+    """Fit the model in the module's docstring. Return the angles and the flow that remains."""
+    x, y = np.moveaxis(points, -1, 0)
+    return _fit_fields([(-x * y, -1 - y * y), (1 + x * x, x * y), (-y, x)], flow)
+
+
+def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
+    """Find the part of the fitted rotation that really is a translation of the camera.
+
+    A level translation past a plane shifts, scales and shears the image, but hardly causes the
+    quadratic terms or the term w_z x. They show the true rotation, though with much noise. So it is
+    taken to lie between 0 and the rotation that explains the most.
+    """
+    x, y = np.moveaxis(points, -1, 0)
+    zero, one = np.zeros_like(x), np.ones_like(x)
+    rotation = [(-x * y, -y * y), (x * x, x * y), (-y, x)]
+    translation = [(one, zero), (zero, one), (x, zero), (y, zero), (zero, y)]
+    true = _fit_fields(rotation + translation, flow)[0][:, :3]
+    fitted, _ = _fit_rotation(points, flow)
+    return fitted - true.clip(np.minimum(fitted, 0), np.maximum(fitted, 0))
+
+
+def _fit_fields(
+    fields: list[tuple[np.ndarray, np.ndarray]], flow: _Field
+) -> tuple[Float[np.ndarray, "n fields"], _Field]:
+    """Fit a weighted sum of fields (u, v) to a flow. Return the weights and the residuals."""
+    design = np.stack([np.stack(field, -1) for field in fields], -1).reshape(len(flow), 18, -1)
+    # The small ridge keeps the equations regular if all points lie on a line.
+    normal = design.mT @ design + 1e-12 * np.eye(len(fields))
+    weights = np.linalg.solve(normal, design.mT @ flow.reshape(-1, 18, 1))
+    return weights[..., 0], flow - (design @ weights).reshape(flow.shape)
