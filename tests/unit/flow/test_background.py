@@ -48,7 +48,7 @@ def test_a_person_who_covers_most_of_the_image_is_not_the_background():
 
 def test_the_flow_is_unknown_only_at_a_cut():
     flow = track(texture(seed)[:, :320] for seed in (0, 0, 0, 1, 1))
-    assert np.isnan(flow.parallax).tolist() == [True, False, False, True, False]
+    assert np.isnan(flow.centre[:, 0]).tolist() == [True, False, False, True, False]
 
 
 @pytest.mark.parametrize("case", ["blank", "noise", "tiny", "covered"])

@@ -43,8 +43,8 @@ _REST_PX = 0.15
 _MIN_INLIER_FRACTION = 0.7
 # or when they have moved this far, because perspective then deforms their windows.
 _MAX_SHIFT_PX = 60
-# The numbers that are kept of each frame: 9 of the homography, centre, spread and parallax.
-_ROW_LENGTH = 14
+# The numbers that are kept of each frame: 9 of the homography, the centre and the spread.
+_ROW_LENGTH = 13
 
 _Grey = UInt8[np.ndarray, "h w"]
 _Boxes = Float[np.ndarray, "people 4"]
@@ -54,12 +54,11 @@ _Homography = Float[np.ndarray, "3 3"]
 
 @dataclass
 class _Keyframe:
-    """An image with its corners, and their homography and parallax up to the latest frame."""
+    """An image with its corners, and their homography up to the latest frame."""
 
     image: _Grey
     corners: _Corners
     homography: _Homography
-    parallax: float = 0.0
 
 
 class BackgroundTracker:
@@ -87,13 +86,13 @@ class BackgroundTracker:
         margins = _BOX_MARGIN * (boxes[:, 2:] - boxes[:, :2]).max(1, keepdims=True)
         boxes = (boxes + margins * [-1, -1, 1, 1]) * np.tile(scale, 2)
         row = np.full(_ROW_LENGTH, np.nan)
-        if self._keyframe is not None and (tracked := self._track(self._keyframe, grey, boxes)):
-            corners, parallax = tracked
+        corners = self._keyframe and self._track(self._keyframe, grey, boxes)
+        if corners is not None:
             to_video = np.diag([*1 / scale, 1])
             to_video[:2, 2] = 0.5 / scale - 0.5
             row[:9] = (to_video @ self._step @ np.linalg.inv(to_video)).ravel()
             corners = apply_homography(to_video, corners)
-            row[9:] = *corners.mean(0), *corners.std(0), parallax / scale[0]
+            row[9:] = *corners.mean(0), *corners.std(0)
         self._rows.extend(row)
         if self._keyframe is None:
             corners = _detect_corners(grey)
@@ -109,15 +108,13 @@ class BackgroundTracker:
         """
         rows = np.array(self._rows, np.float32).reshape(-1, _ROW_LENGTH)
         homography = rows[:, :9].reshape(-1, 3, 3)
-        return BackgroundFlow(homography, rows[:, 9:11], rows[:, 11:13], rows[:, 13])
+        return BackgroundFlow(homography, rows[:, 9:11], rows[:, 11:])
 
-    def _track(
-        self, keyframe: _Keyframe, grey: _Grey, boxes: _Boxes
-    ) -> tuple[_Corners, float] | None:
+    def _track(self, keyframe: _Keyframe, grey: _Grey, boxes: _Boxes) -> _Corners | None:
         """Find the step to this image, and drop the keyframe if it is used up.
 
         Returns:
-            The inliers in this image, and the growth of the parallax in px. None if it fails.
+            The inliers in this image. None if it fails.
         """
         predicted = apply_homography(self._step @ keyframe.homography, keyframe.corners)
         # The prediction is mostly good enough without the pyramid, which saves half the time.
@@ -125,22 +122,19 @@ class BackgroundTracker:
             start, end = _track_corners(keyframe, grey, predicted, boxes, levels)
             homography = _fit_homography(start, end)
             if homography is not None:
-                errors = norm(apply_homography(homography, start) - end)
-                inliers = errors < _INLIER_PX
+                inliers = norm(apply_homography(homography, start) - end) < _INLIER_PX
                 if inliers.mean() >= _MIN_INLIER_FRACTION:
                     break
         if homography is None:
             self._keyframe, self._step = None, np.eye(3)
             return None
-        parallax = min(np.sort(errors)[int(_MIN_INLIER_FRACTION * len(errors))], _INLIER_PX)
-        growth = parallax - keyframe.parallax
         self._step = homography @ np.linalg.inv(keyframe.homography)
         self._step /= self._step[2, 2]
-        keyframe.homography, keyframe.parallax = homography, parallax
+        keyframe.homography = homography
         too_few = inliers.sum() < _MIN_INLIER_FRACTION * len(keyframe.corners)
         if too_few or norm(end - start)[inliers].mean() > _MAX_SHIFT_PX:
             self._keyframe = None
-        return end[inliers], growth
+        return end[inliers]
 
 
 def _detect_corners(grey: _Grey) -> _Corners:

@@ -68,7 +68,7 @@ class Body:
         self._px_per_m = pose.px_per_m if pose.estimated.any() else np.ones(len(self._joints))
         keypoints = self._joints if pose.fused_2d is None else pose.fused_2d
         self._keypoints = mask_points(keypoints, is_finite(self._joints))
-        self._joints_3d = pose.joints_3d
+        self._joints_3d = pose.in_moving_camera().joints_3d
 
     def render(self, t: int, shape: tuple[int, int]) -> RenderedLimbs:
         """Draw the person in frame t, with the motion to frame t + 1.

@@ -102,6 +102,19 @@ class PinholeCamera:
         """
         return (pixels - self.centre[:, None]) / self.focal[:, None]
 
+    def rotate_pixels(self, pixels: Points2D, rotation: Float[np.ndarray, "T 3 3"]) -> Points2D:
+        """Find where points of the frames would be if the camera were turned.
+
+        Args:
+            pixels: Positions in px of the frames, shape (T, J, 2).
+            rotation: From the axes of each frame to those of the turned camera, shape (T, 3, 3).
+
+        Returns:
+            Positions in px, shape (T, J, 2).
+        """
+        rays = np.pad(self.unproject(pixels), ((0, 0), (0, 0), (0, 1)), constant_values=1)
+        return self.project(rays @ rotation.mT)
+
 
 def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
     """Get the focal length of a video.

@@ -17,7 +17,6 @@ def add_background_flow(h5: h5py.Group, flow: BackgroundFlow) -> None:
     add(group, "homography", flow.homography, axes="frame row column", unit="px")
     add(group, "centre", flow.centre, axes="frame xy", unit="px")
     add(group, "spread", flow.spread, axes="frame xy", unit="px")
-    add(group, "parallax", flow.parallax, axes="frame", unit="px")
 
 
 def read_background_flow(h5: h5py.Group) -> BackgroundFlow | None:

@@ -10,9 +10,19 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.frames_file import add_header, read_header
-from flowpose.io.hdf5 import add, add_joints, create, open_file, read, read_fields
+from flowpose.io.hdf5 import (
+    add,
+    add_joints,
+    create,
+    open_file,
+    read,
+    read_fields,
+    read_text_attribute,
+    write_text_attribute,
+)
 from flowpose.io.provenance import Provenance
 from flowpose.kinematics.comparison import PoseComparison, compare_poses
+from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
 
@@ -48,6 +58,8 @@ def write_pose(
             )
         if pose.weak_camera is not None:
             _add_weak_camera(h5, pose.weak_camera)
+        if pose.camera_estimate is not None:
+            _add_camera_estimate(h5.create_group("camera_estimate"), pose.camera_estimate)
         if header is not None:
             add_header(h5, header)
         if refined.loss is not None:
@@ -74,6 +86,7 @@ def read_pose(path: File) -> Pose:
             Pose,
             missing=_read_missing(h5),
             weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
+            camera_estimate=_read_camera_estimate(h5),
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
         )
@@ -184,6 +197,28 @@ def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
     add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
     add(h5, "pose_swapped", repairs.pose_swapped, axes=swap_axes)
     add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
+
+
+def _add_camera_estimate(group: h5py.Group, camera: CameraEstimate) -> None:
+    """Store the motion of the camera, and its focal length if that was estimated."""
+    write_text_attribute(group, "motion", camera.motion)
+    if camera.rotation is not None:
+        add(group, "rotation", camera.rotation, axes="frame row column")
+    if camera.position is not None:
+        add(group, "position", camera.position, axes="frame xyz", unit="m")
+    if camera.focal_length_px is not None:
+        group.attrs["focal_length_px"] = camera.focal_length_px
+        group.attrs["focal_length_error"] = camera.focal_length_error
+
+
+def _read_camera_estimate(h5: h5py.File) -> CameraEstimate | None:
+    """Return what `_add_camera_estimate` stored, or None."""
+    if "camera_estimate" not in h5:
+        return None
+    group = h5["camera_estimate"]
+    numbers = {name: float(value) for name, value in group.attrs.items() if name != "motion"}
+    motion = read_text_attribute(group, "motion")
+    return read_fields(group, CameraEstimate, motion=motion, **numbers)
 
 
 def _add_weak_camera(h5: h5py.File, camera: WeakCamera) -> None:

@@ -1,7 +1,7 @@
 """A pose before and after the refinement, as exports and motion measures need it."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 import numpy as np
@@ -17,6 +17,7 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skele
 from flowpose.geometry.vectors import is_finite, mask_points, transform_points
 from flowpose.kinematics.ground import add_world_frame
 from flowpose.kinematics.joint_angles import ANGLES, joint_angles, unwrap_degrees
+from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import Pose
 
 # A joint is visible if the detector's confidence is at least this in most frames of a window.
@@ -32,7 +33,7 @@ class VideoPose:
     """A pose in the coordinates of the video. Its J joints are METRO_14 or WITH_FEET.
 
     Attributes:
-        joints_3d: Camera coordinates in m, shape (T, J, 3).
+        joints_3d: In the axes of the first frame's camera in m, shape (T, J, 3).
         joints_2d: Positions in px of the video, shape (T, J, 2).
     """
 
@@ -54,7 +55,10 @@ class VideoPose:
         joints_2d = np.empty_like(joints_3d[..., :2])
         joints_2d[:, : len(METRO_14)] = header.view.to_video(pose.joints_2d)
         if pose.feet is not None:
-            feet_2d = PinholeCamera.from_header(header).project(joints_3d[:, len(METRO_14) :])
+            feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
+            if pose.camera_estimate is not None:
+                header = pose.camera_estimate.apply_focal_length(header)
+            feet_2d = PinholeCamera.from_header(header).project(feet)
             joints_2d[:, len(METRO_14) :] = header.view.to_video(feet_2d)
         return cls(joints_3d, joints_2d)
 
@@ -71,6 +75,7 @@ class PoseComparison:
         confidence: The detector's confidence from 0 to 1, shape (T, J). It is NaN for joints that
             the detector does not have, and 0 outside the image and in frames without an estimate.
         camera_to_world: The world frame of the refined pose; see `Pose`.
+        camera: How the camera moves, and the focal length if it was estimated.
     """
 
     header: FramesHeader
@@ -79,6 +84,7 @@ class PoseComparison:
     estimated: FrameMask
     confidence: Float[np.ndarray, "T J"]
     camera_to_world: Transform
+    camera: CameraEstimate = field(default_factory=CameraEstimate)
 
     @property
     def skeleton(self) -> Skeleton:
@@ -195,6 +201,9 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
     """
     after = VideoPose.from_pose(refined, header)
     before = after if estimate is refined else VideoPose.from_pose(estimate, header)
+    camera = refined.camera_estimate or CameraEstimate()
+    if camera.motion != "rests" and estimate.camera_estimate is None:
+        before = replace(before, joints_3d=estimate.move(camera).joints_and_feet)
     observable = _is_in_image(after.joints_2d, header) & estimate.estimated[:, None]
     confidence = np.nan if refined.confidence is None else refined.confidence
     confidence = np.where(observable, confidence, 0)
@@ -202,7 +211,7 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         refined = add_world_frame(refined)
     assert refined.camera_to_world is not None
     return PoseComparison(
-        header, before, after, estimate.estimated, confidence, refined.camera_to_world
+        header, before, after, estimate.estimated, confidence, refined.camera_to_world, camera
     )
 
 

@@ -120,7 +120,7 @@ class _Feet:
         self.time = time
         self.joints = joints
         heels, toes = get_both_sides(joints, "heel"), get_both_sides(joints, "toe")
-        ground = _estimate_ground_velocity((heels + toes) / 2, time)
+        ground = estimate_ground_velocity((heels + toes) / 2, time)
         ground_path = np.cumsum(ground * np.gradient(time)[:, None], axis=0)
         self.hips = joints[:, HIPS].mean(1) - ground_path
         self.heels = heels - ground_path[:, None]
@@ -202,10 +202,17 @@ class _Feet:
         return strike, time_run(rate, time, longest)[1] if longest else np.nan
 
 
-def _estimate_ground_velocity(feet: FootPoints, time: Times) -> Vectors:
-    """Return the most common velocity of the lower foot around each frame, in m/s.
+def estimate_ground_velocity(feet: FootPoints, time: Times) -> Vectors:
+    """Estimate the velocity of the ground: the most common one of the lower foot.
 
     Iteratively reweighted means find the geometric median, and go on from there to the mode.
+
+    Args:
+        feet: The middle of the right and the left foot in m with y up, shape (T, 2, 3).
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        The velocity around each frame in m/s, shape (T, 3).
     """
     velocity = np.gradient(feet, time, axis=0)
     height = feet[..., 1]

@@ -12,6 +12,7 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
 from flowpose.kinematics.comparison import PoseComparison
 from flowpose.kinematics.gait import SIDES, Walk, compute_symmetry_index, find_walks
 from flowpose.kinematics.repetitions import Repetition, find_repetitions
+from flowpose.types.camera import CameraEstimate
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
 _REPORTED_ANGLES = {
@@ -62,6 +63,7 @@ class Motion:
         other_side_count: The number of repetitions of the other arm or leg, if it moves
             alternately or afterwards. It is 0 if both sides move together.
         visibility_note: A sentence about the limbs that are often invisible, or "".
+        camera_notes: Sentences about the motion and the estimated focal length of the camera.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
     """
 
@@ -72,6 +74,7 @@ class Motion:
     repetitions: list[Repetition]
     other_side_count: int
     visibility_note: str
+    camera_notes: list[str]
     guessed_settings: list[str]
 
 
@@ -117,6 +120,7 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
         repetitions=repetitions,
         other_side_count=other_side_count,
         visibility_note=_describe_visibility(pose),
+        camera_notes=_describe_camera(pose.camera),
         guessed_settings=guessed_settings,
     )
 
@@ -152,6 +156,24 @@ def _count_repetitions(angles: dict[str, Angle], time: Times) -> tuple[str, list
     # The sides move together if their correlation is above 0.5.
     move_together = both.shape[1] > 1 and np.cov(both)[0, 1] > both.std(1).prod() / 2
     return name, repetitions, 0 if move_together else len(by_angle[other_name])
+
+
+def _describe_camera(camera: CameraEstimate) -> list[str]:
+    """Return sentences about a camera that does not rest, or whose focal length was estimated."""
+    sentences = {
+        "rests": [],
+        "turns": ["The camera turns. The background shows how, and the path is corrected for it."],
+        "travels": ["The camera travels or zooms."],
+        "unknown": ["The background is blank or hidden, so it does not show a camera's motion."],
+    }[camera.motion]
+    if camera.position is not None:
+        sentences.append("The path is taken from the feet, which is less exact.")
+    if camera.focal_length_px is not None and camera.focal_length_error is not None:
+        sentences.append(
+            f"The focal length is estimated as {camera.focal_length_px:.0f} px, "
+            f"give or take {100 * camera.focal_length_error:.0f} %."
+        )
+    return sentences
 
 
 def _describe_visibility(pose: PoseComparison) -> str:
@@ -256,6 +278,7 @@ def describe_motion(motion: Motion) -> list[str]:
         sentences.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
         sentences.append("Ranges are often 5 degrees off, and sometimes 10 to 20.")
 
+    sentences += motion.camera_notes
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
     if any(walk.running and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN for walk in motion.walks):

@@ -55,14 +55,11 @@ class BackgroundFlow:
         homography: Maps points of the background from frame t-1 to frame t, shape (T, 3, 3).
         centre: The mean of the points to which it was fitted, shape (T, 2).
         spread: Their standard deviation in x and y, shape (T, 2).
-        parallax: By how much the points have moved away from the homography, shape (T,). Its sum
-            over many frames stays small unless the camera travels past near and far things.
     """
 
     homography: Float[np.ndarray, "T 3 3"]
     centre: Float[np.ndarray, "T 2"]
     spread: Float[np.ndarray, "T 2"]
-    parallax: Float[np.ndarray, "T"]
 
     def select_frames(self, frames: slice) -> "BackgroundFlow":
         """Select consecutive frames.

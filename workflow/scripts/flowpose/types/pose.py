@@ -10,6 +10,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import is_finite, mask_points, subtract_mean, transform_points
 from flowpose.geometry.weak_perspective import WeakCamera
+from flowpose.types.camera import CameraEstimate
 
 _LEGS = list(LIMB_GROUPS).index("legs")
 
@@ -38,6 +39,9 @@ class Pose:
         camera_to_world: The rigid transform from `joints_camera` to the world, shape (4, 4). There
             y is up, the ground is at y = 0, and the person mostly faces +x. The refinement finds
             it; a first estimate has none.
+        camera_estimate: How the camera moves, and its estimated focal length. The 3D joints are in
+            the axes of the first frame's camera, and the 2D joints in the moving frames. A first
+            estimate has none, and is in the axes of each frame's camera.
     """
 
     joints_3d: Joints3D
@@ -52,6 +56,7 @@ class Pose:
     feet: Float[np.ndarray, "T 4 3"] | None = None
     confidence: Float[np.ndarray, "T J"] | None = None
     camera_to_world: Transform | None = None
+    camera_estimate: CameraEstimate | None = None
 
     @property
     def joints_camera(self) -> Joints3D:
@@ -81,9 +86,38 @@ class Pose:
     @property
     def px_per_m(self) -> Float[np.ndarray, "T"]:
         """The scale of the person in each frame: the least-squares fit of 3D to 2D joints."""
-        centred_m = subtract_mean(self.joints_3d[..., :2], axis=1)
+        centred_m = subtract_mean(self.in_moving_camera().joints_3d[..., :2], axis=1)
         centred_px = subtract_mean(self.joints_2d, axis=1)
         return np.nansum(centred_m * centred_px, axis=(1, 2)) / np.nansum(centred_m**2, axis=(1, 2))
+
+    def move(self, camera: CameraEstimate) -> "Pose":
+        """Apply the rotation and the position of a camera to the 3D joints and the feet.
+
+        Args:
+            camera: The motion from the axes of each frame to those of the first, or its inverse.
+
+        Returns:
+            A copy in the other axes.
+        """
+        joints, root, feet = self.joints_3d, self.root_translation, self.feet
+        if camera.rotation is not None:
+            joints = joints @ camera.rotation.mT
+            root = np.einsum("tij,tj->ti", camera.rotation, root)
+            feet = None if feet is None else feet @ camera.rotation.mT
+        if camera.position is not None:
+            root = root + camera.position
+        return replace(self, joints_3d=joints, root_translation=root, feet=feet)
+
+    def in_moving_camera(self) -> "Pose":
+        """Convert the pose to the axes of each frame's camera, in which it projects to `joints_2d`.
+
+        Returns:
+            A copy without `camera_estimate` and `camera_to_world`, or the pose if it has no camera.
+        """
+        if self.camera_estimate is None:
+            return self
+        moved = self.move(self.camera_estimate.invert())
+        return replace(moved, camera_estimate=None, camera_to_world=None)
 
     def with_detections(self, detections: Joints2D, confidence: Weights) -> "Pose":
         """Blend the projected joints with detected keypoints.

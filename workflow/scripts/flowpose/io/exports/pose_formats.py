@@ -45,7 +45,7 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         "time_s": header.time,
         "fps": header.fps,
         "video_size_px": header.video.size,
-        "focal_length_px": get_focal_length(header.video),
+        "focal_length_px": get_focal_length(pose.camera.apply_focal_length(header).video),
         "estimated": pose.estimated,
         "principal_point_px": get_principal_point(header.video),
         "confidence": pose.confidence,
@@ -53,6 +53,10 @@ def write_npz(path: File, pose: PoseComparison) -> None:
         "camera_to_world": pose.camera_to_world,
         "joints_world": pose.joints_world.astype(pose.after.joints_3d.dtype),
     }
+    if pose.camera.rotation is not None:
+        arrays["camera_rotation"] = pose.camera.rotation
+    if pose.camera.position is not None:
+        arrays["camera_position"] = pose.camera.position
     for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
         arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
         arrays[f"joints_2d_{stage}"] = stage_pose.joints_2d

@@ -20,7 +20,7 @@ from flowpose.arrays import FrameMask, Values
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs, resample_linear
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.vectors import is_finite, norm
 from flowpose.geometry.warping import apply_homography
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import BackgroundFlow
@@ -60,7 +60,6 @@ class CameraMotion:
         header: These frames.
 
     Attributes:
-        rests: Whether the camera is seen to be at rest in the whole video.
         unseen: The frames in which the background does not show the motion, apart from short gaps.
     """
 
@@ -69,7 +68,7 @@ class CameraMotion:
         self._focal = get_focal_length(header.video)
         self._centre = get_principal_point(header.video)
         self._side = max(header.video.size)
-        self._known = known = np.isfinite(background.parallax) & (time > time[0])
+        self._known = known = is_finite(background.centre) & (time > time[0])
         self.unseen: FrameMask = np.zeros(len(time), bool)
         for gap in find_runs(~known):
             duration = time[gap.stop - 1] - time[max(gap.start - 1, 0)]
@@ -79,10 +78,10 @@ class CameraMotion:
         centre, spread = background.centre[known], background.spread[known]
         self._points = centre[:, None] + spread[:, None] * _GRID
         self._flow = _sample_flow(homography, self._points)
-        self._moves = norm(self._flow.cumsum(0)).max(initial=0) > _MAX_REST_SHIFT * self._side
+        shifts = norm(self._flow.cumsum(0)).mean(1)
+        self._moves = shifts.max(initial=0) > _MAX_REST_SHIFT * self._side
         longest_view = max((np.ptp(time[run]) for run in find_runs(known)), default=0)
-        self.rests = not self._moves and (longest_view > _MIN_REST_S or not self.unseen.any())
-        if self.rests:
+        if not self._moves and longest_view > _MIN_REST_S:
             self.unseen[:] = False
 
         # Windows count the frames with a flow, so that none is empty or short.
@@ -93,7 +92,6 @@ class CameraMotion:
         self._window_s = self._sum(interval)
         self._window_points = self._sum(self._points) / self._window_size[:, None, None]
         self._window_flow = self._sum(_sample_flow(homography, self._window_points[self._window]))
-        self._window_parallax = self._sum(background.parallax[known])
 
     def score_focal_lengths(self, zooms: Values) -> Values:
         """Compute how well a turning camera with each focal length explains the flow.
@@ -171,7 +169,7 @@ class CameraMotion:
         """Tell in which windows the camera travels or zooms."""
         allowed = _MAX_MISFIT_PER_S * self._side * self._window_s
         allowed += _MISFIT_PER_FLOW * norm(self._window_flow).mean(1)
-        return np.hypot(self._compute_misfit(zoom), self._window_parallax) > allowed
+        return self._compute_misfit(zoom) > allowed
 
 
 def _sample_flow(homography: Float[np.ndarray, "n 3 3"], points: _Field) -> _Field:
@@ -192,6 +190,9 @@ def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
     A level translation past a plane shifts, scales and shears the image, but hardly causes the
     quadratic terms or the term w_z x. They show the true rotation, though with much noise. So it is
     taken to lie between 0 and the rotation that explains the most.
+
+    Returns:
+        The angles of the false rotation, rad.
     """
     x, y = np.moveaxis(points, -1, 0)
     zero, one = np.zeros_like(x), np.ones_like(x)

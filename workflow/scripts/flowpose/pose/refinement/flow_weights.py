@@ -11,6 +11,7 @@ from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.pose.refinement.energy import TIME_UNIT_S
+from flowpose.types.camera import Rotations
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 
 # The forward-backward error at which the flow gets the weight 1/2, in m at the person.
@@ -75,6 +76,7 @@ def detect_foot_contact(
     root: Vectors,
     camera: PinholeCamera,
     time: Times,
+    rotation: Rotations | None = None,
 ) -> Float[np.ndarray, "T-1 2"]:
     """Detect when the feet are on the ground: the ankle's flow or its keypoint hardly moves.
 
@@ -88,21 +90,23 @@ def detect_foot_contact(
         root: The root translation, m, shape (T, 3). Its depth converts px to m.
         camera: The camera of the T frames.
         time: The time of each frame, s.
+        rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
 
     Returns:
         The contact of the right and the left foot from frame t to t+1, 0 to 1, shape (T-1, 2).
     """
     inv_dt = TIME_UNIT_S / np.diff(time)[:, None]
     # Unlike px, rays do not change when the crop follows the person.
-    rays = camera.unproject(keypoints)
+    rays = camera.unproject(keypoints)[:-1]
     next_camera = camera.select_frames(slice(1, None))
-    rays_after_flow = next_camera.unproject(keypoints[:-1] + np.nan_to_num(joint_flow))
 
-    def compute_contact(next_rays: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n 2"]:
+    def compute_contact(next_pixels: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n 2"]:
+        if rotation is not None:
+            next_pixels = next_camera.rotate_pixels(next_pixels, rotation[:-1].mT @ rotation[1:])
         # In m per 0.1 s, for ankles at the depth of the root.
-        speed = norm(next_rays - rays[:-1])[:, ANKLES] * root[:-1, 2:] * inv_dt
+        speed = norm(next_camera.unproject(next_pixels) - rays)[:, ANKLES] * root[:-1, 2:] * inv_dt
         return np.exp(-((speed / _CONTACT_SPEED_M) ** 2))
 
-    contact_by_flow = flow_weights[:, ANKLES] * compute_contact(rays_after_flow)
-    contact_by_keypoints = compute_contact(rays[1:])
-    return np.maximum(contact_by_flow, contact_by_keypoints)
+    after_flow = keypoints[:-1] + np.nan_to_num(joint_flow)
+    contact_by_flow = flow_weights[:, ANKLES] * compute_contact(after_flow)
+    return np.maximum(contact_by_flow, compute_contact(keypoints[1:]))

@@ -25,6 +25,7 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, swap_permutations
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.kinematics.ground import add_world_frame
+from flowpose.pose.camera.fit import CameraFit
 from flowpose.pose.feet import add_feet
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
@@ -36,7 +37,7 @@ from flowpose.pose.refinement.flow_weights import (
 )
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
-from flowpose.pose.refinement.solver import minimise_energy
+from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.types.flow import BackgroundFlow, JointFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
@@ -103,8 +104,9 @@ def refine_pose(
         progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
     Returns:
-        The refined pose in m, in camera coordinates, with its world frame, the repairs and the
-        energy after each iteration. If no frame has an estimate, the pose is returned as it is.
+        The refined pose in m, in the axes of the first frame's camera, with its world frame, the
+        repairs and the energy after each iteration. If no frame has an estimate, the pose is
+        returned as it is.
 
     Raises:
         InputError: An option is invalid, the times do not increase, the numbers of frames do not
@@ -129,6 +131,13 @@ def refine_pose(
     _check_length("flow", len(flow.fb_error), n_frames - 1)
     flow_weights = compute_flow_weights(flow, estimate.px_per_m)
     joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
+
+    # Until the last step, the pose is in the axes of each frame's camera.
+    if background is not None:
+        check(header is not None, "background", "it needs the header of the frames")
+        _check_length("background", len(background.centre), n_frames)
+    camera_fit = CameraFit(camera, time, background, header)
+    camera = camera_fit.camera
 
     # Move the root to the middle of the hips.
     hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
@@ -156,15 +165,9 @@ def refine_pose(
     # 2. Correct the estimate, and fit its root translation to the keypoints.
     is_detected = keypoints.confidence > 0
     confidence = np.where(is_detected, np.clip(keypoints.confidence, _MIN_CONFIDENCE, 1), 0)
-    joints, root = _initialise_pose(
-        replace(estimate, joints_3d=joints, root_translation=root),
-        keypoints.detected_joints(),
-        confidence,
-        camera,
-        time,
-        height=height,
-        network=network,
-    )
+    repaired = replace(estimate, joints_3d=joints, root_translation=root)
+    inputs = repaired, keypoints.detected_joints(), confidence
+    joints, root = _initialise_pose(*inputs, camera, time, height=height, network=network)
 
     # 3. Find the foot contacts. Projected joints stand in for the missing keypoints.
     projected = camera.project(joints + root[:, None])
@@ -174,8 +177,11 @@ def refine_pose(
     # An undetected joint may be occluded. Then the flow there is that of something else.
     flow_weights = np.where(is_detected[:-1] & is_detected[1:], flow_weights, 0)
     foot_contact = detect_foot_contact(
-        filled_keypoints, joint_flow, flow_weights, root, camera, time
+        filled_keypoints, joint_flow, flow_weights, root, camera, time, camera_fit.estimate.rotation
     )
+    if camera_fit.use_feet(joints, root, foot_contact):
+        camera = camera_fit.camera
+        joints, root = _initialise_pose(*inputs, camera, time, height=height, network=network)
     observations = Observations(
         time=time,
         keypoints=keypoints.detected_joints(),
@@ -186,11 +192,12 @@ def refine_pose(
     )
 
     # 4. Minimise the energy.
-    joints, root, energy_history = minimise_energy(
+    joints, root, energy_history = minimise_stabilised_energy(
         joints.astype(float),
         root,
         observations,
         camera,
+        camera_fit.estimate.rotation,
         prior_weights=prior_weights,
         config=energy,
         progress=progress,
@@ -199,6 +206,7 @@ def refine_pose(
     pose = replace(pose, in_crop_camera=False, needs_lifting=False)
     pose = add_feet(pose, keypoints, camera, time)
     pose = pose.with_detections(observations.keypoints, confidence)
+    pose = camera_fit.to_fixed_camera(pose)
     return RefinedPose(add_world_frame(pose), repairs, energy_history)
 
 

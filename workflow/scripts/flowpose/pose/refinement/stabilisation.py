@@ -1,0 +1,111 @@
+"""Minimising the energy of a pose that a turning camera has filmed.
+
+The energy assumes a camera at rest. So keypoints and flow are warped into a virtual camera that has
+the mean orientation of the real one. A wide pan is cut into overlapping shots, each with its own
+virtual camera, because the energy treats depth differently from the other two axes.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+import numpy as np
+from scipy.spatial.transform import Rotation
+
+from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
+from flowpose.config import EnergyConfig
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.pose.refinement.energy import Observations
+from flowpose.pose.refinement.solver import minimise_energy
+from flowpose.types.camera import Rotations
+
+# A shot ends when the camera has turned this far. Then the person is no farther from the virtual
+# camera's axis than at the edge of an ordinary image.
+_MAX_SHOT_ANGLE_RAD = np.radians(50)
+# One shot fades into the next in a third of its frames, but in no more than these.
+_MAX_OVERLAP_FRAMES = 60
+# A shot has at least this many frames, so that it has accelerations and an overlap.
+_MIN_SHOT_FRAMES = 6
+
+
+def minimise_stabilised_energy(
+    joints: Joints3D,
+    root: Vectors,
+    observations: Observations,
+    camera: PinholeCamera,
+    rotation: Rotations | None,
+    *,
+    prior_weights: Weights,
+    config: EnergyConfig,
+    progress: Progress = iter,
+) -> tuple[Joints3D, Vectors, Values]:
+    """Do what `minimise_energy` does, for a camera that may turn.
+
+    Args:
+        joints: The estimated joints relative to the root, m, shape (T, 14, 3).
+        root: The estimated root translation, m, shape (T, 3).
+        observations: The keypoints and the flow.
+        camera: The camera of the T frames.
+        rotation: From the axes of each frame to fixed ones, shape (T, 3, 3). None if it rests.
+        prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
+        config: The sigmas of the energy.
+        progress: Wraps the loop over the windows of each shot, like `tqdm`.
+
+    Returns:
+        The refined joints and root translation, which are in the axes of each frame like the
+        estimated ones, and the energy of the first window after each iteration.
+    """
+    if rotation is None:
+        return minimise_energy(
+            joints,
+            root,
+            observations,
+            camera,
+            prior_weights=prior_weights,
+            config=config,
+            progress=progress,
+        )
+    sums = np.zeros((len(joints), joints.shape[1] + 1, 3))
+    weight_sums = np.zeros((len(joints), 1, 1))
+    histories = []
+    for shot in _cut_into_shots(rotation):
+        to_virtual = Rotation.from_matrix(rotation[shot]).mean().as_matrix().T @ rotation[shot]
+        shot_camera = camera.select_frames(shot)
+        shot_joints, shot_root, history = minimise_energy(
+            joints[shot] @ to_virtual.mT,
+            np.einsum("tij,tj->ti", to_virtual, root[shot]),
+            _warp(observations.select_frames(shot), shot_camera, to_virtual),
+            shot_camera,
+            prior_weights=prior_weights[shot],
+            config=config,
+            progress=progress,
+        )
+        # In an overlap, a shot counts the less the nearer its end is.
+        ramp = np.arange(1, len(shot_root) + 1)[:, None, None]
+        weights = np.minimum(ramp, ramp[::-1])
+        sums[shot] += weights * np.concatenate([shot_joints, shot_root[:, None]], 1) @ to_virtual
+        weight_sums[shot] += weights
+        histories.append(history)
+    points = sums / weight_sums
+    return points[:, :-1], points[:, -1], histories[0]
+
+
+def _cut_into_shots(rotation: Rotations) -> Iterator[slice]:
+    """Yield overlapping ranges of frames in which the camera looks in about one direction."""
+    axes, start = rotation[..., 2], 0
+    while True:
+        has_turned = axes[start + _MIN_SHOT_FRAMES :] @ axes[start] < np.cos(_MAX_SHOT_ANGLE_RAD)
+        if not has_turned.any():
+            yield slice(start, len(axes))
+            return
+        length = _MIN_SHOT_FRAMES + int(has_turned.argmax())
+        yield slice(start, start + length)
+        start += length - min(length // 3, _MAX_OVERLAP_FRAMES)
+
+
+def _warp(observations: Observations, camera: PinholeCamera, rotation: Rotations) -> Observations:
+    """Convert keypoints and flow to those of a camera with other axes."""
+    keypoints = camera.rotate_pixels(observations.keypoints, rotation)
+    ends = observations.keypoints[:-1] + observations.joint_flow
+    ends = camera.select_frames(slice(1, None)).rotate_pixels(ends, rotation[1:])
+    flow = np.where(observations.flow_weights[..., None] > 0, ends - keypoints[:-1], 0)
+    return replace(observations, keypoints=keypoints, joint_flow=np.nan_to_num(flow))
