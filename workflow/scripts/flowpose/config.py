@@ -32,7 +32,8 @@ class EnergyConfig:
         sigma_contact_m: Speed of an ankle whose foot is on the ground.
         sigma_stance_m: Replaces `sigma_contact_m` if the contact lasts for half a second. Such a
             foot certainly stands, and must not slide.
-        sigma_acceleration_m: Acceleration of a joint relative to the root.
+        sigma_acceleration_m: Acceleration of a joint relative to the root. It is larger where the
+            estimate shows real, fast motion.
         sigma_acceleration_per_speed: Fraction of the joint's speed that is added to
             `sigma_acceleration_m`, because fast limbs accelerate more.
         sigma_root_xy_m: Acceleration of the root parallel to the image.

@@ -11,7 +11,6 @@ does not matter where in the image the person is.
 
 from collections.abc import Callable
 from functools import cache
-from itertools import product
 from pathlib import Path
 
 import numpy as np
@@ -45,9 +44,14 @@ AVERAGE_SIZE_M = 4.55
 _DEPTH_UNIT_M = 0.25
 # The network gets this many frames at a time, which limits the memory.
 _BATCH_FRAMES = 500
-# The error assumed for MediaPipe's joints when they are fused with the network's. It is larger than
-# their real error, because the network has already used MediaPipe's depths.
-_ESTIMATE_SIGMA_M = 0.15
+# The errors assumed for MediaPipe's joints in x, y and z when they are fused with the network's.
+# They are larger than their real errors, because the network has already used both.
+_ESTIMATE_SIGMA_M = np.array([0.1, 0.1, 0.25])
+# If the network's runs are this far from their mean, the pose is as likely to be unlike all that it
+# has learned as not. Their distance is about 0.02 m in walking.
+_UNFAMILIAR_SPREAD_M = 0.085
+# How steeply that probability rises with the distance.
+_UNFAMILIAR_EXPONENT = 4
 
 _WindowValues = Float[np.ndarray, "frames offsets 12"]  # for each joint at each time offset
 
@@ -83,14 +87,15 @@ def lift_pose(
     confidence = confidence[:, :_N_JOINTS]
     if estimate is None:
         filled = fill_gaps(mask_points(np.dstack([rays, confidence]), confidence > 0), time)
-        joints, _ = _lift_rays(filled[..., :3], filled[..., 3], time, None, network)
+        joints, *_ = _lift_rays(filled[..., :3], filled[..., 3], time, None, network)
     else:
         limbs = estimate[:, :_N_JOINTS]
-        joints, sigma = _lift_rays(rays, confidence, time, limbs, network)
+        joints, sigma, spread = _lift_rays(rays, confidence, time, limbs, network)
         # The two poses are weighted by their inverse variances.
         prior = limbs - limbs.mean(1, keepdims=True)
-        gain = _ESTIMATE_SIGMA_M**2 / (_ESTIMATE_SIGMA_M**2 + sigma**2)
-        joints = prior + gain[..., None] * (joints - prior)
+        gain = _ESTIMATE_SIGMA_M**2 / (_ESTIMATE_SIGMA_M**2 + sigma[..., None] ** 2)
+        gain *= _compute_familiarity(spread, time)[:, None, None]
+        joints = prior + gain * (joints - prior)
     joints = root_relative(joints)
     neck = joints[:, SHOULDERS].mean(1)
     to_head = HEAD_ABOVE_NECK * neck if estimate is None else estimate[:, HEAD] - estimate[:, NECK]
@@ -162,14 +167,16 @@ def _lift_rays(
     time: Times,
     estimate: Points3D | None = None,
     network: File = WEIGHTS_FILE,
-) -> tuple[Points3D, Float[np.ndarray, "T 12"]]:
+) -> tuple[Points3D, Float[np.ndarray, "T 12"], Values]:
     """Run the network on a whole sequence.
 
     `rays` lead from the camera to the joints. The person has the size of `estimate`, or of an
     average adult. The inputs may be NaN in some frames, but not in all.
 
     Returns:
-        The 12 joints relative to their centroid, and their expected errors, m.
+        The 12 joints relative to their centroid, their expected errors, and for each frame the
+        spread of the network's runs: their RMS distance from their mean at the average size. All
+        are in m.
     """
     detected = is_finite(rays)
     has_keypoints = detected.any(-1)
@@ -187,23 +194,54 @@ def _lift_rays(
 
     joints = np.zeros(rays.shape)
     errors = np.zeros(confidence.shape)
+    spread = np.zeros(len(time))
     keypoint_samples = time[has_keypoints], points[has_keypoints], confidence[has_keypoints]
     depth_samples = time[has_depths], depths, np.ones(depths.shape[:2])
     for start in range(0, len(time), _BATCH_FRAMES):
         batch = slice(start, start + _BATCH_FRAMES)
         xy, weights = _sample_windows(time[batch], *keypoint_samples)
         z, _ = _sample_windows(time[batch], *depth_samples)
-        # Test-time augmentation: the mean of four runs, mirrored or not, with depths or without.
-        # Their errors differ, so the mean is more accurate than each of them.
-        flips = [(range(_N_JOINTS), 1), (MIRROR, -1)]
-        for (order, x_sign), given_z in product(flips, [z[..., 0], np.nan * z[..., 0]]):
+        joints[batch], errors[batch], spread[batch] = _run_augmented(
+            xy, weights, z[..., 0], network
+        )
+    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * errors, spread
+
+
+def _run_augmented(
+    points: Pixels, confidence: _WindowValues, depths: _WindowValues, network: File
+) -> tuple[Float[np.ndarray, "n 12 3"], Float[np.ndarray, "n 12"], Float[np.ndarray, "n"]]:
+    """Run the network four times: mirrored or not, with depths or without.
+
+    The errors of the runs differ, so their mean is more accurate than each of them.
+
+    Returns:
+        The mean joints, the mean expected errors, and the spread of the runs, m.
+    """
+    joints, errors = [], []
+    for order, x_sign in [(range(_N_JOINTS), 1), (MIRROR, -1)]:
+        for z in (depths, np.nan * depths):
             features = compute_features(
-                xy[:, :, order] * [x_sign, 1], weights[:, :, order], given_z[:, :, order]
+                points[:, :, order] * [x_sign, 1], confidence[:, :, order], z[:, :, order]
             )
             run_joints, run_errors = _run_network(features, network)
-            joints[batch] += run_joints[:, order] * [x_sign, 1, 1] / 4
-            errors[batch] += run_errors[:, order] / 4
-    return size / AVERAGE_SIZE_M * joints, size / AVERAGE_SIZE_M * errors
+            joints.append(run_joints[:, order] * [x_sign, 1, 1])
+            errors.append(run_errors[:, order])
+    spread = np.sqrt(np.var(joints, axis=0).sum(-1).mean(-1))
+    return np.mean(joints, axis=0), np.mean(errors, axis=0), spread
+
+
+def _compute_familiarity(spread: Values, time: Times) -> Values:
+    """Estimate the probability that the network knows poses like that of each frame.
+
+    In a cartwheel, it pulls the pose toward an ordinary one, and expects too small an error. But
+    its runs disagree there. A short disagreement is more often a fault of the other estimator, so
+    the spread is averaged over the network's window.
+
+    Returns:
+        The probabilities, 0 to 1.
+    """
+    variance = np.interp(time[:, None] + TIME_OFFSETS_S, time, spread**2).mean(1)
+    return 1 / (1 + (np.sqrt(variance) / _UNFAMILIAR_SPREAD_M) ** _UNFAMILIAR_EXPONENT)
 
 
 def _sample_windows(

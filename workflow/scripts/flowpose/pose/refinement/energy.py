@@ -29,8 +29,9 @@ The energy is the sum of huber(e) over every component e of these residuals:
 
 huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
 The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
-`_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
-and the expected acceleration are computed once from what is given, and do not change with the pose.
+`_compute_flow_sigma`, `_compute_contact_sigma`, `_compute_acceleration_sigma` and
+`_compute_expectation_error`. Weights, sigmas and the expected acceleration are computed once from
+what is given, and do not change with the pose.
 
 Every term but the last is a finite difference in time, of order 0, 1 or 2, of a *feature* of single
 frames: a variable, a projected joint, the length of a bone, or the position of an ankle. So the
@@ -73,9 +74,13 @@ _MIN_MOTION_HZ = 1
 # The power of the estimate's noise from there to the cutoff, as a multiple of its power above the
 # cutoff, where there is only noise.
 _NOISE_POWER_RATIO = 8
+# Noise in that band which every estimate has, even an interpolated one that shows none above it.
+_MIN_NOISE_M = 0.003
+# Powers are averaged over time by a Gaussian of this sigma, about a runner's step.
+_POWER_FILTER_S = 0.3
 # The low-pass filter spreads an error of the estimate this far, forward and backward in time.
 _ERROR_SPREAD_S = 0.2
-# Added to squares, so that bones without length and joints without motion cause no division by 0.
+# Added to squares, so that bones without length cause no division by 0.
 _EPSILON_M2 = 1e-12
 
 _N_JOINTS = len(METRO_14)
@@ -233,16 +238,6 @@ class PoseEnergy:
                 for bone in LENGTH_BONES
             ]
         )
-        # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
-        self._factors = {
-            "prior": prior_weights[..., None] / config.sigma_prior_m,
-            "keypoints": confidence[..., None] / config.sigma_keypoint_m * m_per_px,
-            "flow": (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
-            "bones": inv_dt / bone_sigma,
-            "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
-            "acceleration": 1 / _compute_acceleration_sigma(joints, root, inv_dt, config),
-            "rotation": np.array(1 / np.radians(config.sigma_rotation_deg)),
-        }
         self._second_derivative = _build_second_derivative(inv_dt)
         self._expected_acceleration = _compute_expected_acceleration(
             self.initial_variables,
@@ -250,6 +245,18 @@ class PoseEnergy:
             prior_weights,
             time,
         )
+        acceleration_sigma = _compute_acceleration_sigma(joints, root, inv_dt, config)
+        acceleration_sigma += _compute_expectation_error(self._expected_acceleration, time)
+        # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
+        self._factors = {
+            "prior": prior_weights[..., None] / config.sigma_prior_m,
+            "keypoints": confidence[..., None] / config.sigma_keypoint_m * m_per_px,
+            "flow": (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
+            "bones": inv_dt / bone_sigma,
+            "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
+            "acceleration": 1 / acceleration_sigma,
+            "rotation": np.array(1 / np.radians(config.sigma_rotation_deg)),
+        }
 
     def evaluate(self, variables: Variables, rotation: Rotation) -> State:
         """Compute the residuals.
@@ -430,7 +437,8 @@ def _compute_expected_acceleration(
 
     A penalty on all acceleration would flatten the peaks of every step. So the energy penalises
     only the difference from gain * low_pass(acceleration). The gain is that of a Wiener filter,
-    1 - noise power / measured power, for each variable.
+    1 - noise power / measured power. It is local in time, because one jump among slow motions, or
+    one second of jitter, says nothing about the rest.
 
     Returns:
         The expected acceleration, m per (0.1 s)². It is 0 for the root, and for joints near a frame
@@ -444,15 +452,37 @@ def _compute_expected_acceleration(
         return low_pass(values, 1 / (4 * frequency_hz), time)
 
     below_cutoff = keep_below(variables, cutoff_hz)
-    noise_power = _NOISE_POWER_RATIO * (variables - below_cutoff).var(0)
-    measured_power = (below_cutoff - keep_below(variables, _MIN_MOTION_HZ)).var(0)
-    gain = np.maximum(1 - noise_power / (measured_power + _EPSILON_M2), 0)
+    noise_power = _NOISE_POWER_RATIO * _measure_power(variables - below_cutoff, time)
+    noise_power += _MIN_NOISE_M**2
+    measured_power = _measure_power(below_cutoff - keep_below(variables, _MIN_MOTION_HZ), time)
+    gain = 1 - noise_power / np.maximum(measured_power, noise_power)
 
     window = 2 * round(_ERROR_SPREAD_S / frame_interval) + 1
     joint_is_reliable = minimum_filter1d(prior_weights, window, axis=0)[1:-1] == 1  # (T-2, 14)
     is_reliable = np.zeros(acceleration.shape, bool)
     is_reliable[:, :-3] = np.repeat(joint_is_reliable, 3, axis=1)
-    return np.where(is_reliable, gain * keep_below(acceleration, cutoff_hz), 0)
+    return np.where(is_reliable, gain[1:-1] * keep_below(acceleration, cutoff_hz), 0)
+
+
+def _compute_expectation_error(
+    expected: Float[np.ndarray, "n 45"], time: Times
+) -> Float[np.ndarray, "n 45"]:
+    """Compute how uncertain the expected acceleration is, m per (0.1 s)².
+
+    It lacks the sharpest peaks, so its error is taken to be as large as the joint's RMS
+    acceleration. This lets the keypoints restore the peaks of real, fast motion. Unlike the speed,
+    it does not grow with the estimate's noise.
+
+    Returns:
+        What is added to sigma_acceleration.
+    """
+    power = _measure_power(expected, time).reshape(-1, _N_JOINTS + 1, 3).sum(-1)
+    return np.sqrt(power).repeat(3, axis=1)
+
+
+def _measure_power(values: Float[np.ndarray, "n 45"], time: Times) -> Float[np.ndarray, "n 45"]:
+    """Compute the mean square around each frame."""
+    return gaussian_filter1d(values**2, _POWER_FILTER_S / _compute_frame_interval(time), axis=0)
 
 
 def _compute_frame_interval(time: Times) -> float:
