@@ -59,12 +59,17 @@ if config["ablation"]:
     include: "workflow/rules/ablation.smk"
 
 
+SCORES_AND_FIGURES = [
+    *rules.current_table.output,
+    *rules.summary.output,
+    *expand(rules.figure.output, sequence=SEQUENCES),
+]
+
+
 rule all:
     default_target: True
     input:
-        rules.current_table.output,
-        rules.summary.output,
-        expand(rules.figure.output, sequence=SEQUENCES),
+        [] if config["pose_first"] else SCORES_AND_FIGURES,
         expand(f"{RESULTS}/{{file}}", sequence=SEQUENCES, file=config["exports"]),
         rules.motions.output if "motion.csv" in config["exports"] else [],
         rules.ablation.input if config["ablation"] else [],

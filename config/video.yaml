@@ -8,11 +8,11 @@ frames: {first: 0, rate: 30, max_side: 320}
 
 exports: [page.html, motion.csv, overlay.mp4, pose.npz, pose.csv]
 
-# If you ask for RAFT below, it runs after the pose.
+# The pose needs only the flow at the joints. The dense flow below, scores and figures are made on request.
 pose_first: true
 
 flow:
-  # Fast, and nearly as good for the pose as RAFT. Another model, such as raft_large, needs these weights.
+  # Fast, and needs no PyTorch. A more accurate model, such as raft_large, needs these weights.
   model: dis
   weights: resources/downloads/raft-sintel/raft-sintel.pth
   # As accurate as the paper's 20, in half the time.

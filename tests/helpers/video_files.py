@@ -10,7 +10,8 @@ import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
 from flowpose.io.video.decoding import open_video
-from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
+from flowpose.io.video.frame_extraction import extract_frames
+from flowpose.io.video.frame_selection import FrameSettings
 
 # Some frames are predicted from later ones, and every twelfth is a key frame.
 B_FRAMES = {"bf": "3", "g": "12"}

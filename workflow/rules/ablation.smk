@@ -4,12 +4,12 @@ rule ablation_table:
     input:
         # All sequences of a row, then those of the next one. The first two rows have the same poses.
         poses=[
-            Path(TABLES, row.variant, name, "pose_scores.h5")
+            Path(TABLES, row.variant, name + dataset.cache, "pose_scores.h5")
             for row in dataset.ablation_rows[1:]
             for name in SEQUENCES
         ],
         flows=[
-            Path(TABLES, row.variant, name, f"flow_scores_{row.cycle}.h5")
+            Path(TABLES, row.variant, name + dataset.cache, f"flow_scores_{row.cycle}.h5")
             for row in dataset.ablation_rows
             for name in SEQUENCES
         ],

@@ -29,7 +29,9 @@ LABELS = dataset.labels
 # The folder of the data set, and within it that of a sequence.
 TABLES = dataset.folder
 RESULTS = f"{TABLES}/{{sequence}}"
-LOGS = f"{RESULTS}/logs"
+# Its HDF5 files, which are in a subfolder for own videos.
+CACHE = RESULTS + dataset.cache
+LOGS = f"{CACHE}/logs"
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/raft.yaml"
 # Many users only need the pose, so its jobs run first.
@@ -82,6 +84,13 @@ def video(w):
 def estimates_for_frames(w):
     """The estimates that decide which frames are used, and where they are cropped."""
     return sequence(w).files(*sequence(w).frame_readers())
+
+
+def images_for_estimates(w):
+    """Another tool's estimates need the frames, and the video for the flow at their keypoints."""
+    if uses_people_file(w):
+        return {}
+    return {"frames": sequence(w).result("frames.h5"), "video": video(w)}
 
 
 def mediapipe_model(w):
@@ -178,10 +187,32 @@ def crops_to_person(w):
     return sequence(w).entry["crop"] == "person"
 
 
+def uses_people_file(w):
+    return sequence(w).uses_people_file()
+
+
 def allows_nobody(w):
     """With a true flow, a sequence can be evaluated even if MediaPipe finds nobody in it."""
-    searches = sequence(w).uses_people_file() and not is_paper(w)
+    searches = uses_people_file(w) and not is_paper(w)
     return searches and bool(true_flow(w)) and not crops_to_person(w)
+
+
+def frame_choice(w):
+    """What decides which frames are used, and how they are cropped."""
+    return {
+        "frames": sequence(w).entry["frames"],
+        "crop": sequence(w).entry["crop"],
+        "readers": sequence(w).frame_readers(),
+        "only_with_person": uses_people_file(w),
+        # True flow does not contain the motion of a crop.
+        "follow": crops_to_person(w) and not true_flow(w),
+        "allow_nobody": allows_nobody(w),
+    }
+
+
+def crop_modules(w):
+    """The code that finds the crop, if any does."""
+    return ["flowpose.pose.person_crop"] if crops_to_person(w) else []
 
 
 def refinement(w):

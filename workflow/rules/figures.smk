@@ -8,7 +8,7 @@ rule moment:
         flow_scores=lambda w: first_and_last(flow_scores(w)),
         flows=lambda w: first_and_last(flows(w)),
     output:
-        f"{RESULTS}/moment.h5",
+        f"{CACHE}/moment.h5",
     log:
         f"{LOGS}/moment.log",
     conda:
@@ -29,10 +29,10 @@ FIGURES = {
 rule figure:
     """What the method did to a sequence, in two figures."""
     input:
-        truth=f"{RESULTS}/truth.h5",
+        truth=f"{CACHE}/truth.h5",
         poses=lambda w: first_and_last(poses(w)),
-        moment=f"{RESULTS}/moment.h5",
-        pose_scores=f"{RESULTS}/pose_scores.h5",
+        moment=f"{CACHE}/moment.h5",
+        pose_scores=f"{CACHE}/pose_scores.h5",
         flow_scores=flow_scores,
     output:
         [
@@ -60,7 +60,7 @@ rule small_frames:
     input:
         frames=result("frames.h5"),
     output:
-        f"{RESULTS}/small_frames.h5",
+        f"{CACHE}/small_frames.h5",
     log:
         f"{LOGS}/small_frames.log",
     conda:
@@ -74,10 +74,10 @@ rule small_frames:
 rule comparison_page:
     """Frames, poses and curves of a sequence in a browser: one file, which needs no network."""
     input:
-        frames=f"{RESULTS}/small_frames.h5",
+        frames=f"{CACHE}/small_frames.h5",
         truth=result("truth.h5"),
         poses=lambda w: first_and_last(poses(w)),
-        pose_scores=f"{RESULTS}/pose_scores.h5",
+        pose_scores=f"{CACHE}/pose_scores.h5",
         flow_scores=lambda w: first_and_last(flow_scores(w)),
     output:
         report(

@@ -4,32 +4,24 @@ rule frames:
     input:
         video=video,
         estimates=estimates_for_frames,
-        images=lambda w: sequence(w).cached_images(),
     output:
-        kept("frames", f"{RESULTS}/frames.h5"),
+        kept("frames", f"{CACHE}/frames.h5"),
     log:
         f"{LOGS}/frames.log",
     benchmark:
         f"{LOGS}/frames.benchmark.tsv"
-    priority: POSE_PRIORITY
     conda:
         reader_environment("keypoints")
     params:
         video=lambda w: sequence(w).entry["video"],
-        frames=lambda w: sequence(w).entry["frames"],
-        crop=lambda w: sequence(w).entry["crop"],
         fps=lambda w: sequence(w).entry["fps"],
-        readers=lambda w: sequence(w).frame_readers(),
-        only_with_person=lambda w: sequence(w).uses_people_file(),
-        # True flow does not contain the motion of a crop.
-        follow=lambda w: crops_to_person(w) and not true_flow(w),
+        choice=frame_choice,
         jpeg=is_paper,
-        allow_nobody=allows_nobody,
         content=lambda w: content(video(w), estimates_for_frames(w)),
         code=lambda w: code_digest(
             "extract_frames.py",
             *(reader["module"] for reader in sequence(w).frame_readers().values()),
-            *(["flowpose.pose.person_crop"] if crops_to_person(w) else []),
+            *crop_modules(w),
         ),
     script:
         "../scripts/extract_frames.py"
@@ -41,7 +33,7 @@ rule truth:
         lambda w: sequence(w).files("truth"),
         frames=result("frames.h5"),
     output:
-        f"{RESULTS}/truth.h5",
+        f"{CACHE}/truth.h5",
     log:
         f"{LOGS}/truth.log",
     priority: TRUTH_PRIORITY
@@ -66,7 +58,7 @@ rule true_flow:
         pose=result("pose_0.h5"),
         keypoints=result("keypoints.h5"),
     output:
-        kept("flows", f"{RESULTS}/true_flow.h5"),
+        kept("flows", f"{CACHE}/true_flow.h5"),
     log:
         f"{LOGS}/true_flow.log",
     priority: TRUTH_PRIORITY
@@ -83,13 +75,13 @@ rule true_flow:
 
 
 rule estimates:
-    """The estimated pose and keypoints, in the frames that are used."""
+    """The estimated pose and keypoints in the frames that are used, and the sparse flow."""
     input:
         lambda w: sequence(w).files("pose", "keypoints"),
-        frames=result("frames.h5"),
+        unpack(images_for_estimates),
     output:
-        pose=f"{RESULTS}/pose_0.h5",
-        keypoints=f"{RESULTS}/keypoints.h5",
+        pose=f"{CACHE}/pose_0.h5",
+        keypoints=f"{CACHE}/keypoints.h5",
     log:
         f"{LOGS}/estimates.log",
     priority: POSE_PRIORITY
@@ -98,6 +90,10 @@ rule estimates:
     params:
         pose=lambda w: sequence(w).reader("pose"),
         keypoints=lambda w: sequence(w).reader("keypoints"),
+        video=lambda w: sequence(w).entry["video"],
+        fps=lambda w: sequence(w).entry["fps"],
+        choice=lambda w: frame_choice(w) if uses_people_file(w) else None,
+        paper=is_paper,
         focal_length=lambda w: sequence(w).entry["focal_length"],
         intrinsics=lambda w: sequence(w).entry["intrinsics"],
         # Only known for Human3.6M, whose videos some users have scaled.
@@ -105,24 +101,25 @@ rule estimates:
         allow_nobody=allows_nobody,
         content=lambda w: content(sequence(w).files("pose", "keypoints")),
         code=lambda w: code_digest(
-            "assemble_estimates.py", *sequence(w).reader_modules("pose", "keypoints")
+            "assemble_estimates.py",
+            *sequence(w).reader_modules("pose", "keypoints"),
+            *crop_modules(w),
         ),
     script:
         "../scripts/assemble_estimates.py"
 
 
 rule people:
-    """Detect and track all people with MediaPipe Pose, for sequences without estimates."""
+    """Track all people with MediaPipe Pose and optical flow, for sequences without estimates."""
     input:
         video=video,
         detector=DETECTOR,
         landmarks=mediapipe_model,
         onnx=onnx_model,
     output:
-        people=f"{RESULTS}/people.h5",
+        people=f"{CACHE}/people.h5",
         table=f"{RESULTS}/people.tsv",
         picture=f"{RESULTS}/people.png",
-        images=kept("frames", f"{RESULTS}/images.h5"),
     log:
         f"{LOGS}/people.log",
     benchmark:

@@ -17,14 +17,13 @@ rule flow_fast:
     input:
         frames=result("frames.h5"),
     output:
-        kept("flows", f"{RESULTS}/flow_0{WINDOW}.h5"),
+        kept("flows", f"{CACHE}/flow_0{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_0{WINDOW}.log",
     benchmark:
         f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.sequence_pattern(lambda flow: flow["model"] == DIS_MODEL),
-    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
     threads: 4
@@ -34,25 +33,13 @@ rule flow_fast:
         "../scripts/estimate_dis_flow.py"
 
 
-# With `pose_first`, if flow_0.h5 is RAFT's.
-use rule flow_fast as flow_for_pose with:
-    output:
-        kept("flows", f"{RESULTS}/flow_fast.h5"),
-    log:
-        f"{LOGS}/flow_fast.log",
-    benchmark:
-        f"{LOGS}/flow_fast.benchmark.tsv"
-    wildcard_constraints:
-        sequence=dataset.sequence_pattern(lambda flow: flow["model"] != DIS_MODEL),
-
-
 rule flow_initial:
     """RAFT's flow before any finetuning."""
     input:
         frames=result("frames.h5"),
         weights=raft_weights,
     output:
-        kept("flows", f"{RESULTS}/flow_0{WINDOW}.h5"),
+        kept("flows", f"{CACHE}/flow_0{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_0{WINDOW}.log",
     benchmark:
@@ -85,7 +72,7 @@ rule pose_refined:
         network=depth_network,
         flow=lambda w: sequence(w).flow_for_pose(int(w.cycle)),
     output:
-        f"{RESULTS}/pose_{{cycle}}.h5",
+        f"{CACHE}/pose_{{cycle}}.h5",
     log:
         f"{LOGS}/pose_{{cycle}}.log",
     benchmark:
@@ -110,7 +97,7 @@ rule crops:
         video=video,
         pose=result("pose_0.h5"),
     output:
-        kept("frames", f"{RESULTS}/crops.h5"),
+        kept("frames", f"{CACHE}/crops.h5"),
     log:
         f"{LOGS}/crops.log",
     benchmark:
@@ -131,7 +118,7 @@ rule flow_fast_adapted:
     input:
         unpack(guide_files),
     output:
-        kept("flows", f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5"),
+        kept("flows", f"{CACHE}/flow_{{cycle}}{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
     benchmark:
@@ -153,7 +140,7 @@ rule flow_adapted:
         unpack(guide_files),
         weights=raft_weights,
     output:
-        kept("flows", f"{RESULTS}/flow_{{cycle}}{WINDOW}.h5"),
+        kept("flows", f"{CACHE}/flow_{{cycle}}{WINDOW}.h5"),
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
     benchmark:
@@ -183,7 +170,7 @@ rule flow_finetuned:
     output:
         kept(
             "flows",
-            multiext(f"{RESULTS}/flow_{{cycle}}{WINDOW}", flow=".h5", weights=".pt"),
+            multiext(f"{CACHE}/flow_{{cycle}}{WINDOW}", flow=".h5", weights=".pt"),
         ),
     log:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.log",
@@ -214,7 +201,7 @@ rule flow_paper:
         weights=raft_weights,
         pose=lambda w: sequence(w).pose(int(w.cycle) - 1),
     output:
-        kept("flows", multiext(f"{RESULTS}/flow_{{cycle}}", flow=".h5", weights=".pt")),
+        kept("flows", multiext(f"{CACHE}/flow_{{cycle}}", flow=".h5", weights=".pt")),
     log:
         f"{LOGS}/flow_{{cycle}}.log",
     benchmark:
@@ -241,14 +228,13 @@ if WINDOW:
         """The flow of all windows, blended where they overlap."""
         input:
             frames=result("frames.h5"),
-            windows=[f"{RESULTS}/flow_{{cycle}}{window}.h5" for window in WINDOWS],
+            windows=[f"{CACHE}/flow_{{cycle}}{window}.h5" for window in WINDOWS],
         output:
-            kept("flows", f"{RESULTS}/flow_{{cycle}}.h5"),
+            kept("flows", f"{CACHE}/flow_{{cycle}}.h5"),
         log:
             f"{LOGS}/flow_{{cycle}}.log",
         wildcard_constraints:
             cycle=r"\d+",
-        priority: POSE_PRIORITY
         conda:
             ENVIRONMENT
         params:

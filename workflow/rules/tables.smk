@@ -6,7 +6,7 @@ rule pose_scores:
         poses=poses,
         keypoints=result("keypoints.h5"),
     output:
-        f"{RESULTS}/pose_scores.h5",
+        f"{CACHE}/pose_scores.h5",
     log:
         f"{LOGS}/pose_scores.log",
     conda:
@@ -30,7 +30,7 @@ rule flow_scores:
         estimate=result("pose_0.h5"),
         keypoints=result("keypoints.h5"),
     output:
-        f"{RESULTS}/flow_scores_{{cycle}}.h5",
+        f"{CACHE}/flow_scores_{{cycle}}.h5",
     log:
         f"{LOGS}/flow_scores_{{cycle}}.log",
     wildcard_constraints:
@@ -49,10 +49,10 @@ rule table:
     """Mean metrics of every sequence and cycle, and for Human3.6M of every action."""
     input:
         check_human36m,
-        poses=expand(f"{RESULTS}/pose_scores.h5", sequence=SEQUENCES),
+        poses=expand(f"{CACHE}/pose_scores.h5", sequence=SEQUENCES),
         # All cycles of a sequence, then those of the next one.
         flows=expand(
-            f"{RESULTS}/flow_scores_{{cycle}}.h5",
+            f"{CACHE}/flow_scores_{{cycle}}.h5",
             sequence=SEQUENCES,
             cycle=range(config["cycles"] + 1),
         ),

@@ -87,7 +87,7 @@ properties:
     default: {}
     properties:
       frames:
-        meaning: "`false` deletes `frames.h5`, `crops.h5` and `images.h5` when the run no longer needs them. After a change, the people may have to be found again"
+        meaning: "`false` deletes `frames.h5` and `crops.h5` when the run no longer needs them"
         $ref: "#/$defs/switch"
         default: true
       flows:
@@ -332,7 +332,9 @@ properties:
         default: finetune
         description: finetune, finetune_all, fuse or none
   pose_first:
-    meaning: whether the pose uses dense inverse search even if `flow.model` is RAFT, so that it does not wait for RAFT
+    meaning: >-
+      `true` refines the pose against the flow at its joints alone, and makes only the `exports` by default. Frames,
+      dense flow, scores and figures are made on request. HDF5 files and logs are in the subfolder `cache`
     $ref: "#/$defs/switch"
     default: false
   pose:

@@ -1,20 +1,24 @@
-"""Rule estimates: the estimated pose and keypoints, from any format."""
+"""Rule estimates: the estimated pose and keypoints from any format, and the sparse flow."""
 
+import logging
 from dataclasses import replace
 from importlib import import_module
 
-from jobs import job, read_input, warn
+from jobs import job, progress, read_input
 from flowpose.errors import NobodyFoundError
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import write_keypoints, write_pose
+from flowpose.io.video.frame_selection import select_frames
 from flowpose.pose.assembly import (
     assemble_estimates,
     convert_detections_to_video,
     make_empty_estimates,
 )
-from flowpose.types.pose import RefinedPose
+from flowpose.types.flow import SparseFlow
+from flowpose.types.pose import Keypoints, RefinedPose
+from frame_choice import choose_frames
 
 
 def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeader):
@@ -31,22 +35,46 @@ def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeade
     )
 
 
+def find_header(params) -> FramesHeader:
+    """Find the frames of the sequence. A people.h5 knows enough of the video to choose them."""
+    if params.choice is None:
+        return read_header(snakemake.input.frames)
+    whole = read_header(params.keypoints["file"])
+    return select_frames(params.video, whole, *choose_frames(params.choice))
+
+
+def find_sparse_flow(params, keypoints: Keypoints, header: FramesHeader) -> SparseFlow:
+    """Take the flow at the keypoints from a people.h5 that has it, or measure it in the video."""
+    points, reader = keypoints.detected_joints(), params.keypoints
+    if params.choice is not None:
+        person = import_module(reader["module"]).read_person(reader["file"], reader["person"])
+        if flow := person.select_flow(points, header):
+            return flow
+    # This import takes longer than all the rest for the people that flowpose has found.
+    from flowpose.pose.sparse_flow import track_sparse_flow
+
+    bar = progress(snakemake, "frame")
+    return track_sparse_flow(params.video, points, header, fps=params.fps, progress=bar)
+
+
 with job(snakemake) as provenance:
     params, output = snakemake.params, snakemake.output
-    header = read_header(snakemake.input.frames)
+    header = find_header(params)
     if params.focal_length is not None:
         header = replace(header, video=replace(header.video, focal_length=params.focal_length))
     if params.calibrated_size not in (None, header.video.size):
         sizes = f"{params.calibrated_size} px, but the video has {header.video.size}"
-        warn(snakemake, f"the camera's intrinsics are not used: they are for {sizes}")
+        logging.warning(f"the camera's intrinsics are not used: they are for {sizes}")
     elif params.intrinsics is not None:
         header = replace(header, video=set_intrinsics(header.video, params.intrinsics))
     try:
         pose, keypoints = read_estimates(params.pose, params.keypoints, header)
+        sparse_flow = None if params.paper else find_sparse_flow(params, keypoints, header)
     except NobodyFoundError:
         if not params.allow_nobody:
             raise
-        warn(snakemake, "nobody was found, so this sequence keeps its first flow")
+        logging.warning("nobody was found, so this sequence keeps its first flow")
         pose, keypoints = make_empty_estimates(len(header.index))
+        sparse_flow = None
     write_pose(output.pose, RefinedPose(pose), provenance, header)
-    write_keypoints(output.keypoints, keypoints, provenance)
+    write_keypoints(output.keypoints, keypoints, provenance, sparse_flow)

@@ -4,7 +4,8 @@ from jobs import job, progress
 from flowpose.flow.crops import follow_person
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_pose
-from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
+from flowpose.io.video.frame_extraction import extract_frames
+from flowpose.io.video.frame_selection import FrameSettings
 
 with job(snakemake) as provenance:
     header = read_header(snakemake.input.pose)

@@ -1,9 +1,10 @@
 """Rule fetch_download: download the files of a package."""
 
+import logging
 import shutil
 from pathlib import Path
 
-from jobs import job, warn
+from jobs import job
 from flowpose.io.atomic import sha256
 from flowpose.io.download import fetch
 from flowpose.io.manifest import write_manifest
@@ -31,4 +32,4 @@ with job(snakemake):
         and previous_download == download
         and earlier[0].outputs[str(manifest)] != sha256(manifest)
     ):
-        warn(snakemake, "its files are not those of the first download: they have changed since")
+        logging.warning("its files are not those of the first download: they have changed since")

@@ -1,30 +1,27 @@
 """Rule people: find everybody in the video with MediaPipe Pose."""
 
 from jobs import job, progress
-from flowpose.io import hdf5
-from flowpose.io.images_file import ImageReader, ImageWriter
 from flowpose.io.people_file import write_people
-from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.io.video.frame_selection import FrameSettings
 from flowpose.pose.estimation.instant_hmr import InstantHMR
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
-from flowpose.pose.estimation.people import draw_people, find_people, write_people_table
+from flowpose.pose.estimation.overview import draw_people, write_people_table
+from flowpose.pose.estimation.people import find_people
 
 with job(snakemake) as provenance:
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    with hdf5.create(output.images, provenance) as h5:
-        people = find_people(
-            params.video,
-            MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
-            crop=params.crop,
-            frames=FrameSettings(**params.frames),
-            fps=params.fps,
-            joint_network=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
-            images=ImageWriter(h5),
-            allow_nobody=params.allow_nobody,
-            progress=progress(snakemake, "frame"),
-        )
+    people = find_people(
+        params.video,
+        MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
+        crop=params.crop,
+        frames=FrameSettings(**params.frames),
+        fps=params.fps,
+        joint_network=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
+        allow_nobody=params.allow_nobody,
+        progress=progress(snakemake, "frame"),
+    )
     write_people(output.people, people, provenance)
     write_people_table(
         output.table, people, output.people, video=params.video, crop=params.crop, fps=params.fps
     )
-    draw_people(output.picture, people, ImageReader(output.images))
+    draw_people(output.picture, people)

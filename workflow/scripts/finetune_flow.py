@@ -1,6 +1,8 @@
 """Rule flow_finetuned: adapt RAFT's flow to a pose, and finetune RAFT toward the result."""
 
-from jobs import job, progress, warn
+import logging
+
+from jobs import job, progress
 from raft_jobs import resumable_finetuning, start_raft
 from flowpose._utils.streams import slice_stream
 from flowpose.flow.guidance import open_guide
@@ -21,8 +23,7 @@ with (
 ):
     with open_flows(inputs.flow) as old_flows:
         if old_flows.precision != raft.precision:
-            warn(
-                snakemake,
+            logging.warning(
                 f"finetunes in {raft.precision} precision, but {inputs.flow} was computed in "
                 f"{old_flows.precision}, on another device (set flow.precision to use one for all)",
             )

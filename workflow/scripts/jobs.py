@@ -44,6 +44,8 @@ if _STANDALONE:
 _TERMINAL_INTERVAL_S = 0.5
 # The same if the output is a file, which would grow quickly.
 _LOG_INTERVAL_S = 15
+# On the screen, a longer warning is cut off. The log has all of it.
+_MAX_WARNING_CHARACTERS = 600
 
 
 @contextmanager
@@ -110,17 +112,6 @@ def _describe_job(snakemake) -> str:
     return " ".join([snakemake.rule, *map(str, snakemake.wildcards)])
 
 
-def warn(snakemake, message: str) -> None:
-    """Write a warning to the log and to the screen.
-
-    Args:
-        snakemake: The job's `snakemake` object.
-        message: The warning.
-    """
-    logging.warning(message)
-    print(f"\n{_describe_job(snakemake)}: {message}\n", file=sys.stderr)
-
-
 def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iterable], Iterable]:
     """Make a progress bar for a job.
 
@@ -163,6 +154,12 @@ def _start_log(snakemake, log: Path) -> None:
     logging.basicConfig(
         level=logging.INFO, format="%(asctime)s %(message)s", filename=log, filemode="w"
     )
+    # Warnings are also for the screen. An error is shown when the job ends.
+    screen = logging.StreamHandler()
+    screen.addFilter(lambda record: record.levelno == logging.WARNING)
+    name = _describe_job(snakemake).replace("%", "%%")
+    screen.setFormatter(logging.Formatter(f"\n{name}: %(message).{_MAX_WARNING_CHARACTERS}s\n"))
+    logging.getLogger().addHandler(screen)
     # It logs every font that it embeds in a PDF.
     logging.getLogger("fontTools").setLevel(logging.WARNING)
     # A full disk is reported once, for the output.

@@ -1,10 +1,11 @@
 """What the scripts that run RAFT share: its device, and the checkpoints of a finetuning."""
 
+import logging
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import asdict
 
-from jobs import progress, warn
+from jobs import progress
 from flowpose._utils.devices import choose_device
 from flowpose.flow.raft.finetuning import CheckpointFile, FinetuneConfig
 from flowpose.flow.raft.weights import LoadedRaft, open_raft
@@ -46,7 +47,7 @@ def resumable_finetuning(
     checkpoint_file = CheckpointFile(output, fingerprint)
     if checkpoint := checkpoint_file.read():
         done = f"after epoch {len(checkpoint.losses)} of {epochs}"
-        warn(snakemake, f"continues {done}, where it was interrupted")
+        logging.warning(f"continues {done}, where it was interrupted")
     yield FinetuneConfig(
         epochs,
         resume_from=checkpoint,

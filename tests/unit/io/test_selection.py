@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.io.video.frame_selection import FrameSettings
 
 # 30 frames a second for 3 s, then 10 for 2 s.
 SLOWING = np.concatenate([np.arange(90) / 30, 3 + np.arange(20) / 10])

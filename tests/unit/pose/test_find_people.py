@@ -10,7 +10,7 @@ from video_files import write_video
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.io.video.frame_selection import FrameSettings
 from flowpose.pose.estimation.from_video import estimate_pose
 from flowpose.pose.estimation.people import find_people
 from planning import code_digest

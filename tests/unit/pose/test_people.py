@@ -9,7 +9,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.io.people_file import read_people, write_people
 from flowpose.io.readers.people import match_person, read_detections, read_joints
-from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.io.video.frame_selection import FrameSettings
 from flowpose.pose.estimation.people import write_people_table
 from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.people import People

@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.io.readers.poses import read_mediapipe_detections, read_mediapipe_joints
-from flowpose.io.video.frame_extraction import FrameSettings
+from flowpose.io.video.frame_selection import FrameSettings
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.types.estimates import Joints

@@ -1,8 +1,8 @@
 """The public API: the steps of the workflow for one video, in memory.
 
-The frames and flows of a minute take about 2 GB, and a finetuning 6 GB of temporary files. Use the
-workflow for long videos. In the examples, `video` is the path of the demo's clip, and `weights`
-that of a checkpoint of RAFT.
+The pose needs little memory. But the frames and dense flows of a minute take about 2 GB, and a
+finetuning 6 GB of temporary files: use the workflow for these. In the examples, `video` is the path
+of the demo's clip, and `weights` that of a checkpoint of RAFT.
 """
 
 from collections.abc import Sequence
@@ -116,7 +116,7 @@ def process_video(
     # Before the search for people, which takes long.
     check_height(height)
     clip = estimate_pose(video, **options)
-    pose = refine_pose(clip, estimate_flow(clip), height=height, energy=energy)
+    pose = refine_pose(clip, height=height, energy=energy)
     return measure_motion(clip, pose, has_height=height is not None)
 
 
@@ -151,7 +151,7 @@ def estimate_flow(clip: Clip, raft: Raft | None = None, *, updates: int = 6) -> 
 
 def refine_pose(
     clip: Clip,
-    flows: Sequence[FlowResult],
+    flows: Sequence[FlowResult] | None = None,
     *,
     height: float | None = None,
     energy: EnergyConfig | None = None,
@@ -160,7 +160,8 @@ def refine_pose(
 
     Args:
         clip: The result of `estimate_pose`.
-        flows: The result of `estimate_flow` or `adapt_flow`.
+        flows: The result of `estimate_flow` or `adapt_flow`. None uses the clip's sparse flow,
+            which serves the pose as well.
         height: The person's height, m. None keeps the size of the estimate.
         energy: The weights of the refinement. None are the defaults.
 
@@ -177,14 +178,17 @@ def refine_pose(
         Traceback (most recent call last):
         flowpose.errors.InputError: height...
     """
-    _check_flows(clip, flows)
+    if flows is not None:
+        _check_flows(clip, flows)
     refined = refine.refine_pose(
         clip.pose,
         clip.keypoints,
-        [result.flow for result in flows],
+        clip.sparse_flow.joints if flows is None else [result.flow for result in flows],
         clip.camera,
         clip.header.time,
-        fb_errors=_get_fb_errors(flows),
+        fb_errors=None if flows is None else _get_fb_errors(flows),
+        background=clip.sparse_flow.background,
+        header=clip.header,
         height=height,
         energy=energy or EnergyConfig(),
     )
@@ -316,7 +320,7 @@ def _make_guide(clip: Clip, flows: Sequence[FlowResult], pose: Pose) -> PoseGuid
     """Cut the crops of the person from the video."""
     view = follow_person(clip.pose, clip.header)
     with open_video(clip.video) as video:
-        images = video.read_images(set(clip.header.index.tolist()))
+        images = video.read_images(clip.header.frame_range)
         crops = [view.at(t).apply(image) for t, (_, image) in enumerate(images)]
     flows_with_errors = list(
         zip((result.flow for result in flows), _get_fb_errors(flows), strict=True)

@@ -97,8 +97,9 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
     # Snakemake also removes the ./ of targets such as ./results/table.csv.
     filled["results"] = os.path.normpath(filled["results"])
     folder = f"{filled['results']}/{filled['dataset']}"
+    suffix = get_cache_suffix(filled)
     for name, sequence in filled["sequences"].items():
-        people_file = {"format": "people", "file": f"{folder}/{name}/people.h5"}
+        people_file = {"format": "people", "file": f"{folder}/{name}{suffix}/people.h5"}
         estimates = {"pose": people_file, "keypoints": people_file} | _split_estimates(
             sequence.get("estimates", {})
         )
@@ -108,6 +109,19 @@ def complete(config: dict[str, Any]) -> dict[str, Any]:
             for kind, reader in estimates.items()
         }
     return filled
+
+
+def get_cache_suffix(config: Mapping[str, Any]) -> str:
+    """Say where the HDF5 files and the logs of a sequence are.
+
+    Args:
+        config: A complete config.
+
+    Returns:
+        What is appended to the sequence's folder. If the pose is the main result, these files are
+        only steps toward it, and have a subfolder.
+    """
+    return "/cache" if config["pose_first"] else ""
 
 
 @cache

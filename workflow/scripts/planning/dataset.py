@@ -12,7 +12,7 @@ from snakemake.io import ancient
 from flowpose.errors import InputError
 from flowpose.io.manifest import FOLDER_MANIFEST
 from planning.ablation import expand_variants
-from planning.configuration import DIS_MODEL, DOWNLOADS, find_config_key
+from planning.configuration import DIS_MODEL, DOWNLOADS, find_config_key, get_cache_suffix
 from planning.formats import FORMATS
 from planning.given_files import digest_files, suggest_path, was_read
 from planning.human36m import find_missing_videos, human36m_sequences, locate_estimates
@@ -49,6 +49,7 @@ class Dataset:
         variants: The complete config of each variant by its folder; "" is the config itself.
         ablation_rows: The rows of the ablation table.
         folder: The folder of the results.
+        cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
         sequences: The entry of each sequence. It has `pose` and `keypoints` as keys beside `truth`.
         left_out: The sequences that are skipped, with the reason.
@@ -59,6 +60,7 @@ class Dataset:
         self.variants, self.ablation_rows = expand_variants(raw_config)
         self.config = config = self.variants[""]
         self.folder = f"{config['results']}/{config['dataset']}"
+        self.cache = get_cache_suffix(config)
         self.labels = f"{self.folder}/labels"
         entries, self.left_out = config["sequences"], {}
         if config["human36m"]:

@@ -4,7 +4,6 @@ from typing import Any
 
 from snakemake.exceptions import WorkflowError
 
-from planning.configuration import DIS_MODEL
 from planning.dataset import Dataset, exit_on_input_error, input_paths
 from planning.formats import FORMATS
 from planning.given_files import check_same_video
@@ -12,8 +11,6 @@ from planning.named_videos import sequence_name
 
 # Files that do not depend on the pose or the adaptation of the flow.
 _INPUTS = ("frames.h5", "crops.h5", "truth.h5", "true_flow.h5", "keypoints.h5", "pose_0.h5")
-# Larger frames need more detail than the images that the rule `people` caches.
-_MAX_CACHED_SIDE_PX = 320
 _DEFAULT_MODULES = {
     "estimate_flow": "flowpose.flow.raft.estimation",
     "refine": "flowpose.pose.refinement.refine",
@@ -62,7 +59,7 @@ class Sequence:
         return self.dataset.sequences[self.name]
 
     def result(self, name: str) -> str:
-        """Locate a result. A variant shares those of the config itself that are identical.
+        """Locate an HDF5 file or a checkpoint. A variant shares identical ones with the config.
 
         Args:
             name: The name of the file.
@@ -75,8 +72,8 @@ class Sequence:
             name == "flow_0.h5" and first_flow_settings(self.config) == first_flow_settings(base)
         )
         if identical and self.config["mode"] == base["mode"]:
-            return f"{self.dataset.folder}/{self.name}/{name}"
-        return f"{self.folder}/{name}"
+            return f"{self.dataset.folder}/{self.name}{self.dataset.cache}/{name}"
+        return f"{self.folder}{self.dataset.cache}/{name}"
 
     def pose(self, cycle: int) -> str:
         """Locate the pose of a cycle. In mode: paper, the last cycle keeps the previous pose.
@@ -102,19 +99,19 @@ class Sequence:
         is_adapted = self.config["flow"]["adaptation"] != "none"
         return self.result(f"flow_{cycle if is_adapted else 0}.h5")
 
-    def flow_for_pose(self, cycle: int) -> str:
-        """Locate the flow against which the pose of a cycle is refined.
+    def flow_for_pose(self, cycle: int) -> str | list[str]:
+        """Locate the dense flow against which the pose of a cycle is refined.
 
         Args:
             cycle: The number of the cycle.
 
         Returns:
-            The path of a flow_k.h5, or of flow_fast.h5.
+            The path of a flow_k.h5. An empty list stands for the sparse flow in keypoints.h5.
         """
         if self.is_paper:
             return self.flow(cycle)
-        if cycle == 1 and self.config["pose_first"] and self.config["flow"]["model"] != DIS_MODEL:
-            return self.result("flow_fast.h5")
+        if cycle == 1 and self.config["pose_first"]:
+            return []
         return self.flow(cycle - 1)
 
     def as_input(self, path: str) -> str:
@@ -207,15 +204,3 @@ class Sequence:
         if kinds and not self.uses_people_file() and self.entry["pose"]["format"] == "people":
             kinds.append("pose")
         return {kind: self.reader(kind) for kind in kinds}
-
-    def cached_images(self) -> list[str]:
-        """Find images that save decoding the video again.
-
-        Returns:
-            The images.h5 of the rule `people` if its resolution is enough; or an empty list.
-        """
-        entry = self.entry
-        has_cache = f"{self.folder}/people.h5" in input_paths(entry, "pose", "keypoints")
-        max_side = entry["frames"]["max_side"] or 0
-        is_small = entry["crop"] == "person" and 0 < max_side <= _MAX_CACHED_SIDE_PX
-        return [f"{self.folder}/images.h5"] if has_cache and is_small else []

@@ -148,26 +148,6 @@ class CropTransform:
                 frame = cv2.resize(frame, size, interpolation=interpolation)
         return frame
 
-    def apply_to_resized(self, image: RgbImage, video_size: Size) -> Frame:
-        """Crop and scale an image that was already resized.
-
-        Args:
-            image: A whole image of the video, at any size.
-            video_size: The original width and height of the video in px.
-
-        Returns:
-            The frame that `apply` would make of the original image, apart from resampling errors.
-        """
-        image_scale = np.divide(image.shape[1::-1], video_size)
-        # Bilinear interpolation alone would alias, so the frame is supersampled and then averaged.
-        supersampling = max(1, round((image_scale / self.scale).max()))
-        step = image_scale / self.scale / supersampling
-        offset = image_scale * self.crop[:2] + step / 2 - 0.5
-        to_image = np.column_stack([np.diag(step), offset])
-        width, height = self.size
-        supersampled = warp_affine(image, to_image, (supersampling * width, supersampling * height))
-        return cv2.resize(supersampled, self.size, interpolation=cv2.INTER_AREA)
-
 
 @dataclass(frozen=True, eq=False)
 class TrackingCrop:
@@ -253,6 +233,12 @@ class FramesHeader:
     def fps(self) -> float:
         """The mean rate of the frames that are used, in Hz."""
         return frame_rate(self.time)
+
+    @property
+    def frame_range(self) -> range:
+        """`index` as a range. The frames that are used are evenly spaced."""
+        first, second, last = self.index[[0, 1, -1]].tolist()
+        return range(first, last + 1, second - first)
 
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":

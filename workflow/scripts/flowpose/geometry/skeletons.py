@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import pairwise
 
 import numpy as np
@@ -163,6 +163,7 @@ HEAD_ABOVE_NECK = 0.4
 HEIGHT_M = 1.6
 
 
+@cache
 def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
     """Find the joints of one skeleton from which those of another are computed.
 
@@ -227,10 +228,11 @@ def convert_joints(
     Returns:
         Positions of shape (..., len(target), d). Joints that the source lacks are NaN.
     """
-    converted = np.full((*points.shape[:-2], len(target), points.shape[-1]), np.nan, points.dtype)
-    for joint, sources in enumerate(find_sources(source, target)):
-        if sources:
-            converted[..., joint, :] = points[..., list(sources), :].mean(-2)
+    sources = find_sources(source, target)
+    # A joint that the source has is the midpoint of itself and itself.
+    firsts, lasts = np.array([(ends[0], ends[-1]) if ends else (0, 0) for ends in sources]).T
+    converted = (points.take(firsts, axis=-2) + points.take(lasts, axis=-2)) / 2
+    converted[..., [not ends for ends in sources], :] = np.nan
     return converted
 
 

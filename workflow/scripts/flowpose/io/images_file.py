@@ -1,8 +1,4 @@
-"""images.h5: small copies of a video's images, so that it is decoded only once for its pose.
-
-The crop around a person is known only after the whole video has been searched for people. So the
-search keeps the images that are used, as JPEG and no larger than the crop needs them.
-"""
+"""small_frames.h5: small copies of frames as JPEG, for a page in the browser."""
 
 from collections.abc import Container, Iterator
 
@@ -83,7 +79,7 @@ class ImageWriter:
 
 
 class ImageReader:
-    """Reads the images of an `ImageWriter`, with the interface of a `Video`.
+    """Reads the images of an `ImageWriter`.
 
     Args:
         path: The file.
@@ -128,18 +124,3 @@ class ImageReader:
             for index, start, stop in self._byte_offsets.tolist():
                 if index in indices:
                     yield index, h5["jpeg"][start:stop]
-
-    def read_images(self, indices: Container[int]) -> Iterator[tuple[int, RgbImage]]:
-        """Read and decode images.
-
-        Args:
-            indices: The frames to read. Those that are not stored are skipped.
-
-        Yields:
-            The frame's index in the video, and its RGB image. Sizes may differ between images.
-
-        Raises:
-            InputError: The file is damaged.
-        """
-        for index, jpeg in self.read_jpegs(indices):
-            yield index, np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))

@@ -1,8 +1,10 @@
-"""Reading and writing people.h5: the poses of all tracked people in a video."""
+"""Reading and writing people.h5: everybody in a video, and the flow that their poses need."""
 
 from flowpose.arrays import File
-from flowpose.geometry.skeletons import Skeleton
+from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.io import hdf5
+from flowpose.io.background_flow import add_background_flow, read_background_flow
+from flowpose.io.frames_file import add_header, read_header
 from flowpose.io.hdf5 import read, read_fields, read_text_attribute
 from flowpose.io.provenance import Provenance
 from flowpose.types.people import People
@@ -21,9 +23,13 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         hdf5.add(h5, "person", people.numbers, axes="row")
         for name in ("joints_2d", "joints_3d", "confidence"):
             hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
-        hdf5.add(h5, "time", people.times, axes="frame", unit="s")
+        joints = METRO_14.joints
+        hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)
+        hdf5.add(h5, "fb_error", people.fb_error, axes="row joint", unit="px", joints=joints)
+        add_background_flow(h5, people.background)
+        add_header(h5, people.header)
+        h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
-        h5.attrs["video_size_px"] = people.image_size
 
 
 def read_people(path: File) -> People:
@@ -44,8 +50,10 @@ def read_people(path: File) -> People:
             People,
             frames=read(h5, "frame"),
             numbers=read(h5, "person"),
-            times=read(h5, "time"),
-            image_size=tuple(h5.attrs["video_size_px"].tolist()),
+            header=read_header(path),
+            searched=range(*h5.attrs["searched"].tolist()),
+            background=read_background_flow(h5),
+            thumbnails={},
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),
         )

@@ -9,6 +9,7 @@ from flowpose.arrays import File
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.io.background_flow import add_background_flow, read_background_flow
 from flowpose.io.frames_file import add_header, read_header
 from flowpose.io.hdf5 import (
     add,
@@ -23,6 +24,7 @@ from flowpose.io.hdf5 import (
 from flowpose.io.provenance import Provenance
 from flowpose.kinematics.comparison import PoseComparison, compare_poses
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.flow import TRACK_STEPS, JointFlow, SparseFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
 
@@ -108,13 +110,19 @@ def read_repairs(path: File) -> Repairs | None:
         return read_fields(h5, Repairs) if "repaired" in h5 else None
 
 
-def write_keypoints(path: File, keypoints: Keypoints, provenance: Provenance) -> None:
+def write_keypoints(
+    path: File,
+    keypoints: Keypoints,
+    provenance: Provenance,
+    sparse_flow: SparseFlow | None = None,
+) -> None:
     """Write keypoints.h5.
 
     Args:
         path: The file to write.
         keypoints: The 2D keypoints in px of the frames, with their confidence.
         provenance: How the file is made.
+        sparse_flow: The flow at the keypoints and of the background.
     """
     with create(path, provenance) as h5:
         add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
@@ -122,6 +130,31 @@ def write_keypoints(path: File, keypoints: Keypoints, provenance: Provenance) ->
         if keypoints.feet is not None:
             axes = "frame joint x_y_confidence"
             add(h5, "feet", keypoints.feet, axes=axes, unit="px, px, 1", joints=FEET)
+        if sparse_flow is not None:
+            flow, joints = sparse_flow.joints, METRO_14.joints
+            for step, tracks in enumerate(flow.tracks, 1):
+                add_joints(h5, f"tracks/{step}", tracks, joints)
+            add(h5, "fb_error", flow.fb_error, axes="pair joint", unit="px", joints=joints)
+            add_background_flow(h5, sparse_flow.background)
+
+
+def read_sparse_flow(path: File) -> SparseFlow | None:
+    """Read the flow of keypoints.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The flow at the keypoints and of the background, or None if the file has none.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
+    with open_file(path) as h5:
+        if (background := read_background_flow(h5)) is None:
+            return None
+        tracks = np.array([read(h5, f"tracks/{step + 1}") for step in range(TRACK_STEPS)])
+        return SparseFlow(read_fields(h5, JointFlow, tracks=tracks), background)
 
 
 def read_keypoints(path: File) -> Keypoints:

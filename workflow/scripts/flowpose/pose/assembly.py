@@ -171,7 +171,9 @@ def _assemble_from_3d(
     if joints.camera is None and joints.is_external:
         check_shape(joints_3d, targets, header, joints.source)
     sources = f"{joints.source} and {detections.source}"
-    translation = _fit_root_translation(joints_3d, targets, weights, camera, header, where=sources)
+    translation = _fit_root_translation(
+        joints_3d, targets, weights, camera, header, where=sources, strict=joints.is_external
+    )
 
     # The paper refines METRO's own projection, so that one is kept.
     if joints.camera is None:
@@ -187,11 +189,13 @@ def _assemble_from_3d(
         needs_lifting=joints.needs_lifting,
         weak_camera=weak_camera,
     )
-    _check_in_frames(pose, header, joints.source)
+    if joints.is_external:
+        _check_in_frames(pose, header, joints.source)
     # The projection is a weaker test, because some translation fits the keypoints of any person.
     own_2d = joints_2d if joints_in_video is None else header.view.to_frame(joints_in_video)
     check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, pose.px_per_m)
-    _check_same_person(keypoints, own_2d, detections.source)
+    if joints.is_external or detections.is_external:
+        _check_same_person(keypoints, own_2d, detections.source)
     return pose, keypoints
 
 
@@ -213,14 +217,23 @@ def _assemble_from_2d(
     source = detections.source
     pose = Pose(
         mask_points(joints_3d, weights > 0),
-        _fit_root_translation(joints_3d, joints_2d, weights, camera, header, where=source),
+        _fit_root_translation(
+            joints_3d,
+            joints_2d,
+            weights,
+            camera,
+            header,
+            where=source,
+            strict=detections.is_external,
+        ),
         joints_2d,
         missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
         in_crop_camera=True,
         needs_lifting=True,
         keypoints_with_confidence=with_confidence.astype(np.float32),
     )
-    _check_in_frames(pose, header, source)
+    if detections.is_external:
+        _check_in_frames(pose, header, source)
     return pose, keypoints
 
 
@@ -242,7 +255,9 @@ def _resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Fram
     _check_coverage(joints, n_frames - int(missing.sum()), n_frames)
     if missing_frames := header.index[missing].tolist():
         message = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
-        _log.warning(message, source, len(missing_frames), n_frames, missing_frames)
+        # For an own video, the summary says so.
+        level = logging.WARNING if joints.is_external else logging.INFO
+        _log.log(level, message, source, len(missing_frames), n_frames, missing_frames)
     absent = list(compress(METRO_14.joints, ~has_joint))
     check(not absent, source, f"all 14 joints are needed, but {absent} are not known")
 
@@ -392,15 +407,21 @@ def _fit_root_translation(
     header: FramesHeader,
     *,
     where: str,
+    strict: bool,
 ) -> Vectors:
-    """Solve for the root translation, and interpolate it in frames with too few keypoints."""
+    """Solve for the root translation. It is interpolated where it fails, unless `strict`."""
     translation = solve_translation(joints_3d, joints_2d, weights, camera)
     solved = np.isfinite(translation).all(1)
     failed = header.index[~solved & ((weights > 0).sum(1) >= _MIN_KEYPOINTS_FOR_TRANSLATION)]
     problem = "no position in front of the camera shows the pose where its joints were detected"
     if len(failed):
         problem += f" in frame {failed[0]}"
-    check(solved.any() and not len(failed), where, problem, "are they of the same person?")
+    check(
+        solved.any() and not (strict and len(failed)),
+        where,
+        problem,
+        "are they of the same person?",
+    )
     if not solved.all():
         _log.warning("%s: too few joints, position interpolated: %s", where, header.index[~solved])
     return resample_linear(translation[solved], header.time[solved], header.time)
@@ -491,8 +512,10 @@ def _check_length(estimates: Estimates, header: FramesHeader) -> None:
 
 def _check_coverage(estimates: Estimates, n_covered: int, n_used: int) -> None:
     """Raise an InputError if there are estimates in too few frames."""
+    # Somebody whom flowpose has tracked may be away for most of the time.
+    min_covered = _MIN_COVERED_FRACTION * n_used if estimates.is_external else 1
     check(
-        n_covered >= _MIN_COVERED_FRACTION * n_used,
+        n_covered >= min_covered,
         estimates.source,
         f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half",
         "are they of another sequence? If not, use their part: frames.start and frames.end",

@@ -3,6 +3,7 @@
 All joints are those of METRO_14, and may be NaN.
 """
 
+import logging
 from itertools import pairwise
 
 import numpy as np
@@ -36,9 +37,6 @@ _MAX_ADULT_LIMB_M = 0.45
 _UNIT_MISTAKES = {1000: "mm where m", 100: "cm where m", 0.001: "m where mm"}
 # Joints in units of the person's height have a height of 1, within this tolerance.
 _UNIT_HEIGHT_TOLERANCE = 0.03
-_RESCALE_REMEDY = (
-    "scale them to m. If they are in m already, multiply them by {} to pass this check"
-)
 
 # Knees flex forward: on average, 0.6 to 1 of their offset from the line between hip and ankle
 # points forward. If more than this fraction points backward, the pose is mirrored.
@@ -67,16 +65,18 @@ _MAX_LOG_SCALE_CHANGE_PER_S = 1.0
 # 10 Hz, and the refinement ignores them.
 _MIN_SEGMENT_S = 0.2
 
+_log = logging.getLogger(__name__)
+
 
 def check_size(joints: Joints3D, where: str) -> None:
-    """Check that a pose has the size of a person in m.
+    """Check that a pose has the size of a person in m. A mere guess of another unit is a warning.
 
     Args:
         joints: Shape (T, 14, 3). They pass if all limbs are NaN.
         where: Their file, for the message.
 
     Raises:
-        InputError: The joints seem to have another unit, such as mm or the person's height.
+        InputError: The joints have another unit, such as mm.
     """
     limb_m = _measure_limb_length(joints)
     if np.isnan(limb_m):
@@ -92,12 +92,12 @@ def check_size(joints: Joints3D, where: str) -> None:
     height = person_height(joints[..., :2])
     # An adult who crouches may be 1 m high, too, but has longer limbs.
     has_unit_height = abs(height - 1) < _UNIT_HEIGHT_TOLERANCE and limb_m < _MIN_ADULT_LIMB_M
-    problem = f"the person is {height:.2f} high: are joints in units of the height?"
-    check(not has_unit_height, where, problem, _RESCALE_REMEDY.format(1.07))
+    if has_unit_height:
+        _warn_about_unit(where, f"the person is {height:.2f} high, as in units of the height")
 
 
 def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
-    """Check that a pose is not mirrored, and not given in fractions of the image.
+    """Check that a pose is not mirrored, and warn if it seems to be in fractions of the image.
 
     Args:
         joints: The pose in the camera's axes, m, shape (T, 14, 3).
@@ -106,7 +106,7 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
         where: The file of the pose, for the message.
 
     Raises:
-        InputError: The knees flex backward, or one unit of the pose is the size of the image.
+        InputError: The knees flex backward.
     """
     _check_not_mirrored(joints, where)
     _check_not_normalized(joints, joints_2d, header, where)
@@ -126,7 +126,8 @@ def check_one_person(
 
     Raises:
         InputError: The position or the scale changes faster than a person can move. The message
-            gives the settings that select the longest segments with one person.
+            gives the settings that select the longest segments with one person. For estimates that
+            flowpose has made, it is only a warning.
     """
     time = header.time
     valid = np.flatnonzero(np.isfinite(joints_2d[:, HIPS]).all((1, 2)))
@@ -148,12 +149,15 @@ def check_one_person(
         end = f"frames.end {time[last : last + 2].mean():.3f}" if last + 1 < len(time) else ""
         settings.append(", ".join(filter(None, (start, end))))
     about_estimates = ", and only its estimates" if estimates.numbering == "used" else ""
-    raise InputError(
+    message = (
         f"{estimates.source}: the person jumps or changes size faster than anybody can move, "
         f"between frames {'; '.join(switches[:3])}: is it somebody else, or another shot? "
         f"(use a part of the video with one person{about_estimates}; the longest parts: "
         f"{'; or '.join(settings)})"
     )
+    if estimates.is_external:
+        raise InputError(message)
+    _log.warning("%s", message)
 
 
 def _measure_limb_length(joints: Joints3D) -> float:
@@ -184,7 +188,7 @@ def _check_not_mirrored(joints: Joints3D, where: str) -> None:
 def _check_not_normalized(
     joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str
 ) -> None:
-    """Raise an InputError if the 3D joints are fractions of the image's width or height."""
+    """Warn if the 3D joints seem to be fractions of the image's width or height."""
     # The scale of each frame is the least-squares slope of y in the video against y in 3D.
     y_px = header.view.to_video(joints_2d)[..., 1]
     y = subtract_mean(mask_points(joints, is_finite(joints_2d))[..., 1], 1)
@@ -202,8 +206,18 @@ def _check_not_normalized(
                 abs(np.median(px_per_unit) / scale - 1) < _MEDIAN_SCALE_TOLERANCE
                 and np.quantile(np.abs(px_per_unit / scale - 1), 0.8) < _FRAME_SCALE_TOLERANCE
             )
-            problem = f"the joints seem to be fractions of the image, from {text}"
-            check(not has_image_scale, where, problem, _RESCALE_REMEDY.format(1.05))
+            if has_image_scale:
+                _warn_about_unit(
+                    where, f"the joints seem to be fractions of the image, from {text}"
+                )
+                return
+
+
+def _warn_about_unit(where: str, suspicion: str) -> None:
+    """Warn about a unit that may be right by chance, as for a child."""
+    _log.warning(
+        "%s: %s (they are taken to be in m; if they are not, scale them)", where, suspicion
+    )
 
 
 def _split_at_switches(

@@ -37,6 +37,8 @@ class Estimates:
             frames without people. None if there is a file for every frame.
         n_frames: The number of frames that the estimator has processed, if known.
         image_size: Width and height of the estimator's input in px, if known.
+        is_external: False if flowpose made the estimates. Then they are certainly of this video,
+            with the right units and axes.
     """
 
     source: str
@@ -48,6 +50,7 @@ class Estimates:
     first_file: int | None = None
     n_frames: int | None = None
     image_size: Size | None = None
+    is_external: bool = True
 
     @property
     def length(self) -> int:
@@ -111,7 +114,6 @@ class Joints(Estimates):
         in_crop_camera: Whether the joints are in the axes of a virtual camera that looks at the
             person, because the estimator saw only a crop. See `rotate_from_crop_camera`.
         needs_lifting: Whether the joints are MediaPipe's, whose depth the lifting network corrects.
-        is_external: False if flowpose made the joints, so that their units and axes are certain.
     """
 
     points: Float[np.ndarray, "n J 3"]
@@ -119,7 +121,6 @@ class Joints(Estimates):
     camera: WeakCamera | None = None
     in_crop_camera: bool = False
     needs_lifting: bool = False
-    is_external: bool = True
 
 
 _EstimatesT = TypeVar("_EstimatesT", bound=Estimates)
@@ -197,6 +198,7 @@ def joints_from_detections(
         needs_lifting=mediapipe,
         n_frames=detections.n_frames,
         image_size=detections.image_size,
+        is_external=detections.is_external,
     )
 
 

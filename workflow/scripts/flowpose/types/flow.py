@@ -6,7 +6,8 @@ from typing import NamedTuple
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import FbErrorMap, Flow
+from flowpose.arrays import FbErrorMap, Flow, Joints2D
+from flowpose.geometry.frames import FramesHeader
 
 # A keypoint is tracked for this many frames, so that its track leads past two wrong keypoints.
 TRACK_STEPS = 3
@@ -43,6 +44,36 @@ class JointFlow:
     tracks: Tracks
     fb_error: Float[np.ndarray, "pairs 14"]
 
+    @classmethod
+    def from_video_px(
+        cls,
+        displacements: Float[np.ndarray, "T steps 14 2"],
+        fb_error: Float[np.ndarray, "T 14"],
+        keypoints: Joints2D,
+        header: FramesHeader,
+    ) -> "JointFlow":
+        """Convert a flow that was measured in the video to px of the frames.
+
+        Args:
+            displacements: How far each keypoint has moved after 1, 2, ... frames, px of the video.
+            fb_error: The forward-backward error of the first step, px of the video.
+            keypoints: Where the tracks start, px of the frames, shape (T, 14, 2).
+            header: The T frames, and their crop.
+
+        Returns:
+            The flow at these keypoints.
+        """
+        view = header.view
+        starts = view.to_video(keypoints)
+        tracks = np.empty((TRACK_STEPS, *keypoints.shape), np.float32)
+        for step in range(TRACK_STEPS):
+            # Each end is converted by the crop of its own frame. Those that wrap around are NaN.
+            ends = starts + displacements[:, step]
+            ends[-step - 1 :] = np.nan
+            tracks[step] = np.roll(view.to_frame(np.roll(ends, step + 1, 0)), -step - 1, 0)
+        scale = np.mean(view.scale, axis=-1, keepdims=True)
+        return cls(tracks, (scale * fb_error)[:-1].astype(np.float32))
+
 
 @dataclass(frozen=True)
 class BackgroundFlow:
@@ -71,3 +102,15 @@ class BackgroundFlow:
             The flow of these frames.
         """
         return BackgroundFlow(*(values[frames] for values in vars(self).values()))
+
+
+class SparseFlow(NamedTuple):
+    """All the optical flow that the pose of a sequence needs.
+
+    Attributes:
+        joints: The flow at the keypoints.
+        background: The flow of the background.
+    """
+
+    joints: JointFlow
+    background: BackgroundFlow

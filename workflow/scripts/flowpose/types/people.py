@@ -1,12 +1,14 @@
 """The tracks of all people in a video."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Indices, Size, VideoTimes
+from flowpose.arrays import Indices, Joints2D
+from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton
+from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 
 
 @dataclass(frozen=True)
@@ -15,16 +17,21 @@ class People:
 
     Attributes:
         frames: The frame number of each row in the video, ascending, shape (n,).
-        numbers: The track ID of each row, from 1. People who are larger in the image, or visible
-            for longer, have smaller numbers. People who leave and return get a new number.
+        numbers: The person of each row, from 1. People who are larger in the image, or visible for
+            longer, have smaller numbers.
         joints_2d: Positions in px of the video, shape (n, J, 2).
         joints_3d: Positions relative to the middle of the hips in m, shape (n, J, 3). The axes are
             x right, y down and z forward.
         confidence: From 0 to 1, shape (n, J). It is 0 where another person occludes the joint.
+        flow: How far the optical flow has moved the METRO_14 joints after 1, 2, ... of the frames
+            that were searched, px of the video, shape (n, steps, 14, 2); NaN where unknown.
+        fb_error: The forward-backward error of its first step, px of the video, shape (n, 14).
         skeleton: The J joints.
-        times: The time of every frame of the video in s, shape (F,).
-        image_size: Width and height of the video in px.
+        header: The video, and the times of all its frames.
+        searched: The numbers of the frames that were searched.
+        background: The flow of the background, with a row for each of these frames.
         estimator: The name, version and licence of the pose estimator.
+        thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 
     frames: Indices
@@ -32,26 +39,48 @@ class People:
     joints_2d: Float[np.ndarray, "n J 2"]
     joints_3d: Float[np.ndarray, "n J 3"]
     confidence: Float[np.ndarray, "n J"]
+    flow: Float[np.ndarray, "n steps 14 2"]
+    fb_error: Float[np.ndarray, "n 14"]
     skeleton: Skeleton
-    times: VideoTimes
-    image_size: Size
+    header: FramesHeader
+    searched: range
+    background: BackgroundFlow
     estimator: str
+    thumbnails: dict[int, bytes] = field(default_factory=dict)
 
     def select_person(self, number: int) -> "People":
         """Select the track of one person.
 
         Args:
-            number: The track ID.
+            number: The number of the person.
 
         Returns:
             A copy with only the rows of this person.
         """
         rows = self.numbers == number
-        return replace(
-            self,
-            frames=self.frames[rows],
-            numbers=self.numbers[rows],
-            joints_2d=self.joints_2d[rows],
-            joints_3d=self.joints_3d[rows],
-            confidence=self.confidence[rows],
-        )
+        if rows.all():
+            # A copy of an hour would take 100 MB.
+            return self
+        names = ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "flow", "fb_error")
+        return replace(self, **{name: getattr(self, name)[rows] for name in names})
+
+    def select_flow(self, keypoints: Joints2D, header: FramesHeader) -> SparseFlow | None:
+        """Select the flow of a sequence, after `select_person`.
+
+        Args:
+            keypoints: This person's joints in px of the frames, shape (T, 14, 2).
+            header: The T frames of the sequence.
+
+        Returns:
+            The flow at the keypoints in px of the frames, and that of the background. None if the
+            frames are not consecutive ones of those that were searched.
+        """
+        used = header.frame_range
+        first = self.searched.index(used.start) if used.start in self.searched else 0
+        frames = slice(first, first + len(used))
+        if self.searched[frames] != used:
+            return None
+        # Frames without the person get any row: their keypoints are NaN, and so are their tracks.
+        rows = np.searchsorted(self.frames, header.index).clip(max=len(self.frames) - 1)
+        flow = JointFlow.from_video_px(self.flow[rows], self.fb_error[rows], keypoints, header)
+        return SparseFlow(flow, self.background.select_frames(frames))

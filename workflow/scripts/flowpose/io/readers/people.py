@@ -1,8 +1,5 @@
 """Readers of one person in `people.h5`, the tracks that flowpose itself estimates for a video."""
 
-from dataclasses import replace
-from pathlib import Path
-
 import numpy as np
 
 from flowpose.arrays import File
@@ -30,17 +27,7 @@ def read_detections(file: File, person: int | str = "largest") -> Detections:
     Raises:
         InputError: The file is damaged, or has no such person.
     """
-    track = _read_track(file, person)
-    return Detections(
-        source=f"{file}: joints_2d",
-        frames=track.frames,
-        skeleton=track.skeleton,
-        points=track.joints_2d,
-        confidence=track.confidence,
-        frame_range=range(track.frames[0], track.frames[-1] + 1),
-        n_frames=len(track.times),
-        image_size=track.image_size,
-    )
+    return to_detections(read_person(file, person), f"{file}: joints_2d")
 
 
 def read_joints(file: File, person: int | str = "largest") -> Joints:
@@ -56,11 +43,7 @@ def read_joints(file: File, person: int | str = "largest") -> Joints:
     Raises:
         InputError: The file is damaged, or has no such person.
     """
-    track = _read_track(file, person)
-    detections = read_detections(file, person)
-    is_mediapipe = track.skeleton.joints == MEDIAPIPE_33.joints
-    joints = joints_from_detections(detections, track.joints_3d, f"{file}: joints_3d", is_mediapipe)
-    return replace(joints, is_external=False)
+    return to_joints(read_person(file, person), f"{file}: joints_3d")
 
 
 def match_person(file: File, detections: Detections) -> int:
@@ -98,13 +81,63 @@ def match_person(file: File, detections: Detections) -> int:
     return int(np.argmax(votes))
 
 
-def _read_track(file: File, person: int | str) -> People:
-    """Read the rows of one person."""
+def read_person(file: File, person: int | str = "largest") -> People:
+    """Read the rows of one person.
+
+    Args:
+        file: A people.h5.
+        person: The person's number, or `largest`.
+
+    Returns:
+        Their joints, and the flow.
+
+    Raises:
+        InputError: The file is damaged, or has no such person.
+        NobodyFoundError: It has nobody at all.
+    """
     people = read_people(file)
     numbers = np.unique(people.numbers).tolist()
     number = _LARGEST_PERSON if person == "largest" else int(person)
     if not numbers:
         raise NobodyFoundError(f"{file}: nobody was found in the video")
-    remedy = f"{Path(file).with_suffix('.png')} shows their numbers"
+    remedy = "people.png shows their numbers"
     check(number in numbers, f"person: {person}", f"{file} has {len(numbers)}", remedy)
     return people.select_person(number)
+
+
+def to_detections(track: People, source: str) -> Detections:
+    """Convert the rows of one person to keypoints.
+
+    Args:
+        track: The rows.
+        source: Where they come from, for messages.
+
+    Returns:
+        The keypoints in px of the video.
+    """
+    return Detections(
+        source=source,
+        frames=track.frames,
+        skeleton=track.skeleton,
+        points=track.joints_2d,
+        confidence=track.confidence,
+        frame_range=range(track.frames[0], track.frames[-1] + 1),
+        n_frames=track.header.video.n_frames,
+        image_size=track.header.video.size,
+        is_external=False,
+    )
+
+
+def to_joints(track: People, source: str) -> Joints:
+    """Convert the rows of one person to 3D joints.
+
+    Args:
+        track: The rows.
+        source: Where they come from, for messages.
+
+    Returns:
+        The joints in m.
+    """
+    is_mediapipe = track.skeleton.joints == MEDIAPIPE_33.joints
+    detections = to_detections(track, source)
+    return joints_from_detections(detections, track.joints_3d, source, is_mediapipe)

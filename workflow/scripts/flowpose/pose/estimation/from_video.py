@@ -2,25 +2,22 @@
 
 import re
 from dataclasses import replace
-from functools import partial
-from pathlib import Path
+from functools import cache, partial
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
 import pooch
 from tqdm import tqdm
 
-from flowpose.arrays import File
+from flowpose._utils.streams import LazyStream
+from flowpose.arrays import File, Frame, Frames
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.io import hdf5
+from flowpose.geometry.frames import FramesHeader
 from flowpose.io.download import fetch
-from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.images_file import ImageWriter
-from flowpose.io.people_file import write_people
-from flowpose.io.provenance import Provenance
-from flowpose.io.readers.people import read_detections, read_joints
-from flowpose.io.video.frame_extraction import FrameSettings, extract_frames
+from flowpose.io.readers.people import to_detections, to_joints
+from flowpose.io.video.decoding import open_video
+from flowpose.io.video.frame_selection import FrameSettings, select_frames
 from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.people import find_people
@@ -57,7 +54,7 @@ def estimate_pose(
         focal_length: Such as "26 mm" or "1500 px". None is that of the file, or a typical one.
 
     Returns:
-        The frames around the person, with the 3D pose and the 2D keypoints.
+        The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
 
     Raises:
         InputError: An argument is not valid, or the video is missing, damaged, or has no such
@@ -76,31 +73,36 @@ def estimate_pose(
         check(seconds is None or seconds >= 0, f"{name}: {seconds}", "must be at least 0 s")
 
     settings = FrameSettings(rate=rate, start=start, end=end, max_side=_MAX_SIDE_PX)
-    provenance = Provenance("estimate_pose", {}, threads=_THREADS, code="", inputs={})
     with TemporaryDirectory() as folder:
-        images_file = Path(folder, "images.h5")
-        with hdf5.create(images_file, provenance) as h5:
-            networks, images = _load_networks(folder), ImageWriter(h5)
-            people = find_people(video, networks, frames=settings, images=images, progress=tqdm)
-        check(person in people.numbers, f"person: {person}", f"{video} has {people.numbers.max()}")
+        people = find_people(video, _load_networks(folder), frames=settings, progress=tqdm)
+    check(person in people.numbers, f"person: {person}", f"{video} has {people.numbers.max()}")
+    track = people.select_person(person)
+    detections, joints = to_detections(track, str(video)), to_joints(track, str(video))
 
-        people_file = Path(folder, "people.h5")
-        write_people(people_file, people, provenance)
-        detections = replace(read_detections(people_file, person), source=str(video))
-        joints = replace(read_joints(people_file, person), source=str(video))
-
-        frames_file = Path(folder, "frames.h5")
-        crop = partial(choose_person_crop, detections, max_side=_MAX_SIDE_PX)
-        settings = replace(settings, frame_range=detections.frame_range)
-        extract_frames(frames_file, video, provenance, settings, crop=crop, images=images_file)
-        header = read_header(frames_file)
-        with open_frames(frames_file) as stored:
-            frames = [stored[t] for t in range(len(stored))]
-
+    crop = partial(choose_person_crop, detections, max_side=_MAX_SIDE_PX)
+    settings = replace(settings, frame_range=detections.frame_range)
+    header = select_frames(video, people.header, settings, crop)
     if focal_length:
         header = replace(header, video=replace(header.video, focal_length=focal_length))
-    camera = PinholeCamera.from_header(header)
-    return Clip(video, frames, header, *assemble_estimates(joints, detections, header, camera))
+    pose, keypoints = assemble_estimates(
+        joints, detections, header, PinholeCamera.from_header(header)
+    )
+    flow = track.select_flow(keypoints.detected_joints(), header)
+    assert flow is not None  # The frames are those that were searched.
+    return Clip(video, _decode_on_demand(video, header), header, pose, keypoints, flow)
+
+
+def _decode_on_demand(video: File, header: FramesHeader) -> Frames:
+    """Return frames that are decoded when the first of them is read. The pose needs none."""
+
+    @cache
+    def decode() -> list[Frame]:
+        with open_video(video) as source:
+            images = source.read_images(header.frame_range)
+            # A copy, because a crop may be a view of the whole image.
+            return [header.view.at(t).apply(image).copy() for t, (_, image) in enumerate(images)]
+
+    return LazyStream(lambda t: decode()[t], range(len(header.index)))
 
 
 def _load_networks(folder: str) -> MediaPipe:

@@ -39,6 +39,8 @@ _LANDMARK_OUTPUT_SIZES = (39 * 5, 1, 64 * 64 * 39, 39 * 3)
 _HEATMAP_RADIUS_CELLS = 3
 # The two results of the flip test are of the same pose if they differ by less on average.
 _MAX_FLIP_DIFFERENCE_PX = 10
+# One result is enough if it is this near to the expected landmarks on average.
+_MAX_SURPRISE_PX = 5
 _MIRRORED = MEDIAPIPE_33.mirror_permutation()
 _LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
@@ -151,20 +153,36 @@ class MediaPipe:
         Returns:
             The landmarks, or None if there is nobody in either image.
         """
-        original, flipped = self.map(self.infer, [image, cv2.flip(image, 1)])
-        if flipped is None:
-            return original
-        flipped = _flip_back(flipped)
-        if original is None:
-            return flipped
-        distances = norm(original.joints_2d - flipped.joints_2d)
-        distances_if_swapped = norm(original.joints_2d - flipped.joints_2d[_MIRRORED])
-        # If only the legs are swapped, the average would put both of them in the middle.
-        legs_swapped = distances_if_swapped[_LEGS].sum() < distances[_LEGS].sum()
-        if distances.mean() > _MAX_FLIP_DIFFERENCE_PX or legs_swapped:
-            target = original.joints_2d if expected is None else expected
-            return min(original, flipped, key=lambda result: norm(result.joints_2d - target).sum())
-        return Landmarks((original.values + flipped.values) / 2, (original.roi + flipped.roi) / 2)
+        results = self.map(self._infer_flipped, [image, image], [False, True])
+        return _combine(*results, expected)
+
+    def infer_near(
+        self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels, flip: bool
+    ) -> Landmarks | None:
+        """Estimate the landmarks of a tracked person, mostly with one run of the network.
+
+        If `flip` alternates from frame to frame, smoothing over time does what the flip test does.
+        The test is completed only if the result is not the expected pose.
+
+        Args:
+            image: The upright crop of the person's ROI; RGB, 256 x 256 px.
+            expected: The predicted landmarks, px, shape (33, 2).
+            flip: Whether the network gets the mirror image first.
+
+        Returns:
+            The landmarks, or None if there is nobody in the image or in its mirror image.
+        """
+        result = self._infer_flipped(image, flip)
+        if result is not None and _is_same_pose(result.joints_2d, expected, _MAX_SURPRISE_PX):
+            return result
+        return _combine(result, self._infer_flipped(image, not flip), expected)
+
+    def _infer_flipped(self, image: UInt8[np.ndarray, "256 256 3"], flip: bool) -> Landmarks | None:
+        """Run the network on an image or on its mirror image. The result is for the image."""
+        if not flip:
+            return self.infer(image)
+        result = self.infer(cv2.flip(image, 1))
+        return None if result is None else _flip_back(result)
 
 
 class _Network:
@@ -235,6 +253,26 @@ def _make_anchors() -> Float[np.ndarray, "2254 2"]:
         centres = np.arange(stride / 2, DETECTOR_INPUT_PX, stride)
         anchors += [(x, y) for y, x, _ in product(centres, centres, range(per_cell))]
     return np.array(anchors)
+
+
+def _is_same_pose(first: Pixels, second: Pixels, tolerance_px: float) -> bool:
+    """Tell whether two sets of landmarks (px of the network's input) agree, also in their legs."""
+    distances = norm(first - second)
+    # If only the legs are swapped, the average would put both of them in the middle.
+    legs_swapped = norm(first - second[_MIRRORED])[_LEGS].sum() < distances[_LEGS].sum()
+    return bool(distances.mean() <= tolerance_px and not legs_swapped)
+
+
+def _combine(
+    first: Landmarks | None, second: Landmarks | None, expected: Pixels | None
+) -> Landmarks | None:
+    """Average two results. If they disagree, take the one nearer to `expected`, or the first."""
+    if first is None or second is None:
+        return second if first is None else first
+    if _is_same_pose(first.joints_2d, second.joints_2d, _MAX_FLIP_DIFFERENCE_PX):
+        return Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2)
+    target = first.joints_2d if expected is None else expected
+    return min(first, second, key=lambda result: norm(result.joints_2d - target).sum())
 
 
 def _flip_back(landmarks: Landmarks) -> Landmarks:

@@ -31,7 +31,7 @@ in the image. One radius is about the distance from the hips to the top of the h
 
 import math
 from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 import cv2
@@ -49,7 +49,7 @@ from flowpose.geometry.skeletons import (
     SHOULDERS,
     convert_joints,
 )
-from flowpose.geometry.vectors import bone_lengths, norm
+from flowpose.geometry.vectors import bone_lengths, mask_points, norm
 from flowpose.pose.estimation.mediapipe_pose import (
     DETECTOR_INPUT_PX,
     LANDMARK_INPUT_PX,
@@ -76,24 +76,26 @@ _STATIC_TILE_INTERVAL_S = 4
 _CHANGED_PIXEL_GREY_LEVELS = 25
 # Something has moved in a tile if more than this fraction of its pixels have changed.
 _CHANGED_TILE_FRACTION = 0.002
+# Most detections search only this many tiles, those that have changed most. Otherwise, a moving
+# camera would make the detector take most of the time.
+_MAX_TILES = 2
 # The motion of tracked people is ignored within a mask that is this many times as thick as theirs.
 _MOTION_MASK_SCALE = 4
 # Two frames are of different scenes if their colours (0 to 1) differ by more than this on average.
 _SCENE_CUT_DIFFERENCE = 0.15
 
 # --- False positives ---
-# The networks also take chairs, trees and shadows for people. The bones of these false positives
-# change their lengths by 10 % and more within `_BONE_JITTER_LAG_S`, those of people by up to 6 %
-# (measured on 10 people and 15 false positives in 7 videos). See `compute_bone_jitter`.
-MAX_BONE_JITTER = 0.08
-_BONE_JITTER_LAG_S = 0.05
-# Below this frame rate, the bones of people may change as much as those of false positives. So
-# frames are never skipped to below it.
-_MIN_RATE_HZ = 10
-# A tentative track is confirmed after this time.
+# The networks also take chairs, trees and shadows for people. From one observation to the next, the
+# bones of these false positives change their lengths by 15 % and more, those of people by up to 8 %.
+MAX_BONE_JITTER = 0.12
+# Below this frame rate, the bones of people may change as much as those of false positives.
+_MIN_JITTER_RATE_HZ = 9.5
+# A tentative track is confirmed after this time. A track of this age has a reliable bone jitter.
 _TENTATIVE_S = 0.5
-# It is deleted above this bone jitter. The limit is higher, because the person is partly occluded.
-_MAX_TENTATIVE_BONE_JITTER = 0.12
+# Above this jitter, a confirmed track is given up, because tracking it takes time.
+_HOPELESS_BONE_JITTER = 0.16
+# While somebody else is tracked, no new track starts at its place for this time.
+_IGNORE_S = 3
 # If a smaller fraction of the joints is unoccluded, the network only guesses.
 _MIN_UNOCCLUDED_FRACTION = 0.5
 # The network keeps reporting people who have left the image. Head, neck and shoulders are 4 joints.
@@ -116,7 +118,7 @@ _GATE_SIZE_RATIO = 1.4
 # The velocity is an exponential moving average with this time constant, because the ROI is noisy.
 _VELOCITY_TIME_CONSTANT_S = 0.15
 # People whose joints are slower than this on average are not lost when frames are skipped.
-_SLOW_SPEED_RADII_PER_S = 0.8
+_SLOW_SPEED_RADII_PER_S = 1.6
 
 # --- The mask of a person: a stick figure with a trunk, about as thick as a real body ---
 _MASK_LIMB_WIDTH_RADII = 0.14
@@ -135,8 +137,11 @@ class Observation:
         confidence: The visibility of each landmark, 0 to 1; 0 if it lies on a masked occluder.
         roi: The region of interest: the middle of the hips and a point above the head, px.
         main_joints: The 14 joints of METRO_14, px. They are used to compare and to mask people.
-        bone_lengths: The lengths of the 15 LENGTH_BONES, m.
+        bone_lengths: The lengths of the 15 LENGTH_BONES, m; NaN for bones that leave the image.
         had_masked_input: Whether other people were masked in the network's input.
+        shot: The number of scene cuts before the frame.
+        bone_jitter: How unstable the bone lengths of the track have been so far; see
+            `MAX_BONE_JITTER`.
     """
 
     joints_2d: Float[np.ndarray, "J 2"]
@@ -146,6 +151,8 @@ class Observation:
     main_joints: Float[np.ndarray, "14 2"]
     bone_lengths: Float[np.ndarray, "15"]
     had_masked_input: bool
+    shot: int = 0
+    bone_jitter: float = 0.0
 
     @property
     def centre(self) -> Float[np.ndarray, "2"]:
@@ -169,8 +176,10 @@ class _Track:
         is_slow: Whether the person moved so little that the next frame may be skipped.
         is_occluded: Whether somebody in front hid a part of the person.
         is_lost: Whether the person was not observed in the latest frame that was processed.
-        tentative_bone_lengths: The bone lengths of all observations so far, m, while the track is
-            tentative. The list is empty once the track is confirmed.
+        is_tentative: Whether the track has not been confirmed yet.
+        first_frame: The number of the frame in which it started.
+        bone_change: The sum of all changes of its bone lengths between two observations, m.
+        bone_length: The sum of the lengths that have changed by that, m.
     """
 
     observation: Observation
@@ -178,13 +187,16 @@ class _Track:
     velocity: Float[np.ndarray, "2"]
     is_slow: bool
     is_occluded: bool
+    is_tentative: bool
+    first_frame: int
     is_lost: bool = False
-    tentative_bone_lengths: list[np.ndarray] = field(default_factory=list)
+    bone_change: float = 0.0
+    bone_length: float = 0.0
 
     @property
-    def is_tentative(self) -> bool:
-        """Whether the track has not been confirmed yet."""
-        return bool(self.tentative_bone_lengths)
+    def bone_jitter(self) -> float:
+        """The mean relative change of the bone lengths between two observations; 0 if unknown."""
+        return self.bone_change / self.bone_length if self.bone_length else 0.0
 
     def predict(self, frame: int) -> Observation:
         """Shift the latest observation to a later frame, with constant velocity."""
@@ -201,8 +213,7 @@ class _Track:
 class Tracker:
     """Tracks everybody through the frames of a video. The module's docstring explains how.
 
-    Call `update` with each frame in order. To save time, call `try_skip_frame` first for frames
-    whose result is not needed.
+    Call `update` with the frames in order. A few may be skipped, unless `needs_next_frame`.
 
     Args:
         networks: The detector and the landmark network.
@@ -215,24 +226,31 @@ class Tracker:
         self._detector = _TiledDetector(networks, rate)
         self._tracks: dict[int, _Track] = {}  # by track ID
         self._observations: dict[int, Observation] = {}  # in the current frame, by track ID
-        self._frame = 0  # the number of the current frame
+        self._frame = -1  # the number of the current frame
+        self._flip = False  # whether the landmark network gets the mirror image first
+        self._shot = 0
+        self._false_positives: list[_Track] = []
         self._next_track_id = 0
         self._next_detection_frame = 0
         self._thumbnail: Values | None = None  # of the previous frame
 
-    def update(self, image: RgbImage) -> dict[int, Observation]:
+    def update(self, image: RgbImage, elapsed_frames: int = 1) -> dict[int, Observation]:
         """Find everybody in the next frame.
 
         Args:
             image: The frame, RGB, with square pixels.
+            elapsed_frames: 1, or more if frames were skipped since the previous call.
 
         Returns:
             The people who were observed in this frame, by track ID. IDs count from 0 and are never
             reused, so a person who returns after their track has ended gets a new one. Tentative
             tracks are included.
         """
+        self._frame += elapsed_frames
+        self._flip = not self._flip
         if self._detect_scene_cut(image):
             self._tracks = {}
+            self._shot += 1
         self._observations = {}
         predictions = {
             track_id: track.predict(self._frame) for track_id, track in self._tracks.items()
@@ -245,40 +263,51 @@ class Tracker:
         for track_id in self._get_unobserved_ids():
             self._observe_occluded(image, track_id, predictions[track_id])
 
-        if not self._observations or self._frame >= self._next_detection_frame:
+        is_due = self._frame >= self._next_detection_frame
+        if is_due:
             self._next_detection_frame = self._frame + self._detector.interval_frames
+        if is_due or not self._observations:
             rois = self._detector.detect(
                 image,
                 self._frame,
                 list(self._observations.values()),
-                search_everywhere=bool(self._get_unobserved_ids()),
+                search_everywhere=is_due
+                and (not self._observations or bool(self._get_unobserved_ids())),
             )
             for roi in rois:
                 self._associate_detection(image, roi, predictions)
 
         self._update_tracks()
+        people = {
+            track_id: replace(
+                person, shot=self._shot, bone_jitter=self._tracks[track_id].bone_jitter
+            )
+            for track_id, person in self._observations.items()
+        }
         self._delete_ended_tracks()
-        self._frame += 1
-        return self._observations
+        return people
 
-    def try_skip_frame(self) -> bool:
-        """Skip the next frame, unless a track could be lost by that.
+    @property
+    def needs_next_frame(self) -> bool:
+        """Whether a track could be lost if frames were skipped now."""
+        return any(
+            track.is_lost or track.is_occluded or not track.is_slow
+            for track in self._tracks.values()
+        )
 
-        A frame is skipped only if everybody is slow and nobody is lost. Tracks are still updated
-        about ten times a second.
+    def observe(self, image: RgbImage, expected: Observation, number: int) -> Observation | None:
+        """Look for a person in a frame that was skipped. No track changes.
+
+        Args:
+            image: The frame, RGB.
+            expected: Where the person probably is.
+            number: How many frames after the previous update it is.
 
         Returns:
-            Whether the frame was skipped. If not, the caller must pass it to `update`.
+            The person, or None if they were not found.
         """
-        tracks = self._tracks.values()
-        oldest_update = min((track.frame for track in tracks), default=self._frame)
-        gap_frames = self._frame + 1 - oldest_update
-        if gap_frames > round(self._rate / _MIN_RATE_HZ):
-            return False
-        if any(track.is_lost or not track.is_slow for track in tracks):
-            return False
-        self._frame += 1
-        return True
+        flip = number % 2 == 1
+        return _infer(self._networks, image, expected.roi, [], prediction=expected, flip=flip)
 
     def _detect_scene_cut(self, image: RgbImage) -> bool:
         """Compare a thumbnail of the image with the previous one, and keep it for the next call."""
@@ -299,12 +328,19 @@ class Tracker:
         """Tell whether this person has been assigned to a track in the current frame."""
         return any(_is_duplicate(observation, other) for other in self._observations.values())
 
+    def _is_known_false_positive(self, observation: Observation) -> bool:
+        """Tell whether an observation lies where a track has just been given up."""
+        tracks = self._false_positives
+        return any(_boxes_overlap(observation, track.observation) for track in tracks)
+
     def _observe_unoccluded(
         self, image: RgbImage, track_id: int, predictions: dict[int, Observation]
     ) -> None:
         """Look for a person in their predicted ROI, without masking anybody."""
         prediction = predictions[track_id]
-        observation = _infer(self._networks, image, prediction.roi, [], prediction=prediction)
+        observation = _infer(
+            self._networks, image, prediction.roi, [], prediction=prediction, flip=self._flip
+        )
         if observation is None:
             return
         # The network may have switched to somebody in front, so that two tracks claim one person.
@@ -353,7 +389,7 @@ class Tracker:
         ]
         if len(matching_ids) == 1:
             self._observations[matching_ids[0]] = observation
-        else:
+        elif not (observed and self._is_known_false_positive(observation)):
             # If several tracks match, a new ID does less harm than an identity switch.
             self._observations[self._next_track_id] = observation
             self._next_track_id += 1
@@ -375,13 +411,16 @@ class Tracker:
 
     def _start_track(self, track_id: int, observation: Observation, is_occluded: bool) -> None:
         """Start a track: a tentative one if the person is occluded, or else a confirmed one."""
-        track = _Track(
-            observation, self._frame, velocity=np.zeros(2), is_slow=False, is_occluded=is_occluded
+        self._tracks[track_id] = _Track(
+            observation,
+            self._frame,
+            velocity=np.zeros(2),
+            is_slow=False,
+            is_occluded=is_occluded,
+            is_tentative=is_occluded,
+            first_frame=self._frame,
         )
-        self._tracks[track_id] = track
-        if is_occluded:
-            track.tentative_bone_lengths = [observation.bone_lengths]
-        else:
+        if not is_occluded:
             # The detector often finds the next person only after this one has been masked.
             self._detector.reset()
 
@@ -395,49 +434,32 @@ class Tracker:
         track.velocity = measured_velocity + decay * (track.velocity - measured_velocity)
 
         slow_px = _SLOW_SPEED_RADII_PER_S * observation.radius * elapsed_frames / self._rate
-        bones = observation.bone_lengths
-        bone_change = float(np.abs(bones - previous.bone_lengths).sum() / bones.sum())
-        # The bone jitter of a possible false positive must be measured in every frame.
-        # The comparison is also false for NaN.
-        may_be_false = track.is_tentative or not bone_change < MAX_BONE_JITTER / 2
-        track.is_slow = _mean_joint_distance(observation, previous) < slow_px and not may_be_false
+        track.is_slow = _mean_joint_distance(observation, previous) < slow_px
 
-        if track.is_tentative and len(track.tentative_bone_lengths) < _TENTATIVE_S * self._rate:
-            track.tentative_bone_lengths.append(bones)
-        else:
-            track.tentative_bone_lengths = []
+        if self._rate >= _MIN_JITTER_RATE_HZ:
+            changes = np.abs(observation.bone_lengths - previous.bone_lengths)
+            track.bone_change += float(np.nansum(changes))
+            track.bone_length += float(observation.bone_lengths[np.isfinite(changes)].sum())
 
         track.observation = observation
         track.frame = self._frame
         track.is_occluded = is_occluded
 
     def _delete_ended_tracks(self) -> None:
-        """Delete the tracks that have been lost for too long, and failed tentative tracks."""
+        """Delete false positives and tracks that have been lost for too long; confirm others."""
         for track_id, track in list(self._tracks.items()):
+            is_mature = track.frame - track.first_frame >= _TENTATIVE_S * self._rate
             if track.is_tentative:
-                jitter = compute_bone_jitter(np.array(track.tentative_bone_lengths), self._rate)
-                has_ended = track.is_lost or jitter > _MAX_TENTATIVE_BONE_JITTER
+                is_false = track.is_lost or track.bone_jitter > MAX_BONE_JITTER
             else:
-                has_ended = self._frame - track.frame > _MAX_LOST_S * self._rate
-            if has_ended:
+                is_false = is_mature and track.bone_jitter > _HOPELESS_BONE_JITTER
+                if is_false:
+                    self._false_positives.append(track)
+            track.is_tentative &= not is_mature
+            if is_false or self._frame - track.frame > _MAX_LOST_S * self._rate:
                 del self._tracks[track_id]
-
-
-def compute_bone_jitter(lengths: Float[np.ndarray, "T 15"], rate: float) -> float:
-    """Measure how unstable the bone lengths of a track are, which reveals false positives.
-
-    Args:
-        lengths: The bone lengths in consecutive frames, m, shape (T, 15).
-        rate: The frame rate, Hz.
-
-    Returns:
-        The mean change of the lengths within 0.05 s, as a fraction of the mean length. It is 0 if
-        there are too few frames to tell, or fewer than 10 per second.
-    """
-    lag = max(1, round(_BONE_JITTER_LAG_S * rate))
-    if rate < _MIN_RATE_HZ or len(lengths) < lag + 2:
-        return 0.0
-    return float(np.abs(lengths[lag:] - lengths[:-lag]).sum() / lengths[lag:].sum())
+        oldest = self._frame - _IGNORE_S * self._rate
+        self._false_positives = [track for track in self._false_positives if track.frame > oldest]
 
 
 # --- Comparing observations ---
@@ -516,6 +538,7 @@ def _infer(
     *,
     flip_test: bool = True,
     prediction: Observation | None = None,
+    flip: bool = False,
 ) -> Observation | None:
     """Run the landmark network on an ROI.
 
@@ -525,7 +548,8 @@ def _infer(
         roi: Where the person is expected, px.
         occluders: The people to mask.
         flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
-        prediction: The expected pose. It decides if the two results of the flip test disagree.
+        prediction: The expected pose. If the first result is like it, the flip test is left out.
+        flip: Whether that first result is of the mirrored crop.
 
     Returns:
         The person in the ROI. None if there is nobody, or if the person is tiny, mostly occluded,
@@ -538,9 +562,10 @@ def _infer(
         _draw_person(mask, crop.from_image(occluder.main_joints), occluder.radius / crop.scale)
     _paint_over(crop_image, mask)
 
-    if flip_test:
-        expected = None if prediction is None else crop.from_image(prediction.joints_2d)
-        result = networks.infer_with_flip_test(crop_image, expected)
+    if prediction is not None:
+        result = networks.infer_near(crop_image, crop.from_image(prediction.joints_2d), flip)
+    elif flip_test:
+        result = networks.infer_with_flip_test(crop_image)
     else:
         result = networks.infer(crop_image)
     if result is None:
@@ -558,6 +583,8 @@ def _infer(
     if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
         return None
 
+    # Outside the image, the network only guesses, and the bones of real people change, too.
+    main_joints_3d = convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)
     joints_3d = result.joints_3d.copy()
     joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
     return Observation(
@@ -566,7 +593,7 @@ def _infer(
         confidence=result.visibility * _is_unmasked(mask, result.joints_2d),
         roi=new_roi,
         main_joints=main_joints,
-        bone_lengths=bone_lengths(convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)),
+        bone_lengths=bone_lengths(mask_points(main_joints_3d, in_image)),
         had_masked_input=bool(mask.any()),
     )
 
@@ -617,7 +644,7 @@ class _TiledDetector:
             image: The whole frame.
             frame: Its number.
             tracked: The people who have been observed in it. They are masked.
-            search_everywhere: Whether to search unchanged tiles, too.
+            search_everywhere: Whether to search all tiles, and not only two that have changed.
 
         Returns:
             ROIs in px of the image. As tiles overlap, one person may have several.
@@ -638,27 +665,26 @@ class _TiledDetector:
         background = np.where(motion_mask, np.float32(np.nan), grey)
         _paint_over(downscaled, mask)
 
-        max_age_frames = self._static_interval_frames if tracked else self.interval_frames
-        tiles = [
-            tile
-            for tile in _make_tiles(*size)
-            if search_everywhere or self._needs_search(tile, background, frame, max_age_frames)
-        ]
+        tiles = _make_tiles(*size)
+        if not search_everywhere:
+            changes = {tile: self._measure_change(tile, background, frame) for tile in tiles}
+            tiles = [
+                tile for tile in tiles if changes[tile] > _CHANGED_TILE_FRACTION * tile.side**2
+            ]
+            tiles = sorted(tiles, key=lambda tile: -changes[tile])[:_MAX_TILES]
         self._last_search |= dict.fromkeys(tiles, (frame, background))
         rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
         return [roi / scale for rois in rois_by_tile for roi in rois]
 
-    def _needs_search(
-        self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int, max_age_frames: float
-    ) -> bool:
-        """Tell whether a tile has changed since its last search, or that search is too old."""
-        if tile not in self._last_search:
-            return True
-        last_frame, last_background = self._last_search[tile]
-        if frame - last_frame >= max_age_frames:
-            return True
-        changed = tile.cut(np.abs(background - last_background)) > _CHANGED_PIXEL_GREY_LEVELS
-        return bool(changed.mean() > _CHANGED_TILE_FRACTION)
+    def _measure_change(
+        self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
+    ) -> float:
+        """Count the px of a tile that have changed since its last search; all, if that is old."""
+        last_frame, last_background = self._last_search.get(tile, (-np.inf, background))
+        if frame - last_frame >= self._static_interval_frames:
+            return np.inf
+        difference = np.abs(tile.cut(background) - tile.cut(last_background))
+        return np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS)
 
     def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
         """Run the detector on one tile, and return the ROIs in px of the downscaled image."""

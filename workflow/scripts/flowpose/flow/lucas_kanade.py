@@ -1,0 +1,158 @@
+"""Sparse optical flow at the joints, by the pyramidal method of Lucas and Kanade (1981).
+
+It is as exact there as dense inverse search, and takes a tenth of the time.
+"""
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+from jaxtyping import Float, UInt8
+
+from flowpose.arrays import RgbImage
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.types.flow import TRACK_STEPS
+
+# People are tracked at the level of the pyramid in which they have this size, or up to twice that.
+_MIN_PERSON_PX = 160
+# The side of the window around a point, as a fraction of the person's size: about a limb's width.
+_WINDOW_FRACTION = 0.07
+_MIN_WINDOW_PX = 7
+# The search begins this many levels higher. It then finds motions of a third of the person's size.
+_SEARCH_LEVELS = 3
+# Only this margin around the points is searched, as a fraction of the person's size.
+_MARGIN_FRACTION = 0.35
+# The search at each level ends after 10 iterations, or at a step of 0.03 px.
+_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 10, 0.03)
+
+# A grey image, and copies of it that have half the size of the one before.
+Pyramid = list[UInt8[np.ndarray, "_ _"]]
+
+
+def build_pyramid(image: RgbImage) -> Pyramid:
+    """Convert an image to grey, and halve it until no person in it is too large for tracking.
+
+    Args:
+        image: RGB, shape (h, w, 3).
+
+    Returns:
+        The levels. The first has the size of the image.
+    """
+    levels = [cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)]
+    while max(levels[-1].shape) >= 2 * _MIN_PERSON_PX and min(levels[-1].shape) > 1:
+        height, width = (side // 2 for side in levels[-1].shape)
+        even = levels[-1][: 2 * height, : 2 * width]
+        levels.append(cv2.resize(even, (width, height), interpolation=cv2.INTER_AREA))
+    return levels
+
+
+def track_points(
+    pyramid: Pyramid, next_pyramid: Pyramid, points: Float[np.ndarray, "*n 2"], size: float
+) -> Float[np.ndarray, "*n 2"]:
+    """Follow points on a person from one image to another.
+
+    Args:
+        pyramid: The first image.
+        next_pyramid: The second image.
+        points: Positions in the first image, px, shape (..., 2). They may be NaN.
+        size: The height of the person, px.
+
+    Returns:
+        The positions in the second image, px; NaN for points that are outside the first or lost.
+    """
+    level = min(int(np.log2(max(size / _MIN_PERSON_PX, 1))), len(pyramid) - 1)
+    scale = 0.5**level
+    scaled = (points + 0.5) * scale - 0.5
+    is_inside = ((scaled >= 0) & (scaled <= np.array(pyramid[level].shape[::-1]) - 1)).all(-1)
+    moved = np.full(points.shape, np.nan)
+    if not is_inside.any():
+        return moved
+
+    starts = scaled[is_inside]
+    window = max(round(_WINDOW_FRACTION * size * scale), _MIN_WINDOW_PX)
+    margin = _MARGIN_FRACTION * size * scale + window
+    left, top = corner = np.maximum(starts.min(0) - margin, 0).astype(int)
+    right, bottom = (starts.max(0) + margin).astype(int)
+    ends, status, _ = cv2.calcOpticalFlowPyrLK(
+        pyramid[level][top:bottom, left:right],
+        next_pyramid[level][top:bottom, left:right],
+        (starts - corner).astype(np.float32),
+        None,
+        winSize=(window, window),
+        maxLevel=_SEARCH_LEVELS,
+        criteria=_CRITERIA,
+    )
+    ends = ends.reshape(-1, 2) + corner
+    moved[is_inside] = np.where(status.reshape(-1, 1), (ends + 0.5) / scale - 0.5, np.nan)
+    return moved
+
+
+class JointTracker:
+    """Follows the keypoints of one person from each frame through the next `TRACK_STEPS` frames.
+
+    Call `update` with each frame in order, and then `result`. While the tracker is not active,
+    frames without keypoints may be left out.
+
+    Attributes:
+        n_frames: How often `update` has been called.
+    """
+
+    def __init__(self) -> None:
+        self.n_frames = 0
+        self._pyramid: Pyramid = []
+        self._size = 0.0
+        # The keypoints of the latest frames, the newest first, and where they are now.
+        self._starts = np.full((TRACK_STEPS, len(METRO_14), 2), np.nan)
+        self._positions = self._starts.copy()
+        # Half precision is exact to 1 in 2000, and keeps the results of an hour in 20 MB.
+        self._displacements = bytearray()
+        self._fb_errors = bytearray()
+
+    @property
+    def is_active(self) -> bool:
+        """Whether any point is being followed."""
+        return bool(np.isfinite(self._positions).any())
+
+    def update(self, pyramid: Pyramid, keypoints: Float[np.ndarray, "14 2"]) -> None:
+        """Move the points on to the next frame, and add its keypoints.
+
+        Args:
+            pyramid: The frame.
+            keypoints: Positions in it, px, shape (14, 2); NaN where undetected.
+        """
+        previous = self._pyramid or pyramid
+        moved = track_points(previous, pyramid, self._positions, self._size)
+        returned = track_points(pyramid, previous, moved[0], self._size)
+        self._displacements += (moved - self._starts).astype(np.float16).tobytes()
+        self._fb_errors += norm(returned - self._starts[0]).astype(np.float16).tobytes()
+
+        self._starts = np.stack([keypoints, *self._starts[:-1]])
+        self._positions = np.stack([keypoints, *moved[:-1]])
+        self._pyramid = pyramid if self.is_active else []
+        if (is_detected := is_finite(keypoints)).any():
+            self._size = float(np.ptp(keypoints[is_detected], axis=0).max())
+        self.n_frames += 1
+
+    def result(
+        self, frames: Sequence[int]
+    ) -> tuple[Float[np.ndarray, "n steps 14 2"], Float[np.ndarray, "n 14"]]:
+        """Collect the flow.
+
+        Args:
+            frames: The frames whose keypoints are wanted, counted by the calls of `update`.
+
+        Returns:
+            How far these keypoints have moved after 1, 2, ... frames, and the forward-backward
+            error of the first step. Both are in px, and NaN where unknown.
+        """
+
+        def pad(stored: bytearray, *shape: int) -> np.ndarray:
+            rows = np.frombuffer(stored, np.float16).reshape(-1, *shape)
+            return np.concatenate([rows, np.full((TRACK_STEPS, *shape), np.nan, np.float16)])
+
+        # A step is stored with the frame in which it ends.
+        steps = np.arange(TRACK_STEPS)
+        ends = np.array(frames)[:, None] + steps + 1
+        displacements = pad(self._displacements, *self._starts.shape)[ends, steps]
+        return displacements, pad(self._fb_errors, len(METRO_14))[ends[:, 0]]

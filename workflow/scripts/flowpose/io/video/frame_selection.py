@@ -1,0 +1,146 @@
+"""Which frames of a video a sequence uses, and how they are cropped. Nothing is decoded."""
+
+import logging
+from bisect import bisect_left
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import numpy as np
+
+from flowpose.arrays import Box, File, Size, VideoTimes
+from flowpose.errors import check
+from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
+
+# Finds a crop, from the indices of the selected frames and the header of all frames.
+CropFinder = Callable[[range, FramesHeader], Box | TrackingCrop]
+# An acceleration needs three frames.
+_MIN_FRAMES = 3
+# RAFT needs at least two cells of 8 px.
+_MIN_SIDE_PX = 16
+# The selected frames reach at least this fraction of the requested rate, if the video allows it.
+_MIN_RATE_FRACTION = 0.8
+
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class FrameSettings:
+    """Which frames of a video are used, and their size: `frames` in a config. None is no limit.
+
+    Attributes:
+        first: The number of frames to skip after `start`.
+        step: Use every n-th frame. Ignored if `rate` is set.
+        rate: The approximate number of frames to use per second.
+        start: Use frames from this time on, s.
+        end: Use frames before this time, s.
+        frame_range: Use only frames with these indices, such as those that show the person.
+        count: The maximum number of frames.
+        width: Scale the frames to this width, px.
+        max_side: Scale the frames down to this longer side, px. Ignored if `width` is set.
+    """
+
+    first: int = 0
+    step: int | None = None
+    rate: float | None = None
+    start: float | None = None
+    end: float | None = None
+    frame_range: range | None = None
+    count: int | None = None
+    width: int | None = None
+    max_side: int | None = None
+
+    def select(self, times: VideoTimes) -> range:
+        """Select the frames to use.
+
+        Args:
+            times: The times of all frames of the video, shape (F,), s.
+
+        Returns:
+            The indices of the selected frames. There may be none.
+        """
+        limits_s = (self.start or 0, np.inf if self.end is None else self.end)
+        begin, stop = np.searchsorted(times, limits_s).tolist()
+        step = self.step or 1
+        if self.rate is not None:
+            video_fps = frame_rate(times[begin:stop])
+            step = max(1, round(video_fps / self.rate))
+            # Prefer too many frames to too few: for 10 Hz out of 15 Hz, use 15 and not 7.5.
+            if step > 1 and video_fps / step < _MIN_RATE_FRACTION * self.rate:
+                step -= 1
+        indices = range(begin + self.first, stop, step)
+        allowed = self.frame_range or range(stop)
+        indices = indices[bisect_left(indices, allowed.start) : bisect_left(indices, allowed.stop)]
+        return indices[: self.count]
+
+
+def select_frames(
+    video: File, whole: FramesHeader, settings: FrameSettings, crop: Box | CropFinder | None
+) -> FramesHeader:
+    """Select the frames of a sequence, and their crop.
+
+    Args:
+        video: The video, for messages.
+        whole: The header of all its frames.
+        settings: Which frames to use, and their size.
+        crop: x, y, width and height in px of the video, or a function that finds the crop. None is
+            the whole image.
+
+    Returns:
+        The header of the selected frames.
+
+    Raises:
+        InputError: The video is too short or too small, or the crop does not fit.
+    """
+    info = whole.video
+    indices = settings.select(whole.time)
+    check_frame_count(video, info.n_frames, indices)
+
+    region = crop(indices, whole) if callable(crop) else crop
+    view: CropTransform | TrackingCrop
+    if isinstance(region, TrackingCrop):
+        view = region
+    else:
+        view = CropTransform.from_video_size(
+            info.size, region, settings.width, settings.max_side, info.aspect
+        )
+    check_crop(video, info.size, view.at(0))
+    if info.aspect != 1:
+        stretch = f"px are shown {info.aspect:.4g} times as wide as high"
+        _log.info("%s: %s; frames (%d x %d) have square px", video, stretch, *view.size)
+    return FramesHeader(np.array(indices), whole.time[indices], info, view)
+
+
+def check_frame_count(video: File, n_frames: int, indices: range) -> None:
+    """Check that enough frames are selected.
+
+    Args:
+        video: The video, for the message.
+        n_frames: The number of all its frames.
+        indices: The selected frames.
+
+    Raises:
+        InputError: Fewer than three frames are selected.
+    """
+    problem = f"of which {len(indices)} are used (one in {indices.step}, from {indices.start})"
+    remedy = f"at least {_MIN_FRAMES} are needed: check frames.first, step, rate, count, start, end"
+    check(len(indices) >= _MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
+
+
+def check_crop(video: File, size: Size, view: CropTransform) -> None:
+    """Check that a crop lies inside the video and gives frames that RAFT can process.
+
+    Args:
+        video: The video, for the message.
+        size: Its width and height, px.
+        view: The crop and scale.
+
+    Raises:
+        InputError: The crop leaves the image, or a side of the frames is below 16 px.
+    """
+    x, y, width, height = view.crop
+    problem = f"the crop reaches to {x + width, y + height}, the video has {size[0]} x {size[1]} px"
+    remedy = "change the sequence's crop, or is it another video?"
+    check(x + width <= size[0] and y + height <= size[1], video, problem, remedy)
+    problem = f"frames would be {view.size[0]} x {view.size[1]} px"
+    remedy = f"at least {_MIN_SIDE_PX} px are needed: change the sequence's crop or frames.width"
+    check(min(view.size) >= _MIN_SIDE_PX, video, problem, remedy)

@@ -1,0 +1,109 @@
+"""The table and the picture from which a user chooses one of the people in a video."""
+
+import csv
+import math
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from flowpose.arrays import Box, File
+from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
+from flowpose.io.atomic import atomic_write
+from flowpose.types.people import People
+
+# The layout of people.png.
+_MAX_THUMBNAILS = 6
+_THUMBNAILS_PER_ROW = 3
+_COLOURS = ((0, 114, 178), (213, 94, 0), (0, 158, 115), (204, 121, 167), (230, 159, 0))
+
+
+def write_people_table(
+    path: File, people: People, file: str, *, video: str, crop: Box | None, fps: float | None
+) -> None:
+    """Write people.tsv, a table of sequences for the config, with a row for each person.
+
+    Each sequence lasts from the first to the last frame in which its person is visible.
+
+    Args:
+        path: The table to write.
+        people: The result of `find_people`.
+        file: The people.h5 from which the sequences read their estimates.
+        video: The path of the video.
+        crop: The `crop` that `find_people` was given.
+        fps: The `fps` that `find_people` was given.
+    """
+    columns = ["sequence", "video", "estimates.format", "estimates.file", "person"]
+    columns += ["frames.first", "frames.step", "frames.start", "frames.end", "crop", "fps"]
+    step = people.searched.step
+    with (
+        atomic_write(path) as temporary,
+        temporary.open("w", newline="", encoding="utf-8") as stream,
+    ):
+        table = csv.writer(stream, "excel-tab", lineterminator="\n")
+        table.writerow(columns)
+        for number in np.unique(people.numbers).tolist():
+            first, last = people.select_person(number).frames[[0, -1]]
+            # The times are rounded outward, so that both frames lie between them.
+            start = max(0, math.floor(1000 * people.header.time[first]) - 1) / 1000
+            end = (math.ceil(1000 * people.header.time[last]) + 1) / 1000
+            name = f"{Path(path).parent.name} {number}"
+            table.writerow(
+                [name, video, "people", file, number, 0, step, start, end, crop and list(crop), fps]
+            )
+
+
+def draw_people(path: File, people: People) -> None:
+    """Write people.png: up to six frames that show the people with their skeletons and numbers.
+
+    Args:
+        path: The PNG file to write.
+        people: The result of `find_people`.
+    """
+    thumbnails = [_draw_thumbnail(people, frame) for frame in _select_thumbnails(people)]
+    n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
+    thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)
+    rows = [np.hstack(thumbnails[n : n + n_columns]) for n in range(0, len(thumbnails), n_columns)]
+    _, png = cv2.imencode(".png", cv2.cvtColor(np.vstack(rows), cv2.COLOR_RGB2BGR))
+    with atomic_write(path) as temporary:
+        temporary.write_bytes(png.tobytes())
+
+
+def _select_thumbnails(people: People) -> list[int]:
+    """Select a frame from the middle of each person's time, unless an earlier one shows them."""
+    available = list(people.thumbnails)
+    selected: list[int] = []
+    for number in np.unique(people.numbers).tolist():
+        frames = people.frames[people.numbers == number]
+        candidates = np.intersect1d(frames, available)
+        if not np.isin(selected, frames).any():
+            selected.append(int(candidates[np.abs(candidates - np.median(frames)).argmin()]))
+    return selected[:_MAX_THUMBNAILS] or available[:1]
+
+
+def _draw_thumbnail(people: People, frame: int) -> np.ndarray:
+    """Decode the thumbnail of a frame, and draw its time and its people into it."""
+    jpeg = np.frombuffer(people.thumbnails[frame], np.uint8)
+    thumbnail = np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB))
+    size = thumbnail.shape[1::-1]
+    _draw_label(thumbnail, f"{people.header.time[frame]:.1f} s", (0, 0), (0, 0, 0))
+    for row in np.flatnonzero(people.frames == frame):
+        colour = _COLOURS[(people.numbers[row] - 1) % len(_COLOURS)]
+        joints = convert_joints(people.joints_2d[row], people.skeleton, METRO_14)
+        joints = joints * size / people.header.video.size
+        bones = joints[np.array(FLOW_BONES)].round().astype(np.int32)
+        cv2.polylines(thumbnail, list(bones), False, colour, 2, cv2.LINE_AA)
+        x, y = np.clip(joints[NECK] - 10, 0, np.subtract(size, 30))
+        _draw_label(thumbnail, str(people.numbers[row]), (int(x), int(y)), colour)
+    return thumbnail
+
+
+def _draw_label(
+    image: np.ndarray, text: str, corner: tuple[int, int], colour: tuple[int, ...]
+) -> None:
+    """Write white text into a coloured box with this upper left corner, px."""
+    x, y = corner
+    font = cv2.FONT_HERSHEY_SIMPLEX, 0.7
+    (width, height), _ = cv2.getTextSize(text, *font, 2)
+    cv2.rectangle(image, (x, y, width + 8, height + 8), colour, cv2.FILLED)
+    cv2.putText(image, text, (x + 4, y + height + 2), *font, (255, 255, 255), 2, cv2.LINE_AA)
