@@ -28,12 +28,12 @@ class FakeMediaPipe(MediaPipe):
 
     def detect(self, image):
         """The ROIs of all people, the brightest first. Spots that are cut off are nobody."""
-        grey = image.max(-1)
-        n, areas = cv2.connectedComponents((grey > _DARKEST).astype(np.uint8))
-        whole = set(range(1, n)) - {*areas[[0, -1]].ravel(), *areas[:, [0, -1]].ravel()}
-        spots = sorted((areas == area for area in whole), key=lambda spot: -int(grey[spot].max()))
-        centres = [np.argwhere(spot).mean(0)[::-1] for spot in spots]
-        radii = [RADIUS * np.sqrt(spot.sum()) for spot in spots]
+        grey = np.maximum.reduce(cv2.split(image))
+        _, labels, stats, centres = cv2.connectedComponentsWithStats(np.uint8(grey > _DARKEST))
+        corners, sizes, areas = stats[:, :2], stats[:, 2:4], stats[:, 4]
+        is_whole = ((corners > 0) & (corners + sizes < grey.shape[::-1])).all(1)
+        spots = sorted(np.flatnonzero(is_whole), key=lambda n: -int(grey[labels == n].max()))
+        centres, radii = centres[spots], RADIUS * np.sqrt(areas[spots])
         rois = [[x, x + radius * UP] for x, radius in zip(centres, radii, strict=True)]
         return np.array(rois).reshape(-1, 2, 2)
 

@@ -114,5 +114,5 @@ def test_the_pose_does_not_wait_for_raft(project):
         project.planned(*config, target=f"results/video/right/{name}")
         for name in ("pose.csv", "flow/flo")
     )
-    assert [rule for rule in pose if "flow" in rule] == ["flow_for_pose"]
+    assert [rule for rule in pose if "flow" in rule] == [] and "frames" not in pose
     assert flow["flow_initial"] == 1

@@ -3,7 +3,6 @@
 import json
 import shutil
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -47,7 +46,7 @@ def test_only_sequences_without_estimates_get_them_made(project):
     without_estimates(project)
     made = project.planned(target="results/toy/right/pose_0.h5")
     fetched = {"fetch_download": 1, "unpack_download": 2}
-    assert made == fetched | {"people": 1, "frames": 1, "estimates": 1}
+    assert made == fetched | {"people": 1, "estimates": 1}
     assert project.planned(target="fetch") == fetched | {"fetch": 1}
     assert project.planned(target="results/toy/Walking 1/pose_0.h5") == {}
 
@@ -64,22 +63,22 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
     config["frames"] = {"first": 0, "step": 2}
     project.write_config(config)
     run = project.snakemake(target="results/toy/two/pose_0.h5")
-    assert run.ok and run.jobs() == {"people": 1, "frames": 1, "estimates": 1}, run.text
+    assert run.ok and run.jobs() == {"people": 1, "estimates": 1}, run.text
     assert (project.folder / "results/toy/two/people.png").stat().st_size > 1000
 
     # To choose the other person, the people need not be found again.
     config["sequences"]["two"] = sequence | {"person": 2}
     project.write_config(config)
-    assert project.planned(target="results/toy/two/pose_0.h5") == {"frames": 1, "estimates": 1}
+    assert project.planned(target="results/toy/two/pose_0.h5") == {"estimates": 1}
 
     project.write_config(
         config | {"sequences": "results/toy/two/people.tsv", "frames": {"rate": 30}}
     )
     targets = [f"results/toy/two {number}/pose_0.h5" for number in (1, 2)]
     run = project.snakemake(target=targets)
-    assert run.ok and run.jobs() == {"frames": 2, "estimates": 2}, run.text
+    assert run.ok and run.jobs() == {"estimates": 2}, run.text
     for number, frames in ((1, range(0, 60, 2)), (2, range(10, 40, 2))):
-        header = read_header(project.folder / f"results/toy/two {number}/frames.h5")
+        header = read_header(project.folder / f"results/toy/two {number}/pose_0.h5")
         assert header.index.tolist() == list(frames)
 
     # METRO's poses are of the frames used, wherever MediaPipe sees the person.
@@ -194,20 +193,29 @@ def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
     assert "monday" not in (folder / "all_motions.md").read_text()
 
 
-def test_a_video_is_decoded_once_for_its_pose(project, spots):
+def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_request(project, spots):
     pictures = np.zeros((12, 240, 320, 3), np.uint8)
     pictures[:, 102:118, 150:166] = 255
     write_video(project.folder / "a.mp4", pictures, "libx264", fps=30)
     counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
     project.edit("workflow/scripts/flowpose/io/video/decoding.py", "damaged = []", counting)
-    project = replace(project, configfile=None)
-    run = project.snakemake("--config", "video=a.mp4", target="results/video/a/pose.csv")
-    assert run.ok, run.text
-    assert (project.folder / "decoded.txt").read_text() == "decoding\n"
-    # The terminal is short. The details are in the log that it names.
-    assert len(run.text.splitlines()) <= 25 and "] pose_export: results/video/a/" in run.text
-    log = run.text.partition("Complete log(s): ")[2].splitlines()[0]
-    assert "reason: Missing output files" in Path(log).read_text()
+    project, folder = replace(project, configfile=None), project.folder / "results/video/a"
+    run = project.snakemake("--config", "video=a.mp4", target="all")
+    assert run.ok and len(run.text.splitlines()) <= 25, run.text
+    # The second time is for the overlay.
+    assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
+    for_people = (
+        "motion.csv motion.md overlay.mp4 page.html people.png people.tsv pose.csv pose.npz"
+    )
+    assert sorted(path.name for path in folder.iterdir()) == ["cache", *for_people.split()]
+    cached = sorted(path.stem for path in folder.glob("cache/*.h5"))
+    assert cached == ["keypoints", "people", "pose_0", "pose_1"]
+
+    target = "results/video/a/pose.csv"
+    planned = project.planned("--config", "video=a.mp4", "height=1.8", target=target)
+    assert planned == {"pose_refined": 1, "pose_export": 1}
+    planned = project.planned("--config", "video=a.mp4", target="results/video/a/flow/flo")
+    assert set(planned) == {"frames", "flow_fast", "crops", "flow_fast_adapted", "flow_export"}
 
 
 def test_a_stronger_network_finds_the_joints(project, spots):

@@ -1,16 +1,21 @@
 """Finding people in a video, with networks that take bright spots for people."""
 
 from fractions import Fraction
+from itertools import cycle
 from unittest.mock import Mock
 
+import cv2
 import numpy as np
 import pytest
 from fake_mediapipe import BODY, FakeMediaPipe
 from video_files import write_video
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import MEDIAPIPE_33
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
+from flowpose.io.readers.people import to_detections, to_joints
 from flowpose.io.video.frame_selection import FrameSettings
+from flowpose.pose.assembly import assemble_estimates
 from flowpose.pose.estimation.from_video import estimate_pose
 from flowpose.pose.estimation.people import find_people
 from planning import code_digest
@@ -47,7 +52,7 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     np.testing.assert_allclose(centres, WALK, atol=1)
     np.testing.assert_allclose(people.joints_3d, np.broadcast_to(BODY, (51, 33, 3)), atol=0.01)
     assert people.skeleton.joints == MEDIAPIPE_33.joints
-    assert people.image_size == SIZE and people.times[-1] == pytest.approx(2.9)
+    assert people.header.video.size == SIZE and people.header.time[-1] == pytest.approx(2.9)
     assert people.estimator == NETWORKS.name
     assert people.estimator in caplog.text
     assert "person 2 is seen in 21 of the 21 frames from 9 to 29" in caplog.text
@@ -110,19 +115,99 @@ def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
     assert f"person 1 is seen in {n} of the {n} frames from 3 to {last}" in caplog.text
 
 
-@pytest.mark.parametrize(
-    ("px_per_frame", "rate", "n_searched"), [(3, 10, 28), (0, 10, 11), (0, 5, 10)]
-)
-def test_frames_in_between_are_searched_while_somebody_is_fast(
-    video, px_per_frame, rate, n_searched
-):
-    """The second frame shows the speed. Slow people are still searched ten times a second."""
+def count_runs(path, **frames):
+    """Return the people, and in how many frames the landmark network has followed somebody."""
     networks = FakeMediaPipe()
-    networks.infer_with_flip_test = Mock(wraps=networks.infer_with_flip_test)
+    networks.infer_near = Mock(wraps=networks.infer_near)
+    people = find_people(path, networks, frames=FrameSettings(**frames))
+    return people, networks.infer_near.call_count
+
+
+@pytest.mark.parametrize(
+    ("px_per_frame", "rate", "n_runs"), [(3, 10, 27), (3, 30, 29), (0, 30, 11), (0, 5, 9)]
+)
+def test_every_frame_is_a_keyframe_while_somebody_is_fast(video, px_per_frame, rate, n_runs):
+    """The second frame shows the speed. Slow people are searched ten times a second."""
     path = video([(100 + px_per_frame * n, 110) for n in range(30)], fps=30)
-    people = find_people(path, networks, frames=FrameSettings(rate=rate))
+    people, count = count_runs(path, rate=rate)
     assert people.frames.tolist() == list(range(0, 30, 30 // rate))
-    assert networks.infer_with_flip_test.call_count == n_searched
+    assert count == n_runs
+
+
+def write_textured(path, x_positions, *, texture_follows=True):
+    """Write a video of a spot amid a dim texture that moves with it, or stands still."""
+    texture = cv2.GaussianBlur(np.random.default_rng(0).uniform(0, 1, SIZE[::-1]), (0, 0), 2)
+    texture = cv2.normalize(texture, None, 0, 90, cv2.NORM_MINMAX).astype(np.uint8)
+    images = np.array([np.roll(texture, x * texture_follows, axis=1) for x in x_positions])
+    for image, x in zip(images, x_positions, strict=True):
+        image[106:115, x - 4 : x + 5] = 255
+    return write_video(path, images[..., None].repeat(3, -1), "ffv1", pixels="yuv444p", fps=30)
+
+
+def test_between_keyframes_the_joints_follow_the_flow(tmp_path):
+    """The person sways, and is at the same place in all keyframes. Interpolation would miss it."""
+    x_positions = [150] * 6 + [150, 153, 152] * 7 + [150]
+    people, count = count_runs(write_textured(tmp_path / "a.mkv", x_positions))
+    assert count == 10
+    ankles = people.joints_2d[:, MEDIAPIPE_33.index["l_ankle"], 0]
+    np.testing.assert_allclose(ankles - ankles[0], np.subtract(x_positions, 150), atol=0.6)
+    # The flow of the left ankle after one and two frames.
+    flow = people.flow[:-2, :2, METRO_14.index["l_ankle"], 0]
+    steps = np.diff(x_positions)
+    np.testing.assert_allclose(flow, np.c_[steps[:-1], steps[:-1] + steps[1:]], atol=0.1)
+
+
+def test_where_the_flow_fails_the_network_runs_on_the_frames_between(tmp_path):
+    """The person jumps right after a keyframe, and the texture does not follow."""
+    x_positions = [150] * 7 + [158] * 6
+    path = write_textured(tmp_path / "a.mkv", x_positions, texture_follows=False)
+    people, _ = count_runs(path)
+    np.testing.assert_allclose(people.joints_2d[:, 23:25, 0].mean(1), x_positions, atol=1)
+
+
+def write_visitors(path, *visits):
+    """Write a video at 10 Hz. In each visit of 1 s, somebody wears a colour, or nobody is there."""
+    images = np.zeros((10 * len(visits), SIZE[1], SIZE[0], 3), np.uint8)
+    for n, colour in enumerate(visits):
+        if colour:
+            images[10 * n : 10 * n + 10, 80:150, 135:165] = colour
+            images[10 * n : 10 * n + 10, 106:115, 146:155] = 255
+    return write_video(path, images, "ffv1", pixels="yuv444p", fps=10)
+
+
+@pytest.mark.parametrize(("second_colour", "n_people"), [((85, 0, 5), 1), ((0, 0, 90), 2)])
+def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_colour, n_people):
+    path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, second_colour)
+    people = find_people(path, NETWORKS, frames=FrameSettings())
+    assert people.frames.tolist() == [*range(10), *range(40, 50)]
+    assert people.numbers.max() == n_people
+
+
+def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
+    path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, (90, 0, 0))
+    people = find_people(path, NETWORKS, frames=FrameSettings())
+    estimates = to_joints(people, "a"), to_detections(people, "a")
+    pose, _ = assemble_estimates(
+        *estimates, people.header, PinholeCamera.from_header(people.header)
+    )
+    assert pose.missing == tuple(range(10, 40))
+
+
+def test_bones_outside_the_image_do_not_make_a_person_a_false_positive(video):
+    """As in pull-ups: the network only guesses the legs, and they change by half their length."""
+
+    class Guessing(FakeMediaPipe):
+        lengths = cycle([1, 2])
+
+        def infer(self, image):
+            if (result := super().infer(image)) is not None:
+                result.values[25:, 2:5] *= next(self.lengths)
+            return result
+
+    low, high = ([(150, y)] * 20 for y in (228, 110))
+    assert len(find_people(video(low, fps=10), Guessing(), frames=FrameSettings()).frames) == 20
+    with pytest.raises(InputError, match="finds nobody"):
+        find_people(video(high, fps=10), Guessing(), frames=FrameSettings())
 
 
 def test_a_start_beyond_the_end_is_refused(video):

@@ -115,6 +115,17 @@ def test_the_flip_test_averages_results_that_agree(original, mirrored, x):
     assert (result and result.roi[0, 0]) == x
 
 
+@pytest.mark.parametrize(
+    ("results", "flip", "x"),
+    [((101,), False, 101), ((153,), True, 102), ((108, 149), False, 107), ((130, 154), False, 101)],
+)
+def test_a_second_run_is_made_only_if_the_first_is_not_as_expected(results, flip, x):
+    """The person is expected at 100. In the mirrored image, 153 is 102. Further runs would fail."""
+    image = np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
+    result = ScriptedMediaPipe(*results).infer_near(image, np.tile([100.0, 0], (33, 1)), flip)
+    assert result.roi[0, 0] == x
+
+
 def test_other_files_are_refused(files, tmp_path):
     detector, _ = files
     with pytest.raises(

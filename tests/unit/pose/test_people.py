@@ -4,14 +4,18 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from video_files import all_frames
 
 from flowpose.errors import InputError
+from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
+from flowpose.io.hdf5 import round_for_storage
 from flowpose.io.people_file import read_people, write_people
 from flowpose.io.readers.people import match_person, read_detections, read_joints
 from flowpose.io.video.frame_selection import FrameSettings
-from flowpose.pose.estimation.people import write_people_table
+from flowpose.pose.estimation.overview import write_people_table
 from flowpose.types.estimates import Detections, joints_from_detections
+from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
 from planning.configuration import complete
 
@@ -51,8 +55,17 @@ def people(rng):
     pixels = 150 * world[..., :2] + np.float32([250, 240]) + 100 * numbers[:, None, None]
     confidence = rng.uniform(0.1, 1, (5, 33)).astype(np.float32)
     skeleton = Skeleton.with_midpoints(MEDIAPIPE_33.joints)
-    times = np.arange(F) / 3
-    return People(frames, numbers, pixels, world, confidence, skeleton, times, SIZE, "Estimator 1")
+    flow = np.float16([1, 2, 3])[:, None, None] * np.ones((5, 3, 14, 2), np.float16)
+    fb_error = np.float16(frames[:, None] * np.ones(14))
+    shifts = np.tile(np.eye(3), (F, 1, 1))
+    shifts[:, 0, 2] = range(F)
+    background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)), np.zeros(F))
+    arrays = frames, numbers, pixels, world, confidence, flow, fb_error
+    header = all_frames(np.arange(F) / 3, SIZE)
+    # The file rounds its values.
+    for array, unit in ((pixels, "px"), (world, "m"), (confidence, "")):
+        array[:] = round_for_storage(array, unit)
+    return People(*arrays, skeleton, header, range(F), background, "Estimator 1")
 
 
 @pytest.fixture
@@ -63,9 +76,12 @@ def file(people, tmp_path, provenance):
 
 def test_people_come_back_as_they_were(people, file):
     loaded = read_people(file)
-    for name in ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "times"):
+    for name in ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "flow", "fb_error"):
         np.testing.assert_array_equal(getattr(loaded, name), getattr(people, name))
-    assert (loaded.image_size, loaded.estimator, loaded.skeleton) == (
+    np.testing.assert_array_equal(loaded.header.time, people.header.time)
+    np.testing.assert_array_equal(loaded.background.homography, people.background.homography)
+    assert loaded.searched == range(F)
+    assert (loaded.header.video.size, loaded.estimator, loaded.skeleton) == (
         SIZE,
         "Estimator 1",
         people.skeleton,
@@ -85,6 +101,24 @@ def test_a_reader_gives_one_person(people, file, person, rows, frame_range):
     assert detections.frames[detections.detected.any(1)].tolist() == people.frames[rows].tolist()
     for read in (detections, joints):
         assert (read.n_frames, read.image_size, read.numbering) == (F, SIZE, "video")
+
+
+def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
+    """The frames have half the size, and their crop moves by 10 px of the video in each."""
+    track, index = people.select_person(1), np.arange(1, 5)
+    view = TrackingCrop(np.array([(10 * t, 0, 400, 400) for t in range(4)]), (200, 200))
+    header = FramesHeader(index, people.header.time[index], people.header.video, view)
+    keypoints = np.full((4, 14, 2), 50.0)
+    keypoints[1] = np.nan
+    flow, background = track.select_flow(keypoints, header)
+    np.testing.assert_allclose(flow.tracks[:, 0, 0], [(45.5, 50.5), (41, 51), (36.5, 51.5)])
+    is_known = np.isfinite(flow.tracks).all((2, 3))
+    assert is_known.tolist() == [[1, 0, 1, 0], [1, 0, 0, 0], [1, 0, 0, 0]]
+    assert flow.fb_error[[0, 2], 0].tolist() == [0.5, 1.5]
+    assert background.homography[:, 0, 2].tolist() == [1, 2, 3, 4]
+
+    every_other = replace(header, index=np.array([0, 2, 4, 6]))
+    assert track.select_flow(keypoints, every_other) is None
 
 
 def test_a_number_that_nobody_has_is_refused(file):
@@ -121,7 +155,7 @@ def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
     assert (second["video"], second["crop"]) == ("my.mp4", [1, 2, 30, 40])
     assert "fps" not in second
     settings = {key: second["frames"][key] for key in ("first", "start", "end")}
-    assert FrameSettings(**settings).select(people.times) == range(2, 4)
+    assert FrameSettings(**settings).select(people.header.time) == range(2, 4)
 
 
 @pytest.mark.parametrize(

@@ -69,13 +69,15 @@ def test_joints_in_other_units_are_refused(moving, factor, length, question):
         check_size(moving * factor, "p.npz: joints_3d")
 
 
-def test_joints_that_are_fractions_of_the_persons_height_are_refused(moving):
+def test_joints_that_are_fractions_of_the_persons_height_give_a_warning(moving, caplog):
     """As a whole, or frame by frame."""
     heights = np.ptp(moving[..., 1], axis=1)
     for height in (heights.max(), heights[:, None, None]):
-        with pytest.raises(InputError, match=r"in units of the height.*by 1\.07"):
-            check_size(moving / height, "p.npz")
+        caplog.clear()
         check_size(1.07 * moving / height, "p.npz")
+        assert not caplog.text
+        check_size(moving / height, "p.npz")
+        assert re.search("WARNING .* p.npz: .* as in units of the height", caplog.text)
 
 
 def test_limbs_that_are_not_known_do_not_count(moving):
@@ -110,20 +112,19 @@ def test_left_and_right_swapped_in_some_frames_are_not_reported_as_mirrored(flex
 @pytest.mark.parametrize(
     ("px_per_unit", "value_range", "width"), [(240, "-1 to 1", None), (640, "0 to 1", 320)]
 )
-def test_joints_that_are_fractions_of_the_image_are_refused(
-    moving, joints_2d, px_per_unit, value_range, width
+def test_joints_that_are_fractions_of_the_image_give_a_warning(
+    moving, joints_2d, px_per_unit, value_range, width, caplog
 ):
     used = header(30, width=width)
     check_shape(moving, used.view.to_frame(joints_2d), used, "p.npz")
-    message = (
-        f"p.npz: the joints seem to be fractions of the image, from {value_range} .scale them to m"
-    )
-    with pytest.raises(InputError, match=message):
-        check_shape(moving * PX_PER_M / px_per_unit, used.view.to_frame(joints_2d), used, "p.npz")
+    assert not caplog.text
+    check_shape(moving * PX_PER_M / px_per_unit, used.view.to_frame(joints_2d), used, "p.npz")
+    assert f"p.npz: the joints seem to be fractions of the image, from {value_range}" in caplog.text
 
 
-def test_a_child_in_metres_is_not_refused(moving, joints_2d):
+def test_a_child_in_metres_gives_no_warning(moving, joints_2d, caplog):
     check_shape(0.55 * moving, joints_2d, header(30), "p.npz")
+    assert not caplog.text
 
 
 @pytest.mark.parametrize(

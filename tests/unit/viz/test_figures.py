@@ -1,5 +1,6 @@
 """The numbers that figures show, and the previews from which they are drawn."""
 
+import cv2
 import numpy as np
 import pytest
 from matplotlib.colors import to_hex
@@ -157,6 +158,10 @@ def shrink(frames, folder, provenance):
     return ImageReader(folder / "small.h5")
 
 
+def decode(reader, indices):
+    return [cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB) for _, jpeg in reader.read_jpegs(indices)]
+
+
 def test_the_same_figure_gives_the_same_file(tmp_path):
     for name in ("a", "b"):
         figure = Figure(figsize=(1, 1))
@@ -169,7 +174,7 @@ def test_the_same_figure_gives_the_same_file(tmp_path):
 def test_all_frames_are_there_and_look_as_they_were(tmp_path, provenance):
     colours = np.array([[200, 30, 30], [30, 200, 30], [30, 30, 200]], np.uint8)
     small = shrink(np.tile(colours[:, None, None], (1, 480, 800, 1)), tmp_path, provenance)
-    for (_, image), colour in zip(small.read_images(range(3)), colours, strict=True):
+    for image, colour in zip(decode(small, range(3)), colours, strict=True):
         assert image.shape == (384, 640, 3)
         assert np.abs(image.astype(int) - colour).max() < 6
 
@@ -178,7 +183,7 @@ def test_the_more_frames_the_smaller_they_are(rng, tmp_path, provenance, monkeyp
     frames = np.tile(rng.integers(0, 255, (360, 640, 3), np.uint8), (3, 1, 1, 1))
     for side in (640, 480, 400, 320, 240, 200, 160, 160):
         small = shrink(frames, tmp_path, provenance)
-        assert next(small.read_images([0]))[1].shape[1] == side
+        assert decode(small, [0])[0].shape[1] == side
         n_bytes = sum(len(jpeg) for _, jpeg in small.read_jpegs(range(3)))
         monkeypatch.setattr("flowpose.viz.previews._MAX_BYTES", n_bytes - 1)
 
@@ -188,4 +193,4 @@ def test_damaged_small_frames_are_named(rng, tmp_path, provenance):
     path = tmp_path / "small.h5"
     path.write_bytes(path.read_bytes().replace(b"JFIF", b"JFIG"))
     with pytest.raises(InputError, match=r"small\.h5.*damaged"):
-        list(small.read_images(range(3)))
+        decode(small, range(3))

@@ -22,7 +22,9 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         hdf5.add(h5, "frame", people.frames, axes="row")
         hdf5.add(h5, "person", people.numbers, axes="row")
         for name in ("joints_2d", "joints_3d", "confidence"):
-            hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
+            hdf5.add_joints(
+                h5, name, getattr(people, name), people.skeleton.joints, "row", compact=True
+            )
         joints = METRO_14.joints
         hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)
         hdf5.add(h5, "fb_error", people.fb_error, axes="row joint", unit="px", joints=joints)

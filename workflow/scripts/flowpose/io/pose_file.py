@@ -133,7 +133,7 @@ def write_keypoints(
         if sparse_flow is not None:
             flow, joints = sparse_flow.joints, METRO_14.joints
             for step, tracks in enumerate(flow.tracks, 1):
-                add_joints(h5, f"tracks/{step}", tracks, joints)
+                add_joints(h5, f"tracks/{step}", tracks, joints, compact=True)
             add(h5, "fb_error", flow.fb_error, axes="pair joint", unit="px", joints=joints)
             add_background_flow(h5, sparse_flow.background)
 

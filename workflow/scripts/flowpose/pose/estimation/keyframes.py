@@ -1,8 +1,9 @@
 """Running the networks only on keyframes, and carrying the joints between them by optical flow.
 
-There are ten keyframes a second, and more while the tracker could lose somebody. From one keyframe,
-a person's joints follow the flow to the next. If they arrive where the network sees them, the flow
-was right, and gives the joints in the frames between. If not, the network runs on these, too.
+There are ten keyframes a second, and every frame is one while somebody is fast, occluded or lost.
+From one keyframe, a person's joints follow the flow to the next. If they arrive where the network
+sees them, the flow was right, and gives the joints in the frames between. If not, the network runs
+on these frames, too.
 """
 
 from collections.abc import Container
@@ -21,14 +22,14 @@ from flowpose.geometry.vectors import norm
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.tracker import Observation, Tracker
 
-# The regular rate of keyframes. At 6 Hz, the error of the joints is 1 to 3 mm larger.
+# The regular rate of keyframes. Within 0.1 s, limbs keep their look, and move almost straight.
 _KEYFRAME_RATE_HZ = 10
 # The flow has failed if it misses a visible joint by more than this, in radii of the person's ROI.
 _MAX_DRIFT_RADII = 0.1
 # A joint with a lower confidence is hidden. The flow there is that of something else.
 _MIN_CONFIDENCE = 0.5
-# The landmarks that the pose uses. The other ones, of face and fingers, do not ask for keyframes.
-_IS_USED = np.array(
+# Only the joints of the limbs count. Face, fingers and feet are small, and often lost.
+_IS_LIMB = np.array(
     [
         name.endswith(("shoulder", "elbow", "wrist", "hip", "knee", "ankle"))
         for name in MEDIAPIPE_33.joints
@@ -122,7 +123,7 @@ class KeyframeTracker:
         carried = self._carry(frames, first)
         drift = last.joints_2d - carried[-1]
         drift_radii = norm(drift) / last.radius
-        is_visible = _IS_USED & (np.minimum(first.confidence, last.confidence) >= _MIN_CONFIDENCE)
+        is_visible = _IS_LIMB & (np.minimum(first.confidence, last.confidence) >= _MIN_CONFIDENCE)
         # Where the image has no texture, the flow is unknown. That matters only if the joint moves.
         motion_radii = norm(last.joints_2d - first.joints_2d) / last.radius
         error_radii = np.where(np.isnan(drift_radii), motion_radii, drift_radii)

@@ -39,8 +39,8 @@ _LANDMARK_OUTPUT_SIZES = (39 * 5, 1, 64 * 64 * 39, 39 * 3)
 _HEATMAP_RADIUS_CELLS = 3
 # The two results of the flip test are of the same pose if they differ by less on average.
 _MAX_FLIP_DIFFERENCE_PX = 10
-# One result is enough if it is this near to the expected landmarks on average.
-_MAX_SURPRISE_PX = 5
+# The network often confuses fast legs. If they are farther from the prediction, it runs twice.
+_MAX_LEG_MOTION_PX = 6
 _MIRRORED = MEDIAPIPE_33.mirror_permutation()
 _LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
@@ -173,8 +173,10 @@ class MediaPipe:
             The landmarks, or None if there is nobody in the image or in its mirror image.
         """
         result = self._infer_flipped(image, flip)
-        if result is not None and _is_same_pose(result.joints_2d, expected, _MAX_SURPRISE_PX):
-            return result
+        if result is not None and _is_same_pose(result.joints_2d, expected):
+            leg_motion = norm(result.joints_2d - expected)[_LEGS].mean()
+            if leg_motion <= _MAX_LEG_MOTION_PX:
+                return result
         return _combine(result, self._infer_flipped(image, not flip), expected)
 
     def _infer_flipped(self, image: UInt8[np.ndarray, "256 256 3"], flip: bool) -> Landmarks | None:
@@ -255,12 +257,12 @@ def _make_anchors() -> Float[np.ndarray, "2254 2"]:
     return np.array(anchors)
 
 
-def _is_same_pose(first: Pixels, second: Pixels, tolerance_px: float) -> bool:
+def _is_same_pose(first: Pixels, second: Pixels) -> bool:
     """Tell whether two sets of landmarks (px of the network's input) agree, also in their legs."""
     distances = norm(first - second)
     # If only the legs are swapped, the average would put both of them in the middle.
     legs_swapped = norm(first - second[_MIRRORED])[_LEGS].sum() < distances[_LEGS].sum()
-    return bool(distances.mean() <= tolerance_px and not legs_swapped)
+    return bool(distances.mean() <= _MAX_FLIP_DIFFERENCE_PX and not legs_swapped)
 
 
 def _combine(
@@ -269,7 +271,7 @@ def _combine(
     """Average two results. If they disagree, take the one nearer to `expected`, or the first."""
     if first is None or second is None:
         return second if first is None else first
-    if _is_same_pose(first.joints_2d, second.joints_2d, _MAX_FLIP_DIFFERENCE_PX):
+    if _is_same_pose(first.joints_2d, second.joints_2d):
         return Landmarks((first.values + second.values) / 2, (first.roi + second.roi) / 2)
     target = first.joints_2d if expected is None else expected
     return min(first, second, key=lambda result: norm(result.joints_2d - target).sum())

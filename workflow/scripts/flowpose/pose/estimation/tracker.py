@@ -25,6 +25,8 @@ A track is in one of these states:
 * *Confirmed*: it started in full view, or has survived half a second as a tentative track.
 * *Lost*: it is confirmed, but was not observed in the latest frame. After a second, it is deleted.
 
+A confirmed track is deleted, too, if its bone lengths are very unstable.
+
 Distances are measured in radii of a person's ROI, so that they do not depend on the person's size
 in the image. One radius is about the distance from the hips to the top of the head.
 """
@@ -86,7 +88,8 @@ _SCENE_CUT_DIFFERENCE = 0.15
 
 # --- False positives ---
 # The networks also take chairs, trees and shadows for people. From one observation to the next, the
-# bones of these false positives change their lengths by 15 % and more, those of people by up to 8 %.
+# bones of these false positives change their lengths mostly by 15 % and more, and those of people
+# by up to 8 % (measured in 13 videos).
 MAX_BONE_JITTER = 0.12
 # Below this frame rate, the bones of people may change as much as those of false positives.
 _MIN_JITTER_RATE_HZ = 9.5
@@ -117,8 +120,9 @@ _GATE_SIZE_RATIO = 1.4
 # --- Motion ---
 # The velocity is an exponential moving average with this time constant, because the ROI is noisy.
 _VELOCITY_TIME_CONSTANT_S = 0.15
-# People whose joints are slower than this on average are not lost when frames are skipped.
-_SLOW_SPEED_RADII_PER_S = 1.6
+# Frames are skipped only while the joints are slower than this on average. Twice as much costs up
+# to 3 mm of accuracy.
+_SLOW_SPEED_RADII_PER_S = 0.8
 
 # --- The mask of a person: a stick figure with a trunk, about as thick as a real body ---
 _MASK_LIMB_WIDTH_RADII = 0.14
@@ -666,7 +670,7 @@ class _TiledDetector:
         _paint_over(downscaled, mask)
 
         tiles = _make_tiles(*size)
-        if not search_everywhere:
+        if self._last_search and not search_everywhere:
             changes = {tile: self._measure_change(tile, background, frame) for tile in tiles}
             tiles = [
                 tile for tile in tiles if changes[tile] > _CHANGED_TILE_FRACTION * tile.side**2
@@ -680,11 +684,11 @@ class _TiledDetector:
         self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
     ) -> float:
         """Count the px of a tile that have changed since its last search; all, if that is old."""
-        last_frame, last_background = self._last_search.get(tile, (-np.inf, background))
+        last_frame, last_background = self._last_search[tile]
         if frame - last_frame >= self._static_interval_frames:
             return np.inf
         difference = np.abs(tile.cut(background) - tile.cut(last_background))
-        return np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS)
+        return float(np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS))
 
     def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
         """Run the detector on one tile, and return the ROIs in px of the downscaled image."""
