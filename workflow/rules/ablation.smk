@@ -9,7 +9,12 @@ rule ablation_table:
             for name in SEQUENCES
         ],
         flows=[
-            Path(TABLES, row.variant, name + dataset.cache, f"flow_scores_{row.cycle}.h5")
+            Path(
+                TABLES,
+                row.variant,
+                name + dataset.cache,
+                f"flow_scores_{row.cycle}.h5",
+            )
             for row in dataset.ablation_rows
             for name in SEQUENCES
         ],

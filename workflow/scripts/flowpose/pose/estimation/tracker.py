@@ -88,8 +88,8 @@ _SCENE_CUT_DIFFERENCE = 0.15
 
 # --- False positives ---
 # The networks also take chairs, trees and shadows for people. From one observation to the next, the
-# bones of these false positives change their lengths mostly by 15 % and more, and those of people
-# by up to 8 % (measured in 13 videos).
+# bones of these false positives mostly change their lengths by 15 % and more. Those of people
+# change by up to 8 % (measured in 13 videos).
 MAX_BONE_JITTER = 0.12
 # Below this frame rate, the bones of people may change as much as those of false positives.
 _MIN_JITTER_RATE_HZ = 9.5
