@@ -533,7 +533,7 @@ def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     assert distance(scene.refined(estimate, repair=False, energy=changed).pose, default) > 1e-7
 
 
-@pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 6.5)], ids=["walk", "run"])
+@pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 7)], ids=["walk", "run"])
 def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     """With a cutoff of 4 Hz, the runner would lose 17 degrees: the knee straightens briefly."""
     joints, time = captured(clip)

@@ -29,9 +29,8 @@ The energy is the sum of huber(e) over every component e of these residuals:
 
 huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
 The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
-`_compute_flow_sigma`, `_compute_contact_sigma`, `_compute_acceleration_sigma` and
-`_compute_expectation_error`. Weights, sigmas and the expected acceleration are computed once from
-what is given, and do not change with the pose.
+`_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
+and the expected acceleration are computed once from what is given, and do not change with the pose.
 
 Every term but the last is a finite difference in time, of order 0, 1 or 2, of a *feature* of single
 frames: a variable, a projected joint, the length of a bone, or the position of an ankle. So the
@@ -72,12 +71,14 @@ _MAX_CUTOFF_PER_FPS = 0.4
 # The power of the motion is measured from this frequency up to the cutoff.
 _MIN_MOTION_HZ = 1
 # The power of the estimate's noise from there to the cutoff, as a multiple of its power above the
-# cutoff, where there is only noise.
-_NOISE_POWER_RATIO = 8
+# cutoff, where there is only noise. It is about 8, and more is taken because local powers scatter.
+_NOISE_POWER_RATIO = 12
 # Noise in that band which every estimate has, even an interpolated one that shows none above it.
 _MIN_NOISE_M = 0.003
 # Powers are averaged over time by a Gaussian of this sigma, about a runner's step.
 _POWER_FILTER_S = 0.3
+# sigma_acceleration grows by this multiple of the RMS of the expected acceleration.
+_SIGMA_PER_EXPECTED_RMS = 3.0
 # The low-pass filter spreads an error of the estimate this far, forward and backward in time.
 _ERROR_SPREAD_S = 0.2
 # Added to squares, so that bones without length cause no division by 0.
@@ -246,7 +247,10 @@ class PoseEnergy:
             time,
         )
         acceleration_sigma = _compute_acceleration_sigma(joints, root, inv_dt, config)
-        acceleration_sigma += _compute_expectation_error(self._expected_acceleration, time)
+        # The expected acceleration lacks the sharpest peaks. With a larger sigma there, prior and
+        # keypoints restore them. Unlike the speed, this part does not grow with the noise.
+        expected_rms = np.sqrt(_measure_power(self._expected_acceleration, time))
+        acceleration_sigma += _SIGMA_PER_EXPECTED_RMS * expected_rms
         # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
         self._factors = {
             "prior": prior_weights[..., None] / config.sigma_prior_m,
@@ -462,22 +466,6 @@ def _compute_expected_acceleration(
     is_reliable = np.zeros(acceleration.shape, bool)
     is_reliable[:, :-3] = np.repeat(joint_is_reliable, 3, axis=1)
     return np.where(is_reliable, gain[1:-1] * keep_below(acceleration, cutoff_hz), 0)
-
-
-def _compute_expectation_error(
-    expected: Float[np.ndarray, "n 45"], time: Times
-) -> Float[np.ndarray, "n 45"]:
-    """Compute how uncertain the expected acceleration is, m per (0.1 s)².
-
-    It lacks the sharpest peaks, so its error is taken to be as large as the joint's RMS
-    acceleration. This lets the keypoints restore the peaks of real, fast motion. Unlike the speed,
-    it does not grow with the estimate's noise.
-
-    Returns:
-        What is added to sigma_acceleration.
-    """
-    power = _measure_power(expected, time).reshape(-1, _N_JOINTS + 1, 3).sum(-1)
-    return np.sqrt(power).repeat(3, axis=1)
 
 
 def _measure_power(values: Float[np.ndarray, "n 45"], time: Times) -> Float[np.ndarray, "n 45"]:
