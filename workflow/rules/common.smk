@@ -183,6 +183,11 @@ def is_paper(w):
     return sequence(w).is_paper
 
 
+def stores_compactly(w):
+    """Own videos may be long, so their joints are rounded. Experiments keep all digits."""
+    return config["pose_first"] and not is_paper(w)
+
+
 def crops_to_person(w):
     return sequence(w).entry["crop"] == "person"
 

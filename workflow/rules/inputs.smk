@@ -94,6 +94,7 @@ rule estimates:
         fps=lambda w: sequence(w).entry["fps"],
         choice=lambda w: frame_choice(w) if uses_people_file(w) else None,
         paper=is_paper,
+        compact=stores_compactly,
         focal_length=lambda w: sequence(w).entry["focal_length"],
         intrinsics=lambda w: sequence(w).entry["intrinsics"],
         # Only known for Human3.6M, whose videos some users have scaled.

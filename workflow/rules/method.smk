@@ -84,6 +84,7 @@ rule pose_refined:
         mem_mb=lambda w, input, attempt: attempt * (1000 + input.size_mb // 2),
     params:
         settings=refinement,
+        compact=stores_compactly,
         content=lambda w: content(depth_network(w)),
         module=lambda w: sequence(w).module("refine"),
         code=lambda w: code_digest("refine_pose.py", sequence(w).module("refine")),

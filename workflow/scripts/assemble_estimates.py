@@ -76,5 +76,5 @@ with job(snakemake) as provenance:
         logging.warning("nobody was found, so this sequence keeps its first flow")
         pose, keypoints = make_empty_estimates(len(header.index))
         sparse_flow = None
-    write_pose(output.pose, RefinedPose(pose), provenance, header)
-    write_keypoints(output.keypoints, keypoints, provenance, sparse_flow)
+    write_pose(output.pose, RefinedPose(pose), provenance, header, compact=params.compact)
+    write_keypoints(output.keypoints, keypoints, provenance, sparse_flow, compact=params.compact)

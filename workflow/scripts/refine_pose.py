@@ -30,4 +30,4 @@ with job(snakemake) as provenance:
             progress=progress(snakemake, "step"),
             **params.settings,
         )
-    write_pose(snakemake.output[0], refined, provenance)
+    write_pose(snakemake.output[0], refined, provenance, compact=params.compact)

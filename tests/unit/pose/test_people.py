@@ -63,7 +63,7 @@ def people(rng):
     arrays = frames, numbers, pixels, world, confidence, flow, fb_error
     header = all_frames(np.arange(F) / 3, SIZE)
     # The file rounds its values.
-    for array, unit in ((pixels, "px"), (world, "m"), (confidence, "")):
+    for array, unit in ((pixels, "px"), (world, "m")):
         array[:] = round_for_storage(array, unit)
     return People(*arrays, skeleton, header, range(F), background, "Estimator 1")
 

@@ -29,7 +29,12 @@ from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
 
 def write_pose(
-    path: File, refined: RefinedPose, provenance: Provenance, header: FramesHeader | None = None
+    path: File,
+    refined: RefinedPose,
+    provenance: Provenance,
+    header: FramesHeader | None = None,
+    *,
+    compact: bool = False,
 ) -> None:
     """Write pose_k.h5.
 
@@ -38,13 +43,14 @@ def write_pose(
         refined: The pose, with its repairs and its loss if it has any.
         provenance: How the file is made.
         header: The header of frames.h5, to keep a copy: frames.h5 may be deleted.
+        compact: Whether to round the joints far below their errors, to save disk.
     """
     pose = refined.pose
     with create(path, provenance) as h5:
         for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
             if (array := getattr(pose, name)) is not None:
                 joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
-                add_joints(h5, name, array, joints)
+                add_joints(h5, name, array, joints, compact=compact)
         add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
         add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
@@ -115,6 +121,8 @@ def write_keypoints(
     keypoints: Keypoints,
     provenance: Provenance,
     sparse_flow: SparseFlow | None = None,
+    *,
+    compact: bool = False,
 ) -> None:
     """Write keypoints.h5.
 
@@ -123,9 +131,10 @@ def write_keypoints(
         keypoints: The 2D keypoints in px of the frames, with their confidence.
         provenance: How the file is made.
         sparse_flow: The flow at the keypoints and of the background.
+        compact: Whether to round the joints far below their errors, to save disk.
     """
     with create(path, provenance) as h5:
-        add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
+        add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints, compact=compact)
         add_joints(h5, "confidence", keypoints.confidence, METRO_14.joints)
         if keypoints.feet is not None:
             axes = "frame joint x_y_confidence"
@@ -133,7 +142,7 @@ def write_keypoints(
         if sparse_flow is not None:
             flow, joints = sparse_flow.joints, METRO_14.joints
             for step, tracks in enumerate(flow.tracks, 1):
-                add_joints(h5, f"tracks/{step}", tracks, joints, compact=True)
+                add_joints(h5, f"tracks/{step}", tracks, joints, compact=compact)
             add(h5, "fb_error", flow.fb_error, axes="pair joint", unit="px", joints=joints)
             add_background_flow(h5, sparse_flow.background)
 
