@@ -128,6 +128,9 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
 def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
     """Return the walking bouts in the frames that show both legs, apart from brief occlusions."""
     joints = pose.joints_world
+    if pose.camera.position is not None:
+        # Each step measures a moving ground more exactly than the path from the feet does.
+        joints = joints - (pose.camera.position @ pose.camera_to_world[:3, :3].T)[:, None]
     legs = ANKLES + KNEES + HIPS
     if not np.isfinite(joints[:, legs]).all():
         return []

@@ -3,6 +3,8 @@
 Each cue gives a log-likelihood for each of the `ZOOMS`, and their sum gives the posterior.
 """
 
+import math
+
 import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d
@@ -23,16 +25,22 @@ _MAX_ERROR = 0.2
 _ROOT_SIGMA_S = 0.4
 # That of an ankle relative to the root needs little, and must not be mixed with the swing.
 _ANKLE_SIGMA_S = 0.03
-# The next four values were fitted to the errors on motion capture of CMU, seen by random cameras.
+# The next values were fitted to the errors on motion capture of CMU, seen by random cameras.
 # The error of log(zoom) in a long, regular walk.
 _MIN_FEET_ERROR = 0.1
 # Its error per median deviation of the frames from each other.
-_ERROR_PER_DEVIATION = 0.55
+_ERROR_PER_DEVIATION = 0.5
+# Its error per fraction of the contacts in which the foot moves the wrong way.
+_ERROR_PER_CONTRADICTION = 0.6
+# Its error if there is a contact for only a quarter of the time, as in running.
+_ERROR_PER_FLIGHT = 0.25
 # A change of posture looks like a change of depth by about this much.
 _DEPTH_ERROR_M = 0.1
 # The network flattens a pose whose depth it is not sure of, and heels roll forward. So the feet
 # give too short a focal length, by this fraction of the error.
 _BIAS_PER_ERROR = 0.8
+# Frames with a lower weight have no contact or no motion, apart from rounding errors.
+_MIN_WEIGHT_M2 = 1e-12
 
 
 def estimate_zoom(log_likelihood: Values) -> tuple[float, float] | None:
@@ -78,7 +86,7 @@ def score_by_feet(
     ankle_steps = _smooth_steps(joints[:, ANKLES, 2], _ANKLE_SIGMA_S, time)
     weights = np.nan_to_num(contact * root_steps**2)
     # A foot that swings along the line of sight also rests in the image, but it moves forward.
-    moves_back = (ankle_steps * root_steps < 0) & (weights > 0)
+    moves_back = (ankle_steps * root_steps < 0) & (weights > _MIN_WEIGHT_M2)
     if not moves_back.any():
         return no_evidence
     log_ratios = np.log(-ankle_steps[moves_back] / np.tile(root_steps, 2)[moves_back])
@@ -87,8 +95,14 @@ def score_by_feet(
     deviation = _weighted_median(np.abs(log_ratios - log_ratio), weights[moves_back])
     contradicting_fraction = np.average(~moves_back, weights=weights)
     depth_range = np.ptp(np.nancumsum(np.append(0, root_steps))) * np.exp(log_ratio)
-    errors = _ERROR_PER_DEVIATION * deviation, contradicting_fraction, _DEPTH_ERROR_M / depth_range
-    error = np.linalg.norm([_MIN_FEET_ERROR, *errors])
+    support = (weights * moves_back).max(1).sum() / np.nansum(root_steps**2)
+    error = math.hypot(
+        _MIN_FEET_ERROR,
+        _ERROR_PER_DEVIATION * deviation,
+        _ERROR_PER_CONTRADICTION * contradicting_fraction,
+        _ERROR_PER_FLIGHT * (support**-0.5 - 1),
+        _DEPTH_ERROR_M / depth_range,
+    )
     if error > _PRIOR_SCALE:
         return no_evidence
     return _log_student((np.log(ZOOMS / zoom) - log_ratio) / error - _BIAS_PER_ERROR)

@@ -26,7 +26,7 @@ from flowpose.types.camera import Rotations
 from flowpose.types.flow import BackgroundFlow
 
 # The flow is sampled at these nine points, which have the mean 0 and the standard deviation 1.
-_GRID = np.sqrt(1.5) * np.array(list(product((-1, 0, 1), repeat=2)))
+_GRID = 1.5**0.5 * np.array(list(product((-1, 0, 1), repeat=2)), np.float32)
 # A camera rests if the background stays within this fraction of the image: 1 cm at a person.
 _MAX_REST_SHIFT = 0.002
 # No hand is that still for so long. So the camera also rests while the background is hidden.
@@ -45,6 +45,8 @@ _MIN_FLOW_ERROR = 0.0003
 # Errors of lens and hand repeat in each window. So the whole video counts only as the five
 # parameters that a homography has beyond a rotation.
 _DEGREES_OF_FREEDOM = 5
+# So many frames are fitted at a time, which limits the memory.
+_BATCH_FRAMES = 5000
 
 _Field = Float[np.ndarray, "n 9 2"]  # points or their flow, for each frame or window
 _Angles = Float[np.ndarray, "n 3"]  # w, rad
@@ -74,9 +76,8 @@ class CameraMotion:
             duration = time[gap.stop - 1] - time[max(gap.start - 1, 0)]
             self.unseen[gap] = duration > _MAX_GAP_S or not known.any()
 
-        homography = background.homography[known].astype(float)
-        centre, spread = background.centre[known], background.spread[known]
-        self._points = centre[:, None] + spread[:, None] * _GRID
+        homography = background.homography[known]
+        self._points = background.centre[known, None] + background.spread[known, None] * _GRID
         self._flow = _sample_flow(homography, self._points)
         shifts = norm(self._flow.cumsum(0)).mean(1)
         self._moves = shifts.max(initial=0) > _MAX_REST_SHIFT * self._side
@@ -140,7 +141,12 @@ class CameraMotion:
         """
         if not self._moves:
             return None
-        angles, _ = _fit_rotation(*self._normalise(self._points, self._flow, zoom))
+        angles = np.concatenate(
+            [
+                _fit_rotation(*self._normalise(self._points[batch], self._flow[batch], zoom))[0]
+                for batch in _batches(len(self._points))
+            ]
+        )
         false_angles = _find_false_rotation(
             *self._normalise(self._window_points, self._window_flow, zoom)
         )
@@ -172,10 +178,19 @@ class CameraMotion:
         return self._compute_misfit(zoom) > allowed
 
 
+def _batches(n_frames: int) -> list[slice]:
+    """Cut the frames into batches."""
+    return [slice(start, start + _BATCH_FRAMES) for start in range(0, n_frames, _BATCH_FRAMES)]
+
+
 def _sample_flow(homography: Float[np.ndarray, "n 3 3"], points: _Field) -> _Field:
     """Compute the flow at points by central differences, which suit the model of small angles."""
-    backward = apply_homography(np.linalg.inv(homography), points)
-    return (apply_homography(homography, points) - backward) / 2
+    flow = np.empty(points.shape, np.float32)
+    for batch in _batches(len(points)):
+        forward = homography[batch].astype(float)
+        ends = (apply_homography(step, points[batch]) for step in (forward, np.linalg.inv(forward)))
+        flow[batch] = np.subtract(*ends) / 2
+    return flow
 
 
 def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:

@@ -97,16 +97,17 @@ def detect_foot_contact(
     """
     inv_dt = TIME_UNIT_S / np.diff(time)[:, None]
     # Unlike px, rays do not change when the crop follows the person.
-    rays = camera.unproject(keypoints)[:-1]
+    ankles = keypoints[:, ANKLES]
+    rays = camera.unproject(ankles)[:-1]
     next_camera = camera.select_frames(slice(1, None))
 
-    def compute_contact(next_pixels: Float[np.ndarray, "n 14 2"]) -> Float[np.ndarray, "n 2"]:
+    def compute_contact(next_pixels: Float[np.ndarray, "n 2 2"]) -> Float[np.ndarray, "n 2"]:
         if rotation is not None:
             next_pixels = next_camera.rotate_pixels(next_pixels, rotation[:-1].mT @ rotation[1:])
         # In m per 0.1 s, for ankles at the depth of the root.
-        speed = norm(next_camera.unproject(next_pixels) - rays)[:, ANKLES] * root[:-1, 2:] * inv_dt
+        speed = norm(next_camera.unproject(next_pixels) - rays) * root[:-1, 2:] * inv_dt
         return np.exp(-((speed / _CONTACT_SPEED_M) ** 2))
 
-    after_flow = keypoints[:-1] + np.nan_to_num(joint_flow)
+    after_flow = ankles[:-1] + np.nan_to_num(joint_flow[:, ANKLES])
     contact_by_flow = flow_weights[:, ANKLES] * compute_contact(after_flow)
-    return np.maximum(contact_by_flow, compute_contact(keypoints[1:]))
+    return np.maximum(contact_by_flow, compute_contact(ankles[1:]))

@@ -25,6 +25,8 @@ _MAX_SHOT_ANGLE_RAD = np.radians(50)
 _MAX_OVERLAP_FRAMES = 60
 # A shot has at least this many frames, so that it has accelerations and an overlap.
 _MIN_SHOT_FRAMES = 6
+# A shot has at most this many frames, which limits the memory.
+_MAX_SHOT_FRAMES = 6000
 
 
 def minimise_stabilised_energy(
@@ -85,20 +87,20 @@ def minimise_stabilised_energy(
         sums[shot] += weights * np.concatenate([shot_joints, shot_root[:, None]], 1) @ to_virtual
         weight_sums[shot] += weights
         histories.append(history)
-    points = sums / weight_sums
-    return points[:, :-1], points[:, -1], histories[0]
+    sums /= weight_sums
+    return sums[:, :-1], sums[:, -1], histories[0]
 
 
 def _cut_into_shots(rotation: Rotations) -> Iterator[slice]:
     """Yield overlapping ranges of frames in which the camera looks in about one direction."""
     axes, start = rotation[..., 2], 0
     while True:
-        has_turned = axes[start + _MIN_SHOT_FRAMES :] @ axes[start] < np.cos(_MAX_SHOT_ANGLE_RAD)
-        if not has_turned.any():
-            yield slice(start, len(axes))
-            return
+        cosines = axes[start + _MIN_SHOT_FRAMES : start + _MAX_SHOT_FRAMES] @ axes[start]
+        has_turned = np.append(cosines < np.cos(_MAX_SHOT_ANGLE_RAD), True)
         length = _MIN_SHOT_FRAMES + int(has_turned.argmax())
-        yield slice(start, start + length)
+        yield slice(start, min(start + length, len(axes)))
+        if start + length >= len(axes):
+            return
         start += length - min(length // 3, _MAX_OVERLAP_FRAMES)
 
 
