@@ -1,5 +1,6 @@
 """Ranges of motion, repetitions and steps, as tables and sentences. See docs/motion.md."""
 
+from collections import Counter
 from dataclasses import dataclass
 
 import numpy as np
@@ -8,10 +9,12 @@ from scipy.ndimage import maximum_filter1d
 
 from flowpose.arrays import Angle, Times
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14
+from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14, NECK, SHOULDERS
+from flowpose.geometry.vectors import mask_points
 from flowpose.kinematics.comparison import PoseComparison
+from flowpose.kinematics.coverage import Coverage, abridge, find_coverage
 from flowpose.kinematics.gait import SIDES, Walk, compute_symmetry_index, find_walks
-from flowpose.kinematics.repetitions import Repetition, find_repetitions
+from flowpose.kinematics.repetitions import Exercise, Repetition, find_exercises
 from flowpose.types.camera import CameraEstimate
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
@@ -45,8 +48,16 @@ _MIN_STEPS_PER_SIDE = 3
 _DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
 # Nobody runs with a lower cadence, so the video must be in slow motion.
 _MIN_RUNNING_CADENCE_PER_MIN = 110
-# An angle takes part in a repetition if its range is at least this fraction of the counted angle's.
+# An angle takes part in a repetition if it has this fraction of the counted part's largest range.
 _MIN_RANGE_FRACTION = 0.5
+# For each body part that can be counted: the joints of its angles, and its name for both sides.
+_JOINTS_OF_PARTS = {
+    "leg": ("hip", "knee"),
+    "arm": ("shoulder", "elbow"),
+    "foot": ("ankle",),
+    "trunk": ("trunk",),
+}
+_BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
 
 
 @dataclass(frozen=True)
@@ -58,10 +69,8 @@ class Motion:
         angles: Each reported angle by its name, such as "left knee flexion", in degrees. It is NaN
             where its joints are not visible.
         walks: The bouts of walking or running.
-        counted_angle: The name of the angle by which the repetitions were counted, or "".
-        repetitions: The repetitions of this angle.
-        other_side_count: The number of repetitions of the other arm or leg, if it moves
-            alternately or afterwards. It is 0 if both sides move together.
+        exercises: The exercise that was counted, followed by a second one that was left out.
+        coverage: The seconds of the video that were measured.
         visibility_note: A sentence about the limbs that are often invisible, or "".
         camera_notes: Sentences about the motion and the estimated focal length of the camera.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
@@ -70,12 +79,16 @@ class Motion:
     time: Times
     angles: dict[str, Angle]
     walks: list[Walk]
-    counted_angle: str
-    repetitions: list[Repetition]
-    other_side_count: int
+    exercises: list[Exercise]
+    coverage: Coverage
     visibility_note: str
     camera_notes: list[str]
     guessed_settings: list[str]
+
+    @property
+    def repetitions(self) -> list[Repetition]:
+        """The repetitions that were counted, of both sides."""
+        return self.exercises[0].repetitions if self.exercises else []
 
 
 def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
@@ -98,12 +111,6 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
     del all_angles
 
     walks = _find_visible_walks(pose)
-    walking = np.zeros(len(time), bool)
-    for walk in walks:
-        start, end = time[walk.frames][[0, -1]]
-        walking |= (time > start - _WALK_MARGIN_S) & (time < end + _WALK_MARGIN_S)
-    exercise_angles = {name: np.where(walking, np.nan, angle) for name, angle in angles.items()}
-    counted_angle, repetitions, other_side_count = _count_repetitions(exercise_angles, time)
 
     video = pose.header.video
     guessed_settings = []
@@ -116,9 +123,8 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
         time=time,
         angles=angles,
         walks=walks,
-        counted_angle=counted_angle,
-        repetitions=repetitions,
-        other_side_count=other_side_count,
+        exercises=_find_exercises(pose, walks),
+        coverage=find_coverage(pose),
         visibility_note=_describe_visibility(pose),
         camera_notes=_describe_camera(pose.camera),
         guessed_settings=guessed_settings,
@@ -144,21 +150,17 @@ def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
     return find_walks(joints, time, in_view & np.all(ankles_visible, axis=1))
 
 
-def _count_repetitions(angles: dict[str, Angle], time: Times) -> tuple[str, list[Repetition], int]:
-    """Return `counted_angle`, `repetitions` and `other_side_count` of a `Motion`."""
-    by_angle = find_repetitions(angles, time)
-    if not by_angle:
-        return "", [], 0
-    name, repetitions = next(iter(by_angle.items()))
-    side, _, movement = name.partition(" ")
-    other_name = f"left {movement}" if side == "right" else f"right {movement}"
-    if other_name not in by_angle:
-        return name, repetitions, 0
-    both = np.array([angles[name], angles[other_name]])
-    both = both[:, np.isfinite(both).all(0)]
-    # The sides move together if their correlation is above 0.5.
-    move_together = both.shape[1] > 1 and np.cov(both)[0, 1] > both.std(1).prod() / 2
-    return name, repetitions, 0 if move_together else len(by_angle[other_name])
+def _find_exercises(pose: PoseComparison, walks: list[Walk]) -> list[Exercise]:
+    """Return the exercises in the frames that have the person, and no walk."""
+    time = pose.header.time
+    usable = pose.in_image.copy()
+    # The limbs need only the rough direction of the trunk, for which inferred joints will do.
+    usable[:, [*HIPS, *SHOULDERS, NECK]] = True
+    usable[~pose.estimated] = False
+    for walk in walks:
+        start, end = time[walk.frames][[0, -1]]
+        usable[(time > start - _WALK_MARGIN_S) & (time < end + _WALK_MARGIN_S)] = False
+    return find_exercises(mask_points(pose.joints_world, usable), time, pose.visible)
 
 
 def _describe_camera(camera: CameraEstimate) -> list[str]:
@@ -233,7 +235,7 @@ def compute_totals(motion: Motion) -> dict[str, float]:
 
     Returns:
         The counts "repetitions" and "steps". If there are any, also their means, with keys of the
-        form "quantity (unit)".
+        form "quantity (unit)". Last come the seconds that are covered.
     """
     tables = build_tables(motion)
     walks = motion.walks
@@ -244,7 +246,8 @@ def compute_totals(motion: Motion) -> dict[str, float]:
         periods = tables["repetitions"]["turn (s)"].diff()
         # Longer periods are breaks between sets.
         totals["period (s)"] = periods[periods < 2 * periods.median()].mean()
-        totals["repetitions of the other side"] = motion.other_side_count
+        sides = [repetition.side for repetition in motion.repetitions]
+        totals["repetitions of the other side"] = min(map(sides.count, SIDES))
     if walks:
         totals["cadence (1/min)"] = np.average([walk.cadence for walk in walks], weights=n_steps)
         totals["speed (m/s)"] = np.average([walk.speed for walk in walks], weights=n_steps)
@@ -254,7 +257,7 @@ def compute_totals(motion: Motion) -> dict[str, float]:
         for column in _SIDE_COLUMNS:
             quantity, _ = split_column(column)
             totals[f"{quantity} asymmetry (%)"] = compute_symmetry_index(*tables["sides"][column])
-    return totals
+    return totals | motion.coverage.totals
 
 
 def describe_motion(motion: Motion) -> list[str]:
@@ -264,15 +267,15 @@ def describe_motion(motion: Motion) -> list[str]:
         motion: The measurements.
 
     Returns:
-        Sentences with the main results, followed by caveats about them.
+        Sentences with the seconds that are covered and the main results, followed by caveats.
     """
     totals = compute_totals(motion)
-    sentences = []
+    sentences = [motion.coverage.describe()]
     if motion.repetitions:
         sentences += _describe_repetitions(motion, totals["period (s)"])
     if motion.walks:
         sentences += _describe_steps(motion, totals)
-    if not sentences:
+    if not (motion.repetitions or motion.walks):
         sentences.append("No steps and no repetitions were found.")
 
     largest = build_tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
@@ -298,17 +301,53 @@ def describe_motion(motion: Motion) -> list[str]:
 
 def _describe_repetitions(motion: Motion, period_s: float) -> list[str]:
     """Return the sentences about the repetitions of a motion that has some."""
+    main, *others = motion.exercises
     sentences = [
-        f"{len(motion.repetitions)} repetitions, counted by the {motion.counted_angle}: one every "
-        f"{period_s:.2f} s ({60 / period_s:.0f} per minute)."
+        f"{_name_exercise(main)}: one every {period_s:.2f} s ({60 / period_s:.0f} per minute)."
     ]
-    if motion.other_side_count:
-        sentences.append(f"The other side makes {motion.other_side_count} repetitions of its own.")
-    exercise = slice(motion.repetitions[0].peak_frame, motion.repetitions[-1].peak_frame)
-    gaps = find_runs(np.isnan(motion.angles[motion.counted_angle][exercise]))
-    if any(np.ptp(motion.time[exercise][gap]) > period_s / 2 for gap in gaps):
-        sentences.append("There may be more, because this angle was not seen for a while.")
+    left_out = [
+        f"{len(times)} {kind} motion{'s' * (len(times) > 1)} "
+        f"(at {abridge([f'{time:.1f}' for time in times])} s)"
+        for kind, times in (("incomplete", main.incomplete), ("different", main.unlike))
+        if times
+    ]
+    for other in others:
+        first, last = other.repetitions[0], other.repetitions[-1]
+        end = np.fmax(last.end, motion.time[last.peak_frame])
+        left_out.append(
+            f"another exercise from {first.start:.1f} to {end:.1f} s, with {_name_exercise(other)}"
+        )
+    if left_out:
+        sentences.append(f"Not counted: {'; '.join(left_out)}.")
+
+    span = slice(main.repetitions[0].peak_frame, main.repetitions[-1].peak_frame)
+    unseen = np.isnan([motion.angles[name][span] for name in _list_angles(main, motion)]).all(0)
+    if any(np.ptp(motion.time[span][gap]) > period_s / 2 for gap in find_runs(unseen)):
+        sentences.append(f"There may be more, because the {main.part} was not seen for a while.")
     return sentences
+
+
+def _name_exercise(exercise: Exercise) -> str:
+    """Return words such as "10 repetitions of the arms (5 right, 5 left)"."""
+    counts = Counter(repetition.side for repetition in exercise.repetitions)
+    if len(counts) == 1 and "" not in counts:
+        return f"{counts.total()} repetitions of the {next(iter(counts))} {exercise.part}"
+    words = f"{counts.total()} repetitions of the {_BOTH_SIDES[exercise.part]}"
+    if not all(counts[side] for side in SIDES):
+        return words
+    sides = [f"{counts[side]} {side or 'with both'}" for side in (*SIDES, "") if counts[side]]
+    return f"{words} ({', '.join(sides)})"
+
+
+def _list_angles(exercise: Exercise, motion: Motion) -> list[str]:
+    """Return the names of the angles of the body part and the sides that make an exercise."""
+    sides = {repetition.side for repetition in exercise.repetitions}
+    return [
+        name
+        for name in motion.angles
+        if any(joint in name for joint in _JOINTS_OF_PARTS[exercise.part])
+        and name.startswith(tuple(sides))
+    ]
 
 
 def _describe_steps(motion: Motion, totals: dict[str, float]) -> list[str]:
@@ -379,7 +418,8 @@ def _tabulate_repetitions(motion: Motion) -> pd.DataFrame:
     angles = pd.DataFrame(motion.angles)
     segments = (angles[repetition.frames] for repetition in motion.repetitions)
     ranges = pd.DataFrame(segment.max() - segment.min() for segment in segments)
-    takes_part = ranges.mean() >= _MIN_RANGE_FRACTION * ranges[motion.counted_angle].mean()
+    largest = ranges[_list_angles(motion.exercises[0], motion)].mean().max()
+    takes_part = ranges.mean() >= _MIN_RANGE_FRACTION * largest
     table = pd.DataFrame(
         {
             "repetition": str(number),

@@ -2,12 +2,13 @@
 
 The posture of a body part is the directions of its bones. An exercise moves it along one axis of
 this space, from a rest posture to a peak and back. Each part proposes exercises along the principal
-axes of its motion, and the one that moves most mass is counted. Only the order of the postures
-matters, not their timing. So the person may slow down or pause.
+axes of its motion, and the one that moves most mass is counted, if its motions repeat well enough.
+Repetitions are found by the order of the postures alone. So the person may slow down or pause.
 """
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import compress, permutations
 
 import numpy as np
@@ -15,41 +16,49 @@ from jaxtyping import Float
 from scipy.ndimage import median_filter
 
 from flowpose.arrays import FrameMask, Indices, JointMask, Points3D, Times, Values
-from flowpose.geometry.vectors import norm, normalize
+from flowpose.geometry.vectors import norm, normalize, subtract_mean
 from flowpose.kinematics.body_parts import BodyPart, compute_body_parts
+from flowpose.kinematics.turning_points import find_prominent_peaks, find_turns
 
 # The principal axes are those of the changes of posture within this time.
 _CHANGE_LAG_S = 0.4
-# A smaller motion cannot be told from the errors of the pose.
-_MIN_AMPLITUDE_DEG = 14
-# On both sides of a peak, the part comes back by this fraction of the way to the rest.
+# A shorter stroke cannot be told from the errors of the pose.
+_MIN_STROKE_DEG = 14
+# A stroke with less than this fraction of the typical length is a wobble, and is not mentioned.
+_WOBBLE_FRACTION = 0.25
+# Between two repetitions, the part comes back by at least this fraction of the way to the rest.
 _MIN_RETURN_FRACTION = 0.4
-# A repetition has this fraction of the median amplitude of the five motions around it.
+# A repetition that the video cuts counts if this fraction of both strokes is seen at its peak.
+_MIN_SHOWN_FRACTION = 0.2
+# A repetition has at least this fraction of the median amplitude of the five motions around it.
 _MIN_AMPLITUDE_FRACTION = 0.4
-# A stroke is whole if it has this fraction of the length of the next one.
-_WHOLE_STROKE_FRACTION = 0.75
+# A side takes part in a motion if it has this fraction of the other side's amplitude.
+_MIN_SIDE_FRACTION = 0.5
+# The video shows most of its first and last stroke if they have this fraction of their neighbours.
+_WHOLE_STROKE_FRACTION = 0.55
 # A repetition starts and ends where it is this fraction of its amplitude away from the rest.
 _ONSET_FRACTION = 0.1
-# The first posture is the rest, unless the person stays so many times longer in the other one.
-_DWELL_RATIO = 1.2
+# A part dwells in a posture while it is within this fraction of the amplitude.
 _DWELL_FRACTION = 0.15
-# A last motion counts without its return if it lifts the hips by this much, as from a chair.
+# In doubt the first posture is the rest, unless the part dwells so many times longer in the other.
+_DWELL_RATIO = 1.2
+# A motion counts without its return if it lifts the hips by this much, as from a chair.
 _MIN_LIFT_M = 0.15
 # The cosine between the changes of posture in a repetition and in the exercise is at least this.
 _MIN_SIMILARITY = 0.6
-# A motion speaks for an exercise if its path is nearer than this to that of a neighbour,
-# as a fraction of its amplitude. Otherwise it speaks against one.
-_CHANCE_MISMATCH = 0.45
-# The evidence for an exercise equals at least this amplitude, repeated exactly.
-_MIN_EVIDENCE_DEG = 70
-# A stroke with less than this fraction of the typical length is a wobble, and is not mentioned.
-_WOBBLE_FRACTION = 0.25
-# The other side takes part if its typical amplitude is this fraction of the leading side's.
-_OTHER_SIDE_FRACTION = 0.5
-_MIN_OUT = 0.4
-_SAME = 0.75
+# A motion speaks for an exercise if its mismatch with a neighbour is below this, and else against.
+# It separates the exercises of five people of UI-PRMD from everyday motions of the CMU database.
+_CHANCE_MISMATCH = 0.52
+# The weight of the timing in the mismatch. That of the path is 1.
+_TIMING_WEIGHT = 0.5
+# This is added to the phases of a motion before they are compared, since they are whole frames.
+_TIMING_TOLERANCE_S = 0.1
+# The evidence for an exercise is at least that of exact repetitions with this total amplitude.
+_MIN_EVIDENCE_DEG = 80
 # After a longer gap, the motion that led to the new posture is unknown.
 _MAX_GAP_S = 1.0
+# This long before and after a repetition, other motions belong to it.
+_MARGIN_S = 1.0
 
 
 @dataclass(frozen=True)
@@ -61,7 +70,6 @@ class Repetition:
         start: The time in s at which the body part leaves the rest.
         peak_frame: The frame in which it is farthest from the rest.
         end: The time in s at which it is back. NaN if that is not seen.
-        amplitude: How far its bones turn, roughly in degrees.
         side: "right" or "left". It is "" if both sides move together, and for the trunk.
     """
 
@@ -69,7 +77,6 @@ class Repetition:
     start: float
     peak_frame: int
     end: float
-    amplitude: float
     side: str
 
 
@@ -82,14 +89,12 @@ class Exercise:
         repetitions: The repetitions of both sides, in order.
         incomplete: The times in s of motions that are too small, or whose start or end is missing.
         unlike: The times in s of other motions of this body part.
-        frames: The frames that have this body part.
     """
 
     part: str
     repetitions: list[Repetition]
     incomplete: list[float]
     unlike: list[float]
-    frames: Indices
 
 
 def find_exercises(joints: Points3D, time: Times, visible: JointMask) -> list[Exercise]:
@@ -126,7 +131,7 @@ def _mask_repetitions(exercise: Exercise, time: Times) -> FrameMask:
     mask = np.zeros(len(time), bool)
     for repetition in exercise.repetitions:
         end = np.fmax(repetition.end, time[repetition.peak_frame])
-        first, last = np.searchsorted(time, [repetition.start - _MAX_GAP_S, end + _MAX_GAP_S])
+        first, last = np.searchsorted(time, [repetition.start - _MARGIN_S, end + _MARGIN_S])
         mask[first:last] = True
     return mask
 
@@ -136,14 +141,20 @@ class _Excursion:
     """A motion of one side along the axis of an exercise, which may be a repetition."""
 
     repetition: Repetition
+    amplitude: float  # degrees
     times: Values  # s: at rest, halfway, at the peak, halfway, and at rest
     path: Float[np.ndarray, "5 d"]  # the postures of the part and the trunk at these times
     complete: bool
 
     @property
-    def change(self) -> Values:
-        """The change of posture between the peak and the farther rest."""
-        return max(self.path[2] - self.path[[0, -1]], key=norm)
+    def peak_time(self) -> float:
+        """The time of the peak in s."""
+        return float(self.times[2])
+
+    @cached_property
+    def direction(self) -> Values:
+        """The change of posture from the rest to the peak, as a unit vector."""
+        return normalize(self.path[2] - (self.path[0] + self.path[-1]) / 2)
 
     def coincides(self, other: "_Excursion") -> bool:
         """Return whether one has its peak while the other is more than halfway out."""
@@ -192,31 +203,21 @@ def _propose(lead: BodyPart, other: BodyPart) -> Iterator[_Proposal]:
 
 def _count(proposal: _Proposal) -> Exercise | None:
     """Return the proposed exercise, unless its motions are too few or too different."""
-    axis, rest = _orient(proposal)
-    typical = _typical(proposal.lengths)
-    min_stroke = max(_MIN_AMPLITUDE_DEG, _WOBBLE_FRACTION * typical)
-    leading, others = (
-        _find_excursions(side, axis, rest, min_stroke) for side in (proposal.lead, proposal.other)
-    )
+    leading, others = _find_excursions_of_both_sides(proposal)
     if not leading:
         return None
-    other_amplitude = _typical(np.array([e.repetition.amplitude for e in others]))
-    if other_amplitude < _OTHER_SIDE_FRACTION * typical or proposal.other.is_hidden:
-        others = []
-    template = normalize(np.median([normalize(e.change) for e in leading], axis=0))
+    direction = _find_common_direction(leading)
     alike, unlike = [], []
     for excursion in leading + others:
-        is_alike = normalize(excursion.change) @ template >= _MIN_SIMILARITY
-        (alike if is_alike else unlike).append(excursion)
-    motions = _merge_sides(alike)
+        (alike if excursion.direction @ direction >= _MIN_SIMILARITY else unlike).append(excursion)
 
     # The usual amplitude changes over time, for example when the person tires.
-    peak_times, amplitudes = np.transpose([(e.times[2], e.repetition.amplitude) for e in leading])
-    usual = median_filter(amplitudes, 5, mode="mirror")
+    peak_times = [excursion.peak_time for excursion in leading]
+    usual = median_filter([excursion.amplitude for excursion in leading], 5, mode="mirror")
     counted, incomplete = [], []
-    for motion in motions:
-        min_amplitude = _MIN_AMPLITUDE_FRACTION * np.interp(motion.times[2], peak_times, usual)
-        counts = motion.complete and motion.repetition.amplitude >= min_amplitude
+    for motion in _merge_sides(alike):
+        min_amplitude = _MIN_AMPLITUDE_FRACTION * np.interp(motion.peak_time, peak_times, usual)
+        counts = motion.complete and motion.amplitude >= min_amplitude
         (counted if counts else incomplete).append(motion)
     if len(counted) < 2 or _weigh_evidence(counted) < _MIN_EVIDENCE_DEG:
         return None
@@ -225,8 +226,32 @@ def _count(proposal: _Proposal) -> Exercise | None:
         repetitions=[motion.repetition for motion in counted],
         incomplete=_times_between(incomplete, counted),
         unlike=_times_between(_merge_sides(unlike), counted),
-        frames=proposal.lead.frames[proposal.lead.visible],
     )
+
+
+def _find_excursions_of_both_sides(
+    proposal: _Proposal,
+) -> tuple[list[_Excursion], list[_Excursion]]:
+    """Return the motions of the leading side, and those of the other one if it takes part."""
+    axis, rest = _orient(proposal)
+    typical = _typical(proposal.lengths)
+    min_stroke = max(_MIN_STROKE_DEG, _WOBBLE_FRACTION * typical)
+    leading, others = (
+        _find_excursions(side, axis, rest, min_stroke) for side in (proposal.lead, proposal.other)
+    )
+    other_typical = _typical(np.array([excursion.amplitude for excursion in others]))
+    takes_part = other_typical >= _MIN_SIDE_FRACTION * typical and not proposal.other.is_hidden
+    return leading, others if takes_part else []
+
+
+def _find_common_direction(excursions: list[_Excursion]) -> Values:
+    """Return the mean direction of the largest group of similar motions, by mean shift."""
+    directions = np.array([excursion.direction for excursion in excursions])
+    # A start between two groups would join them, so the start is one of the motions.
+    direction = directions[np.argmax(directions @ np.median(directions, axis=0))]
+    for _ in range(2):
+        direction = normalize(directions[directions @ direction >= _MIN_SIMILARITY].sum(0))
+    return direction
 
 
 def _orient(proposal: _Proposal) -> tuple[Values, float]:
@@ -240,7 +265,7 @@ def _orient(proposal: _Proposal) -> tuple[Values, float]:
 
 
 def _find_first_rest(proposal: _Proposal, levels: tuple[float, float]) -> int:
-    """Return 0 if the even turns are rests, and 1 if the odd ones are. `levels` are their places."""
+    """Return 0 if the even turns are rests, and 1 if the odd ones are. They lie at `levels`."""
     lead, axis, turns = proposal.lead, proposal.axis, proposal.turns
     strokes = np.diff(lead.posture[turns], axis=0)
     lengths = proposal.lengths
@@ -258,39 +283,47 @@ def _find_first_rest(proposal: _Proposal, levels: tuple[float, float]) -> int:
     sides = lead, proposal.other
     position = np.concatenate([s.posture[(s.time >= start) & (s.time < end)] @ axis for s in sides])
     way = (position - levels[first % 2]) / (levels[1 - first % 2] - levels[first % 2])
-    dwells_at_second = np.sum(way > 1 - _DWELL_FRACTION) > _DWELL_RATIO * np.sum(way < _DWELL_FRACTION)
-    return (first + int(dwells_at_second)) % 2
+    at_first, at_second = np.sum(way < _DWELL_FRACTION), np.sum(way > 1 - _DWELL_FRACTION)
+    return (first + int(at_second > _DWELL_RATIO * at_first)) % 2
 
 
-def _find_excursions(part: BodyPart, axis: Values, rest: float, min_stroke: float) -> list[_Excursion]:
+def _find_excursions(
+    part: BodyPart, axis: Values, rest: float, min_stroke: float
+) -> list[_Excursion]:
     """Return the motions of one side from the rest along the axis, and back."""
     # What lies behind the rest belongs to another motion, such as the back leg's in a lunge.
     height = np.maximum(part.posture @ axis - rest, 0)
-    turns = _find_prominent_peaks(height, min_stroke)
+    turns = find_prominent_peaks(height, min_stroke, _MIN_RETURN_FRACTION)
     excursions = []
     for first, peak, last in zip(turns[:-1:2], turns[1::2], turns[2::2], strict=True):
-        out, back = height[peak] - height[[first, last]]
         rise, fall = height[first : peak + 1][::-1], height[peak : last + 1]
-        # The last frames before the peak, and the first after it, that are so near to the rest.
-        onset, half_out = (peak - _first_below(rise, f) for f in (_ONSET_FRACTION, 0.5))
-        offset, half_back = (peak + _first_below(fall, f) for f in (_ONSET_FRACTION, 0.5))
-        gaps = np.diff(part.time[onset : offset + 1]) > _MAX_GAP_S
-        min_return = _MIN_RETURN_FRACTION * height[peak]
-        leaves = out >= _MIN_OUT * height[peak] and not gaps[: peak - onset].any()
-        returns = back >= min_return and not gaps[peak - onset :].any()
+        onset, half_out = (peak - _first_below(rise, left) for left in (_ONSET_FRACTION, 0.5))
+        offset, half_back = (peak + _first_below(fall, left) for left in (_ONSET_FRACTION, 0.5))
+        leaves, returns = (
+            height[valley] <= (1 - _MIN_SHOWN_FRACTION) * height[peak]
+            and all(np.diff(part.time[start : end + 1]) <= _MAX_GAP_S)
+            for valley, start, end in ((first, onset, peak), (last, peak, offset))
+        )
         lifts = part.hip_height[peak] - part.hip_height[onset] >= _MIN_LIFT_M
         repetition = Repetition(
             frames=slice(int(part.frames[first]), int(part.frames[last]) + 1),
             start=float(part.time[onset:][:2].mean()),
             peak_frame=int(part.frames[peak]),
             end=float(part.time[offset - 1 : offset + 1].mean()) if returns else np.nan,
-            amplitude=float(max(out, back)),
             side=part.side,
         )
-        keys = [onset, half_out, peak, half_back, offset]
-        path = np.hstack([part.posture[keys], part.trunk[keys]])
-        complete = bool(leaves and (returns or lifts))
-        excursions.append(_Excursion(repetition, part.time[keys], path, complete))
+        # A stroke that the video lacks is taken to mirror the other one.
+        out, back = [half_out, onset], [half_back, offset]
+        keys = [*(out if leaves else back)[::-1], peak, *(back if returns or not leaves else out)]
+        times = part.time[peak] + np.abs(part.time[keys] - part.time[peak]) * [-1, -1, 0, 1, 1]
+        excursion = _Excursion(
+            repetition,
+            amplitude=float(height[peak] - height[[first, last]].min()),
+            times=times,
+            path=np.hstack([part.posture[keys], part.trunk[keys]]),
+            complete=bool(leaves and (returns or lifts)),
+        )
+        excursions.append(excursion)
     return excursions
 
 
@@ -302,97 +335,49 @@ def _first_below(descent: Values, fraction: float) -> int:
 def _merge_sides(excursions: list[_Excursion]) -> list[_Excursion]:
     """Join what both sides do at the same time. The larger of the two stands for both."""
     merged: list[_Excursion] = []
-    for excursion in sorted(excursions, key=lambda e: e.times[2]):
-        if not merged or not excursion.coincides(merged[-1]):
-            merged.append(excursion)
-            continue
-        smaller, larger = sorted([merged[-1], excursion], key=lambda e: (e.complete, e.repetition.amplitude))
-        if smaller.repetition.amplitude >= _SAME * larger.repetition.amplitude:
-            larger = replace(larger, repetition=replace(larger.repetition, side=""))
-        merged[-1] = larger
+    for excursion in sorted(excursions, key=lambda e: e.peak_time):
+        if merged and excursion.coincides(merged[-1]):
+            pair = merged.pop(), excursion
+            minor, excursion = sorted(pair, key=lambda e: (e.complete, e.amplitude))
+            if minor.amplitude >= _MIN_SIDE_FRACTION * excursion.amplitude:
+                excursion = replace(excursion, repetition=replace(excursion.repetition, side=""))
+        merged.append(excursion)
     return merged
 
 
 def _weigh_evidence(motions: list[_Excursion]) -> float:
-    """Return how much motions speak for an exercise, in degrees. Those that differ speak against."""
-    paths = np.array([motion.path for motion in motions])
-    amplitudes = np.array([motion.repetition.amplitude for motion in motions])
-    mismatch = np.full(len(motions), np.inf)
-    # If the sides alternate, the next motion of the same side is the next but one.
-    for lag in (1, 2):
-        distance = np.sqrt(np.mean(norm(paths[lag:] - paths[:-lag]) ** 2, axis=1))
-        mismatch[lag:] = np.minimum(mismatch[lag:], distance)
-        mismatch[:-lag] = np.minimum(mismatch[:-lag], distance)
-    return float(np.maximum(amplitudes - mismatch / _CHANCE_MISMATCH, -amplitudes).sum())
+    """Return the sum of the amplitudes in degrees, weighted from -1 to 1 by how well they repeat.
+
+    Each motion is compared only with its neighbours, so an exercise may change as it goes on.
+    """
+    amplitudes = np.array([motion.amplitude for motion in motions])
+    paths = subtract_mean(np.array([motion.path for motion in motions]), axis=1)
+    phases = np.log(np.diff([motion.times for motion in motions]) + _TIMING_TOLERANCE_S)
+    mismatch = np.zeros(len(motions))
+    for features, weight in ((paths, 1 / amplitudes), (phases[..., None], _TIMING_WEIGHT)):
+        nearest = np.full(len(motions), np.inf)
+        # If the sides alternate, the next motion of the same side is the next but one.
+        for lag in (1, 2):
+            rms = np.sqrt(np.mean(norm(features[lag:] - features[:-lag]) ** 2, axis=1))
+            nearest[lag:] = np.minimum(nearest[lag:], rms)
+            nearest[:-lag] = np.minimum(nearest[:-lag], rms)
+        mismatch += weight * nearest
+    return float(amplitudes @ np.maximum(1 - mismatch / _CHANCE_MISMATCH, -1))
 
 
 def _times_between(left_out: list[_Excursion], counted: list[_Excursion]) -> list[float]:
     """Return the peak times of the motions that are not part of a repetition."""
-    times = np.array([e.times[2] for e in left_out])
+    times = np.array([motion.peak_time for motion in left_out])
     starts, ends = np.transpose([motion.times[[0, -1]] for motion in counted])
     n_running = np.searchsorted(np.sort(starts), times) - np.searchsorted(np.sort(ends), times)
     return times[n_running == 0].tolist()
 
 
-def _find_prominent_peaks(height: Values, min_stroke: float) -> list[int]:
-    """Return the indices of alternating valleys and peaks, with a valley at both ends.
-
-    Peaks with a shallow dip between them are one. A peak at an end is its own valley.
-    """
-    turns = _find_turns(height, min_stroke)
-    if not turns:
-        return []
-    if height[turns[0]] > height[turns[1]]:
-        turns.insert(0, turns[0])
-    if len(turns) % 2 == 0:
-        turns.append(turns[-1])
-    kept = turns[:1]
-    for peak, valley in zip(turns[1::2], turns[2::2], strict=True):
-        kept += [peak, valley]
-        while len(kept) > 3:
-            before, first, dip, second, after = kept[-5:]
-            if height[dip] <= (1 - _MIN_RETURN_FRACTION) * min(height[first], height[second]):
-                break
-            if height[first] >= height[second]:
-                kept[-4:] = [first, min(dip, after, key=height.item)]
-            else:
-                kept[-5:] = [min(before, dip, key=height.item), second, after]
-    return kept
-
-
 def _find_main_turns(position: Values) -> Indices:
     """Return the turning points between the strokes of typical length, without smaller wobbles."""
-    lengths = np.abs(np.diff(position[_find_turns(position, _MIN_AMPLITUDE_DEG)]))
-    min_length = max(_MIN_AMPLITUDE_DEG, _MIN_RETURN_FRACTION * _typical(lengths))
-    return np.array(_find_turns(position, min_length), int)
-
-
-def _find_turns(position: Values, min_stroke: float) -> list[int]:
-    """Return the indices of alternating minima and maxima that differ by at least `min_stroke`."""
-    if len(position) < 2 or np.ptp(position) < min_stroke:
-        return []
-    # Only the local extrema and both ends can be turning points.
-    reverses = np.diff(np.sign(np.diff(position)), prepend=np.nan, append=np.nan) != 0
-    indices = np.flatnonzero(reverses)
-    samples = position[indices].tolist()
-    turns = []
-    lowest = highest = 0
-    rising = None  # unknown until the first turn
-    for n, value in enumerate(samples):
-        if value < samples[lowest]:
-            lowest = n
-        if value > samples[highest]:
-            highest = n
-        if rising is not True and value - samples[lowest] >= min_stroke:
-            turns.append(lowest)
-            rising = True
-            highest = n
-        elif rising is not False and samples[highest] - value >= min_stroke:
-            turns.append(highest)
-            rising = False
-            lowest = n
-    turns.append(highest if rising else lowest)
-    return indices[turns].tolist()
+    lengths = np.abs(np.diff(position[find_turns(position, _MIN_STROKE_DEG)]))
+    min_length = max(_MIN_STROKE_DEG, _MIN_RETURN_FRACTION * _typical(lengths))
+    return np.array(find_turns(position, min_length), int)
 
 
 def _typical(lengths: Values) -> float:
