@@ -15,15 +15,20 @@ import numpy as np
 from scipy.ndimage import gaussian_filter1d, median_filter
 
 from flowpose.arrays import JointMask, Points3D
-from flowpose.geometry.skeletons import HEAD, HIPS, LIMBS, NECK, WITH_FEET
-from flowpose.kinematics.repetitions import find_exercises
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import ANKLE_OF, HEAD, HIPS, LIMBS, NECK, WITH_FEET
+from flowpose.kinematics.comparison import PoseComparison, compare_poses
+from flowpose.kinematics.measures import measure_motion
+from flowpose.types.pose import Pose
 
 FPS = 30
 JOINTS = (*WITH_FEET.joints[:14], "r_heel", "l_heel", "r_toe", "l_toe")
-# The directions of the cameras in degrees. They are turned by a random angle for each recording.
-VIEWS_DEG = (0, 120, 240)
-# The standard deviations of the errors in m: sideways in the image, up, and in depth. Bias and
-# drift are about those of the refined pose against markers, in the clip with the stool.
+IMAGE_SIZE = 1920, 1080
+# The place of the camera. It is level, and far enough to see a person who walks about.
+CAMERA_M = (0, 1, 6)
+# The standard deviations of the errors in m: sideways in the image, up, and in depth. The drift
+# is that of the refined pose against markers in the clip with the stool. The bias is typical.
 BIAS_M = (0.03, 0.03, 0.05)
 DRIFT_M = (0.014, 0.022, 0.027)
 JITTER_M = 0.003
@@ -52,7 +57,7 @@ def film(
     errors = drift + rng.normal(0, BIAS_M, joints.shape[1:])
     errors[:, HIPS] *= HIP_ERROR_FRACTION
     # Heels and toes are attached to their ankles.
-    errors[:, 14:] = errors[:, [0, 0, 5, 5]] + errors[:, 14:] / 3
+    errors[:, 14:] = errors[:, ANKLE_OF] + errors[:, 14:] / 3
     return joints + noise * (errors + rng.normal(0, JITTER_M, joints.shape)), visible
 
 
@@ -65,20 +70,34 @@ def find_hidden(joints: Points3D) -> JointMask:
         occluders = np.concatenate([spine, joints[:, [HEAD, *others]]], axis=1)
         x, y, z = np.moveaxis(occluders[:, None] - joints[:, limbs, None], -1, 0)
         hidden[:, limbs] = ((np.hypot(x, y) < OCCLUSION_M) & (z > OCCLUSION_M)).any(-1)
-    hidden[:, 14:] = hidden[:, [0, 0, 5, 5]]
+    hidden[:, 14:] = hidden[:, ANKLE_OF]
     return median_filter(hidden, (13, 1))
 
 
-def count(name: str, recording: np.ndarray, noise: float = 1.0) -> list[int]:
-    """Return the number of repetitions that are found in each view of a recording."""
+def to_pose(joints: Points3D, visible: JointMask) -> PoseComparison:
+    """Return the result of `film` as a refined pose. Its world frame is estimated as usual."""
+    frames = np.arange(len(joints))
+    video = VideoInfo(IMAGE_SIZE, float(FPS), len(frames), focal_length="700 px")
+    view = CropTransform.from_video_size(IMAGE_SIZE, None, None)
+    header = FramesHeader(frames, frames / FPS, video, view)
+    joints = (joints - CAMERA_M) * [1, -1, -1]
+    root = joints[:, HIPS].mean(1)
+    pose = Pose(
+        joints[:, :14] - root[:, None],
+        root,
+        PinholeCamera.from_header(header).project(joints[:, :14]),
+        feet=joints[:, 14:] - joints[:, ANKLE_OF],
+        confidence=visible.astype(float),
+    )
+    return compare_poses(pose, pose, header)
+
+
+def count(name: str, recording: np.ndarray, n_views: int = 3, noise: float = 1.0) -> list[int]:
+    """Return the number of repetitions that are found in each view, all around the person."""
     rng = np.random.default_rng(zlib.crc32(name.encode()))
-    time = np.arange(len(recording)) / FPS
-    counts = []
-    for view_deg in rng.uniform(0, 360) + np.array(VIEWS_DEG):
-        joints, visible = film(recording, view_deg, rng, noise)
-        exercises = find_exercises(joints, time, visible)
-        counts.append(len(exercises[0].repetitions) if exercises else 0)
-    return counts
+    views_deg = rng.uniform(0, 360) + np.linspace(0, 360, n_views, endpoint=False)
+    poses = (to_pose(*film(recording, view_deg, rng, noise)) for view_deg in views_deg)
+    return [len(measure_motion(pose).repetitions) for pose in poses]
 
 
 def main() -> None:
@@ -86,12 +105,13 @@ def main() -> None:
     parser.add_argument("file")
     parser.add_argument("--count", type=int, default=10, help="the true number of repetitions")
     parser.add_argument("--only", default="", help="a regular expression for the names to use")
+    parser.add_argument("--views", type=int, default=3, help="the number of cameras")
     parser.add_argument("--noise", type=float, default=1.0, help="a factor for all errors")
     args = parser.parse_args()
     recordings = np.load(args.file)
     errors: Counter[int] = Counter()
     for name in filter(re.compile(args.only).search, recordings):
-        counts = count(name, recordings[name], args.noise)
+        counts = count(name, recordings[name], args.views, args.noise)
         errors.update(found - args.count for found in counts)
         if set(counts) != {args.count}:
             print(name, *counts)

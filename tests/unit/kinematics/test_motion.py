@@ -11,7 +11,6 @@ from walker import captured
 from flowpose.io.exports.motion_report import write_motion
 from flowpose.kinematics.gait import find_walks
 from flowpose.kinematics.measures import describe_motion, measure_motion
-from flowpose.kinematics.repetitions import find_repetitions
 
 
 def find_all_walks(joints, time):
@@ -76,68 +75,9 @@ def test_steps_are_no_repetitions_and_pedalling_is_no_walk():
     motion = measure_motion(
         filmed(puppet(50 - 22 * np.cos(crank), 70 - 38 * np.cos(crank + 0.4)), time)
     )
-    assert (motion.walks, len(motion.repetitions)) == ([], 4)
-
-
-def exercise(*postures):
-    """An angle that goes from posture to posture, one a second, with noise; and the times."""
-    time = np.arange(30 * len(postures) - 29) / 30
-    noise = np.random.default_rng(0).normal(0, 1.5, len(time))
-    return np.interp(time, range(len(postures)), postures) + noise, time
-
-
-@pytest.mark.parametrize(
-    ("postures", "peak_times"),
-    [
-        ([0, 90, 0, 90, 0, 90, 0], [1, 3, 5]),
-        ([90, 0, 90, 90, 90, 90, 0, 90], [1, 6]),
-        ([0, 100, 0, 90, 10, 75, 10, 68, 0], [1, 3, 5, 7]),
-        ([0, 90, 60, 80, 0, 30, 0, 90, 0, 90, 0], [1, 7, 9]),
-        ([90, 0, 90, 0, 90, 0, 0, 0], [1, 3, 5]),
-        ([0, 90, 0, 90, 0, 90], [1, 3]),
-        ([90, *[0, 0, 0, 90] * 3, 0], [4, 8, 12]),
-        ([0, 22] * 6 + [0], [1, 3, 5, 7, 9, 11]),
-        ([0, 90, 0], []),
-        ([0, 12, 0, 12, 0, 12, 0], []),
-    ],
-    ids=[
-        "squats",
-        "a pause",
-        "tiring",
-        "wobbling",
-        "ends standing",
-        "ends crouched",
-        "begins crouched",
-        "small",
-        "once",
-        "swaying",
-    ],
-)
-def test_repetitions_are_counted(postures, peak_times):
-    angle, time = exercise(*postures)
-    repetitions = find_repetitions({"knee": angle, "elbow": np.full_like(angle, np.nan)}, time)
-    assert [
-        round(time[repetition.peak_frame]) for repetition in repetitions.get("knee", [])
-    ] == peak_times
-
-
-def test_different_motions_are_no_repetitions():
-    (elbow, time), (shoulder, _) = exercise(0, 80, 0, 80, 0), exercise(80, 160, 80, 0, 80)
-    assert find_repetitions({"elbow": elbow, "shoulder": shoulder}, time) == {}
-
-
-def test_picking_up_a_weight_is_not_counted_and_does_not_hide_the_exercise():
-    knee, time = exercise(0, 60, *[0, 55] * 8, 0, 60, 0)
-    hip, _ = exercise(0, 130, *[0] * 17, 130, 0)
-    name, repetitions = next(iter(find_repetitions({"hip": hip, "knee": knee}, time).items()))
-    assert (name, len(repetitions)) == ("knee", 8)
-
-
-def test_sides_that_alternate_are_counted_each():
-    (right, time), (left, _) = exercise(*[0, 80, 0, 0] * 3, 0), exercise(*[0, 0, 0, 80] * 3, 0)
-    motion = measure_motion(filmed(puppet(0, np.column_stack([right, left])), time))
-    assert (len(motion.repetitions), motion.other_side_count) == (3, 3)
-    assert measure_motion(filmed(*squats(3))).other_side_count == 0
+    # The video begins and ends at a peak of the left leg.
+    sides = [repetition.side for repetition in motion.repetitions]
+    assert (motion.walks, sides) == ([], ["right", "left"] * 3 + ["right"])
 
 
 def test_the_tables_of_three_squats(tmp_path):
@@ -153,7 +93,10 @@ def test_the_tables_of_three_squats(tmp_path):
     assert (table["2", "turn"], table["2", "left knee flexion range"]) == (3, 90)
     # The angle is above a tenth of its range from 0.205 s to 1.795 s.
     assert (table["2", "start"], table["2", "duration"]) == pytest.approx((2.205, 1.59), abs=0.03)
-    assert "knee flexion: one every 2.00 s (30 per minute)." in (tmp_path / "md").read_text()
+    assert (
+        "3 repetitions of the legs: one every 2.00 s (30 per minute)."
+        in (tmp_path / "md").read_text()
+    )
 
 
 @pytest.mark.parametrize(

@@ -11,9 +11,9 @@ from flowpose.geometry.skeletons import HIPS, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import body_axes, left_to_right, normalize
 
 # The joints of each limb from the trunk outward, and its share of the body's mass (Winter,
-# Biomechanics and Motor Control of Human Movement).
+# Biomechanics and Motor Control of Human Movement). A leg has 0.16, but often moves the body, too.
 _LIMBS = {
-    "leg": (("hip", "knee", "ankle"), 0.16),
+    "leg": (("hip", "knee", "ankle"), 0.25),
     "arm": (("shoulder", "elbow", "wrist"), 0.05),
     "foot": (("heel", "toe"), 0.015),
 }
@@ -91,7 +91,9 @@ def compute_body_parts(
     trunk = (joints[:, NECK] - hips)[:, None]
     heading_axes = _estimate_heading_axes(joints, time)
 
-    def describe(name: str, side: int, mass: float, bones: Points3D, seen: JointMask) -> BodyPart:
+    def describe(
+        name: str, side: int, mass: float, bones: Points3D, seen: Bool[np.ndarray, "T k"]
+    ) -> BodyPart:
         directions = normalize(np.concatenate([bones, trunk], axis=1)) @ heading_axes.mT
         postures = np.degrees(directions * [1, 1, (1, -1)[side]]).reshape(len(time), -1)
         known = np.isfinite(postures).all(1) & seen.any()

@@ -9,10 +9,10 @@ Repetitions are found by the order of the postures alone. So the person may slow
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import compress, permutations
+from itertools import permutations
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Float, Int
 from scipy.ndimage import median_filter
 
 from flowpose.arrays import FrameMask, Indices, JointMask, Points3D, Times, Values
@@ -46,6 +46,8 @@ _DWELL_RATIO = 1.2
 _MIN_LIFT_M = 0.15
 # The cosine between the changes of posture in a repetition and in the exercise is at least this.
 _MIN_SIMILARITY = 0.6
+# The other side takes part if at least one of its motions has this cosine.
+_COPY_SIMILARITY = 0.84
 # A motion speaks for an exercise if its mismatch with a neighbour is below this, and else against.
 # It separates the exercises of five people of UI-PRMD from everyday motions of the CMU database.
 _CHANCE_MISMATCH = 0.52
@@ -55,6 +57,8 @@ _TIMING_WEIGHT = 0.5
 _TIMING_TOLERANCE_S = 0.1
 # The evidence for an exercise is at least that of exact repetitions with this total amplitude.
 _MIN_EVIDENCE_DEG = 80
+# An exercise is heavier than another one if its strokes have so many times the energy.
+_HEAVIER_RATIO = 1.3
 # After a longer gap, the motion that led to the new posture is unknown.
 _MAX_GAP_S = 1.0
 # This long before and after a repetition, other motions belong to it.
@@ -114,26 +118,26 @@ def find_exercises(joints: Points3D, time: Times, visible: JointMask) -> list[Ex
     main = _find_main_exercise(parts)
     if main is None:
         return []
-    busy = _mask_repetitions(main, time)
+    busy = _is_during(main, time)
     second = _find_main_exercise([(a.without(busy), b.without(busy)) for a, b in parts])
     if second is None:
         return [main]
-    busy = _mask_repetitions(second, time)
     incomplete, unlike = (
-        list(compress(times, ~busy[np.searchsorted(time, times)]))
-        for times in (main.incomplete, main.unlike)
+        times[~_is_during(second, times)].tolist()
+        for times in (np.array(main.incomplete), np.array(main.unlike))
     )
     return [replace(main, incomplete=incomplete, unlike=unlike), second]
 
 
-def _mask_repetitions(exercise: Exercise, time: Times) -> FrameMask:
-    """Return the frames in and next to the repetitions of an exercise."""
-    mask = np.zeros(len(time), bool)
-    for repetition in exercise.repetitions:
-        end = np.fmax(repetition.end, time[repetition.peak_frame])
-        first, last = np.searchsorted(time, [repetition.start - _MARGIN_S, end + _MARGIN_S])
-        mask[first:last] = True
-    return mask
+def _is_during(exercise: Exercise, time: Times) -> FrameMask:
+    """Return which times are in or next to a repetition."""
+    starts, ends = np.transpose([(r.start, r.end) for r in exercise.repetitions])
+    return _is_in_intervals(time, starts - _MARGIN_S, np.fmax(starts, ends) + _MARGIN_S)
+
+
+def _is_in_intervals(time: Times, starts: Values, ends: Values) -> FrameMask:
+    """Return which times are in at least one of the intervals."""
+    return np.searchsorted(np.sort(starts), time) > np.searchsorted(np.sort(ends), time)
 
 
 @dataclass(frozen=True)
@@ -167,13 +171,18 @@ class _Proposal:
 
     lead: BodyPart
     other: BodyPart
-    axis: Values  # a unit vector
+    axis: Float[np.ndarray, "d"]  # a unit vector
     turns: Indices  # of the leading side, between its main strokes
 
-    @property
+    @cached_property
     def lengths(self) -> Values:
         """The lengths of the strokes along the axis, in degrees."""
         return np.abs(np.diff(self.lead.posture[self.turns] @ self.axis))
+
+    @property
+    def energy(self) -> float:
+        """The mass times the squared length of a typical stroke."""
+        return self.lead.mass * _typical(self.lengths) ** 2
 
     @property
     def salience(self) -> float:
@@ -185,7 +194,15 @@ def _find_main_exercise(parts: list[tuple[BodyPart, BodyPart]]) -> Exercise | No
     """Return the most salient exercise, if there is any."""
     proposals = [p for pair in parts for sides in permutations(pair) for p in _propose(*sides)]
     proposals.sort(key=lambda proposal: -proposal.salience)
-    return next(filter(None, map(_count, proposals)), None)
+    main, energy = None, 0.0
+    for proposal in proposals:
+        if proposal.energy <= _HEAVIER_RATIO * energy or (exercise := _count(proposal)) is None:
+            continue
+        # Of two exercises at the same time, the heavier one counts, even if the hands are faster.
+        starts = np.array([r.start for r in (main or exercise).repetitions])
+        if _is_during(exercise, starts).mean() > 0.5:
+            main, energy = exercise, proposal.energy
+    return main
 
 
 def _propose(lead: BodyPart, other: BodyPart) -> Iterator[_Proposal]:
@@ -207,6 +224,9 @@ def _count(proposal: _Proposal) -> Exercise | None:
     if not leading:
         return None
     direction = _find_common_direction(leading)
+    # An idle hand may move, too. But it does not copy the exercise.
+    if not any(excursion.direction @ direction >= _COPY_SIMILARITY for excursion in others):
+        others = []
     alike, unlike = [], []
     for excursion in leading + others:
         (alike if excursion.direction @ direction >= _MIN_SIMILARITY else unlike).append(excursion)
@@ -369,11 +389,10 @@ def _times_between(left_out: list[_Excursion], counted: list[_Excursion]) -> lis
     """Return the peak times of the motions that are not part of a repetition."""
     times = np.array([motion.peak_time for motion in left_out])
     starts, ends = np.transpose([motion.times[[0, -1]] for motion in counted])
-    n_running = np.searchsorted(np.sort(starts), times) - np.searchsorted(np.sort(ends), times)
-    return times[n_running == 0].tolist()
+    return times[~_is_in_intervals(times, starts, ends)].tolist()
 
 
-def _find_main_turns(position: Values) -> Indices:
+def _find_main_turns(position: Values) -> Int[np.ndarray, "k"]:
     """Return the turning points between the strokes of typical length, without smaller wobbles."""
     lengths = np.abs(np.diff(position[find_turns(position, _MIN_STROKE_DEG)]))
     min_length = max(_MIN_STROKE_DEG, _MIN_RETURN_FRACTION * _typical(lengths))
