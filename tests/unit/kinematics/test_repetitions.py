@@ -120,6 +120,12 @@ def test_six_curls_are_six_whichever_side_makes_them(right, left, words, other_s
     assert compute_totals(motion)["repetitions of the other side"] == other_side
 
 
+def test_knees_that_are_lifted_in_turn_are_repetitions_and_no_steps():
+    lifts = 80 * np.column_stack([ease(*[0, 1, 0, 0] * 3, 0), ease(*[0, 0, 0, 1] * 3, 0)])
+    motion = measure(puppet(lifts, lifts))
+    assert (len(motion.repetitions), motion.walks) == (6, [])
+
+
 def test_waving_does_not_change_the_number_of_squats():
     knee = ease(*[0, 90] * 4, 0)
     waving = 60 + 45 * np.sin(2 * np.pi * np.arange(len(knee)) / FPS / 0.7)

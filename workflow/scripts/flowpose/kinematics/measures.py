@@ -2,12 +2,13 @@
 
 from collections import Counter
 from dataclasses import dataclass
+from itertools import compress
 
 import numpy as np
 import pandas as pd
 from scipy.ndimage import maximum_filter1d
 
-from flowpose.arrays import Angle, Times
+from flowpose.arrays import Angle, Times, Vectors
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14, NECK, SHOULDERS
 from flowpose.geometry.vectors import mask_points
@@ -36,6 +37,14 @@ _OFTEN_INVISIBLE_FRACTION = 0.2
 _ALWAYS_INVISIBLE_FRACTION = 0.9
 # This long before and after a walk, a motion is still a step, and not a repetition.
 _WALK_MARGIN_S = 0.5
+# Lunges and leg raises with alternating sides are slower than this,
+_MAX_EXERCISE_CADENCE_PER_MIN = 80
+# and end within this distance of their start.
+_MAX_EXERCISE_DISTANCE_M = 0.5
+# So many steps are a walk even if they are slow and end at their start,
+_MIN_STEADY_STEPS = 5
+# if they have this speed over the ground.
+_MIN_STEADY_SPEED_M_S = 0.15
 # From the side, the far ankle is occluded in every step, but not for longer than this.
 _MAX_OCCLUSION_S = 1.0
 # A gap in the estimates of up to this length is too short to hide a step.
@@ -110,7 +119,7 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
     # For an hour of video, these are 50 MB.
     del all_angles
 
-    walks = _find_visible_walks(pose)
+    walks, exercises = _find_walks_and_exercises(pose)
 
     video = pose.header.video
     guessed_settings = []
@@ -123,7 +132,7 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
         time=time,
         angles=angles,
         walks=walks,
-        exercises=_find_exercises(pose, walks),
+        exercises=exercises,
         coverage=find_coverage(pose),
         visibility_note=_describe_visibility(pose),
         camera_notes=_describe_camera(pose.camera),
@@ -148,6 +157,26 @@ def _find_visible_walks(pose: PoseComparison) -> list[Walk]:
         if gap.start > 0 and gap.stop < len(time):
             in_view[gap] = time[gap.stop] - time[gap.start] <= _MAX_GAP_S
     return find_walks(joints, time, in_view & np.all(ankles_visible, axis=1))
+
+
+def _find_walks_and_exercises(pose: PoseComparison) -> tuple[list[Walk], list[Exercise]]:
+    """Return the walks and the exercises. Slow steps on the spot may be either, but not both."""
+    walks = _find_visible_walks(pose)
+    hips = pose.joints_world[:, HIPS].mean(1)
+    certain = [_is_certain(walk, hips) for walk in walks]
+    exercises = _find_exercises(pose, list(compress(walks, certain)))
+    leg_peaks = np.zeros(len(hips), bool)
+    leg_peaks[[r.peak_frame for e in exercises if e.part == "leg" for r in e.repetitions]] = True
+    keep = [sure or not leg_peaks[w.frames].any() for w, sure in zip(walks, certain, strict=True)]
+    return list(compress(walks, keep)), exercises
+
+
+def _is_certain(walk: Walk, hips: Vectors) -> bool:
+    """Return whether steps are too quick for an exercise, or lead somewhere, as on a treadmill."""
+    distance = np.linalg.norm(hips[walk.frames][-1] - hips[walk.frames][0])
+    keeps_going = len(walk.steps) >= _MIN_STEADY_STEPS and walk.speed >= _MIN_STEADY_SPEED_M_S
+    is_quick = walk.cadence > _MAX_EXERCISE_CADENCE_PER_MIN
+    return bool(is_quick or keeps_going or distance > _MAX_EXERCISE_DISTANCE_M)
 
 
 def _find_exercises(pose: PoseComparison, walks: list[Walk]) -> list[Exercise]:
