@@ -1,8 +1,8 @@
 """Estimating the world frame of a pose: the direction of gravity, the ground and the heading.
 
 The vertical is the maximum of a posterior over all directions. Its factors say that the person is
-in balance, that the ground is level, and that cameras are usually held upright. Each factor has
-heavy tails, so that the others overrule it on stairs, or if the camera is steep or rolled.
+in balance, that the ground is level, and that cameras are usually held upright. The factors are
+broad or have heavy tails, so that the others overrule one on stairs, or under a steep camera.
 """
 
 from collections.abc import Callable
@@ -12,7 +12,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Points3D, Transform, Vectors
-from flowpose.geometry.skeletons import ANKLES, HEAD, HIPS, KNEES, NECK, SHOULDERS, WITH_FEET
+from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import is_finite, left_to_right, normalize
 from flowpose.types.pose import Pose
 
@@ -39,14 +39,18 @@ _WRISTS = WITH_FEET.sides("wrist")
 _CONTACT_SIGMA_M = 0.06
 # The typical distance of the centre of mass from the vertical through a single point of support.
 _BALANCE_SIGMA_M = 0.06
-# On a wide support, this fraction of its extent is added.
-_SUPPORT_FRACTION = 0.5
+# On a wide support, this fraction of the standard deviation of its points is added.
+_SUPPORT_FRACTION = 0.7
+# So many joints touch the ground in standing: ankles, heels and toes.
+_N_STANDING_CONTACTS = 6
 # The typical lean of the trunk of somebody who stands or sits.
 _TRUNK_SIGMA_RAD = np.radians(8)
-# The same for the shanks.
+# The same for a shank.
 _SHANK_SIGMA_RAD = np.radians(15)
 # The typical angle between the vertical and the line from a hanging body to its hands.
-_HANGING_SIGMA_RAD = np.radians(4)
+_HANGING_SIGMA_RAD = np.radians(6)
+# Hanging is the only explanation of its posture, while standing is both supported and upright.
+_HANGING_WEIGHT = 2
 # The typical slope of the line from the left to the right side of the body.
 _SIDEWAYS_SIGMA_RAD = np.radians(6)
 # How likely somebody lies on the side, or leans far to it.
@@ -56,19 +60,25 @@ _UNBALANCED_PROBABILITY = 0.01
 # The weight of the support if the legs are only guessed.
 _MIN_LEG_WEIGHT = 0.1
 # The errors of a pose persist over time. So all frames together count as this many postures.
-_INDEPENDENT_POSTURES = 3
+_INDEPENDENT_POSTURES = 4
+# The hips and the shoulders each show the sideways slope.
+_INDEPENDENT_SIDEWAYS_SLOPES = 2
 # The typical error of the height of the body's lowest point.
 _GROUND_SIGMA_M = 0.04
 # All frames together count as this many measurements of the ground.
 _INDEPENDENT_CONTACTS = 8
 # How likely the ground is not level, as on stairs.
 _UNEVEN_PROBABILITY = 0.02
-# The typical angle by which a camera looks up or down.
-_PITCH_SIGMA_RAD = np.radians(20)
-# People keep the horizon level much more carefully.
+# Cameras look down more often than up.
+_MEAN_PITCH_RAD = np.radians(15)
+# The typical angle by which a camera is tilted from there, in any direction.
+_TILT_SIGMA_RAD = np.radians(30)
+# Most people also keep the horizon level, to within this angle.
 _ROLL_SIGMA_RAD = np.radians(4)
-# A camera is hardly ever farther than this below the lowest point of the person.
-_BELOW_GROUND_SIGMA_M = 0.3
+# The typical error of the camera's height above the ground.
+_CAMERA_HEIGHT_SIGMA_M = 0.2
+# How likely the camera is below the person's lowest point, as in front of a stage.
+_BELOW_GROUND_PROBABILITY = 0.003
 # The degrees of freedom of Student's t distributions. Few give heavy tails.
 _DEGREES_OF_FREEDOM = 3
 
@@ -156,43 +166,52 @@ class _Body:
         self.centre = np.einsum("tj,tji->ti", mass / mass.sum(1)[:, None], np.nan_to_num(joints))
         self.offsets = np.nan_to_num(joints - self.centre[:, None]).astype(np.float32)
         # An unknown joint never touches the ground.
-        self.clearance = np.where(known, _CLEARANCE_M[: joints.shape[1]], -np.inf)
+        self.clearance = np.where(known, _CLEARANCE_M[: joints.shape[1]], -np.inf).astype(
+            np.float32
+        )
         self.leg_weight = np.where(known[:, ANKLES].any(1), leg_weight, _MIN_LEG_WEIGHT)[:, None]
         self.trunk = joints[:, NECK] - joints[:, HIPS].mean(1)
-        self.shanks = (joints[:, KNEES] - joints[:, ANKLES]).mean(1)
+        self.shanks = (joints[:, KNEES] - joints[:, ANKLES]).swapaxes(0, 1)
         self.right = left_to_right(joints, HIPS) + np.nan_to_num(left_to_right(joints, SHOULDERS))
         self.to_hands = joints[:, _WRISTS].mean(1) - self.centre
-        above_head = np.einsum("tsi,ti->ts", joints[:, _WRISTS] - joints[:, [HEAD]], self.trunk)
-        self.hands_are_up = (above_head > 0).all(1, keepdims=True)
+        above_neck = np.einsum("tsi,ti->ts", joints[:, _WRISTS] - joints[:, [NECK]], self.trunk)
+        self.hands_are_up = (above_neck > 0).all(1, keepdims=True)
 
     def heights(self, ups: Directions) -> Float[np.ndarray, "T J K"]:
         """Return the height of the body's surface under each joint, m from the centre of mass."""
-        return self.offsets @ ups.T.astype(np.float32) - np.float32(self.clearance[..., None])
+        return self.offsets @ ups.T.astype(np.float32) - self.clearance[..., None]
 
-    def stands(self, ups: Directions, heights: Float[np.ndarray, "T J K"]) -> FrameScores:
+    def is_supported(self, ups: Directions, heights: Float[np.ndarray, "T J K"]) -> FrameScores:
         """Return the likelihood that the lowest joints carry the body: feet, hands or back."""
         gaps = heights - heights.min(1, keepdims=True)
-        pressure = np.exp(-0.5 * np.minimum(gaps / _CONTACT_SIGMA_M, 8) ** 2)
-        pressure /= pressure.sum(1, keepdims=True)
-        # The horizontal vector from the centre of mass to the centre of pressure, shape (T, 3, K).
-        centres = self.offsets.mT @ pressure
-        centres -= (centres * ups.T).sum(1, keepdims=True) * ups.T
-        distance = np.linalg.norm(centres, axis=1, keepdims=True)
-        along = self.offsets @ (centres / np.maximum(distance, 1e-6))
-        extent_squared = (pressure * (along - distance) ** 2).sum(1)
-        variance = _BALANCE_SIGMA_M**2 + _SUPPORT_FRACTION**2 * extent_squared
-        return self.leg_weight * _student(distance[:, 0] ** 2 / variance, dimensions=2)
+        contact = np.exp(-0.5 * np.minimum(gaps / _CONTACT_SIGMA_M, 8) ** 2)
+        n_contacts = contact.sum(1)
+
+        def mean(values: Float[np.ndarray, "T J K"]) -> FrameScores:
+            return np.einsum("tjk,tjk->tk", contact, values) / n_contacts
+
+        # The Mahalanobis distance of the centre of mass from the contacts, seen from above.
+        x, z = (self.offsets @ axes.T.astype(np.float32) for axes in _horizontal_axes(ups))
+        mean_x, mean_z = mean(x), mean(z)
+        xx = _BALANCE_SIGMA_M**2 + _SUPPORT_FRACTION**2 * (mean(x * x) - mean_x**2)
+        zz = _BALANCE_SIGMA_M**2 + _SUPPORT_FRACTION**2 * (mean(z * z) - mean_z**2)
+        xz = _SUPPORT_FRACTION**2 * (mean(x * z) - mean_x * mean_z)
+        errors = (zz * mean_x**2 - 2 * xz * mean_x * mean_z + xx * mean_z**2) / (xx * zz - xz**2)
+        # It would be a coincidence if many joints were level in a direction that is not up.
+        return self.leg_weight * n_contacts / _N_STANDING_CONTACTS * _student(errors, dimensions=2)
 
     def is_upright(self, ups: Directions) -> FrameScores:
-        """Return the likelihood that trunk and shanks are upright, as on the feet or on a seat."""
+        """Return the likelihood that the person stands or sits with an upright trunk and shank."""
         trunk = _squared_angles(self.trunk, ups) / _TRUNK_SIGMA_RAD**2
-        shanks = np.nan_to_num(_squared_angles(self.shanks, ups)) / _SHANK_SIGMA_RAD**2
-        return np.nan_to_num(_student(trunk + self.leg_weight * shanks, dimensions=2))
+        # The other leg may swing, or be crossed.
+        shank = np.fmin(*(_squared_angles(shank, ups) for shank in self.shanks))
+        shank = np.nan_to_num(shank) / _SHANK_SIGMA_RAD**2
+        return np.nan_to_num(_student(trunk + self.leg_weight * shank, dimensions=2))
 
     def hangs(self, ups: Directions) -> FrameScores:
         """Return the likelihood that the centre of mass hangs under the hands."""
         errors = _squared_angles(self.to_hands, ups) / _HANGING_SIGMA_RAD**2
-        return self.hands_are_up * np.nan_to_num(_student(errors, dimensions=2))
+        return _HANGING_WEIGHT * self.hands_are_up * np.nan_to_num(_student(errors, dimensions=2))
 
     def is_level_sideways(self, ups: Directions) -> FrameScores:
         """Return the likelihood that the left and the right side are at the same height."""
@@ -205,24 +224,30 @@ def _log_posterior(
 ) -> Scores:
     """Return the log probability that each direction is up, apart from a constant."""
     heights = body.heights(ups)
-    balance = body.stands(ups, heights) + body.is_upright(ups) + body.hangs(ups)
+    balance = body.is_supported(ups, heights) + body.is_upright(ups) + body.hangs(ups)
     score = _INDEPENDENT_POSTURES * np.log(balance + _UNBALANCED_PROBABILITY).mean(0)
-    score += np.log(body.is_level_sideways(ups)).mean(0)
+    score += _INDEPENDENT_SIDEWAYS_SLOPES * np.log(body.is_level_sideways(ups)).mean(0)
 
-    # The lowest point of the body stays on a level ground, and the camera is above that.
+    # The lowest point of the body stays on a level ground. Guessed legs show this less well.
     lowest = heights.min(1) + body.centre @ ups.T
     scatter = np.abs(lowest - np.median(lowest, axis=0)).mean(0) * body.leg_weight.mean()
     is_level = (1 + (scatter / _GROUND_SIGMA_M) ** 2) ** (-_INDEPENDENT_CONTACTS / 2)
     score += np.log(is_level + _UNEVEN_PROBABILITY)
-    score += np.log(_student((lowest.min(0).clip(0) / _BELOW_GROUND_SIGMA_M) ** 2))
 
-    pitch, roll = np.arcsin(ups[:, [2, 0]].clip(-1, 1)).T
-    score += np.log(_student((pitch / _PITCH_SIGMA_RAD) ** 2))
-    score += np.log(_student((roll / _ROLL_SIGMA_RAD) ** 2, degrees_of_freedom=1))
+    score += _log_camera_prior(ups, camera_height=-lowest.min(0))
     if measured_up is not None:
         direction, sigma = measured_up
         score += np.log(_student(_squared_angles(direction[None], ups)[0] / sigma**2, dimensions=2))
     return score
+
+
+def _log_camera_prior(ups: Directions, camera_height: Scores) -> Scores:
+    """Return the log probability that a camera is held like this, at this height in m."""
+    pitch, roll = np.arcsin([-ups[:, 2], ups[:, 0]])
+    tilt = np.hypot(pitch - _MEAN_PITCH_RAD, roll) / _TILT_SIGMA_RAD
+    is_level = _student((roll / _ROLL_SIGMA_RAD) ** 2, degrees_of_freedom=1)
+    is_above_ground = (1 + np.tanh(camera_height / _CAMERA_HEIGHT_SIGMA_M)) / 2
+    return np.log(is_level * (is_above_ground + _BELOW_GROUND_PROBABILITY)) - tilt**2 / 2
 
 
 def _student(
@@ -253,9 +278,15 @@ def _maximise_over_directions(score: Callable[[Directions], Scores]) -> Directio
     return np.asarray(ups[winner])
 
 
+def _horizontal_axes(ups: Directions) -> tuple[Directions, Directions]:
+    """Return two unit vectors that are at right angles to each direction and to each other."""
+    first = normalize(np.cross(ups, np.eye(3)[np.abs(ups).argmin(1)]))
+    return first, np.cross(ups, first)
+
+
 def _find_right(joints: Points3D, up: Direction) -> Direction:
     """Return the horizontal direction in which the person's right side mostly points."""
-    horizontal_axes = np.linalg.svd(up[None])[2][1:]
+    horizontal_axes = np.concatenate(_horizontal_axes(up[None]))
     hip_axes = left_to_right(joints, HIPS) @ horizontal_axes.T
     # Unlike the mean, the principal axis does not cancel in a walk there and back.
     axis = np.linalg.eigh(hip_axes.T @ hip_axes)[1][:, -1]
