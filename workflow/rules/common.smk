@@ -34,6 +34,7 @@ CACHE = RESULTS + dataset.cache
 LOGS = f"{CACHE}/logs"
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/raft.yaml"
+OPENSIM_ENVIRONMENT = "../../envs/opensim.yaml"
 # Many users only need the pose, so its jobs run first.
 POSE_PRIORITY = 10
 # The ground truth comes next, so that bad labels are found before RAFT runs.
@@ -147,6 +148,15 @@ def check_human36m(w):
     if config["human36m"] and not config["allow_missing"]:
         with exit_on_input_error():
             dataset.check_human36m()
+    return []
+
+
+def check_opensim(w):
+    """No files, but ends the run before its first job if the package opensim is missing."""
+    is_deployed = workflow.deployment_settings.deployment_method
+    if not is_deployed and importlib.util.find_spec("opensim") is None:
+        remedy = "type .venv/bin/pip install opensim; it exists for Python 3.11 to 3.13"
+        sys.exit(f"pose.mot: needs the package opensim ({remedy})")
     return []
 
 

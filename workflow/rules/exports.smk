@@ -18,6 +18,24 @@ rule pose_export:
         "../scripts/export_pose.py"
 
 
+rule opensim_export:
+    """The pose after the method as a motion of OpenSim, with its scaled model."""
+    input:
+        unpack(pose_before_and_after),
+        check_opensim,
+    output:
+        f"{RESULTS}/pose.mot",
+        f"{RESULTS}/pose.osim",
+    log:
+        f"{LOGS}/pose.mot.log",
+    conda:
+        OPENSIM_ENVIRONMENT
+    params:
+        code=code_digest("export_pose.py"),
+    script:
+        "../scripts/export_pose.py"
+
+
 rule openpose_export:
     """The pose after the method in the format of OpenPose, one file per frame."""
     input:

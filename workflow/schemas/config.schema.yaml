@@ -99,7 +99,7 @@ properties:
     type: array
     default: []
     items:
-      enum: [pose.npz, pose.csv, pose.bvh, pose.trc, pose.c3d, pose.coco.json, openpose, flow/flo, flow/kitti, motion.csv, page.html, overlay.mp4, comparison.html, comparison.mp4]
+      enum: [pose.npz, pose.csv, pose.bvh, pose.trc, pose.c3d, pose.mot, pose.coco.json, openpose, flow/flo, flow/kitti, motion.csv, page.html, overlay.mp4, comparison.html, comparison.mp4]
     description: a list of the names in docs/exports.md
   human36m:
     type: [object, "null"]

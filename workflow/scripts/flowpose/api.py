@@ -80,10 +80,11 @@ class Result:
         """Write the pose in the format that the suffix names (docs/exports.md).
 
         Args:
-            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh` or `.coco.json`.
+            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`, `.coco.json` or `.mot`. The
+                last needs the package opensim, and also writes the model, with the suffix `.osim`.
 
         Raises:
-            InputError: The suffix is unknown, or the format needs joints that are not known.
+            InputError: The suffix is unknown, or its format needs a missing package or joints.
         """
         export_pose(Path(path), self.comparison)
 

@@ -22,6 +22,7 @@ _PACKAGES = {
     "h5py": "h5py",
     "cv2": "opencv-python-headless",
     "PIL": "pillow",
+    "opensim": "opensim",
 }
 
 

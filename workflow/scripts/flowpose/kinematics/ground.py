@@ -43,6 +43,8 @@ _BALANCE_SIGMA_M = 0.06
 _SUPPORT_FRACTION = 0.7
 # So many joints touch the ground in standing: ankles, heels and toes.
 _N_STANDING_CONTACTS = 6
+# A wrist stands for the whole hand, which counts like the three joints of a foot.
+_CONTACTS_PER_HAND = 3
 # The typical lean of the trunk of somebody who stands or sits.
 _TRUNK_SIGMA_RAD = np.radians(8)
 # The same for a shank.
@@ -185,6 +187,7 @@ class _Body:
         """Return the likelihood that the lowest joints carry the body: feet, hands or back."""
         gaps = heights - heights.min(1, keepdims=True)
         contact = np.exp(-0.5 * np.minimum(gaps / _CONTACT_SIGMA_M, 8) ** 2)
+        contact[:, _WRISTS] *= _CONTACTS_PER_HAND
         n_contacts = contact.sum(1)
 
         def mean(values: Float[np.ndarray, "T J K"]) -> FrameScores:

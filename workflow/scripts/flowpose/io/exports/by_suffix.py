@@ -1,5 +1,6 @@
 """Exporting a pose in the format that the name of the file asks for."""
 
+from importlib.util import find_spec
 from pathlib import Path
 
 from flowpose.errors import check
@@ -14,12 +15,22 @@ def _write_bvh(path: Path, pose: PoseComparison) -> None:
     pose_bvh.write_bvh(path, pose)
 
 
+def _write_mot(path: Path, pose: PoseComparison) -> None:
+    """Write an OpenSim motion and its model. The package for this is optional."""
+    remedy = "type pip install opensim; it exists for Python 3.11 to 3.13"
+    check(find_spec("opensim"), path, "needs the package opensim", remedy)
+    from flowpose.io.exports import pose_opensim
+
+    pose_opensim.write_mot(path, pose)
+
+
 _WRITERS = {
     ".npz": pose_formats.write_npz,
     ".csv": pose_formats.write_csv,
     ".trc": pose_formats.write_trc,
     ".c3d": pose_formats.write_c3d,
     ".bvh": _write_bvh,
+    ".mot": _write_mot,
     ".coco.json": pose_formats.write_coco,
     "openpose": pose_formats.write_openpose,
 }
@@ -33,7 +44,7 @@ def export_pose(path: Path, pose: PoseComparison) -> None:
         pose: The pose before and after the refinement.
 
     Raises:
-        InputError: The format is unknown, or needs joints that are not known.
+        InputError: The format is unknown, or needs a missing package or unknown joints.
     """
     endings = [ending for ending in _WRITERS if path.name.endswith(ending)]
     check(endings, path, "unknown format", f"end the name with one of {', '.join(_WRITERS)}")
