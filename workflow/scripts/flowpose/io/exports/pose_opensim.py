@@ -107,7 +107,7 @@ def write_mot(path: File, pose: PoseComparison) -> None:
     model = _build_model(_scale_segments(joints))
 
     is_fitted = pose.in_image.mean(0) >= _MIN_IN_IMAGE_FRACTION
-    is_fitted[HIPS + SHOULDERS] = True
+    is_fitted[HIPS + SHOULDERS] = True  # the limbs hang on the trunk, even if that is guessed
     markers = {
         name: joints[:, j]
         for j, name in enumerate(pose.skeleton.joints)
