@@ -43,6 +43,7 @@ tool.setModel(model)
 tool.setMarkerDataFileName("markers.trc")
 tool.setOutputMotionFileName("motion.mot")
 print(f"> default range: {tool.getStartTime():g} to {tool.getEndTime():g} s")
+tool.setStartTime(0)
 assert tool.run()
 end = opensim.TimeSeriesTable("motion.mot").getIndependentColumn()[-1]
 print(f"> markers until 5 s, motion until {end:g} s")
