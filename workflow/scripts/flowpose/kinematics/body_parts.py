@@ -97,7 +97,8 @@ def compute_body_parts(
         directions = normalize(np.concatenate([bones, trunk], axis=1)) @ heading_axes.mT
         postures = np.degrees(directions * [1, 1, (1, -1)[side]]).reshape(len(time), -1)
         known = np.isfinite(postures).all(1) & seen.any()
-        postures = _smooth_runs(postures, known, _POSTURE_SIGMA_S, time)[known]
+        # Single precision halves the memory for a long video.
+        postures = _smooth_runs(postures.astype(np.float32), known, _POSTURE_SIGMA_S, time)[known]
         return BodyPart(
             name=name,
             side="" if name == "trunk" else ("right", "left")[side],
