@@ -33,7 +33,9 @@ class Scene:
 
     def detect(self, flow_weights=FULL_WEIGHTS):
         tracks = sample_joint_flow(self.flow, self.keypoints).tracks
-        return detect_swaps_and_outliers(self.joints, self.keypoints, tracks, flow_weights, CAMERA)
+        return detect_swaps_and_outliers(
+            self.joints, self.keypoints, tracks, flow_weights, CAMERA, np.arange(T) / 10
+        )
 
     def swap(self, keypoints_swapped, pose_swapped):
         self.keypoints, self.joints = (

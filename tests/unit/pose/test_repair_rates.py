@@ -4,7 +4,7 @@ from collections import Counter
 
 import numpy as np
 import pytest
-from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
+from estimate_noise import FPS, MEDIAPIPE_LIKE, METRO_LIKE, NoisySequence, Rates, noisy_sequence
 
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
@@ -19,8 +19,9 @@ def detect(sequence: NoisySequence) -> Repairs:
     keypoints = sequence.keypoints.detected_joints()
     flow_weights = np.isfinite(keypoints[:-1]).all(-1).astype(float)
     tracks = sample_joint_flow(sequence.flow, keypoints).tracks
+    time = np.arange(len(keypoints)) / FPS
     return detect_swaps_and_outliers(
-        sequence.pose.joints_3d, keypoints, tracks, flow_weights, sequence.camera
+        sequence.pose.joints_3d, keypoints, tracks, flow_weights, sequence.camera, time
     )
 
 

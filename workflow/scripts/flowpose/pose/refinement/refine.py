@@ -35,7 +35,7 @@ from flowpose.pose.refinement.flow_weights import (
     detect_foot_contact,
     sample_joint_flow,
 )
-from flowpose.pose.refinement.repair import detect_swaps_and_outliers
+from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
 from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.types.flow import BackgroundFlow, JointFlow
@@ -150,11 +150,10 @@ def refine_pose(
     repairs = None
     if repair:
         repairs = detect_swaps_and_outliers(
-            joints, keypoints.detected_joints(), flow.tracks, flow_weights, camera
+            joints, keypoints.detected_joints(), flow.tracks, flow_weights, camera, time
         )
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
-        permutations = swap_permutations(repairs.pose_swapped)
-        joints = np.take_along_axis(joints, permutations[..., None], axis=1)
+        joints = undo_pose_swaps(joints, repairs.pose_swapped)
         keypoints = keypoints.apply_repairs(repairs)
         permutations = swap_permutations(repairs.keypoints_swapped[:-1])
         joint_flow = np.take_along_axis(joint_flow, permutations[..., None], axis=1)

@@ -4,6 +4,9 @@ Optical flow leads from a joint to the same joint in the next frame, whatever it
 Viterbi algorithm finds the swaps in the keypoints and in the 3D pose for which the keypoints follow
 the flow best, the 3D pose moves least and has no twisted trunk, and both agree.
 
+From the side, legs also swap their names at the moment in which one hides the other. Nothing jumps
+then, and the flow sees only the nearer leg. But legs have momentum: they do not bounce back.
+
 Distances and costs are in heights of the person.
 """
 
@@ -11,13 +14,16 @@ from itertools import product
 
 import numpy as np
 from jaxtyping import Bool, Float, Int
+from scipy.ndimage import correlate1d, minimum_filter1d
 
-from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Values
+from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Times, Values
 from flowpose.geometry.camera import PinholeCamera, solve_translation
+from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import (
     HEIGHT_M,
     HIPS,
     LIMB_GROUPS,
+    LIMBS,
     MIRRORED,
     SHOULDERS,
     swap_permutations,
@@ -58,9 +64,27 @@ _MAX_DETOUR_COST = 1.5
 # Avoids a division by 0 for a trunk without width.
 _MIN_WIDTH_M = 1e-9
 
+# For this long before and after they meet, legs keep their relative velocity. It is half of a
+# runner's step.
+_MOMENTUM_S = 0.17
+# The weights of hips, knees and ankles. Hips that are apart show that the view is not from the
+# side. They count less, because a walker at the edge of the image is seen obliquely.
+_SEPARATION_WEIGHTS = np.array([0.5, 1, 1])
+# The typical error of the vector from one leg's keypoints to the other's.
+_SEPARATION_ERROR = 0.02
+# Legs that are nearer to each other count less: estimators put both on the one that they see.
+_MERGED_SEPARATION = 0.05
+# Keeps the fit defined in a window without keypoints.
+_MIN_WEIGHT = 1e-6
+# Cost of a swap where the legs meet. Costs of this search are logarithms of ratios of errors.
+_MEETING_SWAP_COST = 0.2
+# Cost of a second with swapped legs, so that the labels of most frames are kept.
+_SWAPPED_LEGS_COST_PER_S = 0.3
+
 # The 8 swap states of a frame: for each of LIMB_GROUPS, whether left and right are swapped.
 _STATES = np.array(list(product((False, True), repeat=len(LIMB_GROUPS))))
 _HIPS_SWAPPED, _LEGS_SWAPPED, _ARMS_SWAPPED = _STATES.T
+_LEGS = list(LIMB_GROUPS).index("legs")
 # The order of the joints in each state, shape (8, 14).
 _PERMUTATIONS = swap_permutations(_STATES)
 # Element [a, b] is state b relative to state a. An index has a bit per group; equal swaps cancel.
@@ -80,6 +104,7 @@ def detect_swaps_and_outliers(
     tracks: Tracks,
     flow_weights: FlowWeights,
     camera: PinholeCamera,
+    time: Times,
 ) -> Repairs:
     """Detect left/right swaps in the keypoints and in the pose, and outliers among the keypoints.
 
@@ -89,6 +114,7 @@ def detect_swaps_and_outliers(
         tracks: Where the flow moves the keypoints, px; see `JointFlow`.
         flow_weights: The reliability of the flow at the keypoints, 0 to 1, shape (T-1, 14).
         camera: The camera of the T frames.
+        time: The time of each frame, s, shape (T,).
 
     Returns:
         What has to be repaired. The outliers refer to the joints after the swaps are undone.
@@ -105,6 +131,11 @@ def detect_swaps_and_outliers(
             camera.select_frames(segment),
             height_px,
         )
+        order = swap_permutations(keypoints_swapped[segment])[..., None]
+        unswapped = np.take_along_axis(keypoints[segment], order, axis=1)
+        bounced = _detect_bouncing_legs(unswapped / height_px, time[segment])
+        keypoints_swapped[segment, _LEGS] ^= bounced
+        pose_swapped[segment, _LEGS] ^= bounced
 
     # Undo the swaps first, or they would look like outliers.
     permutations = swap_permutations(keypoints_swapped)
@@ -117,6 +148,30 @@ def detect_swaps_and_outliers(
     outliers = _detect_outliers(keypoints, tracks, height_px)
     outliers &= has_reliable_flow & is_finite(keypoints)
     return Repairs(keypoints_swapped, pose_swapped, outliers)
+
+
+def undo_pose_swaps(joints: Joints3D, swapped: Bool[np.ndarray, "T 3"]) -> Joints3D:
+    """Give the joints of a 3D pose their right names.
+
+    An estimator that confuses the legs in the image may still put each at the depth of its hip.
+    So if new names would cross the legs, they exchange their places in the image only.
+
+    Args:
+        joints: The joints in the axes of the camera, m, shape (T, 14, 3).
+        swapped: In which LIMB_GROUPS they are swapped, shape (T, 3).
+
+    Returns:
+        The repaired joints.
+    """
+    repaired = np.take_along_axis(joints, swap_permutations(swapped)[..., None], axis=1)
+    hips_swapped, legs_swapped, _ = swapped.T
+    legs = LIMB_GROUPS["legs"]
+    for frames in find_runs(hips_swapped != legs_swapped):
+        hips, knees, ankles = (left_to_right(repaired[frames], pair) for pair in LIMBS[0].tolist())
+        alignment = np.nansum(hips * (knees + ankles), axis=0)  # in x, y and z
+        if alignment.sum() < 0 and alignment[2] < 0:
+            repaired[frames, legs, 2] = repaired[frames, np.take(MIRRORED, legs), 2]
+    return repaired
 
 
 def _split_at_long_gaps(keypoints: Joints2D) -> list[slice]:
@@ -187,9 +242,65 @@ def _detect_swaps(
     unary_costs = reprojection_costs[:, _RELATIVE_STATE] + _compute_twist_costs(joints)[:, None]
     unary_costs += _PRIOR_COSTS[:, None] + _PRIOR_COSTS
 
-    path = _run_viterbi(unary_costs, keypoint_transitions, pose_transitions)
+    path = _run_viterbi(unary_costs, keypoint_transitions, pose_transitions, _STATE_CHANGE_COST)
     keypoint_states, pose_states = np.divmod(path, len(_STATES))
     return _STATES[keypoint_states], _STATES[pose_states]
+
+
+def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
+    """Find the frames whose legs must be swapped, so that they pass each other where they meet."""
+    radius = round(_MOMENTUM_S / np.median(np.diff(time))) if len(time) > 1 else 0
+    # A straight line fits any two frames.
+    if radius < 2 or len(time) < 2 * radius:
+        return np.zeros(len(time), bool)
+    separation = np.diff(keypoints[:, LIMBS[0]], axis=2)[:, :, 0] * _SEPARATION_WEIGHTS[:, None]
+    distance = np.nan_to_num(norm(separation[:, 1:]).mean(1), nan=np.inf)
+    gains = _compute_swap_gains(separation, distance, radius)
+
+    # Names can change once at each meeting: next to a frame in which the legs are nearest.
+    is_meeting = distance < minimum_filter1d(distance, 2 * radius + 1) + _MERGED_SEPARATION
+    meetings = find_runs(is_meeting[:-1] | is_meeting[1:])
+    changes = np.array([1 + run.start + gains[1:][run].argmax() for run in meetings], int)
+    durations = np.diff(time[[0, *changes, -1]])
+    unary_costs = np.outer(durations, [0, _SWAPPED_LEGS_COST_PER_S])[..., None]
+    transitions = np.outer(-gains[changes], [0, 1])
+    path = _run_viterbi(unary_costs, transitions, np.zeros((len(changes), 1)), _MEETING_SWAP_COST)
+    return np.repeat(path == 1, np.diff([0, *changes, len(time)]))
+
+
+def _compute_swap_gains(
+    separation: Float[np.ndarray, "T 3 2"], distance: Float[np.ndarray, "T"], radius: int
+) -> Float[np.ndarray, "T"]:
+    """Compare how well a constant velocity fits the separation of the legs around each frame.
+
+    Legs that really stop beside each other, as in a step-to gait, fit better as they are.
+
+    Returns:
+        The logarithm of the error of a straight line, minus that if the legs swap their names from
+        this frame on. It is 0 near the first and the last frame.
+    """
+    is_apart = 1 - np.exp(-((distance / _MERGED_SEPARATION) ** 2))
+    weights = np.where(np.isfinite(distance), is_apart, 0)[:, None] + _MIN_WEIGHT
+    values = np.nan_to_num(separation).reshape(len(separation), -1)
+    offsets = np.arange(-radius, radius) + 0.5  # frames from the moment of the swap
+    ones = np.ones_like(offsets)
+
+    def average(series: np.ndarray | float, kernel: np.ndarray) -> np.ndarray:
+        return correlate1d(weights * series, kernel, axis=0) / correlate1d(weights, ones, axis=0)
+
+    # A weighted linear regression in each window, without and with the swap.
+    centre = average(1.0, offsets)
+    variance = average(1.0, offsets**2) - centre**2
+    signs = ones, np.sign(offsets)
+    means = np.array([average(values, sign) for sign in signs])
+    covariances = np.array([average(values, sign * offsets) for sign in signs]) - centre * means
+    residuals = (average(values**2, ones) - means**2 - covariances**2 / variance).sum(-1)
+    gains = np.subtract(*np.log(residuals + _SEPARATION_ERROR**2)) / 2
+    # A sprinter's legs fit no line. But if they change sides, they have not bounced.
+    has_passed = norm(means[0]) < norm(means[1])
+    gains[has_passed] = np.minimum(gains[has_passed], 0)
+    gains[:radius] = gains[len(gains) - radius + 1 :] = 0
+    return gains
 
 
 def _find_ambiguous_frames(keypoints: Joints2D, tracks: Tracks, height_px: float) -> FrameMask:
@@ -267,20 +378,21 @@ def _sum_distances(
 
 
 def _run_viterbi(
-    unary_costs: Float[np.ndarray, "T 8 8"],
-    keypoint_transitions: _StateCosts,
-    pose_transitions: _StateCosts,
+    unary_costs: Float[np.ndarray, "T a b"],
+    keypoint_transitions: Float[np.ndarray, "_ a"],
+    pose_transitions: Float[np.ndarray, "_ b"],
+    change_cost: float,
 ) -> Int[np.ndarray, "T"]:
     """Find the cheapest sequence of states (Viterbi 1967). Ties go to the one without swaps.
 
     Returns:
-        For each frame, 8 * state of the keypoints + state of the pose.
+        For each frame, b * state of the keypoints + state of the pose.
     """
     path_costs = unary_costs[0].ravel()
     states = np.arange(path_costs.size)
     # Rows are the next state, and columns the previous one.
     relative_states = np.bitwise_xor.outer(states, states)
-    change_costs = _STATE_CHANGE_COST * (states > 0)
+    change_costs = change_cost * (states > 0)
     predecessors = np.empty((len(keypoint_transitions), len(states)), np.uint8)
     for t, unary in enumerate(unary_costs[1:]):
         transitions = np.add.outer(keypoint_transitions[t], pose_transitions[t]).ravel()
