@@ -14,7 +14,7 @@ from itertools import product
 
 import numpy as np
 from jaxtyping import Bool, Float, Int
-from scipy.ndimage import correlate1d, minimum_filter1d
+from scipy.ndimage import correlate1d
 
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Times, Values
 from flowpose.geometry.camera import PinholeCamera, solve_translation
@@ -28,7 +28,7 @@ from flowpose.geometry.skeletons import (
     SHOULDERS,
     swap_permutations,
 )
-from flowpose.geometry.vectors import is_finite, left_to_right, norm, person_height
+from flowpose.geometry.vectors import is_finite, left_to_right, mask_points, norm, person_height
 from flowpose.pose.refinement.flow_weights import FlowWeights
 from flowpose.types.flow import TRACK_STEPS, Tracks
 from flowpose.types.pose import Repairs
@@ -67,6 +67,8 @@ _MIN_WIDTH_M = 1e-9
 # For this long before and after they meet, legs keep their relative velocity. It is half of a
 # runner's step.
 _MOMENTUM_S = 0.17
+# With fewer frames in that time, below 15 Hz, a single wrong keypoint would look like a bounce.
+_MIN_MOMENTUM_FRAMES = 3
 # The weights of hips, knees and ankles. Hips that are apart show that the view is not from the
 # side. They count less, because a walker at the edge of the image is seen obliquely.
 _SEPARATION_WEIGHTS = np.array([0.5, 1, 1])
@@ -74,6 +76,8 @@ _SEPARATION_WEIGHTS = np.array([0.5, 1, 1])
 _SEPARATION_ERROR = 0.02
 # Legs that are nearer to each other count less: estimators put both on the one that they see.
 _MERGED_SEPARATION = 0.05
+# Legs meet while their knees and ankles are horizontally nearer to each other than this.
+_MEETING_SEPARATION = 0.1
 # Keeps the fit defined in a window without keypoints.
 _MIN_WEIGHT = 1e-6
 # Cost of a swap where the legs meet. Costs of this search are logarithms of ratios of errors.
@@ -123,7 +127,8 @@ def detect_swaps_and_outliers(
     keypoints_swapped = np.zeros((len(joints), len(LIMB_GROUPS)), bool)
     pose_swapped = np.zeros_like(keypoints_swapped)
     # During a long gap, the person may have turned around. So each segment is solved separately.
-    for segment in _split_at_long_gaps(keypoints):
+    segments = _split_at_long_gaps(keypoints)
+    for segment in segments:
         keypoints_swapped[segment], pose_swapped[segment] = _detect_swaps(
             keypoints[segment],
             tracks[:, segment],
@@ -131,11 +136,6 @@ def detect_swaps_and_outliers(
             camera.select_frames(segment),
             height_px,
         )
-        order = swap_permutations(keypoints_swapped[segment])[..., None]
-        unswapped = np.take_along_axis(keypoints[segment], order, axis=1)
-        bounced = _detect_bouncing_legs(unswapped / height_px, time[segment])
-        keypoints_swapped[segment, _LEGS] ^= bounced
-        pose_swapped[segment, _LEGS] ^= bounced
 
     # Undo the swaps first, or they would look like outliers.
     permutations = swap_permutations(keypoints_swapped)
@@ -147,7 +147,13 @@ def detect_swaps_and_outliers(
     has_reliable_flow = np.maximum(padded_weights[:-1], padded_weights[1:]) >= _MIN_FLOW_WEIGHT
     outliers = _detect_outliers(keypoints, tracks, height_px)
     outliers &= has_reliable_flow & is_finite(keypoints)
-    return Repairs(keypoints_swapped, pose_swapped, outliers)
+
+    bounced = np.zeros_like(keypoints_swapped)
+    inliers = mask_points(keypoints, ~outliers) / height_px
+    for segment in segments:
+        bounced[segment, _LEGS] = _detect_bouncing_legs(inliers[segment], time[segment])
+    outliers = np.take_along_axis(outliers, swap_permutations(bounced), axis=1)
+    return Repairs(keypoints_swapped ^ bounced, pose_swapped ^ bounced, outliers)
 
 
 def undo_pose_swaps(joints: Joints3D, swapped: Bool[np.ndarray, "T 3"]) -> Joints3D:
@@ -250,16 +256,15 @@ def _detect_swaps(
 def _detect_bouncing_legs(keypoints: Joints2D, time: Times) -> FrameMask:
     """Find the frames whose legs must be swapped, so that they pass each other where they meet."""
     radius = round(_MOMENTUM_S / np.median(np.diff(time))) if len(time) > 1 else 0
-    # A straight line fits any two frames.
-    if radius < 2 or len(time) < 2 * radius:
+    if radius < _MIN_MOMENTUM_FRAMES or len(time) < 2 * radius:
         return np.zeros(len(time), bool)
     separation = np.diff(keypoints[:, LIMBS[0]], axis=2)[:, :, 0] * _SEPARATION_WEIGHTS[:, None]
     distance = np.nan_to_num(norm(separation[:, 1:]).mean(1), nan=np.inf)
     gains = _compute_swap_gains(separation, distance, radius)
 
-    # Names can change once at each meeting: next to a frame in which the legs are nearest.
-    is_meeting = distance < minimum_filter1d(distance, 2 * radius + 1) + _MERGED_SEPARATION
-    meetings = find_runs(is_meeting[:-1] | is_meeting[1:])
+    # Names can change once at each meeting, between the two frames where that gains most.
+    lead = separation[:, 1:, 0].mean(1)
+    meetings = find_runs(np.minimum(np.abs(lead[:-1]), np.abs(lead[1:])) < _MEETING_SEPARATION)
     changes = np.array([1 + run.start + gains[1:][run].argmax() for run in meetings], int)
     durations = np.diff(time[[0, *changes, -1]])
     unary_costs = np.outer(durations, [0, _SWAPPED_LEGS_COST_PER_S])[..., None]
@@ -296,8 +301,9 @@ def _compute_swap_gains(
     covariances = np.array([average(values, sign * offsets) for sign in signs]) - centre * means
     residuals = (average(values**2, ones) - means**2 - covariances**2 / variance).sum(-1)
     gains = np.subtract(*np.log(residuals + _SEPARATION_ERROR**2)) / 2
-    # A sprinter's legs fit no line. But if they change sides, they have not bounced.
-    has_passed = norm(means[0]) < norm(means[1])
+    # A sprinter's legs fit no line. But if the lead changes, they have not bounced.
+    lead = np.nan_to_num(separation[:, 1:, 0].mean(1, keepdims=True))
+    has_passed = (average(lead, offsets < 0) * average(lead, offsets > 0))[:, 0] < 0
     gains[has_passed] = np.minimum(gains[has_passed], 0)
     gains[:radius] = gains[len(gains) - radius + 1 :] = 0
     return gains
