@@ -33,9 +33,11 @@ _SPEED_ERROR_M_S = 0.15
 _REWEIGHTING_STEPS = 5
 # The top speed of the feet is taken from a window of this length, which reaches the nearest swing.
 _TOP_SPEED_WINDOW_S = 0.7
-# The speed that separates swing from rest is within these fractions of the top speed. In ordinary
-# walking, the hips have 0.3 of it, and in running 0.5.
-_SWING_SPEED_FRACTIONS = (0.25, 0.5)
+# A foot rests below this fraction of its top speed, even if the hips stand still. In ordinary
+# walking, they have 0.3 of it.
+_MIN_SWING_SPEED_FRACTION = 0.25
+# A foot swings above this fraction of the top speed of both, even if the hips fly along in a jump.
+_MAX_SWING_SPEED_FRACTION = 0.5
 # While the other foot stands, a shorter rest is only a hesitation of the swing.
 _MIN_TOUCH_S = 0.2
 # The foot of a runner strikes when it moves back at this fraction of its top speed relative to the
@@ -132,10 +134,11 @@ class _Feet:
         )
         self.hip_speed = norm(np.gradient(self.hips, time, axis=0) * HORIZONTAL)
         window = round(_TOP_SPEED_WINDOW_S / np.median(np.diff(time))) | 1
-        top_speed = scipy.ndimage.maximum_filter1d(self.speed.max(1), window)
-        swing_speed = np.clip(self.hip_speed, *np.outer(_SWING_SPEED_FRACTIONS, top_speed))
+        top_speed = scipy.ndimage.maximum_filter1d(self.speed, window, axis=0)
+        threshold = np.minimum(self.hip_speed, _MAX_SWING_SPEED_FRACTION * top_speed.max(1))
+        floor = np.maximum(_MIN_SWING_SPEED_FRACTION * top_speed, _SPEED_ERROR_M_S)
         # Positive while a foot rests, m/s.
-        self.slowness = np.maximum(swing_speed, _SPEED_ERROR_M_S)[:, None] - self.speed
+        self.slowness = np.maximum(threshold[:, None], floor) - self.speed
 
     def find_stances(self) -> list[tuple[slice, int]]:
         """Return the frames and the side of each rest of a foot on the ground, in order."""

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
-from jaxtyping import Float
+import scipy  # Its submodules load lazily.
+from jaxtyping import Bool, Float
 
-from flowpose.arrays import Angle, FrameMask, Indices, Points3D, Times, Values
+from flowpose.arrays import Angle, FrameMask, Points3D, Times, Values
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import HIPS
 from flowpose.geometry.vectors import norm, normalize
@@ -52,6 +53,12 @@ _MIN_GROUND_SPEED_FRACTION_WALKING = 0.15
 _MIN_GROUND_SPEED_FRACTION_RUNNING = 0.3
 # A slower ground cannot be told from the errors of the path.
 _MIN_GROUND_SPEED_M_S = 0.1
+# The ground's speed is smoothed over the steps, so that its errors do not look like a limp.
+_GROUND_SIGMA_STEPS = 1.5
+# The weight of a contact that is cut off, in which the foot may not be flat on the ground.
+_UNRELIABLE_WEIGHT = 0.01
+
+_StepVectors = Float[np.ndarray, "n 3"]  # a horizontal vector for each step
 
 
 @dataclass(frozen=True)
@@ -245,28 +252,24 @@ class _Legs:
         running = bool((double_support < 0).sum() > (double_support >= 0).sum())
 
         # From here on, row n is for the step that swing n + 1 makes, while the other foot stands.
-        middles = self.time[[swing.middle for swing in swings[1:]]]
         foot_flat = (strikes + _FOOT_FLAT_FRACTION * contact_times)[:-1]
-        stance_times = np.where(np.isnan(foot_flat), middles, foot_flat)
-        ground = self.measure_ground_velocity(stance_times, sides[:-1], np.nanmedian(step_times))
-        strides = np.array(
-            [self.measure_stride(*pair) for pair in zip(swings[1:], ground, strict=True)]
-        )
+        ground = self.measure_ground_velocity(swings[1:], foot_flat, np.nanmedian(step_times))
+        strides = self.measure_strides(swings[1:], ground)
         forward = np.nan_to_num(normalize(strides))
-        if np.median(norm(strides)) < _MIN_STRIDE_M or (
-            running and self.is_seated(swings, forward)
-        ):
+        is_cycling = running and self.is_seated(swings[1:], forward)
+        if is_cycling or np.median(norm(strides)) < _MIN_STRIDE_M:
             return None
+        sliding = (ground * forward).sum(-1)
+        ground_speed = _smooth_over_steps(sliding, np.isfinite(foot_flat))
 
         # The toe-offs give a second measurement of each step.
         events = np.array([strikes, np.append(toe_offs[1:], np.nan)])
-        durations = np.diff(events)
-        hips = _interpolate(self.hips, self.time, events)
-        hip_advance = (np.diff(hips, axis=1) * forward).sum(-1)
-        ground_speed = (ground * forward).sum(-1)
-        duration = _average_sides(durations)
-        speed = _average_sides(hip_advance - ground_speed * durations) / duration
-        ground_moves = _is_ground_moving(abs(np.median(ground_speed)), speed, running)
+        duration = _average_sides(np.diff(events))
+        hip_advance = (np.diff(_interpolate(self.hips, self.time, events), axis=1) * forward).sum(
+            -1
+        )
+        speed = _average_sides(hip_advance - ground_speed * np.diff(events)) / duration
+        ground_moves = _is_ground_moving(abs(np.median(sliding)), speed, running)
         # A walker is always measured against the stance foot, because a wrong focal length makes
         # that foot slide. A runner is only if the ground moves.
         if running and not ground_moves:
@@ -281,26 +284,30 @@ class _Legs:
         steps = [step for step in steps if np.isfinite(step.time)]
         start, stop = swings[0].frames.start, swings[-1].frames.stop
         frames = slice(self.first_frame + start, self.first_frame + stop)
-        return Walk(steps, frames, 60 / duration, speed, running, ground_moves)
+        return Walk(steps, frames, 60 / duration, abs(speed), running, ground_moves)
 
     def measure_ground_velocity(
-        self, times: Values, sides: Indices, step_time: float
-    ) -> Float[np.ndarray, "n 3"]:
-        """Return the horizontal velocity of stance feet in m/s, over a third of a step time."""
+        self, swings: list[_Swing], foot_flat: Values, step_time: float
+    ) -> _StepVectors:
+        """Return the velocity of the other foot in m/s, over a third of a step while it is flat."""
+        middles = self.time[[swing.middle for swing in swings]]
+        times = np.where(np.isnan(foot_flat), middles, foot_flat)
         windows = np.clip(times + [[-step_time / 6], [step_time / 6]], *self.time[[0, -1]])
-        before, after = _interpolate(self.toes, self.time, windows)[:, np.arange(len(sides)), sides]
+        toes = _interpolate(self.toes, self.time, windows)
+        before, after = toes[:, np.arange(len(swings)), [1 - swing.side for swing in swings]]
         return (after - before) * HORIZONTAL / np.diff(windows, axis=0).T
 
-    def measure_stride(self, swing: _Swing, ground_velocity: Values) -> Values:
-        """Return by which horizontal vector a swing moves its foot over the ground, in m."""
-        ends = [max(swing.frames.start - 1, 0), min(swing.frames.stop, len(self.time) - 1)]
-        start, end = self.ankles[ends, swing.side]
-        return (end - start) * HORIZONTAL - ground_velocity * np.ptp(self.time[ends])
+    def measure_strides(self, swings: list[_Swing], ground_velocity: _StepVectors) -> _StepVectors:
+        """Return by how much each swing moves its foot over the ground, in m."""
+        ends = np.transpose([(swing.frames.start - 1, swing.frames.stop) for swing in swings])
+        ends = ends.clip(0, len(self.time) - 1)
+        before, after = self.ankles[ends, [swing.side for swing in swings]]
+        return (after - before) * HORIZONTAL - ground_velocity * np.diff(self.time[ends], axis=0).T
 
-    def is_seated(self, swings: list[_Swing], forward: Float[np.ndarray, "n 3"]) -> bool:
+    def is_seated(self, swings: list[_Swing], forward: _StepVectors) -> bool:
         """Return whether the thighs keep pointing forward in at least three of four steps."""
         min_angles = []
-        for swing, direction in zip(swings[1:], forward, strict=True):
+        for swing, direction in zip(swings, forward, strict=True):
             thigh = self.knees[swing.frames, swing.side] - self.hips[swing.frames]
             min_angles.append(np.degrees(np.arctan2(thigh @ direction, -thigh[:, 1])).min())
         return bool(np.quantile(min_angles, 0.25) > _MAX_TRAILING_THIGH_DEG)
@@ -310,6 +317,13 @@ def _is_ground_moving(ground_speed: float, speed: float, running: bool) -> bool:
     """Return whether the stance feet are too fast for errors of a person's path; in m/s."""
     fraction = _MIN_GROUND_SPEED_FRACTION_RUNNING if running else _MIN_GROUND_SPEED_FRACTION_WALKING
     return bool(ground_speed > max(fraction * speed, _MIN_GROUND_SPEED_M_S))
+
+
+def _smooth_over_steps(values: Values, is_reliable: Bool[np.ndarray, "n"]) -> Values:
+    """Return local means. Unreliable values count only if there are no others."""
+    weights = np.where(is_reliable, 1, _UNRELIABLE_WEIGHT)
+    sums = scipy.ndimage.gaussian_filter1d([weights * values, weights], _GROUND_SIGMA_STEPS)
+    return sums[0] / sums[1]
 
 
 def _average_sides(values: Float[np.ndarray, "2 n"]) -> float:

@@ -1,0 +1,74 @@
+"""Legs that swap their names when they meet, seen from the side and without any flow."""
+
+import numpy as np
+import pytest
+from stepper import on_treadmill, stepping
+from walker import captured
+
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
+
+RIGHT, LEFT = [0, 1], [5, 4]
+
+
+def from_the_side(joints, time):
+    """METRO_14 in the axes of a camera that follows the person at 5 m."""
+    return (on_treadmill(joints, time)[:, :14] - [0, 0.9, 0]) * [1, -1, -1] + [0, 0, 5]
+
+
+def detect(joints, time):
+    camera = PinholeCamera(np.full((len(time), 2), 500.0), np.zeros((len(time), 2)))
+    noise = np.random.default_rng(0).normal(0, 1, (len(time), 14, 2))
+    tracks, weights = np.full((3, len(time), 14, 2), np.nan), np.zeros((len(time) - 1, 14))
+    relative = joints - joints[:, 2:4].mean(1, keepdims=True)
+    keypoints = camera.project(joints) + noise
+    return detect_swaps_and_outliers(relative, keypoints, tracks, weights, camera, time)
+
+
+@pytest.mark.parametrize("fps", [15, 30, 60])
+@pytest.mark.parametrize("merged", [False, True])
+def test_legs_pass_each_other(fps, merged):
+    """For two seconds, the front leg is called the left one. Each stays at the depth of its hip."""
+    joints, time = stepping((0.55, 0.55), fps=fps)
+    true = from_the_side(joints, time)
+    lead = (true[:, RIGHT, 0] - true[:, LEFT, 0]).mean(1)
+    swapped = (lead > 0) & (time > 1.5) & (time < 3.8)
+    estimate = true.copy()
+    if merged:
+        hidden = np.abs(lead) < 0.1
+        estimate[np.ix_(hidden, LEFT, [0, 1])] = true[np.ix_(hidden, RIGHT, [0, 1])]
+    estimate[np.ix_(swapped, RIGHT + LEFT, [0, 1])] = estimate[
+        np.ix_(swapped, LEFT + RIGHT, [0, 1])
+    ]
+
+    repairs = detect(estimate, time)
+    apart = np.abs(lead) > 0.15
+    assert (swapped & apart).sum() > 0.8 * fps
+    np.testing.assert_array_equal(
+        repairs.keypoints_swapped[apart], np.outer(swapped, [0, 1, 0])[apart]
+    )
+    np.testing.assert_allclose(undo_pose_swaps(estimate, repairs.pose_swapped)[apart], true[apart])
+
+
+def test_legs_that_were_swapped_as_a_whole_get_their_depth_back_too():
+    true = from_the_side(*stepping())
+    swapped = np.zeros((len(true), 3), bool)
+    swapped[30:50, 1] = True
+    estimate = true.copy()
+    estimate[30:50, RIGHT + LEFT] = true[30:50, LEFT + RIGHT]
+    np.testing.assert_array_equal(undo_pose_swaps(estimate, swapped), true)
+
+
+@pytest.mark.parametrize("step_time", [0.5, 0.9])
+def test_a_foot_may_stop_beside_the_other_one(step_time):
+    joints, time = stepping((0.45, 0), (step_time, step_time))
+    assert not detect(from_the_side(joints, time), time).repaired.any()
+
+
+@pytest.mark.parametrize("clip", ["07_01", "09_01"])
+def test_a_real_walk_and_a_run_are_left_alone(clip):
+    joints, time = captured(clip)
+    travel = np.ptp(joints[:, 2], axis=0)
+    if travel[2] > travel[0]:
+        joints = joints[..., ::-1] * [1, 1, -1]
+    assert not detect(from_the_side(joints, time), time).repaired.any()
