@@ -189,7 +189,8 @@ class _Feet:
         forward = normalize((hips[-1] - hips[0]) * HORIZONTAL)
         back_speed = np.gradient((hips - self.heels[frames, side]) @ forward, time)
         excess = back_speed - _STRIKE_SPEED_FRACTION * back_speed.max()
-        first = int((excess > 0).argmax())
+        # Of several crossings, take the one that separates slow from fast frames best.
+        first = int(np.cumsum([0, *excess[: back_speed.argmax()]]).argmin())
         strike, _ = time_run(excess, time, slice(first, len(time)))
 
         # The toe leaves the ground at peak knee extension (Fellin et al. 2010).

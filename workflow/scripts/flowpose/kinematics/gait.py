@@ -262,13 +262,10 @@ class _Legs:
         sliding = (ground * forward).sum(-1)
         ground_speed = _smooth_over_steps(sliding, np.isfinite(foot_flat))
 
-        # The toe-offs give a second measurement of each step.
-        events = np.array([strikes, np.append(toe_offs[1:], np.nan)])
-        duration = _average_sides(np.diff(events))
-        hip_advance = (np.diff(_interpolate(self.hips, self.time, events), axis=1) * forward).sum(
-            -1
-        )
-        speed = _average_sides(hip_advance - ground_speed * np.diff(events)) / duration
+        duration = _average_sides(step_times)
+        hips = _interpolate(self.hips, self.time, strikes)
+        hip_advance = (np.diff(hips, axis=0) * forward).sum(-1)
+        speed = _average_sides(hip_advance - ground_speed * step_times) / duration
         ground_moves = _is_ground_moving(abs(np.median(sliding)), speed, running)
         # A walker is always measured against the stance foot, because a wrong focal length makes
         # that foot slide. A runner is only if the ground moves.
@@ -326,9 +323,9 @@ def _smooth_over_steps(values: Values, is_reliable: Bool[np.ndarray, "n"]) -> Va
     return sums[0] / sums[1]
 
 
-def _average_sides(values: Float[np.ndarray, "2 n"]) -> float:
+def _average_sides(values: Values) -> float:
     """Return the mean of alternating steps, with equal weights for both sides. NaN is ignored."""
-    sides = (values[:, first::2] for first in (0, 1))
+    sides = (values[first::2] for first in (0, 1))
     return float(np.mean([np.nanmean(side) for side in sides if np.isfinite(side).any()]))
 
 
