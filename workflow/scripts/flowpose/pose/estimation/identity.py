@@ -27,7 +27,9 @@ _MIN_SEEN_FRACTION = 0.25
 # The weights of lightness and of the two colour axes of CIELAB. Shadows change the lightness.
 _LAB_WEIGHTS = (0.5, 1, 1)
 # Two tracks may be of one person if their parts differ by less than this on average, in CIELAB.
-_MAX_COLOUR_DIFFERENCE = 14
+# In 13 videos, one person differed by up to 6 over time, and by 4 to 13 between cameras on opposite
+# sides. Two people mostly differed by more than 15, but by only 4 if both wore dark clothes.
+_MAX_COLOUR_DIFFERENCE = 12
 # Nobody moves faster than this while they are not seen. It is about 5 m/s.
 _MAX_SPEED_RADII_PER_S = 6
 
