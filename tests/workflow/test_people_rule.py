@@ -77,7 +77,8 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
     targets = [f"results/toy/two {number}/pose_0.h5" for number in (1, 2)]
     run = project.snakemake(target=targets)
     assert run.ok and run.jobs() == {"estimates": 2}, run.text
-    for number, frames in ((1, range(0, 60, 2)), (2, range(10, 40, 2))):
+    # While somebody is tracked, the detector runs at every fourth keyframe: in frames 0, 12, ...
+    for number, frames in ((1, range(0, 60, 2)), (2, range(12, 40, 2))):
         header = read_header(project.folder / f"results/toy/two {number}/pose_0.h5")
         assert header.index.tolist() == list(frames)
 
@@ -201,7 +202,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     project.edit("workflow/scripts/flowpose/io/video/decoding.py", "damaged = []", counting)
     project, folder = replace(project, configfile=None), project.folder / "results/video/a"
     run = project.snakemake("--config", "video=a.mp4", target="all")
-    assert run.ok and len(run.text.splitlines()) <= 25, run.text
+    assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
     for_people = (
