@@ -485,22 +485,60 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
 # --- The network and its training ---
 
 
-class Network(nn.Module):
-    """A perceptron with residual blocks. `lifting._run_network` is its NumPy version."""
+class Perceptron(nn.Module):
+    """A perceptron with residual blocks. `flowpose.pose.perceptron` runs it in NumPy.
 
-    def __init__(self) -> None:
+    Args:
+        n_inputs: The number of features.
+        width: The number of units in each hidden layer.
+        n_outputs: The number of outputs.
+    """
+
+    def __init__(self, n_inputs: int, width: int, n_outputs: int) -> None:
         super().__init__()
-        hidden = [nn.Linear(_HIDDEN_WIDTH, _HIDDEN_WIDTH) for _ in range(2 * _N_BLOCKS)]
-        first = nn.Linear(_N_OFFSETS * 12 * 4, _HIDDEN_WIDTH)
-        last = nn.Linear(_HIDDEN_WIDTH, 12 * 4)
+        hidden = [nn.Linear(width, width) for _ in range(2 * _N_BLOCKS)]
+        first = nn.Linear(n_inputs, width)
+        last = nn.Linear(width, n_outputs)
         self.layers = nn.ModuleList([first, *hidden, last])
         with torch.no_grad():
             # At first, the residual blocks add only their biases.
             for layer in hidden[1::2]:
                 layer.weight.zero_()
+
+    def run_layers(self, features: Tensor) -> Tensor:
+        """Compute the outputs.
+
+        Args:
+            features: Shape (n, n_inputs).
+
+        Returns:
+            The outputs of the last layer, shape (n, n_outputs).
+        """
+        first, *hidden, last = self.layers
+        x = _gelu(first(features))
+        for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
+            x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
+        return last(_layer_norm(x))
+
+    def save(self, file: Path) -> None:
+        """Write the weights in half precision.
+
+        Args:
+            file: An npz file.
+        """
+        weights = {name: value.half().numpy() for name, value in self.state_dict().items()}
+        np.savez_compressed(file, **weights)
+
+
+class Network(Perceptron):
+    """The lifting network. `lifting._run_network` is its NumPy version."""
+
+    def __init__(self) -> None:
+        super().__init__(_N_OFFSETS * 12 * 4, _HIDDEN_WIDTH, 12 * 4)
+        with torch.no_grad():
             # Joints are some 0.3 m from their centroid, and the first expected error is 0.08 m.
-            last.weight *= 0.3
-            last.bias[36:] = -2.5
+            self.layers[-1].weight *= 0.3
+            self.layers[-1].bias[36:] = -2.5
 
     def forward(self, features: Tensor) -> tuple[Tensor, Tensor]:
         """Estimate poses.
@@ -512,11 +550,7 @@ class Network(nn.Module):
             The joints, m, shape (n, 12, 3), and the logarithms of their expected errors in m,
             shape (n, 12).
         """
-        first, *hidden, last = self.layers
-        x = _gelu(first(features))
-        for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
-            x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
-        x = last(_layer_norm(x))
+        x = self.run_layers(features)
         return x[:, :36].unflatten(1, (12, 3)), x[:, 36:]
 
 
@@ -591,8 +625,7 @@ def main() -> None:
         parser.error("Human3.6M is for research only: name another file with --output")
     load = partial(_load_human36m_clips, options.human36m) if options.human36m else load_cmu_clips
     network = _train(load(held_out=False), load(held_out=True), options.steps, options.seed)
-    weights = {name: value.half().numpy() for name, value in network.state_dict().items()}
-    np.savez_compressed(options.output, **weights)
+    network.save(options.output)
 
 
 if __name__ == "__main__":

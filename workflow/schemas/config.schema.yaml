@@ -343,7 +343,7 @@ properties:
     default: {}
     properties:
       network:
-        meaning: whether [our network](../docs/lifter.md) corrects MediaPipe's depth, or a file with other weights
+        meaning: whether [our networks](../docs/lifter.md) correct MediaPipe's depth and feet, or a file with other weights for the depth
         type: [boolean, string]
         default: true
         description: true, false, or the path of weights from training/train_lifter.py

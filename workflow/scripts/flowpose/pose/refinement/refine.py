@@ -94,7 +94,8 @@ def refine_pose(
         height: The height of the person in m, from 0.4 to 2.6. It scales the joints and the root
             trajectory. If None, the estimate keeps its size.
         network: Whether the lifting network corrects the depth of MediaPipe's poses, or a file
-            with other weights for it (docs/lifter.md).
+            with other weights for it (docs/lifter.md). With it, a second network corrects the feet
+            of a lifted pose.
         repair: Whether to repair left/right swaps and outliers.
         follow_flow: Whether the energy has its flow term. Without it, the flow still serves the
             repair and the detection of foot contacts.
@@ -203,7 +204,7 @@ def refine_pose(
     )
     pose = estimate.with_joints(joints, root, camera)
     pose = replace(pose, in_crop_camera=False, needs_lifting=False)
-    pose = add_feet(pose, keypoints, camera, time)
+    pose = add_feet(pose, keypoints, camera, time, network=estimate.needs_lifting and bool(network))
     pose = pose.with_detections(observations.keypoints, confidence)
     pose = camera_fit.to_fixed_camera(pose)
     return RefinedPose(add_world_frame(pose), repairs, energy_history)
