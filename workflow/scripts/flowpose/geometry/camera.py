@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from jaxtyping import Float, Shaped
 
+from flowpose._utils.batches import in_batches
 from flowpose.arrays import Indices, Points2D, Points3D, Vectors
 from flowpose.errors import check
 from flowpose.geometry.frames import FramesHeader, VideoInfo
@@ -64,6 +65,7 @@ class PinholeCamera:
         """
         return PinholeCamera(self.focal[frames], self.centre[frames])
 
+    @in_batches
     def project(self, points: Points3D) -> Points2D:
         """Project 3D points into the frames.
 
@@ -102,6 +104,7 @@ class PinholeCamera:
         """
         return (pixels - self.centre[:, None]) / self.focal[:, None]
 
+    @in_batches
     def rotate_pixels(self, pixels: Points2D, rotation: Float[np.ndarray, "T 3 3"]) -> Points2D:
         """Find where points of the frames would be if the camera were turned.
 
@@ -178,6 +181,7 @@ def set_intrinsics(video: VideoInfo, intrinsics: Sequence[float]) -> VideoInfo:
     return replace(video, intrinsics=(fx, fy, cx, cy))
 
 
+@in_batches
 def solve_translation(
     joints: Points3D, pixels: Points2D, weights: Shaped[np.ndarray, "T J"], camera: PinholeCamera
 ) -> Vectors:
@@ -215,6 +219,7 @@ def solve_translation(
     return mask_points(translation, mean_depth >= MIN_DEPTH_M)
 
 
+@in_batches
 def rotate_from_crop_camera(joints: Points3D, root_translation: Vectors) -> Points3D:
     """Rotate joints from the axes of the virtual crop camera to those of the real camera.
 

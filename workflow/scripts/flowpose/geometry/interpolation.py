@@ -48,11 +48,10 @@ def resample_linear(
     if not len(sample_times):
         return np.full(shape, np.nan)
     channels = values.reshape(len(values), -1).T
-    resampled = [
-        np.interp(query_times, sample_times, channel, left=fill_value, right=fill_value)
-        for channel in channels
-    ]
-    return np.stack(resampled, -1).astype(values.dtype).reshape(shape)
+    resampled = np.empty((len(query_times), len(channels)), values.dtype)
+    for channel, result in zip(channels, resampled.T, strict=True):
+        result[:] = np.interp(query_times, sample_times, channel, left=fill_value, right=fill_value)
+    return resampled.reshape(shape)
 
 
 def resample_cubic(values: Samples, sample_times: Values, query_times: Times) -> Series:

@@ -10,6 +10,7 @@ from dataclasses import replace
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.batches import in_batches
 from flowpose.arrays import Joints3D, Points2D, Times, Vectors
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.interpolation import low_pass
@@ -130,6 +131,7 @@ def _compute_angles(
     return np.asarray(angles.clip(-_MAX_ANGLE_RAD, _MAX_ANGLE_RAD))
 
 
+@in_batches
 def _fit_angles(
     shank_axes: Float[np.ndarray, "T 3 3"], ankle: Vectors, targets: Points2D, camera: PinholeCamera
 ) -> Float[np.ndarray, "T 2"]:

@@ -10,6 +10,7 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.batches import in_batches
 from flowpose.arrays import Joints3D
 from flowpose.geometry.skeletons import HIPS, NECK, SHOULDERS
 from flowpose.geometry.vectors import body_axes, left_to_right, norm, root_relative
@@ -42,6 +43,7 @@ class JointRegressor:
     slopes: Float[np.ndarray, "45 36"]
 
 
+@in_batches
 def regress_joint_centres(joints: Joints3D, regressor: JointRegressor | None = None) -> Joints3D:
     """Move MediaPipe's landmarks to the centres of the joints.
 

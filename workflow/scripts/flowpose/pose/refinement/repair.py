@@ -16,6 +16,7 @@ import numpy as np
 from jaxtyping import Bool, Float, Int
 from scipy.ndimage import correlate1d
 
+from flowpose._utils.batches import in_batches
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Pixels, Times, Values
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.interpolation import find_runs
@@ -330,6 +331,7 @@ def _bridge_gaps(keypoints: Joints2D, tracks: Tracks) -> tuple[Pixels, Pixels]:
     return predicted[:-1], keypoints[1:]
 
 
+@in_batches
 def _compute_transition_costs(
     before: Float[np.ndarray, "pairs 14 d"], after: Float[np.ndarray, "pairs 14 d"], height: float
 ) -> _StateCosts:
@@ -347,6 +349,7 @@ def _compute_transition_costs(
     return np.stack(costs, -1)
 
 
+@in_batches
 def _compute_reprojection_costs(
     joints: Joints3D, keypoints: Joints2D, camera: PinholeCamera, height_px: float
 ) -> _StateCosts:

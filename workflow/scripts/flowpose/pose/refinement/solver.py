@@ -76,7 +76,7 @@ def minimise_energy(
     for start in progress(starts):
         window = slice(start, min(start + _WINDOW_FRAMES, n_frames))
         energy = PoseEnergy(
-            joints[window],
+            joints[window].astype(float),
             root[window],
             observations.select_frames(window),
             camera.select_frames(window),
@@ -90,7 +90,8 @@ def minimise_energy(
         weighted_sum[window] += weight * variables
         weight_sum[window] += weight
         histories.append(history)
-    joints, root = split_variables(weighted_sum / weight_sum)
+    weighted_sum /= weight_sum
+    joints, root = split_variables(weighted_sum)
     return joints, root, histories[0]
 
 
