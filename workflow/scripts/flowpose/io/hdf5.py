@@ -231,10 +231,11 @@ def add_joints(
         values: Shape (T, J, 3) in m, (T, J, 2) in px, or (T, J) without a unit.
         joints: The J joint names.
         rows: The name of the first axis.
-        compact: Whether to apply `round_for_storage`. Never for `mode: paper`, which is exact.
+        compact: Whether to apply `round_for_storage`, and to store single precision, which halves
+            the memory of readers. Never for `mode: paper`, which is exact.
     """
     axis, unit = {(3,): (" xyz", "m"), (2,): (" xy", "px"), (): ("", "")}[values.shape[2:]]
-    stored = round_for_storage(values, unit) if compact else values
+    stored = round_for_storage(values, unit).astype(np.float32) if compact else values
     add(h5, name, stored, axes=f"{rows} joint{axis}", unit=unit, joints=joints)
 
 

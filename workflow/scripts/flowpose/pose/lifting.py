@@ -43,7 +43,7 @@ _DEPTH_UNIT_M = 0.25
 _BATCH_FRAMES = 500
 # The errors assumed for MediaPipe's joints in x, y and z when they are fused with the network's.
 # They are larger than their real errors, because the network has already used both.
-_ESTIMATE_SIGMA_M = np.array([0.1, 0.1, 0.25])
+_ESTIMATE_SIGMA_M = np.array([0.1, 0.1, 0.25], np.float32)
 # If the network's runs are this far from their mean, the pose is as likely to be unlike all that it
 # has learned as not. Their distance is about 0.02 m in walking.
 _UNFAMILIAR_SPREAD_M = 0.085
@@ -79,7 +79,7 @@ def lift_pose(
     Raises:
         InputError: The file does not have the weights of this network.
     """
-    rays = camera.unproject(keypoints[:, :_N_JOINTS])
+    rays = camera.unproject(keypoints[:, :_N_JOINTS]).astype(np.float32)
     rays = np.pad(rays, ((0, 0), (0, 0), (0, 1)), constant_values=1)  # z = 1
     confidence = confidence[:, :_N_JOINTS]
     if estimate is None:
@@ -178,8 +178,7 @@ def _lift_rays(
     detected = is_finite(rays)
     has_keypoints = detected.any(-1)
     confidence = np.where(detected, confidence, 0).astype(np.float32)
-    finite_rays = np.where(detected[..., None], rays, 0).astype(np.float32)
-    points, _ = project_to_virtual_camera(finite_rays, confidence)
+    points, _ = project_to_virtual_camera(np.where(detected[..., None], rays, 0), confidence)
     if estimate is None:
         has_depths = np.ones(len(time), bool)
         size = AVERAGE_SIZE_M
@@ -189,11 +188,11 @@ def _lift_rays(
         size = float(np.median(compute_body_size(estimate[has_depths])))
         depths = estimate[has_depths][..., 2:] * (AVERAGE_SIZE_M / size)
 
-    joints = np.zeros(rays.shape)
-    errors = np.zeros(confidence.shape)
+    joints = np.zeros(rays.shape, np.float32)
+    errors = np.zeros(confidence.shape, np.float32)
     spread = np.zeros(len(time))
     keypoint_samples = time[has_keypoints], points[has_keypoints], confidence[has_keypoints]
-    depth_samples = time[has_depths], depths, np.ones(depths.shape[:2])
+    depth_samples = time[has_depths], depths, np.ones(depths.shape[:2], np.float32)
     for start in range(0, len(time), _BATCH_FRAMES):
         batch = slice(start, start + _BATCH_FRAMES)
         xy, weights = _sample_windows(time[batch], *keypoint_samples)

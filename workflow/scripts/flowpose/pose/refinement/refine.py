@@ -3,8 +3,10 @@
 import logging
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
+from jaxtyping import Float
 
 from flowpose._utils.streams import Stream
 from flowpose.arrays import (
@@ -22,7 +24,7 @@ from flowpose.config import EnergyConfig, check_height
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
 from flowpose.geometry.frames import FramesHeader
-from flowpose.geometry.skeletons import HIPS, LIMBS, METRO_14, SHOULDERS, swap_permutations
+from flowpose.geometry.skeletons import HIPS, LIMBS, SHOULDERS, swap_permutations
 from flowpose.geometry.vectors import norm, root_relative
 from flowpose.kinematics.ground import add_world_frame
 from flowpose.pose.camera.fit import CameraFit
@@ -31,6 +33,7 @@ from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import (
+    FlowWeights,
     compute_flow_weights,
     detect_foot_contact,
     sample_joint_flow,
@@ -39,7 +42,7 @@ from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose
 from flowpose.pose.refinement.smoothing import FILTERS, smooth_pose
 from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
 from flowpose.types.flow import BackgroundFlow, JointFlow
-from flowpose.types.pose import Keypoints, Pose, RefinedPose
+from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
 # The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
 # right makes other errors, too.
@@ -53,6 +56,16 @@ _LEG_AND_TRUNK_PER_HEIGHT = 0.768
 _MIN_BONE_LENGTH_M = 1e-9
 
 _log = logging.getLogger(__name__)
+
+
+class _Problem(NamedTuple):
+    """What the energy is built from, and the repairs that led to it."""
+
+    joints: Joints3D
+    root: Vectors
+    prior_weights: Weights
+    observations: Observations
+    repairs: Repairs | None
 
 
 def refine_pose(
@@ -130,82 +143,41 @@ def refine_pose(
             _check_length("fb_errors", len(fb_errors), n_frames - 1)
         flow = sample_joint_flow(flow, keypoints.detected_joints(), fb_errors)
     _check_length("flow", len(flow.fb_error), n_frames - 1)
-    flow_weights = compute_flow_weights(flow, estimate.px_per_m)
-    joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
 
     # Until the last step, the pose is in the axes of each frame's camera.
     if background is not None:
         check(header is not None, "background", "it needs the header of the frames")
         _check_length("background", len(background.centre), n_frames)
     camera_fit = CameraFit(camera, time, background, header)
-    camera = camera_fit.camera
 
-    # Move the root to the middle of the hips.
-    hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
-    joints = estimate.joints_3d - hips[:, None]
-    root = estimate.root_translation + hips
-    prior_weights = np.ones((n_frames, len(METRO_14)))
-    prior_weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
-
-    # 1. Repair left/right swaps and outliers.
-    repairs = None
-    if repair:
-        repairs = detect_swaps_and_outliers(
-            joints, keypoints.detected_joints(), flow.tracks, flow_weights, camera, time
-        )
-        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
-        joints = undo_pose_swaps(joints, repairs.pose_swapped)
-        keypoints = keypoints.apply_repairs(repairs)
-        permutations = swap_permutations(repairs.keypoints_swapped[:-1])
-        joint_flow = np.take_along_axis(joint_flow, permutations[..., None], axis=1)
-        flow_weights = np.take_along_axis(flow_weights, permutations, axis=1)
-        was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
-        prior_weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
-
-    # 2. Correct the estimate, and fit its root translation to the keypoints.
-    is_detected = keypoints.confidence > 0
-    confidence = np.where(is_detected, np.clip(keypoints.confidence, _MIN_CONFIDENCE, 1), 0)
-    repaired = replace(estimate, joints_3d=joints, root_translation=root)
-    inputs = repaired, keypoints.detected_joints(), confidence
-    joints, root = _initialise_pose(*inputs, camera, time, height=height, network=network)
-
-    # 3. Find the foot contacts. Projected joints stand in for the missing keypoints.
-    projected = camera.project(joints + root[:, None])
-    filled_keypoints = np.where(
-        np.isfinite(keypoints.detected_joints()), keypoints.detected_joints(), projected
+    problem = _set_up_problem(
+        estimate, keypoints, flow, camera_fit, time, height=height, network=network, repair=repair
     )
-    # An undetected joint may be occluded. Then the flow there is that of something else.
-    flow_weights = np.where(is_detected[:-1] & is_detected[1:], flow_weights, 0)
-    foot_contact = detect_foot_contact(
-        filled_keypoints, joint_flow, flow_weights, root, camera, time, camera_fit.estimate.rotation
-    )
-    if camera_fit.use_feet(joints, root, foot_contact):
-        camera = camera_fit.camera
-        joints, root = _initialise_pose(*inputs, camera, time, height=height, network=network)
-    observations = Observations(
-        time=time,
-        keypoints=keypoints.detected_joints(),
-        confidence=confidence,
-        joint_flow=np.nan_to_num(joint_flow),
-        flow_weights=flow_weights if follow_flow else np.zeros_like(flow_weights),
-        foot_contact=foot_contact,
-    )
-
-    # 4. Minimise the energy.
+    camera, observations, repairs = camera_fit.camera, problem.observations, problem.repairs
+    if not follow_flow:
+        observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
     joints, root, energy_history = minimise_stabilised_energy(
-        joints.astype(float),
-        root,
+        problem.joints,
+        problem.root,
         observations,
         camera,
         camera_fit.estimate.rotation,
-        prior_weights=prior_weights,
+        prior_weights=problem.prior_weights,
         config=energy,
         progress=progress,
     )
+    confidence = observations.confidence
+    del problem, observations  # 60 MB for an hour
+
+    # The result has the precision of the estimate. For own videos, that halves its memory.
+    joints, root = joints.astype(estimate.joints_3d.dtype), root.copy()
     pose = estimate.with_joints(joints, root, camera)
-    pose = replace(pose, in_crop_camera=False, needs_lifting=False)
+    joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
+    pose = replace(pose, joints_2d=joints_2d, in_crop_camera=False, needs_lifting=False)
+    keypoints = keypoints.apply_repairs(repairs)
     pose = add_feet(pose, keypoints, camera, time, network=estimate.needs_lifting and bool(network))
-    pose = pose.with_detections(observations.keypoints, confidence)
+    pose = pose.with_detections(keypoints.detected_joints(), confidence)
+    del keypoints
     pose = camera_fit.to_fixed_camera(pose)
     return RefinedPose(add_world_frame(pose), repairs, energy_history)
 
@@ -263,6 +235,91 @@ def _scale_pose(pose: Pose, height: float) -> Pose:
     )
 
 
+def _set_up_problem(
+    estimate: Pose,
+    keypoints: Keypoints,
+    flow: JointFlow,
+    camera_fit: CameraFit,
+    time: Times,
+    *,
+    height: float | None,
+    network: bool | File,
+    repair: bool,
+) -> _Problem:
+    """Repair and correct the estimate, and find the foot contacts. They improve `camera_fit`."""
+    # Move the root to the middle of the hips.
+    hips = np.nan_to_num(estimate.joints_3d[:, HIPS].mean(1))
+    joints, root = estimate.joints_3d - hips[:, None], estimate.root_translation + hips
+    pixels, camera = keypoints.detected_joints(), camera_fit.camera
+    flow_weights = compute_flow_weights(flow, estimate.px_per_m)
+
+    repairs = None
+    if repair:
+        repairs = detect_swaps_and_outliers(joints, pixels, flow.tracks, flow_weights, camera, time)
+        _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
+        joints = undo_pose_swaps(joints, repairs.pose_swapped)
+    observations = _observe(keypoints, flow, flow_weights, repairs, time)
+    del pixels, flow_weights
+
+    repaired = replace(estimate, joints_3d=joints, root_translation=root)
+    inputs = repaired, observations.keypoints, observations.confidence
+    joints, root = _initialise_pose(*inputs, camera, time, height=height, network=network)
+    foot_contact = _find_foot_contact(joints, root, observations, camera_fit)
+    if camera_fit.use_feet(joints, root, foot_contact):
+        camera = camera_fit.camera
+        joints, root = _initialise_pose(*inputs, camera, time, height=height, network=network)
+
+    prior_weights = np.ones(joints.shape[:2], np.float32)
+    prior_weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
+    if repairs is not None:
+        was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
+        prior_weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
+    observations = replace(observations, foot_contact=foot_contact)
+    return _Problem(joints, root, prior_weights, observations, repairs)
+
+
+def _observe(
+    keypoints: Keypoints,
+    flow: JointFlow,
+    flow_weights: FlowWeights,
+    repairs: Repairs | None,
+    time: Times,
+) -> Observations:
+    """Collect the repaired keypoints and their flow. The feet have no contacts yet."""
+    joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
+    if repairs is not None:
+        keypoints = keypoints.apply_repairs(repairs)
+        permutations = swap_permutations(repairs.keypoints_swapped[:-1])
+        joint_flow = np.take_along_axis(joint_flow, permutations[..., None], axis=1)
+        flow_weights = np.take_along_axis(flow_weights, permutations, axis=1)
+    is_detected = keypoints.confidence > 0
+    return Observations(
+        time=time,
+        keypoints=keypoints.detected_joints(),
+        confidence=np.where(is_detected, np.clip(keypoints.confidence, _MIN_CONFIDENCE, 1), 0),
+        joint_flow=np.nan_to_num(joint_flow),
+        # An undetected joint may be occluded. Then the flow there is that of something else.
+        flow_weights=np.where(is_detected[:-1] & is_detected[1:], flow_weights, 0),
+        foot_contact=np.zeros((len(joint_flow), 2)),
+    )
+
+
+def _find_foot_contact(
+    joints: Joints3D, root: Vectors, observations: Observations, camera_fit: CameraFit
+) -> Float[np.ndarray, "pairs 2"]:
+    """Find the foot contacts. Projected joints stand in for the missing keypoints."""
+    camera, keypoints = camera_fit.camera, observations.keypoints
+    return detect_foot_contact(
+        np.where(np.isfinite(keypoints), keypoints, camera.project(joints + root[:, None])),
+        observations.joint_flow,
+        observations.flow_weights,
+        root,
+        camera,
+        observations.time,
+        camera_fit.estimate.rotation,
+    )
+
+
 def _initialise_pose(
     estimate: Pose,
     keypoints: Joints2D,
@@ -296,7 +353,7 @@ def _initialise_pose(
         joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
     if estimate.in_crop_camera:
         root = fit_root(joints, fallback=root)
-        joints = rotate_from_crop_camera(joints, root)
+        joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
     if estimate.needs_lifting and not is_2d_only:
         joints = regress_joint_centres(joints)
     if estimate.needs_lifting:

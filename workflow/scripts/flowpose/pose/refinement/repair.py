@@ -202,7 +202,7 @@ def _detect_outliers(
     """
     n_frames, n_joints = keypoints.shape[:2]
     # Element [t, k] is the cost of the step to frame t that skips k frames.
-    step_costs = np.full((n_frames, len(tracks), n_joints), np.inf)
+    step_costs = np.full((n_frames, len(tracks), n_joints), np.inf, np.float32)
     for n_skipped, track in enumerate(tracks):
         distance = norm(keypoints[n_skipped + 1 :] - track[: -n_skipped - 1]) / height_px
         if n_skipped == 0:
@@ -216,7 +216,7 @@ def _detect_outliers(
 
     # The costs of the best paths to the last few frames, the latest first.
     path_costs = np.zeros((len(tracks), n_joints))
-    predecessors = np.full((n_frames, n_joints), -1)
+    predecessors = np.full((n_frames, n_joints), -1, np.int32)
     for t in range(1, n_frames):
         candidates = path_costs + step_costs[t]
         predecessors[t] = t - 1 - candidates.argmin(0)
@@ -246,7 +246,8 @@ def _detect_swaps(
     pose_transitions = _compute_transition_costs(joints[:-1], joints[1:], HEIGHT_M)
     # Axes: frame, state of the keypoints, state of the pose.
     reprojection_costs = _compute_reprojection_costs(joints, keypoints, camera, height_px)
-    unary_costs = reprojection_costs[:, _RELATIVE_STATE] + _compute_twist_costs(joints)[:, None]
+    unary_costs = reprojection_costs.astype(np.float32)[:, _RELATIVE_STATE]
+    unary_costs += _compute_twist_costs(joints)[:, None]
     unary_costs += _PRIOR_COSTS[:, None] + _PRIOR_COSTS
 
     path = _run_viterbi(unary_costs, keypoint_transitions, pose_transitions, _STATE_CHANGE_COST)
