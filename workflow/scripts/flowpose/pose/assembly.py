@@ -164,7 +164,7 @@ def _assemble_from_3d(
             targets = header.view.to_frame(joints_in_video)
         else:
             targets = weak_camera.project(joints_3d)
-        weights = is_finite(targets).astype(float)
+        weights = is_finite(targets).astype(np.float32)
     # Estimators that see only a crop always have the camera's axes.
     if joints.camera is None and not joints.in_crop_camera:
         joints_3d = _rotate_to_camera_axes(joints_3d, targets, camera, joints.source)
@@ -192,8 +192,10 @@ def _assemble_from_3d(
     if joints.is_external:
         _check_in_frames(pose, header, joints.source)
     # The projection is a weaker test, because some translation fits the keypoints of any person.
+    del targets
+    px_per_m = pose.px_per_m
     own_2d = joints_2d if joints_in_video is None else header.view.to_frame(joints_in_video)
-    check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, pose.px_per_m)
+    check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
     if joints.is_external or detections.is_external:
         _check_same_person(keypoints, own_2d, detections.source)
     return pose, keypoints

@@ -109,7 +109,8 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
         # Some detectors count frames from 1, so only differences between these times are valid.
         time = frames * used.step / whole.fps
     else:
-        time = np.interp(frames, whole.index, whole.time, np.nan, np.nan)
+        in_video = (frames >= 0) & (frames < len(whole.time))
+        time = np.where(in_video, whole.time.take(frames, mode="clip"), np.nan)
 
     # Sizes and distances are measured in square px.
     to_square = np.array([whole.video.aspect, 1.0])
@@ -134,19 +135,28 @@ def _find_keyframe_boxes(
     """Find left, top, right and bottom of the person's box around each keyframe, px."""
     detections = replace(align_to_video(detections, whole.video), n_frames=whole.video.n_frames)
     detection_times = whole.time.take(detections.frames, mode="clip")
+    order = np.argsort(detection_times, kind="stable")
+    detection_times = detection_times[order]
     used_times = whole.time[used]
     boxes = {}
     for time in keyframe_times:
         window = (time - _KEYFRAME_INTERVAL_S, time + _KEYFRAME_INTERVAL_S)
         first, last = np.searchsorted(used_times, window, "left")
         # The test for outliers also needs keypoints from beyond the window.
-        nearby = detections.select_rows(np.abs(detection_times - time) <= 2 * _KEYFRAME_INTERVAL_S)
+        nearby = detections.select_rows(order[_find_near(detection_times, time)])
         # Where nobody was found, the box is interpolated.
         with suppress(InputError):
             x, y, width, height = find_person_box(nearby, used[first : last + 1], whole)
             boxes[time] = x, y, x + width, y + height
     corners = np.array(list(boxes.values()), float)
     return resample_linear(corners, np.array(list(boxes)), keyframe_times)
+
+
+def _find_near(sorted_times: Values, time: float) -> slice:
+    """Find the times that are at most two keyframe intervals from a given one."""
+    reach = 2 * _KEYFRAME_INTERVAL_S
+    first = np.searchsorted(sorted_times, time - reach, "left")
+    return slice(first, np.searchsorted(sorted_times, time + reach, "right"))
 
 
 def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np.ndarray, "n 2"]:
@@ -178,10 +188,13 @@ def _find_inlier_bounds(points: Points2D, rows: Indices, time: Times, tolerance:
     detected = is_finite(points)
     selected, joints = np.nonzero(detected[rows])
     rows = rows[selected]
+    order = np.argsort(time, kind="stable")
+    sorted_times = time[order]
 
     def is_inlier(n: int) -> bool:
         row, joint = rows[n], joints[n]
-        others = detected[:, joint] & (np.arange(len(time)) != row)
+        nearby = order[_find_near(sorted_times, time[row])]
+        others = nearby[detected[nearby, joint] & (nearby != row)]
         time_offsets = time[others] - time[row]
         return _fits_trajectory(points[row, joint], points[others, joint], time_offsets, tolerance)
 

@@ -188,12 +188,13 @@ def joints_from_detections(
     points = mask_points(points, ~_find_zero_placeholders(points, skeleton))
     metro_joints = [joint for sources in find_sources(skeleton, METRO_14) for joint in sources]
     valid = is_finite(points[:, metro_joints]).any(1) & detected[:, metro_joints].any(1)
+    rows = slice(None) if valid.all() else valid  # A slice copies nothing.
     return Joints(
         source,
-        detections.frames[valid],
+        detections.frames[rows],
         skeleton,
-        points[valid],
-        joints_2d=mask_points(detections.points, detected)[valid],
+        points[rows],
+        joints_2d=mask_points(detections.points[rows], detected[rows]),
         in_crop_camera=mediapipe,
         needs_lifting=mediapipe,
         n_frames=detections.n_frames,

@@ -64,13 +64,14 @@ class JointFlow:
             The flow at these keypoints.
         """
         view = header.view
-        starts = view.to_video(keypoints)
+        starts = view.to_video(keypoints).astype(np.float32)
         tracks = np.empty((TRACK_STEPS, *keypoints.shape), np.float32)
         for step in range(TRACK_STEPS):
             # Each end is converted by the crop of its own frame. Those that wrap around are NaN.
-            ends = starts + displacements[:, step]
-            ends[-step - 1 :] = np.nan
-            tracks[step] = np.roll(view.to_frame(np.roll(ends, step + 1, 0)), -step - 1, 0)
+            ends = np.roll(starts + displacements[:, step], step + 1, 0)
+            ends[: step + 1] = np.nan
+            tracks[step] = view.to_frame(ends)
+            tracks[step] = np.roll(tracks[step], -step - 1, 0)
         scale = np.mean(view.scale, axis=-1, keepdims=True)
         return cls(tracks, (scale * fb_error)[:-1].astype(np.float32))
 
