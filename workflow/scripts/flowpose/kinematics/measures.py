@@ -311,7 +311,10 @@ def describe_motion(motion: Motion) -> list[str]:
     ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
     if ranges:
         sentences.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
-        sentences.append("Ranges are often 5 degrees off, and sometimes 10 to 20.")
+        sentences.append(
+            "Ranges are usually 5 to 15 degrees off, and more often too small than too large. "
+            "In fast or unusual motions, they may be 20 degrees off."
+        )
 
     sentences += motion.camera_notes
     if any(walk.ground_moves for walk in motion.walks):
