@@ -59,7 +59,7 @@ def people(rng):
     fb_error = np.float16(frames[:, None] * np.ones(14))
     shifts = np.tile(np.eye(3), (F, 1, 1))
     shifts[:, 0, 2] = range(F)
-    background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)), np.zeros(F))
+    background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)))
     arrays = frames, numbers, pixels, world, confidence, flow, fb_error
     header = all_frames(np.arange(F) / 3, SIZE)
     # The file rounds its values.
