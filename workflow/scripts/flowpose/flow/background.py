@@ -86,7 +86,7 @@ class BackgroundTracker:
         margins = _BOX_MARGIN * (boxes[:, 2:] - boxes[:, :2]).max(1, keepdims=True)
         boxes = (boxes + margins * [-1, -1, 1, 1]) * np.tile(scale, 2)
         row = np.full(_ROW_LENGTH, np.nan)
-        corners = self._keyframe and self._track(self._keyframe, grey, boxes)
+        corners = self._track(self._keyframe, grey, boxes) if self._keyframe else None
         if corners is not None:
             to_video = np.diag([*1 / scale, 1])
             to_video[:2, 2] = 0.5 / scale - 0.5
@@ -162,7 +162,7 @@ def _is_background(points: _Corners, boxes: _Boxes, grey: _Grey) -> Bool[np.ndar
     """Tell which points are inside the image, and outside all boxes."""
     in_image = (points >= _WINDOW_PX / 2) & (points < np.array(grey.shape[::-1]) - _WINDOW_PX / 2)
     in_box = (points[:, None] > boxes[:, :2]) & (points[:, None] < boxes[:, 2:])
-    return in_image.all(1) & ~in_box.all(2).any(1)
+    return np.all(in_image, axis=1) & ~np.all(in_box, axis=2).any(1)
 
 
 def _track_corners(

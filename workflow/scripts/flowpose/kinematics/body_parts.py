@@ -108,7 +108,7 @@ def compute_body_parts(
             posture=postures[:, :-3],
             trunk=postures[:, -3:],
             hip_height=hips[known, 1],
-            visible=seen.all(1)[known],
+            visible=np.all(seen, axis=1)[known],
         )
 
     trunk_visible = np.column_stack([visible[:, pair].any(1) for pair in (HIPS, SHOULDERS)])

@@ -167,8 +167,11 @@ def _find_walks_and_exercises(pose: PoseComparison) -> tuple[list[Walk], list[Ex
     exercises = _find_exercises(pose, list(compress(walks, certain)))
     leg_peaks = np.zeros(len(hips), bool)
     leg_peaks[[r.peak_frame for e in exercises if e.part == "leg" for r in e.repetitions]] = True
-    keep = [sure or not leg_peaks[w.frames].any() for w, sure in zip(walks, certain, strict=True)]
-    return list(compress(walks, keep)), exercises
+    return [
+        walk
+        for walk, is_certain in zip(walks, certain, strict=True)
+        if is_certain or not leg_peaks[walk.frames].any()
+    ], exercises
 
 
 def _is_certain(walk: Walk, hips: Vectors) -> bool:
@@ -353,7 +356,8 @@ def _describe_repetitions(motion: Motion, period_s: float) -> list[str]:
         sentences.append(f"Not counted: {'; '.join(left_out)}.")
 
     span = slice(main.repetitions[0].peak_frame, main.repetitions[-1].peak_frame)
-    unseen = np.isnan([motion.angles[name][span] for name in _list_angles(main, motion)]).all(0)
+    angles = [motion.angles[name][span] for name in _list_angles(main, motion)]
+    unseen = np.all(np.isnan(angles), axis=0)
     if any(np.ptp(motion.time[span][gap]) > period_s / 2 for gap in find_runs(unseen)):
         sentences.append(f"There may be more, because the {main.part} was not seen for a while.")
     return sentences

@@ -227,14 +227,16 @@ def _count(proposal: _Proposal) -> Exercise | None:
     # An idle hand may move, too. But it does not copy the exercise.
     if not any(excursion.direction @ direction >= _COPY_SIMILARITY for excursion in others):
         others = []
-    alike, unlike = [], []
+    alike: list[_Excursion] = []
+    unlike: list[_Excursion] = []
     for excursion in leading + others:
         (alike if excursion.direction @ direction >= _MIN_SIMILARITY else unlike).append(excursion)
 
     # The usual amplitude changes over time, for example when the person tires.
     peak_times = [excursion.peak_time for excursion in leading]
     usual = median_filter([excursion.amplitude for excursion in leading], 5, mode="mirror")
-    counted, incomplete = [], []
+    counted: list[_Excursion] = []
+    incomplete: list[_Excursion] = []
     for motion in _merge_sides(alike):
         min_amplitude = _MIN_AMPLITUDE_FRACTION * np.interp(motion.peak_time, peak_times, usual)
         counts = motion.complete and motion.amplitude >= min_amplitude

@@ -52,7 +52,7 @@ class CameraFit:
         self._zoom = 1.0
         self._travels: FrameMask = np.zeros(len(time), bool)
         self._unseen: FrameMask = np.zeros(len(time), bool)
-        self._motion = background and header and CameraMotion(background, header)
+        self._motion = CameraMotion(background, header) if background and header else None
         self._log_likelihood = np.zeros(len(ZOOMS))
         self._default_focal_px = None
         if header is not None and not (header.video.focal_length or header.video.intrinsics):

@@ -153,8 +153,8 @@ class MediaPipe:
         Returns:
             The landmarks, or None if there is nobody in either image.
         """
-        results = self.map(self._infer_flipped, [image, image], [False, True])
-        return _combine(*results, expected)
+        original, flipped = self.map(self._infer_flipped, [image, image], [False, True])
+        return _combine(original, flipped, expected)
 
     def infer_near(
         self, image: UInt8[np.ndarray, "256 256 3"], expected: Pixels, flip: bool

@@ -72,8 +72,8 @@ def find_people(
         # The decoder reports a damaged video only at its end, so it must be read to the end.
         with_progress = zip_longest(source.read_images(tracked), progress(tracked))
         images = (image for image, _ in with_progress if image)
-        for frame, people in _track(images, KeyframeTracker(networks, rate, view, used)):
-            recorder.add(frame, people)
+        for frame, observations in _track(images, KeyframeTracker(networks, rate, view, used)):
+            recorder.add(frame, observations)
 
     # Probing may have counted a last frame that cannot be decoded.
     header = FramesHeader.for_all_frames(source.info, source.times)

@@ -583,7 +583,7 @@ def _infer(
     if _is_unmasked(mask, main_joints_in_crop).mean() < _MIN_UNOCCLUDED_FRACTION:
         return None
     main_joints = crop.to_image(main_joints_in_crop)
-    in_image = ((main_joints >= 0) & (main_joints < image.shape[1::-1])).all(-1)
+    in_image = np.all((main_joints >= 0) & (main_joints < image.shape[1::-1]), axis=-1)
     if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
         return None
 

@@ -1,7 +1,7 @@
 """Minimising the energy of a pose that a turning camera has filmed.
 
 The energy assumes a camera at rest. So keypoints and flow are warped into a virtual camera that has
-the mean orientation of the real one. A wide pan is cut into overlapping shots, each with its own
+the mean orientation of the real one. A wide pan is cut into overlapping segments, each with its own
 virtual camera, because the energy treats depth differently from the other two axes.
 """
 
@@ -18,15 +18,15 @@ from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.solver import minimise_energy
 from flowpose.types.camera import Rotations
 
-# A shot ends when the camera has turned this far. Then the person is no farther from the virtual
+# A segment ends when the camera has turned this far. Then the person is no farther from the virtual
 # camera's axis than at the edge of an ordinary image.
-_MAX_SHOT_ANGLE_RAD = np.radians(50)
-# One shot fades into the next in a third of its frames, but in no more than these.
+_MAX_SEGMENT_ANGLE_RAD = np.radians(50)
+# One segment fades into the next in a third of its frames, but in no more than these.
 _MAX_OVERLAP_FRAMES = 60
-# A shot has at least this many frames, so that it has accelerations and an overlap.
-_MIN_SHOT_FRAMES = 6
-# A shot has at most this many frames, which limits the memory.
-_MAX_SHOT_FRAMES = 6000
+# A segment has at least this many frames, so that it has accelerations and an overlap.
+_MIN_SEGMENT_FRAMES = 6
+# A segment has at most this many frames, which limits the memory.
+_MAX_SEGMENT_FRAMES = 6000
 
 
 def minimise_stabilised_energy(
@@ -50,7 +50,7 @@ def minimise_stabilised_energy(
         rotation: From the axes of each frame to fixed ones, shape (T, 3, 3). None if it rests.
         prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
         config: The sigmas of the energy.
-        progress: Wraps the loop over the windows of each shot, like `tqdm`.
+        progress: Wraps the loop over the windows of each segment, like `tqdm`.
 
     Returns:
         The refined joints and root translation, which are in the axes of each frame like the
@@ -69,35 +69,39 @@ def minimise_stabilised_energy(
     sums = np.zeros((len(joints), joints.shape[1] + 1, 3))
     weight_sums = np.zeros((len(joints), 1, 1))
     histories = []
-    for shot in _cut_into_shots(rotation):
-        to_virtual = Rotation.from_matrix(rotation[shot]).mean().as_matrix().T @ rotation[shot]
-        shot_camera = camera.select_frames(shot)
-        shot_joints, shot_root, history = minimise_energy(
-            joints[shot] @ to_virtual.mT,
-            np.einsum("tij,tj->ti", to_virtual, root[shot]),
-            _warp(observations.select_frames(shot), shot_camera, to_virtual),
-            shot_camera,
-            prior_weights=prior_weights[shot],
+    for segment in _cut_into_segments(rotation):
+        to_virtual = (
+            Rotation.from_matrix(rotation[segment]).mean().as_matrix().T @ rotation[segment]
+        )
+        segment_camera = camera.select_frames(segment)
+        segment_joints, segment_root, history = minimise_energy(
+            joints[segment] @ to_virtual.mT,
+            np.einsum("tij,tj->ti", to_virtual, root[segment]),
+            _warp(observations.select_frames(segment), segment_camera, to_virtual),
+            segment_camera,
+            prior_weights=prior_weights[segment],
             config=config,
             progress=progress,
         )
-        # In an overlap, a shot counts the less the nearer its end is.
-        ramp = np.arange(1, len(shot_root) + 1)[:, None, None]
+        # In an overlap, a segment counts the less the nearer its end is.
+        ramp = np.arange(1, len(segment_root) + 1)[:, None, None]
         weights = np.minimum(ramp, ramp[::-1])
-        sums[shot] += weights * np.concatenate([shot_joints, shot_root[:, None]], 1) @ to_virtual
-        weight_sums[shot] += weights
+        sums[segment] += (
+            weights * np.concatenate([segment_joints, segment_root[:, None]], 1) @ to_virtual
+        )
+        weight_sums[segment] += weights
         histories.append(history)
     sums /= weight_sums
     return sums[:, :-1], sums[:, -1], histories[0]
 
 
-def _cut_into_shots(rotation: Rotations) -> Iterator[slice]:
+def _cut_into_segments(rotation: Rotations) -> Iterator[slice]:
     """Yield overlapping ranges of frames in which the camera looks in about one direction."""
     axes, start = rotation[..., 2], 0
     while True:
-        cosines = axes[start + _MIN_SHOT_FRAMES : start + _MAX_SHOT_FRAMES] @ axes[start]
-        has_turned = np.append(cosines < np.cos(_MAX_SHOT_ANGLE_RAD), True)
-        length = _MIN_SHOT_FRAMES + int(has_turned.argmax())
+        cosines = axes[start + _MIN_SEGMENT_FRAMES : start + _MAX_SEGMENT_FRAMES] @ axes[start]
+        has_turned = np.append(cosines < np.cos(_MAX_SEGMENT_ANGLE_RAD), True)
+        length = _MIN_SEGMENT_FRAMES + int(has_turned.argmax())
         yield slice(start, min(start + length, len(axes)))
         if start + length >= len(axes):
             return
