@@ -36,8 +36,8 @@ GAITS = {
 }
 
 
-def find_all_walks(joints, time, contact=None):
-    return find_walks(joints, time, np.ones(len(time), bool), contact)
+def find_all_walks(joints, time):
+    return find_walks(joints, time, np.ones(len(time), bool))
 
 
 def with_errors(joints):
@@ -93,14 +93,6 @@ def test_the_contact_is_that_of_the_footprints(treadmill):
     in_air = joints[:, WITH_FEET.sides("ankle"), 1] - 0.08
     contact = estimate_contact(on_treadmill(joints, time) if treadmill else joints, time)
     assert contact[in_air < 1e-9].min() > 0.5 and contact[in_air > 0.03].max() < 0.5
-
-
-def test_the_steps_follow_a_contact_that_is_given():
-    joints, time = stepping()
-    contact = estimate_contact(joints, time)
-    (walk,), (later,) = (find_all_walks(joints, time, np.roll(contact, n, 0)) for n in (0, 3))
-    delays = [b.time - a.time for a, b in zip(walk.steps, later.steps, strict=True)]
-    np.testing.assert_allclose(delays, 0.1)
 
 
 @pytest.mark.parametrize("lift", [0.1, 0.4])

@@ -123,12 +123,3 @@ def test_a_person_faces_x_and_starts_above_the_origin():
     np.testing.assert_allclose(
         world[[0, 5]][:, HIPS].mean(1)[:, [0, 2]], [[0, 0], [2.5, 0]], atol=0.01
     )
-
-
-def test_another_measurement_counts_by_its_uncertainty():
-    """It says that the level camera is pitched by 10 degrees."""
-    up = Rotation.from_euler("x", 10, degrees=True).apply([0, -1, 0])
-    sure, unsure = (
-        find_world(posture(), measured_up=(up, np.radians(sigma)))[0] for sigma in (0.3, 30)
-    )
-    assert sure == pytest.approx(10, abs=0.5) and unsure < 3

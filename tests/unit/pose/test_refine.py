@@ -61,6 +61,21 @@ def test_a_pose_that_fits_everything_stays(body):
     assert refined.loss.max() < 1e-3
 
 
+def test_a_long_absence_does_not_change_the_size_of_a_person(body):
+    """He turns round while he is away, so the interpolated poses between are flat."""
+    time = np.arange(60) / 10
+    turned = np.interp(time, [0.9, 5], [1, -1])[:, None, None] * [1, 0, 1] + [0, 1, 0]
+    scene = film_joints(body * turned + [0, 0, 4], time)
+    missing = range(10, 50)
+    estimate = replace(scene.estimate(), missing=tuple(missing), needs_lifting=True)
+    confidence = np.ones((60, 14))
+    confidence[missing] = 0
+    keypoints = Keypoints(scene.camera.project(scene.joints), confidence)
+    joints = scene.refined(estimate, keypoints, network=False).pose.joints_3d
+    shoulder_width = np.linalg.norm(joints[[3, 56], 8] - joints[[3, 56], 9], axis=-1)
+    np.testing.assert_allclose(shoulder_width, 0.36, atol=0.04)
+
+
 def test_the_root_and_the_translation_of_the_estimate_do_not_matter(walk, noise, rng):
     estimate = walk.estimate(lambda joints: joints + noise)
     offsets = rng.normal(0, 0.2, (T, 3))
@@ -117,7 +132,8 @@ def test_limbs_that_shrink_for_a_while_get_their_length_back(body):
     body[[5, 4, 3, 9, 10, 11]] = body[[0, 1, 2, 8, 7, 6]] * [-1, 1, 1]
     joints = np.tile(body, (5, 1, 1))
     joints[:2, :6] *= 0.8
-    np.testing.assert_allclose(_equalise_bone_lengths(joints), np.tile(body, (5, 1, 1)), atol=1e-12)
+    equalised = _equalise_bone_lengths(joints, np.ones(5, bool))
+    np.testing.assert_allclose(equalised, np.tile(body, (5, 1, 1)), atol=1e-12)
 
 
 def scaled(walk, factor, shift, size):
@@ -560,7 +576,9 @@ def test_the_network_and_the_regressor_can_be_left_out_or_stay_near_a_right_pose
         assert 0.01 < np.linalg.norm(regress_joint_centres(joints) - joints, axis=-1).mean() < 0.05
     unlifted = walk.estimate(needs_lifting=True)
     regressed = walk.refined(
-        walk.estimate(lambda joints: _equalise_bone_lengths(regress_joint_centres(joints)))
+        walk.estimate(
+            lambda joints: _equalise_bone_lengths(regress_joint_centres(joints), np.ones(T, bool))
+        )
     ).pose
     assert distance(walk.refined(unlifted, network=False).pose, regressed) < 0.002
     assert distance(walk.refined(unlifted).pose, regressed) > 0.01

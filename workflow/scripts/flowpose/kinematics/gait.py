@@ -102,9 +102,7 @@ class Walk:
     ground_moves: bool
 
 
-def find_walks(
-    joints: Points3D, time: Times, visible: FrameMask, contact: Contact | None = None
-) -> list[Walk]:
+def find_walks(joints: Points3D, time: Times, visible: FrameMask) -> list[Walk]:
     """Find the bouts of walking or running.
 
     Args:
@@ -112,8 +110,6 @@ def find_walks(
             replace the heels and toes.
         time: The time of each frame in s, shape (T,).
         visible: The frames in which the legs are visible. The others are ignored.
-        contact: The contact of the right and the left foot from 0 to 1, shape (T, 2). If None, it
-            is that of `estimate_contact`.
 
     Returns:
         The bouts with at least two steps, in order.
@@ -123,10 +119,8 @@ def find_walks(
         if seen.stop - seen.start <= _MIN_SWINGS:
             continue
         legs = _Legs(joints[seen], time[seen], first_frame=seen.start)
-        seen_contact = (
-            estimate_contact(joints[seen], time[seen]) if contact is None else contact[seen]
-        )
-        for bout in legs.split_into_bouts(legs.find_swings(seen_contact)):
+        contact = estimate_contact(joints[seen], time[seen])
+        for bout in legs.split_into_bouts(legs.find_swings(contact)):
             if len(bout) >= _MIN_SWINGS and (walk := legs.measure_walk(bout)):
                 walks.append(walk)
     return walks

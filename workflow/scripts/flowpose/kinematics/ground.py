@@ -101,26 +101,24 @@ Scores = Float[np.ndarray, "K"]  # one number for each candidate
 FrameScores = Float[np.ndarray, "T K"]
 
 
-def add_world_frame(pose: Pose, measured_up: tuple[Direction, float] | None = None) -> Pose:
+def add_world_frame(pose: Pose) -> Pose:
     """Find the world frame of a pose.
 
     Args:
         pose: The pose, with its feet and its confidence if it has any.
-        measured_up: See `estimate_camera_to_world`.
 
     Returns:
         A copy of the pose with `camera_to_world`.
     """
     frames = pose.estimated if pose.estimated.any() else slice(None)
     confidence = None if pose.confidence is None else pose.confidence[frames]
-    transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence, measured_up)
+    transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence)
     return replace(pose, camera_to_world=transform)
 
 
 def estimate_camera_to_world(
     joints: Points3D,
     confidence: Float[np.ndarray, "T _"] | None = None,
-    measured_up: tuple[Direction, float] | None = None,
 ) -> Transform:
     """Estimate the rigid transform from the axes of a fixed camera to those of the world.
 
@@ -131,8 +129,6 @@ def estimate_camera_to_world(
         joints: METRO_14 or WITH_FEET in camera coordinates in m, shape (T, J, 3); NaN if unknown.
         confidence: The detector's confidence in these joints, from 0 to 1. Legs count less where
             it is low. If None, all joints count as seen.
-        measured_up: Another measurement of the vertical: a vector that points up, in the camera's
-            axes, and its standard deviation about each axis in rad.
 
     Returns:
         The matrix for homogeneous column vectors, shape (4, 4). If the hips are never known, it
@@ -149,7 +145,7 @@ def estimate_camera_to_world(
         leg_weight = np.nan_to_num(confidence[sample][:, ANKLES], nan=1).max(1)
     body = _Body(joints[sample].astype(float), leg_weight.clip(_MIN_LEG_WEIGHT, 1))
 
-    up = _maximise_over_directions(lambda ups: _log_posterior(ups, body, measured_up))
+    up = _maximise_over_directions(lambda ups: _log_posterior(ups, body))
     right = _find_right(joints[sample].astype(float), up)
     transform = np.eye(4)
     transform[:3, :3] = np.cross(up, right), up, right
@@ -222,9 +218,7 @@ class _Body:
         return _student((slopes / _SIDEWAYS_SIGMA_RAD) ** 2) + _SIDEWAYS_PROBABILITY
 
 
-def _log_posterior(
-    ups: Directions, body: _Body, measured_up: tuple[Direction, float] | None
-) -> Scores:
+def _log_posterior(ups: Directions, body: _Body) -> Scores:
     """Return the log probability that each direction is up, apart from a constant."""
     heights = body.heights(ups)
     balance = body.is_supported(ups, heights) + body.is_upright(ups) + body.hangs(ups)
@@ -238,9 +232,6 @@ def _log_posterior(
     score += np.log(is_level + _UNEVEN_PROBABILITY)
 
     score += _log_camera_prior(ups, camera_height=-lowest.min(0))
-    if measured_up is not None:
-        direction, sigma = measured_up
-        score += np.log(_student(_squared_angles(direction[None], ups)[0] / sigma**2, dimensions=2))
     return score
 
 

@@ -185,7 +185,8 @@ def _lift_rays(
         depths = np.full((*confidence.shape, 1), np.nan)
     else:
         has_depths = np.isfinite(estimate).all((1, 2))
-        size = float(np.median(compute_body_size(estimate[has_depths])))
+        # In frames without keypoints, the estimate is only interpolated.
+        size = float(np.median(compute_body_size(estimate[has_depths & has_keypoints])))
         depths = estimate[has_depths][..., 2:] * (AVERAGE_SIZE_M / size)
 
     joints = np.zeros(rays.shape, np.float32)

@@ -13,6 +13,7 @@ from flowpose.arrays import (
     FbErrorMap,
     File,
     Flows,
+    FrameMask,
     Joints2D,
     Joints3D,
     Progress,
@@ -220,7 +221,7 @@ def _check_length(name: str, length: int, expected: int) -> None:
 
 def _scale_pose(pose: Pose, height: float) -> Pose:
     """Scale a pose to a body height, m. Its distance is scaled too, so its projection stays."""
-    scale = compute_height_scale(pose.joints_3d, height)
+    scale = compute_height_scale(pose.joints_3d[pose.estimated], height)
     check(
         np.isfinite(scale),
         "height",
@@ -356,20 +357,22 @@ def _initialise_pose(
         joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
     if estimate.needs_lifting and not is_2d_only:
         joints = regress_joint_centres(joints)
+    # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
     if estimate.needs_lifting:
-        joints = _equalise_bone_lengths(joints)
+        joints = _equalise_bone_lengths(joints, estimate.estimated)
     if height is not None:
-        joints = joints * compute_height_scale(joints, height)
+        joints = joints * compute_height_scale(joints[estimate.estimated], height)
     return joints, fit_root(joints, fallback=root)
 
 
-def _equalise_bone_lengths(joints: Joints3D) -> Joints3D:
+def _equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
     """Give the limbs constant lengths, and the hips and the shoulders constant widths.
 
     Estimators make people smaller when they sit, which would look like a change of distance.
 
     Returns:
-        The joints. Each bone has its old direction, and its median length over frames and sides.
+        The joints. Each bone has its old direction, and its median length over both sides in the
+        frames that are `estimated`.
     """
     equalised = joints.copy()
     for limb in LIMBS:
@@ -379,6 +382,6 @@ def _equalise_bone_lengths(joints: Joints3D) -> Joints3D:
             bones = joints[:, right_and_left] - old_parents
             lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), _MIN_BONE_LENGTH_M)
             old_parents = joints[:, right_and_left]
-            new_parents = new_parents + bones * np.median(lengths) / lengths
+            new_parents = new_parents + bones * np.median(lengths[estimated]) / lengths
             equalised[:, right_and_left] = new_parents
     return equalised
