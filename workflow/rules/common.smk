@@ -88,10 +88,11 @@ def estimates_for_frames(w):
 
 
 def images_for_estimates(w):
-    """Another tool's estimates need the frames, and the video for the flow at their keypoints."""
-    if uses_people_file(w):
-        return {}
-    return {"frames": sequence(w).result("frames.h5"), "video": video(w)}
+    """What `estimates` needs of the video. The sequence's own people.h5 has all of that."""
+    if not uses_people_file(w):
+        return {"frames": sequence(w).result("frames.h5"), "video": video(w)}
+    is_own = sequence(w).entry["keypoints"]["file"] == sequence(w).result("people.h5")
+    return {} if is_own else {"video": video(w)}
 
 
 def mediapipe_model(w):

@@ -333,8 +333,8 @@ properties:
         description: finetune, finetune_all, fuse or none
   pose_first:
     meaning: >-
-      `true` refines the pose against the flow at its joints alone, and makes only the `exports` by default. Frames,
-      dense flow, scores and figures are made on request. HDF5 files and logs are in the subfolder `cache`
+      `true` refines the pose against the flow at its joints alone, and makes only the `exports` by default. Dense
+      flow, scores and figures are made on request. HDF5 files and logs are in the subfolder `cache`
     $ref: "#/$defs/switch"
     default: false
   pose:
@@ -356,7 +356,7 @@ properties:
         $ref: "#/$defs/switch"
         default: true
       smooth:
-        meaning: "`gaussian` or `savitzky_golay` only smooths the estimate, for comparison"
+        meaning: "`gaussian` or `savitzky_golay` only smooths the estimate, for comparison. It ignores a camera's motion"
         enum: [gaussian, savitzky_golay, null]
         default: null
         description: gaussian, savitzky_golay or null

@@ -36,10 +36,16 @@ def read_estimates(pose_reader: dict, keypoint_reader: dict, header: FramesHeade
 
 
 def find_header(params) -> FramesHeader:
-    """Find the frames of the sequence. A people.h5 knows enough of the video to choose them."""
+    """Find the frames of the sequence. For the people that flowpose has found, none is decoded."""
     if params.choice is None:
         return read_header(snakemake.input.frames)
-    whole = read_header(params.keypoints["file"])
+    if snakemake.input.get("video"):
+        # The people of another run may be of another video, or of another `fps`.
+        from flowpose.io.video.decoding import probe_video
+
+        whole = probe_video(params.video, fps=params.fps)
+    else:
+        whole = read_header(params.keypoints["file"])
     return select_frames(params.video, whole, *choose_frames(params.choice))
 
 

@@ -9,11 +9,12 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.skeletons import HIPS, METRO_14
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
 from flowpose.io.exports.pose_formats import write_npz
 from flowpose.io.pose_file import read_pose, write_pose
 from flowpose.io.provenance import Provenance
 from flowpose.kinematics.comparison import compare_poses
+from flowpose.kinematics.coverage import find_coverage
 from flowpose.kinematics.measures import describe_motion, measure_motion
 from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.flow import BackgroundFlow, JointFlow
@@ -70,6 +71,7 @@ class Film:
         self.header = FramesHeader.for_all_frames(video, TIME)
         hips = self.joints[:, HIPS].mean(1)
         self.estimate = Pose(self.joints - hips[:, None], hips, self.pixels)
+        self.confidence = np.ones((len(TIME), 14))
 
     def background(self, unknown=slice(0)):
         points = np.random.default_rng(0).uniform(0, SIZE, (40, 2))
@@ -90,7 +92,7 @@ class Film:
         tracks = np.full((3, *self.pixels.shape), np.nan)
         for k, track in enumerate(tracks):
             track[: -k - 1] = self.pixels[k + 1 :]
-        keypoints = Keypoints(self.pixels, np.ones((len(TIME), 14)))
+        keypoints = Keypoints(self.pixels, self.confidence)
         flow = JointFlow(tracks, np.zeros((len(TIME) - 1, 14)))
         camera = PinholeCamera.from_header(self.header)
         inputs = self.estimate, keypoints, flow, camera, TIME
@@ -180,6 +182,29 @@ def test_the_feet_give_the_length_of_the_path_if_a_pan_has_a_blank_background():
     distance = np.linalg.norm(pose.root_translation[-1] - pose.root_translation[0])
     assert distance == pytest.approx(SPEED_M_S * TIME[-1], rel=0.1)
     assert "blank" in film.summary(pose) and "from the feet" in film.summary(pose)
+
+
+def test_somebody_who_glides_past_a_blank_wall_keeps_their_path():
+    """As on skates or in a wheelchair: the feet move with the hips."""
+    film = Film(PASSING[0] + (ALONGSIDE - ALONGSIDE[0])[:, None])
+    assert film.path_error(film.refine(film.background(unknown=slice(None)))) < 0.01
+
+
+def test_feet_that_are_not_seen_give_neither_a_path_nor_repetitions():
+    film = Film(PASSING, follow(PASSING))
+    film.confidence[:, ANKLES] = 0.1
+    assert film.refine(film.background(unknown=slice(None))).camera_estimate.position is None
+    assert "No steps and no repetitions" in film.summary(film.refine(film.background()))
+
+
+def test_the_summary_says_when_a_person_is_away_and_does_not_call_them_hidden():
+    film = Film(PASSING)
+    film.estimate = replace(film.estimate, missing=tuple(range(FPS // 2, 2 * FPS)))
+    film.confidence[FPS // 2 : 2 * FPS] = 0
+    summary = film.summary(film.refine(None))
+    assert "0.5 to 2.0 s" in summary and "hidden" not in summary
+    nobody = replace(film.estimate, missing=tuple(range(len(TIME))))
+    assert find_coverage(compare_poses(nobody, nobody, film.header)).totals["covered to (s)"] == 0
 
 
 @pytest.mark.parametrize("unknown", [slice(0), slice(None)], ids=["hand-held", "blank"])

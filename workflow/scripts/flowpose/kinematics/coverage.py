@@ -58,16 +58,18 @@ def find_coverage(pose: PoseComparison) -> Coverage:
     """Find the seconds of a video that have a pose.
 
     Args:
-        pose: The pose of a sequence. At least one of its frames has an estimate.
+        pose: The pose of a sequence.
 
     Returns:
-        Its start, its end and its gaps.
+        Its start, its end and its gaps. Both times are 0 if nobody was found.
     """
     header = pose.header
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     # A frame lasts until the next one that is used.
     edges = np.append(header.time, min(header.time[-1] + 1 / header.fps, duration)).tolist()
     runs = find_runs(pose.estimated)
+    if not runs:
+        return Coverage(0.0, 0.0, float(duration), [])
     gaps = [(edges[before.stop], edges[after.start]) for before, after in pairwise(runs)]
     long_gaps = [(start, end) for start, end in gaps if end - start >= _MIN_GAP_S]
     return Coverage(edges[runs[0].start], edges[runs[-1].stop], float(duration), long_gaps)

@@ -9,10 +9,11 @@ import pandas as pd
 from scipy.ndimage import maximum_filter1d
 
 from flowpose.arrays import Angle, Times, Vectors
-from flowpose.geometry.interpolation import find_runs
+from flowpose.geometry.interpolation import find_runs, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, METRO_14, NECK, SHOULDERS
-from flowpose.geometry.vectors import mask_points
+from flowpose.geometry.vectors import mask_points, norm
 from flowpose.kinematics.comparison import PoseComparison
+from flowpose.kinematics.contacts import HORIZONTAL
 from flowpose.kinematics.coverage import Coverage, abridge, find_coverage
 from flowpose.kinematics.gait import SIDES, Walk, compute_symmetry_index, find_walks
 from flowpose.kinematics.repetitions import Exercise, Repetition, find_exercises
@@ -41,6 +42,8 @@ _WALK_MARGIN_S = 0.5
 _MAX_EXERCISE_CADENCE_PER_MIN = 80
 # and end within this distance of their start.
 _MAX_EXERCISE_DISTANCE_M = 0.5
+# Whether somebody travels is measured between these times around a frame.
+_TRAVEL_WINDOW_S = (-0.75, 0.75)
 # So many steps are a walk even if they are slow and end at their start,
 _MIN_STEADY_STEPS = 5
 # if they have this speed over the ground.
@@ -55,6 +58,8 @@ _SIDE_COLUMNS = ["step time (s)", "step length (m)", "contact time (s)"]
 _MIN_STEPS_PER_SIDE = 3
 # The number of decimals for each unit, in tables that people read.
 _DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
+# A focal length that is estimated with this relative error need not be given.
+_GOOD_FOCAL_LENGTH_ERROR = 0.05
 # Nobody runs with a lower cadence, so the video must be in slow motion.
 _MIN_RUNNING_CADENCE_PER_MIN = 110
 # An angle takes part in a repetition if it has this fraction of the counted part's largest range.
@@ -125,7 +130,8 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
     guessed_settings = []
     if not has_height:
         guessed_settings.append("height")
-    if not (video.focal_length or video.intrinsics):
+    is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
+    if not (video.focal_length or video.intrinsics or is_estimated_well):
         guessed_settings.append("focal_length")
 
     return Motion(
@@ -189,6 +195,11 @@ def _find_exercises(pose: PoseComparison, walks: list[Walk]) -> list[Exercise]:
     # The limbs need only the rough direction of the trunk, for which inferred joints will do.
     usable[:, [*HIPS, *SHOULDERS, NECK]] = True
     usable[~pose.estimated] = False
+    # Steps are not found if the feet are not seen. But then the hips get somewhere.
+    hips = pose.joints_world[:, HIPS].mean(1) * HORIZONTAL
+    before, after = (resample_linear(hips, time, time + lag) for lag in _TRAVEL_WINDOW_S)
+    feet_are_seen = pose.visible[:, ANKLES].any(1)
+    usable[~feet_are_seen & (norm(after - before) > _MAX_EXERCISE_DISTANCE_M)] = False
     for walk in walks:
         start, end = time[walk.frames][[0, -1]]
         usable[(time > start - _WALK_MARGIN_S) & (time < end + _WALK_MARGIN_S)] = False
@@ -205,6 +216,8 @@ def _describe_camera(camera: CameraEstimate) -> list[str]:
     }[camera.motion]
     if camera.position is not None:
         sentences.append("The path is taken from the feet, which is less exact.")
+    elif camera.motion == "travels":
+        sentences.append("The feet are not seen, so the path is not corrected for that.")
     if camera.focal_length_px is not None and camera.focal_length_error is not None:
         sentences.append(
             f"The focal length is estimated as {camera.focal_length_px:.0f} px, "
@@ -230,8 +243,10 @@ def _describe_visibility(pose: PoseComparison) -> str:
 
 def _explain_invisibility(pose: PoseComparison, joints: list[int]) -> str:
     """Return why and how often one of these joints is invisible, or "" if that is rare."""
-    invisible_fraction = 1 - pose.visible[:, joints].all(1).mean()
-    outside_fraction = 1 - pose.in_image[:, joints].all(1).mean()
+    # The first sentence of the summary says when the whole person is away.
+    frames = pose.estimated if pose.estimated.any() else slice(None)
+    invisible_fraction = 1 - pose.visible[:, joints].all(1)[frames].mean()
+    outside_fraction = 1 - pose.in_image[:, joints].all(1)[frames].mean()
     if invisible_fraction < _OFTEN_INVISIBLE_FRACTION:
         return ""
     reason = "not in the picture" if outside_fraction > invisible_fraction / 2 else "hidden"

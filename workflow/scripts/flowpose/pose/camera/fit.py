@@ -9,7 +9,7 @@ from flowpose.arrays import FrameMask, Joints3D, Times, Vectors
 from flowpose.geometry.camera import PinholeCamera, get_focal_length
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import HIPS
+from flowpose.geometry.skeletons import ANKLES, HIPS
 from flowpose.geometry.vectors import norm
 from flowpose.kinematics.contacts import HORIZONTAL, estimate_ground_velocity, get_both_sides
 from flowpose.kinematics.ground import estimate_camera_to_world
@@ -23,6 +23,12 @@ from flowpose.types.pose import Pose
 _MAX_SLIDE_M_S = 0.25
 # On a treadmill, the hips stay nearer than this to their mean position, as a root mean square.
 _MAX_TREADMILL_DRIFT_M = 0.12
+# If the camera follows, the feet give a path that is at least this much longer than in the image.
+_MIN_FOLLOWING_RATIO = 1.2
+# An ankle with a lower confidence is not seen.
+_MIN_ANKLE_CONFIDENCE = 0.5
+# Paths are measured in steps of this time, so that the sway of each stride adds little to them.
+_PATH_STEP_S = 0.5
 
 
 class CameraFit:
@@ -133,13 +139,34 @@ class CameraFit:
         ground_velocity = estimate_ground_velocity(feet, time) * HORIZONTAL
 
         travels = self._travels.copy()
-        # Before a blank wall, most cameras are on a tripod. So the feet have to show that this one
-        # is not: they slide, and not as on a treadmill.
         for run in find_runs(self._unseen):
-            slides = norm(ground_velocity[run]).mean() > _MAX_SLIDE_M_S
-            drift = np.linalg.norm(joints[run][:, HIPS].mean(1).std(0))
-            travels[run] = slides and drift > _MAX_TREADMILL_DRIFT_M
+            travels[run] = _is_followed(
+                joints[run][:, HIPS].mean(1), ground_velocity[run], time[run]
+            )
+        # Feet that are only guessed tell nothing about the ground.
+        travels &= pose.estimated
+        if pose.confidence is not None:
+            travels &= ~np.all(pose.confidence[:, ANKLES] < _MIN_ANKLE_CONFIDENCE, axis=1)
         if not travels.any():
             return None
         steps = -ground_velocity * (travels * np.diff(time, prepend=time[0]))[:, None]
         return steps.cumsum(0) @ to_world
+
+
+def _is_followed(hips: Vectors, ground_velocity: Vectors, time: Times) -> bool:
+    """Tell from the pose whether a camera before a blank wall follows the person.
+
+    Most such cameras are on a tripod. But feet also slide on a treadmill, on skates, and if a
+    runner's contacts are too short to be measured.
+
+    Returns:
+        Whether the feet slide so that the person gets farther than the image shows.
+    """
+    slides = norm(ground_velocity).mean() > _MAX_SLIDE_M_S
+    is_on_treadmill = np.linalg.norm(hips.std(0)) <= _MAX_TREADMILL_DRIFT_M
+    ground = (ground_velocity * np.diff(time, prepend=time[0])[:, None]).cumsum(0)
+    frames = np.append(np.searchsorted(time, np.arange(time[0], time[-1], _PATH_STEP_S)), -1)
+    in_image, over_ground = (
+        norm(np.diff(path[frames] * HORIZONTAL, axis=0)).sum() for path in (hips, hips - ground)
+    )
+    return bool(slides and not is_on_treadmill and over_ground > _MIN_FOLLOWING_RATIO * in_image)

@@ -30,6 +30,9 @@ _LAB_WEIGHTS = (0.5, 1, 1)
 # In 13 videos, one person differed by up to 6 over time, and by 4 to 13 between cameras on opposite
 # sides. Two people mostly differed by more than 15, but by only 4 if both wore dark clothes.
 _MAX_COLOUR_DIFFERENCE = 12
+# A look-alike who was seen for a smaller fraction of another one's time is no rival. It may be a
+# passer-by, or a reflection.
+_MIN_RIVAL_FRACTION = 0.5
 # Nobody moves faster than this while they are not seen. It is about 5 m/s.
 _MAX_SPEED_RADII_PER_S = 6
 
@@ -104,6 +107,9 @@ def link_tracklets(tracklets: dict[int, Tracklet]) -> list[list[int]]:
             if _can_follow(tracklets[person[-1]], tracklets[track_id])
             and any(_looks_alike(appearances[other], appearances[track_id]) for other in person)
         ]
+        durations = [sum(tracklets[i].end - tracklets[i].start for i in ids) for ids in matches]
+        min_duration = _MIN_RIVAL_FRACTION * max(durations, default=0)
+        matches = [ids for ids, s in zip(matches, durations, strict=True) if s >= min_duration]
         if len(matches) == 1:
             matches[0].append(track_id)
         else:
