@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar, runtime_checkable
+from typing import Generic, Protocol, TypeVar, overload, runtime_checkable
 
 Item = TypeVar("Item", covariant=True)
 Result = TypeVar("Result")
@@ -36,7 +36,15 @@ class LazyStream(Generic[Item]):
     def __len__(self) -> int:
         return len(self.indices)
 
-    def __getitem__(self, t: int) -> Item:
+    @overload
+    def __getitem__(self, t: int) -> Item: ...
+
+    @overload
+    def __getitem__(self, t: slice) -> "LazyStream[Item]": ...
+
+    def __getitem__(self, t: int | slice) -> object:
+        if isinstance(t, slice):
+            return LazyStream(self.load, self.indices[t])
         return self.load(self.indices[t])
 
 

@@ -101,9 +101,8 @@ class KeyframeTracker:
         frames, self._waiting = self._waiting, []
         if not frames:
             return []
-        people = self._tracker.update(
-            self._view.apply(frames[-1].image), elapsed_frames=len(frames)
-        )
+        image = self._view.apply(frames[-1].image)
+        people = self._tracker.update(image, elapsed_frames=len(frames))
         between: list[TrackedFrame] = [(frame, {}) for frame in frames[:-1]]
         if between and self._keyframe:
             previous_frame, previous_people = self._keyframe
@@ -129,19 +128,18 @@ class KeyframeTracker:
         error_radii = np.where(np.isnan(drift_radii), motion_radii, drift_radii)
         has_failed = (error_radii[is_visible] > _MAX_DRIFT_RADII).any()
 
+        follows_flow = (drift_radii <= _MAX_DRIFT_RADII)[:, None]
         observations = []
         for t, frame in enumerate(frames[1:-1], 1):
             fraction = t / (len(frames) - 1)
             observation = _interpolate(first, last, fraction)
-            follows_flow = (drift_radii <= _MAX_DRIFT_RADII)[:, None]
+            # The drift is spread evenly. Joints that the flow has lost move in a straight line.
             joints_2d = np.where(follows_flow, carried[t] + fraction * drift, observation.joints_2d)
             main_joints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
             observation = replace(observation, joints_2d=joints_2d, main_joints=main_joints)
             if has_failed and frame.number in self._used:
-                observation = (
-                    self._tracker.observe(self._view.apply(frame.image), observation, t)
-                    or observation
-                )
+                image = self._view.apply(frame.image)
+                observation = self._tracker.observe(image, observation, t) or observation
             observations.append(observation)
         return observations
 
