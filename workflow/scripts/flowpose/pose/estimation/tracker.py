@@ -74,6 +74,11 @@ _ROI_REFINEMENT_STEPS = 2
 _DETECTION_INTERVAL_S = 0.33
 # Tiles in which nothing moves but the tracked people are searched even less often.
 _STATIC_TILE_INTERVAL_S = 4
+# Shadows, leaves or a moving camera change a tile all the time. While somebody is tracked, such a
+# tile is searched at this interval,
+_RESTLESS_TILE_INTERVAL_S = 1.5
+# or as soon as it changes this many times as much as before its last search.
+_UNUSUAL_CHANGE_RATIO = 3
 # A pixel has changed if its grey level (0 to 255) differs by more than this, which is above noise.
 _CHANGED_PIXEL_GREY_LEVELS = 25
 # Something has moved in a tile if more than this fraction of its pixels have changed.
@@ -617,6 +622,14 @@ class _Tile(NamedTuple):
         return image[self.y : self.y + self.side, self.x : self.x + self.side]
 
 
+class _Search(NamedTuple):
+    """The search of a tile: its frame, the background then, and how many px had changed before."""
+
+    frame: int
+    background: Float[np.ndarray, "h w"]
+    change: float
+
+
 class _TiledDetector:
     """Detects the people who are not tracked yet.
 
@@ -630,10 +643,9 @@ class _TiledDetector:
 
     def __init__(self, networks: MediaPipe, rate: float) -> None:
         self._networks = networks
-        self._static_interval_frames = _STATIC_TILE_INTERVAL_S * rate
+        self._rate = rate
         self.interval_frames = max(1, round(_DETECTION_INTERVAL_S * rate))
-        # For each tile: the frame in which it was last searched, and the background in that frame.
-        self._last_search: dict[_Tile, tuple[int, np.ndarray]] = {}
+        self._last_search: dict[_Tile, _Search] = {}
 
     def reset(self) -> None:
         """Make the next detection search all tiles."""
@@ -670,25 +682,35 @@ class _TiledDetector:
         _paint_over(downscaled, mask)
 
         tiles = _make_tiles(*size)
+        changes = dict.fromkeys(tiles, 0.0)
         if self._last_search and not search_everywhere:
-            changes = {tile: self._measure_change(tile, background, frame) for tile in tiles}
-            tiles = [
-                tile for tile in tiles if changes[tile] > _CHANGED_TILE_FRACTION * tile.side**2
-            ]
-            tiles = sorted(tiles, key=lambda tile: -changes[tile])[:_MAX_TILES]
-        self._last_search |= dict.fromkeys(tiles, (frame, background))
+            changes = {tile: self._measure_change(tile, background) for tile in tiles}
+            tiles = [t for t in tiles if self._needs_search(t, changes[t], frame, bool(tracked))]
+            tiles = sorted(tiles, key=lambda tile: -self._rank(tile, changes[tile], frame))
+            tiles = tiles[:_MAX_TILES]
+        self._last_search |= {tile: _Search(frame, background, changes[tile]) for tile in tiles}
         rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
         return [roi / scale for rois in rois_by_tile for roi in rois]
 
-    def _measure_change(
-        self, tile: _Tile, background: Float[np.ndarray, "h w"], frame: int
-    ) -> float:
-        """Count the px of a tile that have changed since its last search; all, if that is old."""
-        last_frame, last_background = self._last_search[tile]
-        if frame - last_frame >= self._static_interval_frames:
-            return np.inf
-        difference = np.abs(tile.cut(background) - tile.cut(last_background))
+    def _measure_change(self, tile: _Tile, background: Float[np.ndarray, "h w"]) -> float:
+        """Count the px of a tile that have changed since its last search."""
+        difference = np.abs(tile.cut(background) - tile.cut(self._last_search[tile].background))
         return float(np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS))
+
+    def _needs_search(self, tile: _Tile, change: float, frame: int, is_tracking: bool) -> bool:
+        """Tell whether a tile has changed in a new way, or its last search is too old."""
+        last = self._last_search[tile]
+        age_s = (frame - last.frame) / self._rate
+        has_changed = change > _CHANGED_TILE_FRACTION * tile.side**2
+        is_usual = is_tracking and change < _UNUSUAL_CHANGE_RATIO * last.change
+        if has_changed and not is_usual:
+            return True
+        return age_s >= (_RESTLESS_TILE_INTERVAL_S if has_changed else _STATIC_TILE_INTERVAL_S)
+
+    def _rank(self, tile: _Tile, change: float, frame: int) -> float:
+        """Tell how urgent a tile is: by its change, unless it has waited too long."""
+        age_s = (frame - self._last_search[tile].frame) / self._rate
+        return np.inf if age_s >= _STATIC_TILE_INTERVAL_S else change
 
     def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
         """Run the detector on one tile, and return the ROIs in px of the downscaled image."""
