@@ -230,7 +230,8 @@ def convert_joints(
     """
     sources = find_sources(source, target)
     # A joint that the source has is the midpoint of itself and itself.
-    firsts, lasts = np.array([(ends[0], ends[-1]) if ends else (0, 0) for ends in sources]).T
+    firsts = [ends[0] if ends else 0 for ends in sources]
+    lasts = [ends[-1] if ends else 0 for ends in sources]
     converted = (points.take(firsts, axis=-2) + points.take(lasts, axis=-2)) / 2
     converted[..., [not ends for ends in sources], :] = np.nan
     return converted

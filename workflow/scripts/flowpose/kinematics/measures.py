@@ -245,8 +245,8 @@ def _explain_invisibility(pose: PoseComparison, joints: list[int]) -> str:
     """Return why and how often one of these joints is invisible, or "" if that is rare."""
     # The first sentence of the summary says when the whole person is away.
     frames = pose.estimated if pose.estimated.any() else slice(None)
-    invisible_fraction = 1 - pose.visible[:, joints].all(1)[frames].mean()
-    outside_fraction = 1 - pose.in_image[:, joints].all(1)[frames].mean()
+    invisible_fraction = 1 - pose.visible[frames][:, joints].all(1).mean()
+    outside_fraction = 1 - pose.in_image[frames][:, joints].all(1).mean()
     if invisible_fraction < _OFTEN_INVISIBLE_FRACTION:
         return ""
     reason = "not in the picture" if outside_fraction > invisible_fraction / 2 else "hidden"
