@@ -13,7 +13,7 @@ from stepper import BONE_M, on_treadmill, stepping
 
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.kinematics.contacts import estimate_contact
-from flowpose.kinematics.gait import find_walks
+from flowpose.kinematics.gait import _join_interrupted, find_walks
 from flowpose.kinematics.measures import (
     build_tables,
     compute_totals,
@@ -157,3 +157,9 @@ def test_the_page_has_the_mean_gait_cycle(tmp_path):
     knee = cycles["Knee flexion"][SIDE_COLOURS["right"]]
     assert (knee["count"], knee["mean"][25], knee["deviation"][25]) == (4, 27, 2)
     assert 62 < knee["toeOff"] < 72
+
+
+def test_a_scuff_does_not_end_a_swing_but_the_contact_of_a_sprinter_does():
+    assert _join_interrupted([slice(20, 66), slice(69, 74)]) == [slice(20, 74)]
+    sprint = [slice(0, 11), slice(14, 25), slice(28, 39)]
+    assert _join_interrupted(sprint) == sprint

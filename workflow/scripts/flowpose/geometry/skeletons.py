@@ -271,4 +271,6 @@ def swap_permutations(swapped: Bool[np.ndarray, "*n 3"]) -> Int[np.ndarray, "*n 
     joint_is_swapped = np.zeros((*swapped.shape[:-1], len(METRO_14)), bool)
     for group, joints in enumerate(LIMB_GROUPS.values()):
         joint_is_swapped[..., joints] = swapped[..., group, None]
-    return np.where(joint_is_swapped, np.int8(MIRRORED), np.arange(len(METRO_14), dtype=np.int8))
+    return np.where(
+        joint_is_swapped, np.array(MIRRORED, np.int8), np.arange(len(METRO_14), dtype=np.int8)
+    )

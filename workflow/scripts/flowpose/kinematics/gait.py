@@ -37,6 +37,9 @@ _MAX_SWING_S = 2.5
 _MAX_HIP_DROP_M = 0.2
 # Somebody who lies, kneels or crawls has the hips lower above the foot than this, in leg lengths.
 _MIN_HIP_HEIGHT_FRACTION = 0.65
+# A contact cannot carry the body if it is shorter than this fraction of the swings before and after
+# it together. A sprinter's has about 0.17.
+_MIN_CONTACT_FRACTION = 0.09
 # Fewer swings are only a change of stance: one foot moves, and the other one follows.
 _MIN_SWINGS = 3
 # With shorter strides, a person steps on the spot.
@@ -197,7 +200,7 @@ class _Legs:
         separation = self.ankles[:, 0] - self.ankles[:, 1]
         swings = []
         for side, in_air in enumerate(0.5 - contact.T):
-            for frames in find_runs(in_air > 0):
+            for frames in _join_interrupted(find_runs(in_air > 0)):
                 # If both feet move together, the person jumps, or the path is wrong.
                 if norm(np.ptp(separation[frames], axis=0)) < MIN_MOTION_M:
                     continue
@@ -330,3 +333,16 @@ def _interpolate(points: np.ndarray, time: Times, query_times: np.ndarray) -> np
     weight = (query_times - time[after - 1]) / (time[after] - time[after - 1])
     weight = weight.reshape(*weight.shape, *[1] * (points.ndim - 1))
     return (1 - weight) * points[after - 1] + weight * points[after]
+
+
+def _join_interrupted(swings: list[slice]) -> list[slice]:
+    """Join the swings of one foot that only a scuff or an error of the pose separates."""
+    joined = swings[:1]
+    for swing in swings[1:]:
+        n_contact = swing.start - joined[-1].stop
+        n_swing = swing.stop - joined[-1].start - n_contact
+        if n_contact < _MIN_CONTACT_FRACTION * n_swing:
+            joined[-1] = slice(joined[-1].start, swing.stop)
+        else:
+            joined.append(swing)
+    return joined
