@@ -8,7 +8,6 @@ import numpy as np
 import pandas as pd
 import pytest
 import yaml
-from fake_instant_hmr import JOINTS, write_network
 from toy import ROOT, Project, copy_sources
 from video_files import write_video
 
@@ -217,20 +216,3 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     assert planned == {"pose_refined": 1, "pose_export": 1}
     planned = project.planned("--config", "video=a.mp4", target="results/video/a/flow/flo")
     assert set(planned) == {"frames", "flow_fast", "crops", "flow_fast_adapted", "flow_export"}
-
-
-def test_a_stronger_network_finds_the_joints(project, spots):
-    pictures = np.zeros((12, 240, 320, 3), np.uint8)
-    pictures[:, 102:118, 150:166] = 255
-    write_video(project.folder / "a.mkv", pictures, "ffv1", fps=30)
-    write_network(project.folder / "strong.onnx")
-    project, target = replace(project, configfile=None), "results/video/a/pose.npz"
-    run = project.snakemake("--config", "video=a.mkv", "onnx_model=strong.onnx", target=target)
-    assert run.ok, run.text
-    # MediaPipe's pose would have been corrected by centimetres.
-    with np.load(project.folder / target) as pose:
-        joints = dict(zip(pose["joints"], pose["joints_3d_after"][5], strict=True))
-    np.testing.assert_allclose(
-        joints["l_wrist"] - joints["r_knee"], JOINTS[62] - JOINTS[12], atol=0.01
-    )
-    assert "l_toe" in joints

@@ -99,10 +99,6 @@ def mediapipe_model(w):
     return sequence(w).as_input(config["mediapipe_model"])
 
 
-def onnx_model(w):
-    return [sequence(w).as_input(config["onnx_model"])] if config["onnx_model"] else []
-
-
 def depth_network(w):
     """The weights of the network for the depth, if the config has its own."""
     file = refinement(w).get("network")

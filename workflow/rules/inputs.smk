@@ -116,7 +116,6 @@ rule people:
         video=video,
         detector=DETECTOR,
         landmarks=mediapipe_model,
-        onnx=onnx_model,
     output:
         people=f"{CACHE}/people.h5",
         table=f"{RESULTS}/people.tsv",
@@ -143,7 +142,7 @@ rule people:
         crop=lambda w: None if crops_to_person(w) else sequence(w).entry["crop"],
         fps=lambda w: sequence(w).entry["fps"],
         allow_nobody=allows_nobody,
-        content=lambda w: content(video(w), mediapipe_model(w), onnx_model(w)),
+        content=lambda w: content(video(w), mediapipe_model(w)),
         code=code_digest("find_people.py"),
     script:
         "../scripts/find_people.py"

@@ -45,11 +45,6 @@ properties:
     meaning: MediaPipe's network for the joints. Its model "heavy" did not improve the refined poses
     $ref: "#/$defs/path"
     default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
-  onnx_model:
-    meaning: "[a stronger network](../docs/own-estimates.md#from-a-stronger-network) for the joints"
-    type: [string, "null"]
-    default: null
-    description: the path of an ONNX file in the form of InstantHMR's, or null
   allow_missing:
     meaning: "`true` leaves out sequences whose files are missing"
     type: boolean

@@ -3,7 +3,6 @@
 from jobs import job, progress
 from flowpose.io.people_file import write_people
 from flowpose.io.video.frame_selection import FrameSettings
-from flowpose.pose.estimation.instant_hmr import InstantHMR
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.overview import draw_people, write_people_table
 from flowpose.pose.estimation.people import find_people
@@ -16,7 +15,6 @@ with job(snakemake) as provenance:
         crop=params.crop,
         frames=FrameSettings(**params.frames),
         fps=params.fps,
-        joint_network=InstantHMR(*inputs.onnx, snakemake.threads) if inputs.onnx else None,
         allow_nobody=params.allow_nobody,
         progress=progress(snakemake, "frame"),
     )

@@ -11,7 +11,6 @@ from flowpose.flow.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.io.video.decoding import open_video, probe_video
 from flowpose.io.video.frame_selection import FrameSettings, check_crop, check_frame_count
-from flowpose.pose.estimation.instant_hmr import InstantHMR
 from flowpose.pose.estimation.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.recorder import Recorder
@@ -32,7 +31,6 @@ def find_people(
     crop: Box | None = None,
     frames: FrameSettings,
     fps: float | None = None,
-    joint_network: InstantHMR | None = None,
     allow_nobody: bool = False,
     progress: Progress = iter,
 ) -> People:
@@ -47,7 +45,6 @@ def find_people(
         crop: The region to search: x, y, width and height in px. None is the whole image.
         frames: Which frames are used.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
-        joint_network: A network whose joints replace MediaPipe's. MediaPipe still tracks.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
         progress: A wrapper that shows the progress over the frames, such as tqdm.
 
@@ -66,7 +63,7 @@ def find_people(
 
     tracked = _select_tracked_frames(used, header.time)
     rate = frame_rate(header.time[tracked])
-    recorder = Recorder(header, view, used, joint_network)
+    recorder = Recorder(header, view, used)
     _log.info(networks.name)
     with open_video(video, fps=fps) as source:
         # The decoder reports a damaged video only at its end, so it must be read to the end.
@@ -77,7 +74,7 @@ def find_people(
 
     # Probing may have counted a last frame that cannot be decoded.
     header = FramesHeader.for_all_frames(source.info, source.times)
-    people = recorder.finish(header, estimator=(joint_network or networks).name)
+    people = recorder.finish(header, estimator=networks.name)
     check(
         len(people.frames) or allow_nobody,
         video,

@@ -2,7 +2,6 @@
 
 import logging
 from collections import defaultdict
-from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -11,9 +10,8 @@ from flowpose.arrays import RgbImage
 from flowpose.flow.background import BackgroundTracker
 from flowpose.flow.lucas_kanade import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader
-from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_confidence, convert_joints
+from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.pose.estimation.identity import Tracklet, link_tracklets
-from flowpose.pose.estimation.instant_hmr import InstantHMR
 from flowpose.pose.estimation.keyframes import VideoFrame
 from flowpose.pose.estimation.tracker import MAX_BONE_JITTER, Observation
 from flowpose.pose.sparse_flow import update_background
@@ -24,8 +22,6 @@ from flowpose.types.people import People
 _MIN_TRACK_S = 0.5
 # In a very short video, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
-# A person is this much larger than the box of their landmarks, of which the eyes are the highest.
-_PERSON_BOX_SCALE = 1.1
 # The colours of a person are sampled at this interval.
 _COLOUR_INTERVAL_FRAMES = 10
 # The longer side of the thumbnails for people.png.
@@ -73,21 +69,12 @@ class Recorder:
         header: All frames of the video.
         view: The region in which people are searched. Observations are in its px.
         used: The numbers of the frames that get results.
-        joint_network: A network whose joints replace MediaPipe's.
     """
 
-    def __init__(
-        self,
-        header: FramesHeader,
-        view: CropTransform,
-        used: range,
-        joint_network: InstantHMR | None,
-    ) -> None:
+    def __init__(self, header: FramesHeader, view: CropTransform, used: range) -> None:
         self._header = header
         self._view = view
         self._used = used
-        self._joint_network = joint_network
-        self._skeleton = joint_network.skeleton if joint_network else MEDIAPIPE_33
         self._tracks: dict[int, _Track] = {}
         self._background = BackgroundTracker(header.video.size)
         self._thumbnails: dict[int, bytes] = {}
@@ -137,7 +124,7 @@ class Recorder:
         def join(parts: list[np.ndarray], *shape: int, dtype: type = np.float32) -> np.ndarray:
             return np.concatenate([np.empty(0, dtype), *parts], None).reshape(-1, *shape)[order]
 
-        n_joints = len(self._skeleton)
+        n_joints = len(MEDIAPIPE_33)
         flows = [track.joint_tracker.result(track.flow_rows) for track in tracks]
         searched = range(self._used.start, min(self._used.stop, len(header.time)), self._used.step)
         return People(
@@ -148,7 +135,7 @@ class Recorder:
             confidence=join([track.pop("confidence") for track in tracks], n_joints),
             flow=join([flow for flow, _ in flows], TRACK_STEPS, len(METRO_14), 2, dtype=np.float16),
             fb_error=join([error for _, error in flows], len(METRO_14), dtype=np.float16),
-            skeleton=self._skeleton,
+            skeleton=MEDIAPIPE_33,
             header=header,
             searched=searched,
             background=self._background.result(),
@@ -158,8 +145,6 @@ class Recorder:
 
     def _add_person(self, frame: VideoFrame, track: _Track, person: Observation) -> np.ndarray:
         """Record a person in a used frame, and return their METRO_14 joints in px of the video."""
-        if self._joint_network:
-            person = _replace_joints(person, self._joint_network, self._view.apply(frame.image))
         joints_2d = self._view.to_video(person.joints_2d)
         track.append(joints_2d=joints_2d, joints_3d=person.joints_3d, confidence=person.confidence)
         track.total_radius += person.radius
@@ -169,7 +154,7 @@ class Recorder:
         # At each power of two, so that the last thumbnail is from the second half of the track.
         if len(track.frames).bit_count() == 1:
             track.thumbnails = {frame.number: self._encode_thumbnail(frame.image)}
-        keypoints = convert_joints(joints_2d, self._skeleton, METRO_14)
+        keypoints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
         track.flow_rows.append(track.joint_tracker.n_frames)
         track.joint_tracker.update(frame.pyramid, keypoints)
         return keypoints
@@ -202,13 +187,3 @@ class Recorder:
             count = f"{n_seen} of the {(last - first) // self._used.step + 1} frames"
             _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
         return people
-
-
-def _replace_joints(person: Observation, network: InstantHMR, image: RgbImage) -> Observation:
-    """Replace MediaPipe's joints by those of another network."""
-    top_left, bottom_right = person.joints_2d.min(0), person.joints_2d.max(0)
-    side = _PERSON_BOX_SCALE * float((bottom_right - top_left).max())
-    joints_2d, joints_3d = network(image, (top_left + bottom_right) / 2, side)
-    # Only MediaPipe tells which joints are occluded.
-    confidence = convert_confidence(person.confidence, MEDIAPIPE_33, network.skeleton)
-    return replace(person, joints_2d=joints_2d, joints_3d=joints_3d, confidence=confidence)
