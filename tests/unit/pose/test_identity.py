@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from flowpose.pose.estimation.identity import Tracklet, link_tracklets
-from flowpose.pose.estimation.tracker import Observation
+from flowpose.pose.estimation.observation import Observation
 
 
 def track(start, end, *, x=50.0, shot=0):

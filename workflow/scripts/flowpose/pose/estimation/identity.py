@@ -10,7 +10,7 @@ from jaxtyping import Float
 from flowpose.arrays import RgbImage
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import norm
-from flowpose.pose.estimation.tracker import Observation
+from flowpose.pose.estimation.observation import Observation
 
 # The parts of the body whose colours are compared, each as lines between two joints. Left and right
 # are pooled, so that the direction of view matters little.

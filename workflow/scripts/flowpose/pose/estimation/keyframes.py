@@ -20,7 +20,8 @@ from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.geometry.vectors import norm
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
-from flowpose.pose.estimation.tracker import Observation, Tracker
+from flowpose.pose.estimation.observation import Observation
+from flowpose.pose.estimation.tracker import Tracker
 
 # The regular rate of keyframes. Within 0.1 s, limbs keep their look, and move almost straight.
 _KEYFRAME_RATE_HZ = 10

@@ -13,7 +13,8 @@ from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.pose.estimation.identity import Tracklet, link_tracklets
 from flowpose.pose.estimation.keyframes import VideoFrame
-from flowpose.pose.estimation.tracker import MAX_BONE_JITTER, Observation
+from flowpose.pose.estimation.observation import Observation
+from flowpose.pose.estimation.tracker import MAX_BONE_JITTER
 from flowpose.pose.sparse_flow import update_background
 from flowpose.types.flow import TRACK_STEPS
 from flowpose.types.people import People

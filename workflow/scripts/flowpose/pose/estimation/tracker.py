@@ -8,6 +8,7 @@ for new people.
 MediaPipe's own tracker handles one person, and may switch to another when the two overlap. To keep
 identities, this one *masks* occluders: it paints over the people in front before a network runs.
 
+This module keeps the tracks. detection.py runs the detector, and roi_crop.py the landmark network.
 `Tracker.update` does this for each frame:
 
 1. End all tracks if there is a scene cut.
@@ -31,63 +32,25 @@ Distances are measured in radii of a person's ROI, so that they do not depend on
 in the image. One radius is about the distance from the hips to the top of the head.
 """
 
-import math
-from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import NamedTuple
 
 import cv2
 import numpy as np
-from jaxtyping import Bool, Float, UInt8
+from jaxtyping import Float
 
 from flowpose.arrays import RgbImage, Values
-from flowpose.geometry.frames import warp_affine
-from flowpose.geometry.skeletons import (
-    FLOW_BONES,
-    HEAD,
-    HIPS,
-    MEDIAPIPE_33,
-    METRO_14,
-    SHOULDERS,
-    convert_joints,
-)
-from flowpose.geometry.vectors import bone_lengths, mask_points, norm
+from flowpose.geometry.vectors import norm
+from flowpose.pose.estimation.detection import TiledDetector
 from flowpose.pose.estimation.mediapipe_pose import (
-    DETECTOR_INPUT_PX,
-    LANDMARK_INPUT_PX,
     MediaPipe,
     Roi,
 )
+from flowpose.pose.estimation.observation import Observation
+from flowpose.pose.estimation.roi_crop import observe_person
 
-# --- The crop for the landmark network ---
-# Side of the crop, in diameters of the ROI. MediaPipe uses 1.25, but a tighter crop gives more
-# accurate 3D joints.
-_CROP_SCALE = 1.25 * 0.9
-# In this tighter crop, the network returns an ROI that is too small by this factor. Without a
-# correction, the ROI would shrink from frame to frame.
-_ROI_SHRINKAGE = 0.965
+# --- Detections and scene cuts ---
 # The detector's ROI is coarse, so the landmark network first refines it this many times.
 _ROI_REFINEMENT_STEPS = 2
-
-# --- When the detector runs ---
-# Detection takes longer than tracking a person, so it does not run in every frame.
-_DETECTION_INTERVAL_S = 0.33
-# Tiles in which nothing moves but the tracked people are searched even less often.
-_STATIC_TILE_INTERVAL_S = 4
-# Shadows, leaves or a moving camera change a tile all the time. While somebody is tracked, such a
-# tile is searched at this interval,
-_RESTLESS_TILE_INTERVAL_S = 1.5
-# or as soon as it changes this many times as much as before its last search.
-_UNUSUAL_CHANGE_RATIO = 3
-# A pixel has changed if its grey level (0 to 255) differs by more than this, which is above noise.
-_CHANGED_PIXEL_GREY_LEVELS = 25
-# Something has moved in a tile if more than this fraction of its pixels have changed.
-_CHANGED_TILE_FRACTION = 0.002
-# Most detections search only this many tiles, those that have changed most. Otherwise, a moving
-# camera would make the detector take most of the time.
-_MAX_TILES = 2
-# The motion of tracked people is ignored within a mask that is this many times as thick as theirs.
-_MOTION_MASK_SCALE = 4
 # Two frames are of different scenes if their colours (0 to 1) differ by more than this on average.
 _SCENE_CUT_DIFFERENCE = 0.15
 
@@ -104,13 +67,6 @@ _TENTATIVE_S = 0.5
 _HOPELESS_BONE_JITTER = 0.16
 # While somebody else is tracked, no new track starts at its place for this time.
 _IGNORE_S = 3
-# If a smaller fraction of the joints is unoccluded, the network only guesses.
-_MIN_UNOCCLUDED_FRACTION = 0.5
-# The network keeps reporting people who have left the image. Head, neck and shoulders are 4 joints.
-_MIN_JOINTS_IN_IMAGE = 4
-# The smallest radius of an ROI, as a fraction of the longer side of the image. The detector finds
-# only people of at least twice this radius, so smaller ones are false positives.
-_MIN_RADIUS_FRACTION = 0.05
 
 # --- Association ---
 # Two observations are of the same person if their joints are nearer than this on average.
@@ -128,50 +84,6 @@ _VELOCITY_TIME_CONSTANT_S = 0.15
 # Frames are skipped only while the joints are slower than this on average. Twice as much costs up
 # to 3 mm of accuracy.
 _SLOW_SPEED_RADII_PER_S = 0.8
-
-# --- The mask of a person: a stick figure with a trunk, about as thick as a real body ---
-_MASK_LIMB_WIDTH_RADII = 0.14
-_MASK_HEAD_RADIUS_RADII = 0.16
-
-_Mask = UInt8[np.ndarray, "h w"]  # 255 on masked people, 0 elsewhere
-
-
-@dataclass(frozen=True)
-class Observation:
-    """One person in one frame, as the landmark network has estimated them.
-
-    Attributes:
-        joints_2d: The landmarks in px of the image, shape (J, 2).
-        joints_3d: The landmarks in m from the middle of the hips; x right, y down, z forward.
-        confidence: The visibility of each landmark, 0 to 1; 0 if it lies on a masked occluder.
-        roi: The region of interest: the middle of the hips and a point above the head, px.
-        main_joints: The 14 joints of METRO_14, px. They are used to compare and to mask people.
-        bone_lengths: The lengths of the 15 LENGTH_BONES, m; NaN for bones that leave the image.
-        had_masked_input: Whether other people were masked in the network's input.
-        shot: The number of scene cuts before the frame.
-        bone_jitter: How unstable the bone lengths of the track have been so far; see
-            `MAX_BONE_JITTER`.
-    """
-
-    joints_2d: Float[np.ndarray, "J 2"]
-    joints_3d: Float[np.ndarray, "J 3"]
-    confidence: Float[np.ndarray, "J"]
-    roi: Roi
-    main_joints: Float[np.ndarray, "14 2"]
-    bone_lengths: Float[np.ndarray, "15"]
-    had_masked_input: bool
-    shot: int = 0
-    bone_jitter: float = 0.0
-
-    @property
-    def centre(self) -> Float[np.ndarray, "2"]:
-        """The centre of the ROI, which is the middle of the hips, px."""
-        return self.roi[0]
-
-    @property
-    def radius(self) -> float:
-        """The radius of the ROI, px."""
-        return float(np.hypot(*(self.roi[1] - self.roi[0])))
 
 
 @dataclass
@@ -232,7 +144,7 @@ class Tracker:
     def __init__(self, networks: MediaPipe, rate: float) -> None:
         self._networks = networks
         self._rate = rate
-        self._detector = _TiledDetector(networks, rate)
+        self._detector = TiledDetector(networks, rate)
         self._tracks: dict[int, _Track] = {}  # by track ID
         self._observations: dict[int, Observation] = {}  # in the current frame, by track ID
         self._frame = -1  # the number of the current frame
@@ -316,7 +228,9 @@ class Tracker:
             The person, or None if they were not found.
         """
         flip = number % 2 == 1
-        return _infer(self._networks, image, expected.roi, [], prediction=expected, flip=flip)
+        return observe_person(
+            self._networks, image, expected.roi, [], prediction=expected, flip=flip
+        )
 
     def _detect_scene_cut(self, image: RgbImage) -> bool:
         """Compare a thumbnail of the image with the previous one, and keep it for the next call."""
@@ -347,7 +261,7 @@ class Tracker:
     ) -> None:
         """Look for a person in their predicted ROI, without masking anybody."""
         prediction = predictions[track_id]
-        observation = _infer(
+        observation = observe_person(
             self._networks, image, prediction.roi, [], prediction=prediction, flip=self._flip
         )
         if observation is None:
@@ -370,7 +284,7 @@ class Tracker:
         if not occluders:
             # No occlusion explains why the person is missing. Only the detector can find them.
             return
-        observation = _infer(self._networks, image, prediction.roi, occluders)
+        observation = observe_person(self._networks, image, prediction.roi, occluders)
         if observation is None or self._is_already_observed(observation):
             return
         if _boxes_overlap(observation, prediction):
@@ -385,7 +299,7 @@ class Tracker:
             return
         # The first runs only refine the ROI, so they do without the flip test.
         for flip_test in [False] * _ROI_REFINEMENT_STEPS + [True]:
-            candidate = _infer(self._networks, image, roi, observed, flip_test=flip_test)
+            candidate = observe_person(self._networks, image, roi, observed, flip_test=flip_test)
             if candidate is None or self._is_already_observed(candidate):
                 return
             observation = candidate
@@ -504,261 +418,3 @@ def _boxes_overlap(first: Observation, second: Observation) -> bool:
     top_left = np.maximum(first.main_joints.min(0), second.main_joints.min(0))
     bottom_right = np.minimum(first.main_joints.max(0), second.main_joints.max(0))
     return bool((top_left < bottom_right).all())
-
-
-# --- Running the landmark network ---
-
-
-class _RoiCrop:
-    """The similarity transform between the image and the landmark network's input for an ROI.
-
-    The crop is centred on the hips, and rotated so that the head is at the top.
-    """
-
-    def __init__(self, roi: Roi) -> None:
-        x, y = (roi[1] - roi[0]) * 2 * _CROP_SCALE / LANDMARK_INPUT_PX
-        # This maps the crop's upward axis onto the line from the hips to the head.
-        self._matrix = np.array([[-y, -x], [x, -y]])
-        self._offset = roi[0] - self._matrix @ [LANDMARK_INPUT_PX / 2, LANDMARK_INPUT_PX / 2]
-        self.scale = np.sqrt(np.linalg.det(self._matrix))  # px of the image per px of the crop
-        self.rotation = self._matrix / self.scale  # from the crop's axes to those of the image
-
-    def extract(self, image: RgbImage) -> UInt8[np.ndarray, "256 256 3"]:
-        """Cut the crop out of the image."""
-        # This repeats the border of the image. With black padding, the network would squeeze limbs
-        # that are outside the image into it.
-        transform = np.column_stack([self._matrix, self._offset])
-        return warp_affine(image, transform, (LANDMARK_INPUT_PX, LANDMARK_INPUT_PX))
-
-    def to_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
-        """Convert px of the crop to px of the image."""
-        return points @ self._matrix.T + self._offset
-
-    def from_image(self, points: Float[np.ndarray, "n 2"]) -> Float[np.ndarray, "n 2"]:
-        """Convert px of the image to px of the crop."""
-        return (points - self._offset) @ np.linalg.inv(self._matrix).T
-
-
-def _infer(
-    networks: MediaPipe,
-    image: RgbImage,
-    roi: Roi,
-    occluders: Iterable[Observation],
-    *,
-    flip_test: bool = True,
-    prediction: Observation | None = None,
-    flip: bool = False,
-) -> Observation | None:
-    """Run the landmark network on an ROI.
-
-    Args:
-        networks: MediaPipe's networks.
-        image: The whole frame.
-        roi: Where the person is expected, px.
-        occluders: The people to mask.
-        flip_test: Whether to average with the result for the mirrored crop, at twice the cost.
-        prediction: The expected pose. If the first result is like it, the flip test is left out.
-        flip: Whether that first result is of the mirrored crop.
-
-    Returns:
-        The person in the ROI. None if there is nobody, or if the person is tiny, mostly occluded,
-        or has left the image.
-    """
-    crop = _RoiCrop(roi)
-    crop_image = crop.extract(image)
-    mask = np.zeros(crop_image.shape[:2], np.uint8)
-    for occluder in occluders:
-        _draw_person(mask, crop.from_image(occluder.main_joints), occluder.radius / crop.scale)
-    _paint_over(crop_image, mask)
-
-    if prediction is not None:
-        result = networks.infer_near(crop_image, crop.from_image(prediction.joints_2d), flip)
-    elif flip_test:
-        result = networks.infer_with_flip_test(crop_image)
-    else:
-        result = networks.infer(crop_image)
-    if result is None:
-        return None
-
-    new_roi = crop.to_image(result.roi)
-    new_roi[1] = new_roi[0] + (new_roi[1] - new_roi[0]) / _ROI_SHRINKAGE
-    if np.linalg.norm(new_roi[1] - new_roi[0]) < _MIN_RADIUS_FRACTION * max(image.shape):
-        return None
-    main_joints_in_crop = convert_joints(result.joints_2d, MEDIAPIPE_33, METRO_14)
-    if _is_unmasked(mask, main_joints_in_crop).mean() < _MIN_UNOCCLUDED_FRACTION:
-        return None
-    main_joints = crop.to_image(main_joints_in_crop)
-    in_image = np.all((main_joints >= 0) & (main_joints < image.shape[1::-1]), axis=-1)
-    if in_image.sum() < _MIN_JOINTS_IN_IMAGE:
-        return None
-
-    # Outside the image, the network only guesses, and the bones of real people change, too.
-    main_joints_3d = convert_joints(result.joints_3d, MEDIAPIPE_33, METRO_14)
-    joints_3d = result.joints_3d.copy()
-    joints_3d[:, :2] = joints_3d[:, :2] @ crop.rotation.T
-    return Observation(
-        joints_2d=crop.to_image(result.joints_2d),
-        joints_3d=joints_3d,
-        confidence=result.visibility * _is_unmasked(mask, result.joints_2d),
-        roi=new_roi,
-        main_joints=main_joints,
-        bone_lengths=bone_lengths(mask_points(main_joints_3d, in_image)),
-        had_masked_input=bool(mask.any()),
-    )
-
-
-# --- Running the detector ---
-
-
-class _Tile(NamedTuple):
-    """A square of the downscaled image: its upper left corner and its side, px."""
-
-    x: int
-    y: int
-    side: int
-
-    def cut(self, image: np.ndarray) -> np.ndarray:
-        """Cut the tile out of an image. The result is smaller where the image ends."""
-        return image[self.y : self.y + self.side, self.x : self.x + self.side]
-
-
-class _Search(NamedTuple):
-    """The search of a tile: its frame, the background then, and how many px had changed before."""
-
-    frame: int
-    background: Float[np.ndarray, "h w"]
-    change: float
-
-
-class _TiledDetector:
-    """Detects the people who are not tracked yet.
-
-    The detector's input is small, so it would miss distant people in the whole image. It therefore
-    also runs on overlapping tiles of half the size. To save time, it skips the tiles that have not
-    changed since they were last searched.
-
-    Attributes:
-        interval_frames: The number of frames from one detection to the next.
-    """
-
-    def __init__(self, networks: MediaPipe, rate: float) -> None:
-        self._networks = networks
-        self._rate = rate
-        self.interval_frames = max(1, round(_DETECTION_INTERVAL_S * rate))
-        self._last_search: dict[_Tile, _Search] = {}
-
-    def reset(self) -> None:
-        """Make the next detection search all tiles."""
-        self._last_search = {}
-
-    def detect(
-        self, image: RgbImage, frame: int, tracked: list[Observation], *, search_everywhere: bool
-    ) -> list[Roi]:
-        """Find people other than the tracked ones.
-
-        Args:
-            image: The whole frame.
-            frame: Its number.
-            tracked: The people who have been observed in it. They are masked.
-            search_everywhere: Whether to search all tiles, and not only two that have changed.
-
-        Returns:
-            ROIs in px of the image. As tiles overlap, one person may have several.
-        """
-        height, width = image.shape[:2]
-        scale = 2 * DETECTOR_INPUT_PX / max(height, width)
-        size = (max(1, round(width * scale)), max(1, round(height * scale)))
-        downscaled = cv2.resize(image, size, interpolation=cv2.INTER_AREA)
-
-        mask = np.zeros(downscaled.shape[:2], np.uint8)
-        motion_mask = np.zeros_like(mask)
-        for person in tracked:
-            joints = person.main_joints * scale
-            _draw_person(mask, joints, person.radius * scale)
-            _draw_person(motion_mask, joints, _MOTION_MASK_SCALE * person.radius * scale)
-        # The background is NaN around tracked people, so that their motion is not a change.
-        grey = cv2.cvtColor(downscaled, cv2.COLOR_RGB2GRAY)
-        background = np.where(motion_mask, np.float32(np.nan), grey)
-        _paint_over(downscaled, mask)
-
-        tiles = _make_tiles(*size)
-        changes = dict.fromkeys(tiles, 0.0)
-        if self._last_search and not search_everywhere:
-            changes = {tile: self._measure_change(tile, background) for tile in tiles}
-            tiles = [t for t in tiles if self._needs_search(t, changes[t], frame, bool(tracked))]
-            tiles = sorted(tiles, key=lambda tile: -self._rank(tile, changes[tile], frame))
-            tiles = tiles[:_MAX_TILES]
-        self._last_search |= {tile: _Search(frame, background, changes[tile]) for tile in tiles}
-        rois_by_tile = self._networks.map(lambda tile: self._search(downscaled, tile), tiles)
-        return [roi / scale for rois in rois_by_tile for roi in rois]
-
-    def _measure_change(self, tile: _Tile, background: Float[np.ndarray, "h w"]) -> float:
-        """Count the px of a tile that have changed since its last search."""
-        difference = np.abs(tile.cut(background) - tile.cut(self._last_search[tile].background))
-        return float(np.count_nonzero(difference > _CHANGED_PIXEL_GREY_LEVELS))
-
-    def _needs_search(self, tile: _Tile, change: float, frame: int, is_tracking: bool) -> bool:
-        """Tell whether a tile has changed in a new way, or its last search is too old."""
-        last = self._last_search[tile]
-        age_s = (frame - last.frame) / self._rate
-        has_changed = change > _CHANGED_TILE_FRACTION * tile.side**2
-        is_usual = is_tracking and change < _UNUSUAL_CHANGE_RATIO * last.change
-        if has_changed and not is_usual:
-            return True
-        return age_s >= (_RESTLESS_TILE_INTERVAL_S if has_changed else _STATIC_TILE_INTERVAL_S)
-
-    def _rank(self, tile: _Tile, change: float, frame: int) -> float:
-        """Tell how urgent a tile is: by its change, unless it has waited too long."""
-        age_s = (frame - self._last_search[tile].frame) / self._rate
-        return np.inf if age_s >= _STATIC_TILE_INTERVAL_S else change
-
-    def _search(self, downscaled: RgbImage, tile: _Tile) -> Float[np.ndarray, "n 2 2"]:
-        """Run the detector on one tile, and return the ROIs in px of the downscaled image."""
-        patch = tile.cut(downscaled)
-        height, width = patch.shape[:2]
-        patch = np.pad(patch, ((0, tile.side - height), (0, tile.side - width), (0, 0)))
-        input_size = (DETECTOR_INPUT_PX, DETECTOR_INPUT_PX)
-        patch = cv2.resize(patch, input_size, interpolation=cv2.INTER_AREA)
-        return self._networks.detect(patch) * tile.side / DETECTOR_INPUT_PX + [tile.x, tile.y]
-
-
-def _make_tiles(width: int, height: int) -> list[_Tile]:
-    """Make one tile for the whole downscaled image, and a grid of tiles of half that side."""
-
-    def space_evenly(length: int) -> list[int]:
-        """Choose where the tiles start along one axis, so that they overlap by at least half."""
-        last_start = max(0, length - DETECTOR_INPUT_PX)
-        n_tiles = 1 + math.ceil(2 * last_start / DETECTOR_INPUT_PX)
-        return np.linspace(0, last_start, n_tiles).astype(int).tolist()
-
-    grid = [
-        _Tile(x, y, DETECTOR_INPUT_PX) for y in space_evenly(height) for x in space_evenly(width)
-    ]
-    return [_Tile(0, 0, 2 * DETECTOR_INPUT_PX), *grid]
-
-
-# --- Masking people ---
-
-
-def _draw_person(mask: _Mask, main_joints: Float[np.ndarray, "14 2"], radius: float) -> None:
-    """Draw trunk, limbs and head into a mask. Joints and ROI radius are in px of the mask."""
-    # Points that are far outside would overflow OpenCV's integers.
-    limit = 10 * LANDMARK_INPUT_PX
-    points = np.clip(main_joints, -limit, limit).round().astype(np.int32)
-    limb_width = max(1, round(_MASK_LIMB_WIDTH_RADII * radius))
-    head_radius = max(1, round(_MASK_HEAD_RADIUS_RADII * radius))
-    cv2.fillConvexPoly(mask, cv2.convexHull(points[SHOULDERS + HIPS]), 255)
-    cv2.polylines(mask, list(points[np.array(FLOW_BONES)]), False, 255, limb_width)
-    cv2.circle(mask, points[HEAD].tolist(), head_radius, 255, cv2.FILLED)
-
-
-def _paint_over(image: RgbImage, mask: _Mask) -> None:
-    """Fill the masked pixels with the mean colour of the image, in place."""
-    if mask.any():
-        image[mask > 0] = cv2.mean(image)[:3]
-
-
-def _is_unmasked(mask: _Mask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
-    """Tell which points (px of the landmark network's input) do not lie on a masked person."""
-    column, row = np.clip(points.round().astype(int), 0, LANDMARK_INPUT_PX - 1).T
-    return np.asarray(mask[row, column] == 0)
