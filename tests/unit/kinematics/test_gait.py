@@ -14,12 +14,9 @@ from stepper import BONE_M, on_treadmill, stepping
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.kinematics.contacts import estimate_contact
 from flowpose.kinematics.gait import _join_interrupted, find_walks
-from flowpose.kinematics.measures import (
-    build_tables,
-    compute_totals,
-    describe_motion,
-    measure_motion,
-)
+from flowpose.kinematics.measures import measure_motion
+from flowpose.kinematics.motion_summary import describe_motion
+from flowpose.kinematics.motion_tables import build_tables, compute_totals
 from flowpose.viz.motion_page import write_motion_page
 from flowpose.viz.palette import SIDE_COLOURS
 

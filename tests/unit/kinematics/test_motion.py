@@ -10,7 +10,8 @@ from walker import captured
 
 from flowpose.io.exports.motion_report import write_motion
 from flowpose.kinematics.gait import find_walks
-from flowpose.kinematics.measures import describe_motion, measure_motion
+from flowpose.kinematics.measures import measure_motion
+from flowpose.kinematics.motion_summary import describe_motion
 
 
 def find_all_walks(joints, time):
@@ -107,4 +108,4 @@ def test_a_walk_asks_only_for_the_settings_that_are_missing(has_height, keys):
     pose = replace(
         pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
     )
-    assert f"Set {keys}, or lengths" in " ".join(describe_motion(measure_motion(pose, has_height)))
+    assert f"Without {keys}, lengths" in " ".join(describe_motion(measure_motion(pose, has_height)))

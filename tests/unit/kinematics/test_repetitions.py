@@ -9,7 +9,9 @@ import pytest
 from puppet import filmed, puppet
 
 from flowpose.geometry.skeletons import ANKLES, HIPS, WITH_FEET
-from flowpose.kinematics.measures import compute_totals, describe_motion, measure_motion
+from flowpose.kinematics.measures import measure_motion
+from flowpose.kinematics.motion_summary import describe_motion
+from flowpose.kinematics.motion_tables import compute_totals
 from flowpose.kinematics.repetitions import find_exercises
 
 ROOT = Path(__file__).parents[3]

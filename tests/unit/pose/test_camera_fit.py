@@ -15,7 +15,8 @@ from flowpose.io.pose_file import read_pose, write_pose
 from flowpose.io.provenance import Provenance
 from flowpose.kinematics.comparison import compare_poses
 from flowpose.kinematics.coverage import find_coverage
-from flowpose.kinematics.measures import describe_motion, measure_motion
+from flowpose.kinematics.measures import measure_motion
+from flowpose.kinematics.motion_summary import describe_motion
 from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.flow import BackgroundFlow, JointFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose

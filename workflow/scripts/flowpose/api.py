@@ -25,6 +25,7 @@ from flowpose.io.exports.by_suffix import export_pose
 from flowpose.io.video.decoding import open_video
 from flowpose.kinematics import measures
 from flowpose.kinematics.comparison import PoseComparison, compare_poses
+from flowpose.kinematics.motion_tables import compute_totals
 from flowpose.pose.estimation.from_video import estimate_pose
 from flowpose.pose.refinement import refine
 from flowpose.types.clip import Clip
@@ -74,7 +75,7 @@ class Result:
     @property
     def measures(self) -> dict[str, float]:
         """The numbers of steps and repetitions; and cadence, speed and durations, if any."""
-        return measures.compute_totals(self.motion)
+        return compute_totals(self.motion)
 
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).

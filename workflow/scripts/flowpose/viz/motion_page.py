@@ -10,7 +10,9 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.kinematics.gait import SIDES, Walk, resample_gait_cycles
-from flowpose.kinematics.measures import Motion, build_tables, describe_motion, format_table
+from flowpose.kinematics.measures import Motion
+from flowpose.kinematics.motion_summary import describe_motion
+from flowpose.kinematics.motion_tables import build_tables, format_table
 from flowpose.viz.page import to_json_list, write_page
 from flowpose.viz.palette import BLACK, SIDE_COLOURS
 

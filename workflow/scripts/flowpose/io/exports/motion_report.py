@@ -7,11 +7,11 @@ import pandas as pd
 from flowpose.arrays import File
 from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import format_markdown_table
-from flowpose.kinematics.measures import (
-    Motion,
+from flowpose.kinematics.measures import Motion
+from flowpose.kinematics.motion_summary import describe_motion
+from flowpose.kinematics.motion_tables import (
     build_tables,
     compute_totals,
-    describe_motion,
     format_table,
     split_column,
 )
