@@ -1,4 +1,4 @@
-# `make table` installs flowpose and computes the table of the demo. `make test` runs all tests.
+# `make table` installs flowpose and computes the table of the demo. `make test` runs the tests.
 # Comments below explain the other targets.
 
 PYTHON ?= python3
@@ -11,7 +11,8 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table paper h36m pose test test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes gpu-check docs api-docs lock
+.PHONY: table paper h36m pose test test-slow test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes gpu-check docs api-docs lock
+.PHONY: results-demo results-paper results-clips results-scenes
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -31,7 +32,11 @@ h36m: .venv/workflow
 pose: .venv/pose
 
 test: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL)
+	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
+
+# Whole runs with the large RAFT or the oldest Snakemake, a training of our network, and more fuzzing.
+test-slow: .venv/dev
+	$(BIN)/python -m pytest $(PARALLEL) -m slow
 
 # Tests of profiles/slurm. Run them as root on Debian: they install SLURM and start it on this machine.
 test-slurm: .venv/dev
@@ -49,9 +54,9 @@ test-pythons: .venv/dev
 test-conda: .venv/dev
 	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
 
-# The tests of the library alone, which take a few minutes.
+# The tests of the library alone, which take two minutes.
 unit: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) tests/unit
+	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit
 
 lint: lint-python lint-workflow api-docs
 
@@ -93,9 +98,29 @@ gpu-check: DEVICE = cuda
 gpu-check: .venv/dev
 	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)
 
-# Write the keys of a config from the schema to config/README.md.
-docs: .venv/pose
-	$(BIN)/python docs/config_keys.py
+# Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
+docs: .venv/workflow
+	PYTHONPATH=workflow/scripts $(BIN)/python docs/generate.py
+
+# Run an experiment, and write its tables into the documents.
+WRITE_TABLES := PYTHONPATH=workflow/scripts $(BIN)/python docs/result_tables.py
+
+results-demo: table
+	$(WRITE_TABLES) demo
+
+results-paper: paper
+	$(WRITE_TABLES) paper
+
+results-clips: .venv/pose
+	$(BIN)/snakemake --cores $(CORES) results/table.csv ablation --configfile config/evidence.yaml
+	$(WRITE_TABLES) clips
+
+results-scenes: data/scenes
+	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml
+	$(WRITE_TABLES) scenes
+
+data/scenes:
+	$(MAKE) scenes
 
 # Build the reference of the Python API in site/. A warning about a docstring is an error.
 api-docs: .venv/dev

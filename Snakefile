@@ -18,24 +18,23 @@ sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 # Snakemake's own modules stay. Searching them for garbage takes a tenth of the planning.
 gc.freeze()
 
-from planning.end_of_run import cancel_timers, describe_failure, describe_success
+from planning.configuration import names_videos
+from planning.end_of_run import describe_failure, describe_success, remove_partial_table
+from planning.internals import cancel_timers, list_jobs
 from planning.terminal import shorten_terminal
 
 STARTED = time.time()
-# Whether videos, or a table of them, are given by --config.
-OWN_VIDEOS = bool({"video", "videos", "sequences"} & config.keys())
 
-# A file given by --configfile replaces the demo's config; Snakemake would merge the two.
-# `overwrite_configfiles` is not documented.
-if not workflow.overwrite_configfiles:
-    name = "video.yaml" if OWN_VIDEOS else "config.yaml"
-    here = Path("config", name)
+# A config without videos of its own changes the demo.
+if not names_videos(config):
+    DEMO = Path("config/config.yaml")
 
-    configfile: str(here if here.exists() else HOME / here)
+    configfile: str(DEMO if DEMO.exists() else HOME / DEMO)
 
 
-# As a module, leave the report's text to the workflow that uses it.
+# As a module, leave the report's text and the terminal to the workflow that uses it.
 if not IS_MODULE:
+    shorten_terminal(logger)
 
     report: "workflow/report/workflow.rst"
 
@@ -44,14 +43,11 @@ include: "workflow/rules/common.smk"
 include: "workflow/rules/fetch.smk"
 include: "workflow/rules/inputs.smk"
 include: "workflow/rules/method.smk"
+include: "workflow/rules/paper.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/exports.smk"
 include: "workflow/rules/motion.smk"
-
-
-if config["pose_first"] and not IS_MODULE:
-    shorten_terminal(logger)
 
 
 if config["ablation"]:
@@ -59,27 +55,18 @@ if config["ablation"]:
     include: "workflow/rules/ablation.smk"
 
 
-SCORES_AND_FIGURES = [
-    *rules.current_table.output,
-    *rules.summary.output,
-    *expand(rules.figure.output, sequence=SEQUENCES),
-]
-
-
 rule all:
+    """What the config's `exports` list, and its ablation."""
     default_target: True
     input:
-        [] if config["pose_first"] else SCORES_AND_FIGURES,
-        expand(f"{RESULTS}/{{file}}", sequence=SEQUENCES, file=config["exports"]),
-        rules.motions.output if "motion.csv" in config["exports"] else [],
-        rules.ablation.input if config["ablation"] else [],
+        list_targets(),
 
 
-# `workflow.dag` is internal to Snakemake, but only it knows which results are out of date.
 onsuccess:
     cancel_timers()
     if Path(TABLES).exists():
-        message = describe_success(dataset, workflow.dag.jobs)
+        remove_partial_table(dataset, list_jobs(workflow))
+        message = describe_success(dataset, list_jobs(workflow))
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, message, file=sys.stderr)
 
@@ -87,7 +74,5 @@ onsuccess:
 onerror:
     cancel_timers()
     # Snakemake does not say why a job failed: its log does.
-    jobs = list(workflow.dag.needrun_jobs())
-    print(
-        describe_failure(dataset, jobs, STARTED, rules.table.input), file=sys.stderr
-    )
+    jobs = list_jobs(workflow, only_unfinished=True)
+    print(describe_failure(dataset, jobs, STARTED), file=sys.stderr)

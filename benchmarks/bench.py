@@ -28,7 +28,8 @@ from reference_pose import refine_frame_by_frame  # noqa: E402
 
 from flowpose.geometry.camera import PinholeCamera  # noqa: E402
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera  # noqa: E402
-from flowpose.paper.refine import refine_pose  # noqa: E402
+from flowpose.paper.refine import refine_joints_3d  # noqa: E402
+from flowpose.settings import PaperSettings  # noqa: E402
 from flowpose.types.pose import Keypoints, Pose  # noqa: E402
 
 SIDE_PX = 256
@@ -75,11 +76,14 @@ def time_pose_step(n_frames: int) -> dict[str, object]:
     """Time of a step of Adam in `mode: paper`, compared with the authors' code, on one core."""
     inputs = make_moving_person(n_frames)
     image_size = np.full((n_frames, 2), SIDE_PX)
-    options = {"weights": {}, "steps": FLOWPOSE_STEPS, "stop_patience": 0}
+    camera, settings = (
+        PinholeCamera(image_size, image_size / 2),
+        PaperSettings(steps=FLOWPOSE_STEPS),
+    )
+    # The loss must still fall, or the minimisation would stop early.
+    assert len(refine_joints_3d(*inputs, camera, settings).loss) == FLOWPOSE_STEPS
     flowpose_s, authors_s = time_alternately(
-        lambda: refine_pose(
-            *inputs, PinholeCamera(image_size, image_size / 2), np.arange(n_frames) / 10, **options
-        ),
+        lambda: refine_joints_3d(*inputs, camera, settings),
         lambda: refine_frame_by_frame(*inputs, AUTHORS_STEPS),
     )
     value, baseline = 1000 * flowpose_s / FLOWPOSE_STEPS, 1000 * authors_s / AUTHORS_STEPS

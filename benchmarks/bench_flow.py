@@ -12,8 +12,8 @@ from reference_flow import UPDATES, estimate_pair_by_pair, finetune_step_by_step
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
-from flowpose.flow.raft.estimation import estimate_flow
-from flowpose.flow.raft.finetuning import FinetuneConfig
+from flowpose.flow.raft.estimation import estimate_raft_flow
+from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.weights import move_raft
 from flowpose.paper.adapt import finetune_toward
 
@@ -53,7 +53,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     """Estimate the flows as the default method does, px."""
     configure_torch(torch.get_num_threads(), fast=precision == "fast")
-    flows = estimate_flow(model, frames, updates=UPDATES, precision=precision)
+    flows = estimate_raft_flow(model, frames, updates=UPDATES, precision=precision)
     return np.stack([flow for flow, _ in flows])
 
 
@@ -62,7 +62,9 @@ def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
     configure_torch(torch.get_num_threads())
     with patch("flowpose.paper.adapt.should_recompute", return_value=recompute):
         target = zero_flows(frames).__getitem__
-        return finetune_toward(model, frames[:2], target, FinetuneConfig(1), updates=UPDATES).item()
+        return finetune_toward(
+            model, frames[:2], target, TrainingOptions(), epochs=1, updates=UPDATES
+        ).item()
 
 
 def call_with_torch_defaults(function, *arguments) -> None:

@@ -3,7 +3,7 @@
     PYTHONPATH=workflow/scripts python benchmarks/count_repetitions.py FILE.npz [--count 10]
 
 FILE.npz has an array for each recording, in the format of resources/mocap/exercises.npz. Each
-recording has `count` repetitions. docs/motion.md has the results.
+recording has `count` repetitions. docs/motion.md says what to expect.
 """
 
 import argparse

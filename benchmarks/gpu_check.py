@@ -28,8 +28,10 @@ from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
 
 from flowpose._utils.devices import configure_torch  # noqa: E402
-from flowpose.flow.raft.adaptation import finetune_all, finetune_heads  # noqa: E402
-from flowpose.flow.raft.finetuning import FinetuneConfig  # noqa: E402
+from flowpose.flow.estimator import Estimator  # noqa: E402
+from flowpose.flow.raft.finetuning import TrainingOptions  # noqa: E402
+from flowpose.settings import FinetuningSettings  # noqa: E402
+from flowpose.stages.finetune_raft import finetune_raft  # noqa: E402
 
 REPORT = ROOT / "results" / "gpu-check.md"
 # The side of the paper's frames, and of those that are used without a GPU, px.
@@ -65,30 +67,26 @@ def golden(device: torch.device) -> Iterator[Check]:
         yield at_most(row.name, row.difference, row.tolerance)
 
 
-def finetune(layers: str, precision: str, side: int, device: torch.device) -> np.ndarray:
-    """The flow after an epoch of flowpose's own finetuning, of the heads or of all layers."""
+def finetune(precision: str, side: int, device: torch.device) -> np.ndarray:
+    """RAFT's flow after two steps of flowpose's own finetuning."""
     configure_torch(torch.get_num_threads(), fast=precision == "fast")
     model, scene = make_model(precision, device), make_scene(3, (side, side))
-    options = {"config": FinetuneConfig(1), "updates": 6, "precision": precision}
-    if layers == "heads":
-        _, results = finetune_heads(model, scene.make_guide(), **options)
-    else:
-        _, results = finetune_all(model, scene.frames, scene.make_guide(), **options)
-    return np.stack([result.network_flow for result in results])
+    flows, settings = scene.true_flows, FinetuningSettings(steps=2)
+    finetune_raft(scene.frames, 0 * flows, flows, Estimator(model, 6), settings, TrainingOptions())
+    return run_inference(model, scene.frames, precision)
 
 
 def repeats(device: torch.device) -> Iterator[Check]:
-    """Two runs give the same flow: to the last digit, unless all of RAFT is trained."""
+    """Two runs give the same flow: to the last digit, unless RAFT is trained."""
     frames = moving_frames((128, 128), 3)
     for precision in ("exact", "fast"):
         first, second = (
             run_inference(make_model(precision, device), frames, precision) for _ in range(2)
         )
         yield at_most(f"flow twice, {precision}, difference in px", np.abs(first - second).max(), 0)
-        for layers, limit in (("heads", 0), ("all", 0.05)):
-            first, second = (finetune(layers, precision, 128, device) for _ in range(2))
-            description = f"{layers} finetuned twice, {precision}, mean difference in px"
-            yield at_most(description, np.abs(first - second).mean(), limit)
+        first, second = (finetune(precision, 128, device) for _ in range(2))
+        description = f"finetuned twice, {precision}, mean difference in px"
+        yield at_most(description, np.abs(first - second).mean(), 0.05)
     losses = [
         [train_step(model, frames, recompute=recompute) for _ in range(2)]
         for recompute, model in ((flag, make_model("exact", device)) for flag in (False, True))
@@ -132,7 +130,7 @@ def memory(device: torch.device) -> Iterator[Check]:
     frames = moving_frames((side, side), 3)
     runs = {
         "inference": lambda: run_inference(make_model("exact", device), frames, "exact"),
-        "heads": lambda: finetune("heads", "exact", side, device),
+        "our finetuning": lambda: finetune("exact", side, device),
         "the paper's step": lambda: train_step(make_model("exact", device), frames, recompute=True),
     }
     for name, run in runs.items():

@@ -5,7 +5,7 @@ import torch
 from torch import Tensor, nn
 
 from flowpose.geometry.skeletons import LENGTH_BONES
-from flowpose.paper.energy import PoseWeights
+from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, Pose
 
 CROP_SIZE_PX = 224
@@ -32,7 +32,7 @@ def _compute_energy(joints, camera, initial: Pose, keypoints: Keypoints, flow) -
     """The sum of all terms, as the mean over frames."""
     smooth_l1 = nn.SmoothL1Loss(reduction="sum")
     distance = nn.PairwiseDistance()
-    weights = PoseWeights()
+    weights = PaperWeights()
     is_detected = keypoints.weights()
     total = torch.zeros(())
     previous = None

@@ -1,7 +1,7 @@
 # The paper's method on the demo's clip, small enough for a CPU. `make paper` runs it, then flowpose's own method on
 # the same frames, and puts both into one table. config/README.md explains all keys.
 dataset: demo-paper
-# All of RAFT is finetuned with the paper's schedule: 2 cycles of 8 passes, with 20 updates.
+# All of RAFT is finetuned with the paper's schedule: 2 cycles of 8 epochs, with 20 updates.
 mode: paper
 
 # MediaPipe's estimates take the place of METRO's and DCPose's.
@@ -15,17 +15,8 @@ sequences:
 # Each pair of frames costs 16 training steps. So this uses small frames, of the first camera and the first 0.6 s.
 frames: {first: 0, step: 6, count: 7, width: 160}
 
-flow:
-  weights: resources/downloads/raft-sintel/raft-sintel.pth
-
 downloads:
   # A Python package that contains the videos. It is downloaded and unzipped, not installed.
   pose2sim:
     requirement: pose2sim==0.10.49
     sha256: 403e0dc4065898ba6a595e72a8970950310979253d60e24c2e00b16b36bf21e1
-  # RAFT's weights from their authors. If these cannot be reached, the same file from a Python package.
-  raft-sintel:
-    file: raft-sintel.pth
-    sha256: 90630d2e7d488a0d3ccb5e8194524850c4c05c732ea4ff99799822c7fa5c5cbf
-    url: https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip
-    requirement: ezsynth==2.1.1

@@ -2,7 +2,7 @@
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
 # config/README.md explains all keys. For flowpose's own method, see h36m_ours.yaml.
 dataset: h36m
-# All of RAFT is finetuned, in 2 cycles of 8 passes with 20 updates. The pose is refined with the paper's energy.
+# All of RAFT is finetuned, in 2 cycles of 8 epochs with 20 updates. The pose is refined with the paper's energy.
 mode: paper
 
 human36m:

@@ -3,3 +3,5 @@
 # `make h36m` runs both methods, and puts them into one table.
 dataset: h36m-ours
 mode: default
+# As many as in the paper.
+flow: {updates: 20}

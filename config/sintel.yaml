@@ -34,8 +34,11 @@ frames: {first: 0, step: 1}
 
 flow:
   # Not raft-sintel.pth, which was trained on these scenes.
-  weights: resources/downloads/raft/models/raft-things.pth
+  weights: resources/downloads/raft-things/raft-things.pth
+  updates: 20
 
 downloads:
-  # The authors publish no SHA-256 of it.
-  raft: {url: "https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip"}
+  raft-things:
+    file: raft-things.pth
+    sha256: fcfa4125d6418f4de95d84aec20a3c5f4e205101715a79f193243c186ac9a7e1
+    url: https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip

@@ -27,4 +27,5 @@ dependencies:
       - tqdm==4.70.2
       - gdown==6.5.2
       - pooch==1.9.0
+      - pydantic==2.14.4
       - filelock==4.7.0

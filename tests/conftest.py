@@ -1,6 +1,7 @@
 """Settings and fixtures for all tests."""
 
 import os
+from pathlib import Path
 
 # Jobs have the same setting. With more threads than cores, threads would wait for each other.
 os.environ["OPENBLAS_NUM_THREADS"] = "1"
@@ -12,6 +13,8 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 import numpy as np
 import pytest
 import torch
+import yaml
+from filelock import FileLock
 from hypothesis import settings
 from jaxtyping import install_import_hook
 
@@ -19,7 +22,10 @@ from jaxtyping import install_import_hook
 # This must come before the first import of flowpose: it has no effect on imported modules.
 install_import_hook("flowpose", "shapes.checked")
 
+from flowpose.io.download import fetch  # noqa: E402
+from flowpose.io.manifest import unpack_download, write_manifest  # noqa: E402
 from flowpose.io.provenance import Provenance  # noqa: E402
+from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS  # noqa: E402
 
 torch.set_num_threads(1)
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.
@@ -28,10 +34,8 @@ settings.load_profile("flowpose")
 
 
 # The slowest test files, the slowest first. If they ran last, the other workers would be idle.
-_LONGEST = [
-    *("human36m_paper", "paper", "demo", "human36m"),
-    *("keep", "faults", "reruns", "repair_rates"),
-]
+# While one worker runs the shared toy project for `faults`, the other has work of its own.
+_LONGEST = ["paper", "demo", "faults", "paper_toy", "human36m_paper", "api", "sintel", "reruns"]
 
 # METRO_14 joints of a man who stands with his arms out, relative to the middle of his hips, mm.
 _BODY_MM = [
@@ -61,6 +65,37 @@ def pytest_collection_modifyitems(items):
         return rank, item.path.parent.name != "workflow"
 
     items.sort(key=place)
+
+
+@pytest.fixture(scope="session")
+def shared_folder(tmp_path_factory, worker_id) -> Path:
+    """A folder that all workers share."""
+    folder = tmp_path_factory.getbasetemp()
+    return folder if worker_id == "master" else folder.parent
+
+
+@pytest.fixture(scope="session")
+def downloads(shared_folder):
+    """A function that turns a path in resources/downloads into a file. Each is fetched once."""
+    demo = yaml.safe_load((Path(__file__).parents[1] / "config" / "config.yaml").read_text())
+    known = DEFAULT_DOWNLOADS | demo["downloads"]
+
+    def get(path: str) -> Path:
+        name, *member = Path(path).relative_to(DOWNLOADS).parts
+        file, manifest = (
+            shared_folder / path,
+            shared_folder / DOWNLOADS / name / "fetched/VERIFIED.sha256",
+        )
+        with FileLock(shared_folder / f"{name}.lock"):
+            if not manifest.exists():
+                # Tests use only the package registry.
+                source = {key: value for key, value in known[name].items() if key != "url"}
+                write_manifest(manifest, fetch(manifest.parent, **source))
+            if not file.exists():
+                unpack_download(manifest, "/".join(member), file)
+        return file
+
+    return get
 
 
 @pytest.fixture

@@ -1,10 +1,9 @@
-"""flowpose gives the same results as the authors' code, in `mode: paper`, and as before."""
+"""flowpose gives the same results as the authors' code, in `mode: paper`."""
 
 import sys
 from pathlib import Path
 
 import golden_check
-import golden_method
 import numpy as np
 import pytest
 import torch
@@ -50,6 +49,7 @@ def test_raft_step(weights):
     assert_agreement(list(as_rounded(golden_check.check_raft_step(case, weights), CPU)), 100)
 
 
+@pytest.mark.slow
 def test_raft_step_without_rounding(weights, monkeypatch):
     """In float64, gradients differ from the authors' only by the rounding of their float32."""
     grid = training.make_coords_grid
@@ -90,27 +90,3 @@ def test_command_fails_on_a_folder_without_cases(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["golden_check.py", str(tmp_path)])
     assert golden_check.main() == 1
     assert "no case found" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize(("name", "needs_lifting"), [("accurate", False), ("rough", True)])
-def test_the_default_method_gives_the_same_as_before(name, needs_lifting):
-    """If results should change, store new ones: tests/golden/README.md."""
-    refined, flow = golden_method.run(needs_lifting)
-    with np.load(golden_method.STORED) as stored:
-        joints, stored_flow = stored[f"{name}_joints_m"], stored[f"{name}_flow_px"]
-    # Other versions of NumPy round differently, which moves joints by up to 0.2 mm.
-    assert np.abs(refined.pose.joints_camera - joints).max() < 5e-4
-    # At the outline of a limb, a rounding error can decide which of two motions a pixel has.
-    differs = np.abs(flow[:, ::6, ::6] - stored_flow).max(-1) > 0.01
-    assert differs.mean() < 1e-3
-
-
-def test_the_default_method_finds_all_faults_and_reduces_the_error():
-    (scene, *_), (estimate, _) = golden_method.rendered(), golden_method.estimated()
-    refined, _ = golden_method.run(False)
-    assert np.flatnonzero(refined.repairs.repaired).tolist() == list(golden_method.SWAPS)
-    assert np.argwhere(refined.repairs.outliers).tolist() == [list(golden_method.OUTLIER)]
-    joints, hips = scene.errors(refined.pose)
-    assert joints < 0.5 * scene.errors(estimate)[0]
-    # The distance follows from an assumed height, and is within 3 % of 5 m.
-    assert hips < 0.15

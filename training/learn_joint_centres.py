@@ -6,8 +6,7 @@ Each FOLDER has the results of a sequence with ground truth, whose first estimat
 Several views of the same person follow one `--person`, so that each person counts once.
 
 This writes workflow/scripts/flowpose/pose/joint_regressor.npz. It also prints the errors of the
-refined poses in a leave-one-person-out cross-validation, with and without the lifting network
-(docs/lifter.md).
+refined poses in a leave-one-person-out cross-validation, with and without the lifting network.
 """
 
 import argparse
@@ -24,11 +23,9 @@ from scipy.spatial.transform import Rotation
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
-from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS, KNEES, MIRRORED
 from flowpose.io.flow_file import open_flows
-from flowpose.io.frames_file import read_header
-from flowpose.io.pose_file import read_keypoints, read_pose
+from flowpose.io.pose_file import read_first_estimate
 from flowpose.io.truth_file import read_truth
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import (
@@ -39,7 +36,9 @@ from flowpose.pose.joint_regressor import (
     compute_trunk_frame,
     regress_joint_centres,
 )
-from flowpose.pose.refinement.refine import compute_height_scale, refine_pose
+from flowpose.pose.refinement.initialisation import compute_height_scale
+from flowpose.settings import PoseSettings
+from flowpose.stages.refine_pose import refine_pose
 
 # The weight of the ridge penalty. It is strong, because there are few people to learn from.
 _RIDGE_PENALTY = 3.0
@@ -57,25 +56,18 @@ class _PosePair(NamedTuple):
 
 def _refine(folder: Path, network: bool, regress: Callable) -> tuple[_PosePair, _PosePair]:
     """Refine a sequence with another regressor; return the regressor's input, and the result."""
-    estimate = read_pose(folder / "pose_0.h5")
-    keypoints = read_keypoints(folder / "keypoints.h5")
-    header = read_header(folder / "pose_0.h5")
+    first = read_first_estimate(folder / "pose_0.h5", folder / "keypoints.h5")
     truth = read_truth(folder / "truth.h5").joints_3d
-    camera = PinholeCamera.from_header(header)
     with (
         open_flows(folder / "flow_0.h5") as flow,
-        patch("flowpose.pose.refinement.refine.regress_joint_centres", side_effect=regress) as spy,
+        patch(
+            "flowpose.pose.refinement.initialisation.regress_joint_centres", side_effect=regress
+        ) as spy,
     ):
         refined = refine_pose(
-            estimate,
-            keypoints,
-            flow,
-            camera,
-            header.time,
-            fb_errors=flow.fb_errors,
-            network=network,
+            first, PoseSettings(network=network), flows=flow, fb_errors=flow.fb_errors
         )
-    valid = np.isfinite(truth[:, :N_LIMB_JOINTS]).all((1, 2)) & estimate.estimated
+    valid = np.isfinite(truth[:, :N_LIMB_JOINTS]).all((1, 2)) & first.pose.estimated
     return (
         _PosePair(spy.call_args.args[0][valid], truth[valid]),
         _PosePair(refined.pose.joints_camera[valid], truth[valid]),

@@ -14,36 +14,35 @@ default-resources:
   mem_mb: 2000 * attempt
   runtime: 30 * attempt
 set-resources:
-  flow_initial:
+  # With `device: auto`, a rule itself asks for a GPU only if the login node has one.
+  # Dense inverse search has no weights, and needs no GPU.
+  estimate_flow: &flow
+    slurm_partition: "'gpu' if input.get('weights') else 'cpu'"
+    gpu: "1 if input.get('weights') else 0"
+    runtime: 60 * attempt
+  adapt_flow: *flow
+  finetune_raft: &raft
     slurm_partition: gpu
-    # With `device: auto`, the rule itself asks for a GPU only if the login node has one.
     gpu: 1
     runtime: 60 * attempt
-  flow_adapted:
-    slurm_partition: gpu
-    gpu: 1
-    runtime: 60 * attempt
-  flow_finetuned:
-    slurm_partition: gpu
-    gpu: 1
-    runtime: 240 * attempt
-  flow_paper:
+  paper_estimate_flow: *raft
+  paper_finetune_raft:
     slurm_partition: gpu
     gpu: 1
     runtime: 480 * attempt
 
 # All steps before the flows of a sequence are one SLURM job, and all steps after them another one.
 groups:
-  frames: prepare
-  people: prepare
-  truth: prepare
-  true_flow: prepare
-  estimates: prepare
-  crops: prepare
-  pose_scores: measure
-  flow_scores: measure
-  moment: measure
-  figure: measure
+  find_people: prepare
+  extract_frames: prepare
+  assemble_estimates: prepare
+  extract_crops: prepare
+  assemble_truth: prepare
+  assemble_true_flow: prepare
+  score_poses: measure
+  score_flow: measure
+  extract_preview: measure
+  draw_figures: measure
 
 # Maximum time until other nodes see a new file, s.
 latency-wait: 60

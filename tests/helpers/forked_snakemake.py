@@ -1,30 +1,47 @@
-"""Runs Snakemake in a fork of a process that has already imported it and other packages.
+"""Runs Snakemake and its jobs in forks of a process that has already imported the large packages.
 
-This saves two seconds per run. The tests have about two hundred runs.
+This saves two seconds per run, and up to five per job. The tests have about two hundred runs. The
+project's own code is imported anew by each run, so tests can edit it.
 """
 
 import atexit
+import gc
+import logging
 import multiprocessing
 import os
+import runpy
+import signal
+import subprocess
 import sys
 import tempfile
+import traceback
 from collections.abc import Sequence
 from pathlib import Path
 
 _TESTS = Path(__file__).parents[1]
 _LONGEST_S = 1800
 _FORKS = multiprocessing.get_context("forkserver")
-# Snakemake, and the packages that the rules of the project import.
-_FORKS.set_forkserver_preload(
-    ["snakemake.cli", "snakemake.report.html_reporter", "h5py", "jaxtyping", "jsonschema", "yaml"]
-)
+_PRELOADED = """
+snakemake.cli snakemake.report.html_reporter snakemake.script snakemake_executor_plugin_slurm
+snakemake_storage_plugin_fs smart_open av cv2 filelock h5py jaxtyping
+matplotlib.backends.backend_agg matplotlib.backends.backend_pdf matplotlib.figure pandas
+pydantic.main pydantic.types scipy.interpolate scipy.io scipy.ndimage scipy.optimize scipy.signal
+scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm yaml
+"""
+_FORKS.set_forkserver_preload(_PRELOADED.split())
 
 
-def run_snakemake(arguments: Sequence[str], folder: Path) -> tuple[int, str]:
-    """Run `python -m snakemake` in a folder. Returns its exit status and output, errors last."""
+def run_snakemake(
+    arguments: Sequence[str], folder: Path, fork_jobs: bool = True
+) -> tuple[int, str]:
+    """Run `python -m snakemake` in a folder. Returns its exit status and output, errors last.
+
+    Without `fork_jobs`, each job starts a Python of its own, as it does for users.
+    """
     with tempfile.TemporaryDirectory() as scratch:
         printed = [Path(scratch, name) for name in ("stdout", "stderr")]
-        process = _FORKS.Process(target=_run, args=(arguments, folder, printed, dict(os.environ)))
+        given = (arguments, folder, printed, dict(os.environ), fork_jobs)
+        process = _FORKS.Process(target=_run, args=given)
         process.start()
         process.join(_LONGEST_S)
         if process.exitcode is None:
@@ -35,7 +52,11 @@ def run_snakemake(arguments: Sequence[str], folder: Path) -> tuple[int, str]:
 
 
 def _run(
-    arguments: Sequence[str], folder: Path, printed: list[Path], environment: dict[str, str]
+    arguments: Sequence[str],
+    folder: Path,
+    printed: list[Path],
+    environment: dict[str, str],
+    fork_jobs: bool,
 ) -> None:
     for number, path in enumerate(printed, 1):
         with path.open("wb") as file:
@@ -52,10 +73,49 @@ def _run(
     sys.argv[:] = ["snakemake", *arguments]
 
     from snakemake.cli import main
+    from snakemake.script import PythonScript
 
+    if fork_jobs:
+        PythonScript.execute_script = _execute_in_fork
     # A fork does not call these functions at its exit, as Python does.
     atexit._clear()
     try:
         main()
     finally:
         atexit._run_exitfuncs()
+
+
+def _execute_in_fork(script, path: str, edit: bool = False) -> None:
+    """Run the file that Snakemake has written for a job, and wait for its end."""
+    if (child := os.fork()) == 0:
+        code = 1
+        try:
+            code = _run_job(path, script.threads)
+        finally:
+            os._exit(code)
+    if script.bench_record is not None:
+        script.bench_record.running_time = 0
+    if code := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]):
+        raise subprocess.CalledProcessError(code, path)
+
+
+def _run_job(path: str, threads: int) -> int:
+    """Run a script as a new Python would. Returns its exit status."""
+    # Another thread of Snakemake may have held the locks of the old streams.
+    sys.stdout, sys.stderr = (os.fdopen(number, "w", 1, closefd=False) for number in (1, 2))
+    signal.set_wakeup_fd(-1)
+    logging.root.handlers.clear()
+    gc.freeze()
+    os.environ["OMP_NUM_THREADS"] = str(threads)
+    sys.modules["torch"].set_num_threads(threads)
+    try:
+        runpy.run_path(path, run_name="__main__")
+    except SystemExit as end:
+        if isinstance(end.code, str):
+            print(end.code, file=sys.stderr)
+            return 1
+        return end.code or 0
+    except BaseException:
+        traceback.print_exc()
+        return 1
+    return 0

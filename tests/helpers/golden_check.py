@@ -45,15 +45,16 @@ from golden_labels import check_labels
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
-from flowpose.flow.raft.finetuning import FinetuneConfig
+from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.readers.paper import DCPOSE_17
 from flowpose.paper.adapt import _sample_bones, finetune_toward
-from flowpose.paper.energy import PaperEnergy, PoseWeights, _compute_bone_lengths
+from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.paper.sampling import FlowSampler
+from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, Pose
 
 
@@ -122,7 +123,7 @@ def check_pose(case: Case) -> Iterator[Row]:
     """Compare the steps of the pose refinement."""
     pose, keypoints, flow = case.pose, case.keypoints, case["flow"]
     yield absolute("joints_orig", pose.joints_2d, case["joints_orig"][:, 0], PROJECTION_PX)
-    energy = PaperEnergy(pose.joints_3d, pose.weak_camera.crop, keypoints, flow, PoseWeights())
+    energy = PaperEnergy(pose.joints_3d, pose.weak_camera.crop, keypoints, flow, PaperWeights())
     trace = dict(
         zip(case["trace_steps"], zip(case["trace_X"], case["trace_cam"], strict=True), strict=True)
     )
@@ -184,7 +185,9 @@ def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> It
     other = load_raft(weights, "raft_large").to(device)
     trained = next(estimate_flow(other.train(), frames, updates=20))
     yield absolute("train_up_20 (px)", trained, case["train_up_20"], RAFT_PX)
-    loss = finetune_toward(model, frames, lambda _: case["target"], FinetuneConfig(1), updates=20)
+    loss = finetune_toward(
+        model, frames, lambda _: case["target"], TrainingOptions(), epochs=1, updates=20
+    )
     yield relative("loss", loss[0, 0], case["loss"], LOSS_EARLY)
     yield from compare_parameters(model, case)
     stepped = next(estimate_flow(model, frames, updates=20))

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 import torch
+from refining import refine_as_authors
 
 from flowpose.datasets.h36m_labels import H36M_32
 from flowpose.geometry.camera import PinholeCamera
@@ -12,7 +13,6 @@ from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.metrics.flow import PAPER_N_JOINTS, paper_end_point_errors
 from flowpose.metrics.pose import mpjpe
 from flowpose.paper.adapt import draw_skeleton_target
-from flowpose.paper.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # Tolerances. tests/golden/README.md gives the reasons.
@@ -88,7 +88,9 @@ def refine_as_paper(pose: Pose, keypoints: Keypoints, flow: np.ndarray, steps: i
     """The pose as `mode: paper` refines it."""
     n = len(pose.joints_3d)
     camera = PinholeCamera(np.full((n, 2), 1000.0), np.full((n, 2), 500.0))
-    return refine_pose(pose, keypoints, flow, camera, np.arange(n) / 10, weights={}, steps=steps)
+    return refine_as_authors(
+        pose, keypoints, flow, camera, np.arange(n) / 10, weights={}, steps=steps
+    )
 
 
 def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator[Row]:

@@ -29,7 +29,7 @@ from golden_compare import (
 )
 from video_files import decode
 
-from flowpose.flow.raft.finetuning import FinetuneConfig
+from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.weights import load_raft
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.io.npz import read_pickled
@@ -37,7 +37,7 @@ from flowpose.io.readers.paper import read_dcpose, read_metro
 from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.paper.adapt import finetune_toward
 from flowpose.paper.estimate_flow import estimate_flow
-from flowpose.pose.assembly import assemble_estimates
+from flowpose.pose.assembly import assemble_pose
 from flowpose.types.pose import Pose, RefinedPose
 
 UPDATES = 20
@@ -82,7 +82,7 @@ class Run:
         detections = workspace / "dcpose_estimates_h36m" / subject / f"result_{video}.json"
         video_file = h36m / subject / "Videos" / f"{video}.mp4"
         header, images = decode(video_file, range(FIRST, sys.maxsize, STEP)[:n])
-        self._metro, self._keypoints = assemble_estimates(
+        self._metro, self._keypoints = assemble_pose(
             read_metro(estimates),
             read_dcpose(detections),
             header,
@@ -120,8 +120,10 @@ class Run:
         yield from self._compare_flow(trained, base, FLOW_PX[1] if cycle else RAFT_PX)
         targets = draw_targets(base, pose.joints_2d)
         golden_loss = self._golden(f"flow{cycle}/loss")
-        config = FinetuneConfig(len(golden_loss))
-        loss = finetune_toward(model, self._frames, targets.__getitem__, config, updates=UPDATES)
+        schedule = {"epochs": len(golden_loss), "updates": UPDATES}
+        loss = finetune_toward(
+            model, self._frames, targets.__getitem__, TrainingOptions(), **schedule
+        )
         tolerance = FLOW_PX[cycle + 1]
         yield relative(f"{self._prefix}flow{cycle}/loss", loss, golden_loss, tolerance)
         flow = self._flows(model)

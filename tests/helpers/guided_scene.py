@@ -10,6 +10,7 @@ from flowpose.flow.crops import follow_person
 from flowpose.flow.guidance import PoseGuide
 from flowpose.flow.limbs import Body
 from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
 # METRO_14 joints of a person who stands with the arms away from the body: x and y, m.
@@ -45,7 +46,7 @@ class GuidedScene:
         fb_error = np.zeros((flows.shape[1] // 8, flows.shape[2] // 8), np.float32)
         view = follow_person(self.pose, self.header)
         crops = [view.at(t).apply(frame) for t, frame in enumerate(self.frames)]
-        checked = [(flow, fb_error) for flow in flows]
+        checked = [FlowResult(flow, fb_error) for flow in flows]
         return PoseGuide(checked, pose or self.pose, self.header.view, crops, view, pairs)
 
 

@@ -52,12 +52,9 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
 
     RAFT is the demo's, which was not trained on these scenes.
     """
-    text, demo = (
-        (Path(__file__).parents[2] / "config" / name).read_text()
-        for name in ("sintel.yaml", "config.yaml")
-    )
+    text = (Path(__file__).parents[2] / "config" / "sintel.yaml").read_text()
     # Not where the real data set may be.
-    given, demo = yaml.safe_load(text.replace("data/sintel", str(FOLDER))), yaml.safe_load(demo)
+    given = yaml.safe_load(text.replace("data/sintel", str(FOLDER)))
     sequences = {scene: given["sequences"][scene] for scene in scenes}
     for scene, sequence in sequences.items():
         estimate = {"format": "npz", "file": f"{FOLDER}/estimates/{scene}.npz"}
@@ -66,8 +63,8 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
         "dataset": "mini-sintel",
         "sequences": sequences,
         "frames": given["frames"] | {"width": _Camera.size[0] // 2},
-        "flow": demo["flow"],
-        "downloads": demo["downloads"],
+        "flow": {},
+        "downloads": {},
         "ablation": {
             "no finetuning": {"flow": {"adaptation": "fuse"}},
             "the same, flow not in the energy": {

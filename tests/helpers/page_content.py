@@ -13,10 +13,10 @@ from flowpose.io.pose_file import write_pose
 from flowpose.io.truth_file import write_truth
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues
-from flowpose.metrics.pose import write_pose_metrics
+from flowpose.metrics.pose import score_poses, write_pose_scores
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import RefinedPose, Repairs
+from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 from flowpose.viz.scene import read_scene
 
 N, WIDTH, HEIGHT = 6, 320, 240
@@ -61,7 +61,9 @@ def make_page_content(
     truth = GroundTruth(true if true_3d is None else true_3d, true_2d, METRO_14.joints, TIME)
     flags = [{"repaired": np.arange(N) == k, "masked": np.zeros(N, bool)} for k in (1, 3)]
     path = folder / "pose_scores.h5"
-    write_pose_metrics(path, poses, flags, truth, poses[-1].joints_2d, provenance)
+    keypoints = Keypoints(poses[-1].joints_2d, np.ones((N, 14)))
+    scored = score_poses([RefinedPose(pose) for pose in poses], truth, keypoints)
+    write_pose_scores(path, replace(scored, repair_flags=flags), provenance)
     scores = read_sequence_metrics(MetricFiles(path, []))
     epe = np.where(np.isfinite(np.diff(true_2d, axis=0)).all(-1), EPE, np.nan)
     flows = [flow_scores(epe), flow_scores(epe / 2)]

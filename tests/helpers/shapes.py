@@ -2,4 +2,12 @@
 
 from beartype import BeartypeConf, beartype
 
-checked = beartype(conf=BeartypeConf(is_pep484_tower=True))
+_check = beartype(conf=BeartypeConf(is_pep484_tower=True))
+# beartype understands `Self` only if it decorates a whole class, and it cannot test for
+# pydantic's protocols.
+_UNCHECKED = ("typing.Self", "pydantic")
+
+
+def checked(function):
+    annotations = str(function.__annotations__)
+    return function if any(name in annotations for name in _UNCHECKED) else _check(function)

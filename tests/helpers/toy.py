@@ -42,13 +42,25 @@ CONFIG = {
         }
         for (name, video), camera in zip(VIDEOS.items(), CAMERAS, strict=True)
     },
-    "flow": {"model": "raft_small", "weights": "inputs/raft.pth", "updates": 2, "passes": 1},
+    "flow": {"model": "raft_small", "weights": "inputs/raft.pth", "updates": 2},
+    "finetuning": {"steps": 2},
 }
 
+# The same sequences with the paper's method.
+PAPER_CONFIG = {name: value for name, value in CONFIG.items() if name != "finetuning"} | {
+    "mode": "paper",
+    "paper": {"epochs": 1, "steps": 20},
+}
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.
-_RAFT_RULES = ("flow_initial", "flow_adapted", "flow_finetuned", "flow_paper")
-ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in _RAFT_RULES)]
+RAFT_RULES = (
+    "estimate_flow",
+    "adapt_flow",
+    "finetune_raft",
+    "paper_estimate_flow",
+    "paper_finetune_raft",
+)
+ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in RAFT_RULES)]
 
 
 @dataclass
@@ -80,12 +92,14 @@ class Project:
     def write_config(self, config: dict) -> None:
         (self.folder / "config" / "toy.yaml").write_text(yaml.safe_dump(config, sort_keys=False))
 
-    def snakemake(self, *arguments: str, target: str | list[str] = TABLE) -> Run:
+    def snakemake(
+        self, *arguments: str, target: str | list[str] = TABLE, fork_jobs: bool = True
+    ) -> Run:
         targets = [target] if isinstance(target, str) else target
         files = [self.configfile] if isinstance(self.configfile, str) else self.configfile
         toy = ["--configfile", *files, *ONE_THREAD] if files else []
         arguments = ["--cores", "2", *toy, *arguments, "--", *targets]
-        code, text = run_snakemake(arguments, self.folder)
+        code, text = run_snakemake(arguments, self.folder, fork_jobs)
         return Run(code == 0, text)
 
     def planned(self, *arguments: str, target: str | list[str] = TABLE) -> dict[str, int]:

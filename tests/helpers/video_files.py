@@ -9,9 +9,10 @@ import av
 import numpy as np
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, frame_rate
-from flowpose.io.video.decoding import open_video
-from flowpose.io.video.frame_extraction import extract_frames
-from flowpose.io.video.frame_selection import FrameSettings
+from flowpose.io.video.decoding import open_video, probe_video
+from flowpose.io.video.frame_extraction import FrameExtraction, write_frames
+from flowpose.io.video.frame_selection import select_frames
+from flowpose.settings import FrameSettings
 
 # Some frames are predicted from later ones, and every twelfth is a key frame.
 B_FRAMES = {"bf": "3", "g": "12"}
@@ -125,9 +126,9 @@ def all_frames(times, size, aspect=1.0, pictures=()) -> FramesHeader:
     )
 
 
-def extract_with(path, video, provenance, **settings) -> None:
-    """`extract_frames` with the settings of the frames among its other arguments."""
-    others = {
-        key: settings.pop(key) for key in ("crop", "fps", "jpeg", "images") if key in settings
-    }
-    extract_frames(path, video, provenance, FrameSettings(**settings), **others)
+def extract_with(path, video, provenance, *, crop=None, fps=None, jpeg=False, **frames) -> None:
+    """Write frames.h5. Unless `frames` say otherwise, it has every frame from the first."""
+    frame_range = frames.pop("frame_range", None)
+    settings = FrameSettings(**{"first": 0} | frames)
+    header = select_frames(video, probe_video(video, fps=fps), settings, crop, frame_range)
+    write_frames(path, FrameExtraction(video, header, fps, jpeg), provenance)

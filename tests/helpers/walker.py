@@ -7,10 +7,10 @@ import mini_human36m_body as body
 import mini_human36m_files as files
 import numpy as np
 from jaxtyping import Float
+from refining import refine_pose
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS
-from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # Width and height of the frames, px. A person of 1.7 m is about 60 px tall in them.

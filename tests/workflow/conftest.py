@@ -12,16 +12,13 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @pytest.fixture(scope="session")
-def finished(tmp_path_factory, worker_id) -> Project:
+def finished(tmp_path_factory, shared_folder) -> Project:
     """A project with its table and pictures. All workers share it.
 
     Copy it before you change it or run anything in it, as other workers may copy it at any time.
     """
-    session = tmp_path_factory.getbasetemp()
-    if worker_id != "master":
-        session = session.parent
-    project = Project(session / "finished")
-    with FileLock(session / "finished.lock"):
+    project = Project(shared_folder / "finished")
+    with FileLock(shared_folder / "finished.lock"):
         if not project.folder.exists():
             finish(tmp_path_factory.mktemp("finished") / "project").rename(project.folder)
     return project

@@ -3,10 +3,10 @@
 import h5py
 import numpy as np
 import pandas as pd
+from scoring import DENSE_METRICS
 
 from flowpose.io.flow_file import open_flows
 from flowpose.io.pose_file import read_pose
-from flowpose.metrics.flow import DENSE_METRICS
 from flowpose.metrics.summary_tables import MAIN_METRICS, WITHOUT_TRUTH
 from flowpose.pose.refinement.smoothing import filter_gaussian
 
@@ -20,7 +20,11 @@ ABLATION = {
         "compared_with": "as estimated",
     },
 }
-DENSE_NAMES = ["network_epe_person_px", *(metric.name for metric in DENSE_METRICS)]
+DENSE_NAMES = [
+    "network_epe_person_px",
+    "network_epe_background_px",
+    *(metric.name for metric in DENSE_METRICS),
+]
 # Frame rate of the frames that are used, Hz.
 FPS = 25.0
 
@@ -29,13 +33,12 @@ def test_the_rows_that_come_with_the_workflow(project):
     """config/ablation.yaml can be added to any config."""
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
     planned = project.planned(target="ablation")
-    # Only the variant in `mode: paper` needs its own frames and estimates. Its finetuning does not
-    # start from flow_0.h5.
-    own = {"frames": 2, "truth": 2, "estimates": 2}
-    assert "flow_initial" not in planned
+    # Only the variant in `mode: paper` needs its own frames, estimates and first flow.
+    own = {"extract_frames": 2, "assemble_truth": 2, "assemble_estimates": 2}
+    assert "estimate_flow" not in planned
     assert {rule: planned[rule] for rule in own} == own
-    assert planned["flow_paper"] == 4 and planned["flow_adapted"] == 4
-    assert planned["pose_scores"] == 18
+    assert planned["paper_finetune_raft"] == planned["paper_estimate_flow"] == 4
+    assert planned["score_poses"] == 18
 
 
 def test_variants_are_compared(project):
@@ -45,27 +48,29 @@ def test_variants_are_compared(project):
     run = project.snakemake(target="ablation")
     assert run.ok, run.text
     assert run.jobs() == {
-        "flow_adapted": 2,
-        "pose_refined": 4,
-        "pose_scores": 3,
-        "flow_scores": 3,
-        "ablation_table": 1,
+        "adapt_flow": 1,
+        "refine_pose": 1,
+        "score_poses": 3,
+        "score_flow": 3,
         "ablation": 1,
     }
     folder = project.folder / "results" / "toy"
     fused, smoothed = (folder / "ablation" / name / "right" for name in ("fused", "only-smoothed"))
     # The variant uses the file of the config itself.
-    assert not (fused / "flow_0.h5").exists() and not (fused / "crops.h5").exists()
+    assert sorted(path.name for path in fused.glob("*.h5")) == [
+        "flow_2.h5",
+        "flow_scores_2.h5",
+        "pose_scores.h5",
+    ]
     estimate = read_pose(folder / "right" / "pose_0.h5")
     np.testing.assert_allclose(
-        read_pose(smoothed / "pose_1.h5").joints_3d, filter_gaussian(estimate.joints_3d, FPS)
+        read_pose(smoothed / "pose_1.h5").joints_3d,
+        filter_gaussian(estimate.joints_3d, FPS),
+        atol=1e-5,
     )
-    with (
-        open_flows(folder / "right" / "flow_0.h5") as first,
-        open_flows(fused / "flow_1.h5") as new,
-    ):
-        assert np.abs(new[0] - first[0]).max() > 0.1
-        assert new.loss is None and new.network_flows is None and new.precision == first.precision
+    with open_flows(folder / "right" / "flow_2.h5") as own, open_flows(fused / "flow_2.h5") as new:
+        # The config's own second cycle has a finetuned RAFT.
+        assert np.abs(new[0] - own[0]).max() > 0
     with h5py.File(smoothed / "pose_1.h5") as h5:
         assert "loss" not in h5
 
@@ -88,7 +93,7 @@ def test_variants_are_compared(project):
     assert table.loc["only smoothed", "mpjpe_mm"] != table.loc["as estimated", "mpjpe_mm"]
     assert project.planned(target="ablation") == {}
     # The results of the config itself are still current, although variants share files with it.
-    assert project.planned() == {"table": 1, "current_table": 1}
+    assert project.planned() == {"make_tables": 1, "current_table": 1}
 
 
 def test_a_variant_goes_back_to_a_shared_file(project):
@@ -100,11 +105,11 @@ def test_a_variant_goes_back_to_a_shared_file(project):
     folder = "results/toy/ablation/other/right"
     pose = f"{folder}/pose_1.h5"
     run = project.snakemake(target=pose)
-    assert run.ok and run.jobs() == {"flow_initial": 1, "pose_refined": 1}, run.text
+    assert run.ok and run.jobs() == {"estimate_flow": 1, "refine_pose": 1}, run.text
     variant["flow"]["updates"] = 2
     project.write_config(config)
     run = project.snakemake(target=pose)
-    assert run.ok and run.jobs() == {"pose_refined": 1}, run.text
+    assert run.ok and run.jobs() == {"refine_pose": 1}, run.text
     # The page of the variant shows its one cycle, not the two cycles of the config.
     run = project.snakemake("--dry-run", target=f"{folder}/comparison.html")
     assert "flow_scores_1.h5" in run.text and "flow_scores_2.h5" not in run.text

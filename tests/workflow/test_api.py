@@ -1,49 +1,93 @@
-"""The public API on the demo's clip. test_pythons.py compares it with the workflow."""
+"""The public API: its examples on the demo's clip, and its agreement with the workflow."""
 
 import doctest
 import subprocess
 import sys
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pandas as pd
 import pytest
 import torch
-import yaml
 from torchvision.models.optical_flow import raft_small
-from toy import ROOT
+from toy import N_FRAMES, ROOT, Project, copy_sources
 
 import flowpose
 from flowpose import api
 from flowpose.geometry.warping import photometric_error
-from flowpose.io.download import fetch
-from flowpose.io.manifest import extract_member, write_manifest
-from flowpose.pose.estimation import from_video
+from flowpose.io.flow_file import open_flows
+from flowpose.io.pose_file import read_pose
+from flowpose.io.video.decoding import open_video
+from flowpose.settings import DETECTOR, DOWNLOADS
+
+CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
+FRAMES = {"rate": 10, "end": 0.5}
 
 
 @pytest.fixture(scope="module")
-def demo(tmp_path_factory):
-    """The names that the examples in the docstrings use."""
-    folder = tmp_path_factory.mktemp("api")
-    download = yaml.safe_load((ROOT / "config/config.yaml").read_text())["downloads"]["pose2sim"]
-    manifest = folder / "fetched" / "VERIFIED.sha256"
-    write_manifest(manifest, fetch(manifest.parent, **download))
-    (video,) = extract_member(manifest, "Pose2Sim/Demo_SinglePerson/videos/cam01.mp4", folder)
+def demo(tmp_path_factory, downloads, shared_folder):
+    """The names that the examples in the docstrings use. They run in a copy of the project."""
+    folder = tmp_path_factory.mktemp("api") / "project"
+    copy_sources(folder)
+    video = downloads(CLIP)
+    for network in (DETECTOR, flowpose.Settings().mediapipe_model):
+        downloads(network)
+    (folder / DOWNLOADS).symlink_to(shared_folder / DOWNLOADS)
     torch.manual_seed(0)
     torch.save(raft_small().state_dict(), folder / "raft.pth")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("XDG_CACHE_HOME", str(folder / "cache"))
         patch.chdir(folder)
-        clip = flowpose.estimate_pose(video, rate=10, end=0.5)
+        # As many as the jobs of the tests have.
+        patch.setenv("OMP_NUM_THREADS", "1")
+        clip = flowpose.estimate_pose(video, frames=FRAMES)
         flows = flowpose.estimate_flow(clip)
         names = {"flowpose": flowpose, "video": video, "weights": folder / "raft.pth"}
         yield names | {"clip": clip, "flows": flows, "pose": flowpose.refine_pose(clip, flows)}
 
 
-@pytest.mark.parametrize("module", [api, from_video])
-def test_the_examples_run(demo, module):
-    result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
+def test_the_examples_run(demo):
+    result = doctest.testmod(api, extraglobs=demo, optionflags=doctest.ELLIPSIS)
     assert result.attempted and not result.failed
+
+
+def assert_same(result, folder: Path, cycle: int) -> None:
+    """The result of the API is that in a folder of the workflow, which stores it in float32."""
+    pose = read_pose(folder / f"pose_{cycle}.h5")
+    np.testing.assert_allclose(result.pose.joints_camera, pose.joints_camera, atol=1e-6)
+    with open_flows(folder / f"flow_{cycle}.h5") as flows:
+        np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
+
+
+def test_the_workflow_finds_the_same_in_an_own_video(demo):
+    Path("my.mp4").symlink_to(demo["video"])
+    project, folder = Project(Path.cwd(), configfile=None), Path("results/video/my/cache")
+    keys = ["video=my.mp4", "height=1.7", f"frames={FRAMES}"]
+    run = project.snakemake("--config", *keys, target=f"{folder}/flow_1.h5")
+    assert run.ok, run.text
+    assert_same(flowpose.process_video("my.mp4", height=1.7, frames=FRAMES), folder, 1)
+
+
+def test_the_workflow_finds_the_same_with_own_estimates_images_a_crop_and_raft(
+    project, monkeypatch
+):
+    monkeypatch.chdir(project.folder)
+    monkeypatch.setenv("OMP_NUM_THREADS", "1")
+    Path("images").mkdir()
+    with open_video("inputs/right.avi") as video:
+        for n, image in video.read_images(range(N_FRAMES)):
+            cv2.imwrite(f"images/{n}.png", image[..., ::-1])
+    settings = project.config | {"preset": "none", "fps": 50, "crop": [8, 4, 112, 120]}
+    settings["estimates"] = settings.pop("sequences")["right"]["estimates"]
+    project.write_config(settings | {"video": "images"})
+    folder = Path("results", settings.pop("dataset"), "images")
+    run = project.snakemake(target=f"{folder}/raft_2.pt")
+    assert run.ok, run.text
+
+    result = flowpose.process_video("images", **settings)
+    assert result.clip.frames[0].shape == (120, 112, 3)
+    assert_same(result, folder, 2)
+    torch.testing.assert_close(result.raft.state_dict(), torch.load(folder / "raft_2.pt"))
 
 
 def test_the_adapted_flow_explains_the_images_better(demo):
@@ -56,18 +100,22 @@ def test_the_adapted_flow_explains_the_images_better(demo):
     assert mean_error(flowpose.adapt_flow(clip, flows, demo["pose"])) < mean_error(flows)
 
 
-@pytest.mark.parametrize("adaptation", ["fuse", "finetune", "finetune_all"])
-def test_only_finetune_all_changes_the_network(demo, adaptation):
-    clip = flowpose.estimate_pose(demo["video"], rate=10, end=0.3)
-    raft = flowpose.load_raft(demo["weights"], "raft_small")
-    before = [weight.clone() for weight in raft.parameters()]
-    flows = flowpose.estimate_flow(clip, raft, updates=1)
-    flowpose.adapt_flow(clip, flows, clip.pose, raft, adaptation=adaptation, epochs=1, updates=1)
-    changed = np.mean(
-        [not torch.equal(*pair) for pair in zip(before, raft.parameters(), strict=True)]
+def test_a_finetuned_raft_is_nearer_to_its_teacher_and_the_given_one_stays(demo):
+    flow = {"model": "raft_small", "weights": demo["weights"], "updates": 1}
+    clip = demo["clip"].with_settings(
+        flow=flow | {"adaptation": "finetune"}, finetuning={"steps": 8, "learning_rate": 1e-3}
     )
-    low, high = {"fuse": (0, 0), "finetune": (0, 0), "finetune_all": (0.8, 1)}[adaptation]
-    assert low <= changed <= high
+    raft = flowpose.load_raft(demo["weights"], "raft_small")
+    first = flowpose.estimate_flow(clip, raft)
+    teacher = [flowpose.FlowResult(result.flow + np.float32([2, -1])) for result in first]
+    finetuned = flowpose.finetune_raft(clip, first, teacher, raft)
+
+    def distance(network):
+        pairs = zip(flowpose.estimate_flow(clip, network), teacher, strict=True)
+        return np.mean([np.abs(own.flow - target.flow).mean() for own, target in pairs])
+
+    assert distance(raft) == pytest.approx(1.5, abs=0.01)
+    assert distance(finetuned) < 0.75
 
 
 def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
@@ -94,12 +142,12 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     ("call", "message"),
     [
         (lambda demo: flowpose.process_video("none.mp4", height=170), "height"),
-        (lambda demo: flowpose.estimate_flow(demo["clip"], updates=0), "updates: 0: must be"),
+        (lambda demo: flowpose.process_video("none.mp4", rate=10), "replaced by frames.rate"),
+        (lambda demo: demo["clip"].with_settings(flow={"updates": 3}), "flow.updates: no effect"),
+        (lambda demo: demo["clip"].with_settings(crop=None), "crop: it decides the first estimate"),
         (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),
         (
-            lambda demo: flowpose.adapt_flow(
-                demo["clip"], demo["flows"], demo["pose"], adaptation="finetune"
-            ),
+            lambda demo: flowpose.finetune_raft(demo["clip"], demo["flows"], demo["flows"]),
             "only RAFT can be finetuned",
         ),
     ],

@@ -4,24 +4,14 @@ import shutil
 
 import pytest
 
-# Each config has several errors, and all of them must be reported in one run.
+# Each config has several errors, and all of them must be reported in one run. The unit tests of the
+# settings have the other messages.
 CONFIGS = {
     "keys and values": [
-        ("cycels", 2, "cycels: unknown key; allowed: dataset, results, mode, cycles"),
-        (
-            "pose.reapir",
-            False,
-            "pose.reapir: unknown key; allowed: network, repair, follow_flow, smooth",
-        ),
-        ("cycles", 0, "cycles: 0 is less than the minimum of 1; allowed: a whole number from 1"),
-        ("mode", "fast", "mode: 'fast' is not one of ['default', 'paper']"),
-        ("height", 163, "height: 163 is greater than the maximum of 2.6; allowed: the height of"),
-        ("flow.weights", None, "flow.weights: None is not of type 'string'"),
-        ("sequences.right.crop", [0, 0, 10], "sequences.right.crop: [0, 0, 10] is too short"),
+        ("cycels", 2, "cycels: unknown key; allowed: "),
+        ("cycles", 0, "cycles: expected a whole number from 1, found 0"),
         ("sequences.right.video", ..., "sequences.right.video: this key must be set"),
-        ("dataset", "../evil", "dataset: '../evil' does not match"),
     ],
-    "a text": [("cycles", "two", "cycles: 'two' is not of type 'integer'")],
     "a download": [
         ("flow.weights", "resources/downloads/rft/a.pth", "rft/a.pth: no such file or folder (")
     ],
@@ -68,7 +58,10 @@ def test_a_path_that_leads_nowhere_ends_the_plan(project, key, path, nearby):
     run = project.snakemake("--dry-run", "--keep-going")
     message = f"{key}: {path}: no such file or folder (did you mean {nearby}?)"
     assert not run.ok and message in run.text
-    assert project.planned(target="results/toy/Walking 1/truth.h5") == {"frames": 1, "truth": 1}
+    assert project.planned(target="results/toy/Walking 1/truth.h5") == {
+        "extract_frames": 1,
+        "assemble_truth": 1,
+    }
 
 
 def test_a_folder_of_videos_is_not_a_video(project):

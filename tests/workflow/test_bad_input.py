@@ -70,7 +70,10 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
 
 @pytest.mark.parametrize(
     ("signal", "message"),
-    [(9, "killed, probably because the machine had no memory"), (15, "truth right: stopped, by")],
+    [
+        (9, "killed, probably because the machine had no memory"),
+        (15, "assemble_truth right: stopped, by"),
+    ],
 )
 def test_a_killed_job_is_named(project, signal, message):
     project.edit(
@@ -80,7 +83,7 @@ def test_a_killed_job_is_named(project, signal, message):
         "def _unused(",
     )
     run = project.snakemake(target="results/toy/right/truth.h5")
-    assert f"right/logs/truth.log: {message}" in run.text
+    assert f"right/logs/assemble_truth.log: {message}" in run.text
 
 
 def test_only_good_sequences_continue(spoilt):
@@ -104,7 +107,7 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     run = project.snakemake("--dry-run", "--keep-going")
     assert not run.ok and "sequences.no video.video: inputs/no.avi: no such file" in run.text
     run = project.snakemake("--config", "allow_missing=true")
-    assert run.ok and run.jobs() == {"table": 1, "current_table": 1}, run.text
+    assert run.ok and run.jobs() == {"make_tables": 1, "current_table": 1}, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
     for name, file in (("no video", "no.avi"), ("no truth", "no.npz")):
@@ -121,6 +124,6 @@ def test_an_error_that_nobody_expected_is_named_and_explained_in_the_log(project
     truth = project.folder / "results" / "toy" / "right" / "truth.h5"
     run = project.snakemake(target="results/toy/right/truth.h5")
     assert not run.ok
-    assert "truth right: OSError: [Errno 5] Input/output error" in run.text
-    assert "Traceback" in (truth.parent / "logs" / "truth.log").read_text()
+    assert "assemble_truth right: OSError: [Errno 5] Input/output error" in run.text
+    assert "Traceback" in (truth.parent / "logs" / "assemble_truth.log").read_text()
     assert not truth.exists()

@@ -9,7 +9,7 @@ TARGET = "results/toy/right/comparison.mp4"
 
 def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     run = project.snakemake(target=TARGET)
-    assert run.ok and run.jobs() == {"comparison": 1}, run.text
+    assert run.ok and run.jobs() == {"draw_comparison": 1}, run.text
     header, pictures = decode(project.folder / TARGET, range(N_FRAMES))
     assert header.video.n_frames == (N_FRAMES - 1) // STEP * STEP + 1 and header.video.fps == 50
     # The frame shows the enlarged video, and the area at its right is not empty.
@@ -17,8 +17,10 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     assert np.ptp(pictures[0][:, -100:]) > 200
     # Without adaptation, the second pose is refined against the first flow.
     config = project.config
-    project.write_config(config | {"flow": config["flow"] | {"adaptation": "none"}})
-    assert project.planned(target=TARGET) == {"pose_refined": 1, "comparison": 1}
+    project.write_config(
+        config | {"flow": config["flow"] | {"adaptation": "none"}, "finetuning": {}}
+    )
+    assert project.planned(target=TARGET) == {"refine_pose": 1, "draw_comparison": 1}
     project.write_config(config)
     # Code of other pictures and of metrics does not matter.
     project.edit(
@@ -31,4 +33,4 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
         "_ORBIT_PERIOD_S = 8.0",
         "_ORBIT_PERIOD_S = 9.0",
     )
-    assert project.planned(target=TARGET) == {"comparison": 1}
+    assert project.planned(target=TARGET) == {"draw_comparison": 1}

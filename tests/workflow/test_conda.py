@@ -44,7 +44,9 @@ def run_bare(folder, *arguments) -> Run:
 
 
 def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder, finished):
-    project = new_project(folder / "project", CONFIG | {"exports": ["page.html", "motion.csv"]})
+    project = new_project(
+        folder / "project", CONFIG | {"exports": ["table.csv", "page.html", "motion.csv"]}
+    )
     write_inputs(project.folder / "inputs")
     run = run_bare(folder)
     assert run.ok and "Results: results/toy" in run.text, run.text
@@ -57,4 +59,7 @@ def test_a_bare_snakemake_makes_the_same_table_and_explains_failures(folder, fin
     (project.folder / "inputs" / "right.avi").write_text("no video")
     run = run_bare(folder, TABLE)
     assert not run.ok and "ModuleNotFoundError" not in run.text, run.text
-    assert "right/logs/frames.log: frames right: inputs/right.avi: not a video that" in run.text
+    assert (
+        "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
+        in run.text
+    )

@@ -43,7 +43,7 @@ def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
     failed = run_another(project)
     video.with_suffix(".good").rename(video)
     assert not failed.ok
-    assert "frames right: inputs/right.avi: not a video that" in failed.text
+    assert "extract_frames right: inputs/right.avi: not a video that" in failed.text
     assert (project.folder / TABLE).read_bytes() == before
     assert project.planned() == {}
 
@@ -107,7 +107,7 @@ def test_a_sequence_outside_the_config_is_not_a_target(project):
 def test_a_result_of_a_sequence_outside_the_config_can_be_an_input(project):
     config = project.config
     del config["sequences"]["Walking 1"]
-    config["flow"]["weights"] = "results/toy/Walking 1/flow_2.pt"
+    config["flow"]["weights"] = "results/toy/Walking 1/raft_2.pt"
     project.write_config(config)
     planned = project.planned("--forceall", target="results/toy/right/flow_1.h5")
-    assert planned["flow_initial"] == planned["flow_finetuned"] == planned["frames"] == 1
+    assert planned["estimate_flow"] == planned["adapt_flow"] == planned["extract_frames"] == 1

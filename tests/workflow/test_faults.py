@@ -6,7 +6,6 @@ The environment variable FAULTS is the number of runs that are killed. `make fau
 import contextlib
 import os
 import random
-import re
 import shutil
 import signal
 import subprocess
@@ -19,7 +18,8 @@ from toy import ONE_THREAD, TABLE
 
 # The script of each stage, and an output. Tests delete the output, so that the stage runs again.
 STAGES = {
-    "finetune_flow": "flow_2.h5",
+    "adapt_flow": "flow_2.h5",
+    "finetune_raft": "raft_2.pt",
     "refine_pose": "pose_1.h5",
     "score_poses": "pose_scores.h5",
     "score_flow": "flow_scores_1.h5",
@@ -27,9 +27,9 @@ STAGES = {
     "assemble_estimates": "pose_0.h5",
     "assemble_truth": "truth.h5",
     "extract_frames": "frames.h5",
-    "make_table": "../table.csv",
+    "make_tables": "../table.csv",
 }
-MADE_WITH = {"finetune_flow": ["flow_2.pt"], "assemble_estimates": ["keypoints.h5"]}
+MADE_WITH = {"finetune_raft": ["raft_2.h5"], "assemble_estimates": ["keypoints.h5"]}
 ROUNDS = int(os.environ.get("FAULTS", "2"))
 # Jobs are killed within this time after their start, s.
 LONGEST_WAIT = 3.0
@@ -41,7 +41,7 @@ def started(project, *targets):
     with (project.folder / "run.log").open("w") as log:
         run = subprocess.Popen(
             [sys.executable, "-m", "snakemake", "--cores", "2", "--configfile", "config/toy.yaml"]
-            + [*ONE_THREAD, "--", *targets, TABLE],
+            + [*ONE_THREAD, "--", *targets],
             cwd=project.folder,
             stdout=log,
             stderr=log,
@@ -96,7 +96,7 @@ def test_kill(broken, number):
     whole_run = number % 2 == 0
     target = f"results/toy/right/{file}"
     (broken.folder / target).unlink()
-    with started(broken, target) as run:
+    with started(broken, target, TABLE) as run:
         job = wait_for(lambda: jobs(script, broken.folder), run)[0]
         time.sleep(rng.uniform(0, LONGEST_WAIT))
         kill(psutil.Process(run.pid) if whole_run else job)
@@ -112,48 +112,35 @@ def test_kill(broken, number):
 
 
 def test_an_interrupted_finetuning_continues(project, tmp_path):
-    """After a kill in the second pass, its files are identical to those of a run without a kill."""
-    set_passes(project, 3)
-    made = ("flow_1.h5", "flow_1.pt")
+    """After a kill halfway, its files are identical to those of a run without a kill."""
+    project.write_config(project.config | {"finetuning": {"steps": 20}})
+    made = ("raft_1.h5", "raft_1.pt")
+    target = "results/toy/right/raft_1.pt"
+    folder = (project.folder / target).parent
     whole = project.copy(tmp_path / "whole")
-    for copy in (project, whole):
-        for name in made:
-            (copy.folder / "results" / "toy" / "right" / name).unlink()
-    target = "results/toy/right/flow_1.h5"
-    folder = project.folder / "results" / "toy" / "right"
     run = whole.snakemake(target=target)
     assert run.ok, run.text
-    checkpoint = folder / ".flow_1.checkpoint"
     with started(project, target) as run:
-        wait_for(checkpoint.exists, run)
-        # Both sequences may be running.
-        for job in jobs("finetune_flow", project.folder):
-            kill(job)
+        wait_for((folder / ".raft_1.checkpoint").exists, run)
+        kill(*jobs("finetune_raft", project.folder))
         run.wait(timeout=120)
-    assert checkpoint.exists() and not any((folder / name).exists() for name in made)
+    assert not any((folder / name).exists() for name in made)
     again = project.snakemake(target=target)
     assert again.ok, again.text
-    # On a busy machine, the second pass may end before the job is killed.
-    message = r"continues after epoch [12] of 3, where it was interrupted"
-    assert re.search(f"flow_finetuned right 1: {message}", again.text), again.text
-    assert re.search(message, (folder / "logs" / "flow_1.log").read_text())
+    message = "continues after step 10, where it was interrupted"
+    assert f"finetune_raft right 1: {message}" in again.text
+    assert message in (folder / "logs" / "finetune_raft.1.log").read_text()
     for name in made:
         expected = whole.folder / "results" / "toy" / "right" / name
         assert (folder / name).read_bytes() == expected.read_bytes()
     assert not list(folder.glob("*.checkpoint*"))
 
 
-def set_passes(project, passes):
-    config = project.config
-    config["flow"]["passes"] = passes
-    project.write_config(config)
-
-
 def test_two_runs_at_once_and_an_interrupted_one(project):
     table = (project.folder / "results" / "table.csv").read_bytes()
     target = "results/toy/right/pose_1.h5"
     (project.folder / target).unlink()
-    with started(project, target) as run:
+    with started(project, target, TABLE) as run:
         wait_for(lambda: jobs("refine_pose", project.folder), run)
         second = project.snakemake()
         assert not second.ok
@@ -183,7 +170,7 @@ def test_full_disk(project, small_disk):
     config["results"] = str(small_disk)
     # The same sequence for each stage, complete except for the output of that stage. There is none
     # for the table, which needs all sequences.
-    stages = {stage: file for stage, file in STAGES.items() if stage != "make_table"}
+    stages = {stage: file for stage, file in STAGES.items() if stage != "make_tables"}
     config["sequences"] = dict.fromkeys(stages, config["sequences"]["right"])
     project.write_config(config)
     made = project.folder / "results" / "toy" / "right"
@@ -237,4 +224,6 @@ def test_inputs_may_be_read_only(project, read_only_inputs):
         (project.folder / target).unlink()
     run = project.snakemake(target=targets)
     assert run.ok, run.text
-    assert run.jobs() == dict.fromkeys(("frames", "truth", "estimates", "flow_initial"), 1)
+    assert run.jobs() == dict.fromkeys(
+        ("extract_frames", "assemble_truth", "assemble_estimates", "estimate_flow"), 1
+    )

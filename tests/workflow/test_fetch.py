@@ -33,7 +33,7 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
         run = project.snakemake(target=frames)
         assert run.ok, run.text
-        assert run.jobs() == {"fetch_download": 1, "unpack_download": 1, "frames": 1}
+        assert run.jobs() == {"fetch_download": 1, "unpack_download": 1, "extract_frames": 1}
         run = project.snakemake(target="fetch")
         assert run.ok, run.text
         assert run.jobs() == {"fetch_download": 1, "unpack_download": 1, "fetch": 1}
@@ -50,7 +50,7 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         clip["url"] = server.url(f"/new/{VIDEO}")
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
         run = project.snakemake(target=frames)
-        assert run.ok and run.jobs()["frames"] == 1, run.text
+        assert run.ok and run.jobs()["extract_frames"] == 1, run.text
     assert (project.folder / DOWNLOADS / "clip" / VIDEO).read_bytes() == other
     assert (project.folder / DOWNLOADS / "raft" / "models" / "raft.pth").stat().st_size > 1_000_000
 

@@ -14,6 +14,7 @@ from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.io.readers.keypoints import BODY_25
 
 POSE = "results/toy/right/pose_0.h5"
+CROPS = "results/toy/right/crops.h5"
 FOLDER = "inputs/openpose"
 
 
@@ -40,8 +41,8 @@ def with_folder(finished, tmp_path_factory) -> Project:
         "keypoints": {"format": "openpose", "folder": FOLDER},
     }
     project.write_config(config)
-    run = project.snakemake()
-    assert run.ok and run.jobs()["estimates"] == 1, run.text
+    run = project.snakemake(target=CROPS)
+    assert run.ok and run.jobs()["assemble_estimates"] == 1, run.text
     return project
 
 
@@ -67,22 +68,22 @@ def test_removed_added_and_changed_files_are_noticed(project):
     first, extra = json_of(project, 0), json_of(project, N_FRAMES)
     text = first.read_text()
     first.write_text(text.replace("1.0", "0.5"))
-    assert project.planned(target=POSE) == {"estimates": 1}
+    assert project.planned(target=POSE) == {"assemble_estimates": 1}
     assert state(project) == f"{FOLDER} has changed"
     first.write_text(text)
     assert project.planned(target=POSE) == {}
     shutil.copy(first, extra)
-    assert project.planned(target=POSE) == {"estimates": 1}
+    assert project.planned(target=POSE) == {"assemble_estimates": 1}
     extra.unlink()
     json_of(project, 3).unlink()
     run = project.snakemake(target=POSE)
-    assert run.ok and run.jobs() == {"estimates": 1}, run.text
+    assert run.ok and run.jobs() == {"assemble_estimates": 1}, run.text
     assert state(project) == ""
 
 
 def test_results_outlive_the_folder_they_came_from(project):
     shutil.rmtree(project.folder / FOLDER)
-    assert project.planned() == {}
+    assert project.planned(target=CROPS) == {}
     assert state(project) == ""
 
 
@@ -112,18 +113,18 @@ def test_a_folder_is_fetched(project, flat):
     if flat:
         return
     run = project.snakemake(target=POSE)
-    assert run.ok and run.jobs() == {"estimates": 1}, run.text
+    assert run.ok and run.jobs() == {"assemble_estimates": 1}, run.text
     assert project.planned(target=POSE) == {}
     assert state(project) == ""
     # If a downloaded file was deleted, there is an error that says what to do.
     gone = project.folder / downloaded / json_of(project, 3).name
     gone.unlink()
-    run = project.snakemake("--forcerun", "estimates", target=POSE)
+    run = project.snakemake("--forcerun", "assemble_estimates", target=POSE)
     assert (
         not run.ok
         and f"{gone.name}: missing or changed since it was downloaded (delete " in run.text
     )
     (gone.parent / "FOLDER.sha256").unlink()
     run = project.snakemake(target=POSE)
-    assert run.ok and run.jobs() == {"unpack_download": 1, "estimates": 1}, run.text
+    assert run.ok and run.jobs() == {"unpack_download": 1, "assemble_estimates": 1}, run.text
     assert gone.exists()

@@ -35,7 +35,8 @@ def project(tmp_path_factory) -> Project:
     config = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())
     config["human36m"]["raw"] = {subject: f"data/h36m/{subject}" for subject in ("S9", "S11")}
     config |= {"mode": "default", "device": "cpu", "cycles": 1, "frames": {"width": 128}}
-    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2, "passes": 1}
+    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2}
+    config["finetuning"] = {"steps": 1}
     torch.manual_seed(0)
     torch.save(raft_small().state_dict(), folder / "raft.pth")
     project = Project(folder)
@@ -129,7 +130,7 @@ def test_all_joints_are_projected_on_request(project, finished_errors, tmp_path)
     config["human36m"]["joints_2d"] = 32
     more.write_config(config)
     run = more.snakemake(target=f"{LABELS}/data_2d_h36m_gt.npz")
-    assert run.ok and run.jobs() == {"labels": 1}, run.text
+    assert run.ok and run.jobs() == {"make_labels": 1}, run.text
     labels = read_pickled(more.folder / LABELS / "data_2d_h36m_gt.npz", "positions_2d")
     assert {view.shape for view in labels["S9"]["Walking 1"]} == {(30, 32, 2)}
 
@@ -139,9 +140,9 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     assert changed.planned() == {}
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
-    scores = {"pose_scores": 3, "flow_scores": 6}
-    tables = {"table": 1, "current_table": 1}
-    assert changed.planned() == {"labels": 1, "truth": 3, **scores, **tables}
+    scores = {"score_poses": 3, "score_flow": 6}
+    tables = {"make_tables": 1, "current_table": 1}
+    assert changed.planned() == {"make_labels": 1, "assemble_truth": 3, **scores, **tables}
 
 
 def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_errors, tmp_path):
@@ -160,6 +161,7 @@ def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_error
     assert [(spoilt.folder / stage).is_file() for stage in stages] == [False, True]
 
 
+@pytest.mark.slow
 def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_errors, tmp_path):
     project = project.copy(tmp_path / "project")
     labels, weights = tmp_path / "labels.npz", project.folder / "data/h36m/lifter.npz"
@@ -169,13 +171,15 @@ def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_
     subprocess.run([sys.executable, ROOT / "training/train_lifter.py", *options], check=True)
     config = project.config
     update_config(config, yaml.safe_load((ROOT / "config/h36m_lifter.yaml").read_text()))
-    project.write_config(config | {"flow": config["flow"] | {"model": "dis", "adaptation": "none"}})
+    project.write_config(
+        config | {"flow": {"model": "dis", "adaptation": "none"}, "finetuning": {}}
+    )
     shutil.rmtree(project.folder / "metro_estimates_h36m")
     target = "results/h36m-lifter/S9 Walking 1/pose_1.h5"
     run = project.snakemake(target=target)
     assert run.ok, run.text
     trained = read_pose(project.folder / target).joints_3d
     shutil.copy(WEIGHTS_FILE, weights)
-    assert project.snakemake(target=target).jobs() == {"pose_refined": 1}
+    assert project.snakemake(target=target).jobs() == {"refine_pose": 1}
     apart = np.linalg.norm(read_pose(project.folder / target).joints_3d - trained, axis=-1)
     assert 0.005 < apart.mean() < 0.2

@@ -2,7 +2,7 @@
 
 A local server plays Dropbox and Google Drive. It does not have RAFT's real weights, and the whole
 training takes too long on a CPU. So after the weights are refused, the last test changes their
-checksum, the size of the frames and the number of passes.
+checksum, the size of the frames and the length of the training.
 """
 
 import hashlib
@@ -19,7 +19,7 @@ import torch
 import yaml
 from forked_snakemake import run_snakemake
 from torchvision.models.optical_flow import raft_large
-from toy import ROOT, TABLE, Run, copy_sources
+from toy import ONE_THREAD, ROOT, TABLE, Run, copy_sources
 from web import serving
 
 from flowpose.datasets.h36m_labels import H36M_17
@@ -38,7 +38,7 @@ requests.adapters.HTTPAdapter.send = web.redirect_https({address!r})
 
 
 def run(folder, arguments, *more) -> Run:
-    code, text = run_snakemake(["--cores", "2", *shlex.split(arguments), *more], folder)
+    code, text = run_snakemake(["--cores", "2", *shlex.split(arguments), *more], folder, False)
     return Run(code == 0, text)
 
 
@@ -131,18 +131,17 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
     assert not list(folder.glob("results/h36m/*/flow_0.h5"))
 
-    small = ["--config", "frames={width: 128}", "flow={passes: 1}", "device=cpu"]
+    small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
-    small += ["--set-threads", "flow_initial=1", "flow_finetuned=1", "flow_paper=1"]
-    paper = run(folder, PAPER, *small)
-    assert paper.ok and paper.jobs()["flow_paper"] == 4, paper.text
-    trained = torch.load(folder / "results/h36m/S9 Walking 1/flow_2.pt")
+    paper = run(folder, PAPER, *small, "paper={epochs: 1}")
+    assert paper.ok and paper.jobs()["paper_finetune_raft"] == 4, paper.text
+    trained = torch.load(folder / "results/h36m/S9 Walking 1/raft_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"
     assert not torch.equal(trained[first_layer], initial[first_layer])
 
     server.requests.clear()
-    ours = run(folder, OURS, *small)
+    ours = run(folder, OURS, *small, "finetuning={steps: 2}")
     assert ours.ok and not server.requests, ours.text
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")
@@ -153,4 +152,9 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     ]
     # Both start from METRO's estimates.
     assert means.xs(0, level="cycle").tolist() == pytest.approx([sum(errors) / 2] * 2, abs=0.01)
-    assert means["h36m", 2] != means["h36m-ours", 1]
+    # METRO's errors are independent in each frame, so both methods must reduce the jitter.
+    jitter = table[table["sequence"] == "mean"].set_index(["dataset", "cycle"])["accel_mm"]
+    assert jitter["h36m", 1] < 0.8 * jitter["h36m", 0]
+    assert jitter["h36m-ours", 1] < 0.8 * jitter["h36m-ours", 0]
+    # The paper's last cycle only finetunes RAFT.
+    assert means["h36m", 2] == means["h36m", 1]

@@ -4,10 +4,9 @@ import re
 
 import pytest
 
-from planning.memory import flow_job_mb
+from planning.memory import FINETUNING_MB, flow_job_mb
 
-FINETUNED = [f"results/toy/{sequence}/flow_1.h5" for sequence in ("Walking 1", "right")]
-SLURM = ["--workflow-profile", "profiles/slurm"]
+ADAPTED = [f"results/toy/{sequence}/flow_1.h5" for sequence in ("Walking 1", "right")]
 
 
 def asked(project):
@@ -35,7 +34,7 @@ def machine(project):
 
 
 def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project):
-    size = project.folder / "results" / "toy" / "right" / "logs" / "frames.size"
+    size = project.folder / "results" / "toy" / "right" / "logs" / "extract_frames.size"
     assert size.read_text() == "128 128\n"
     small = asked(project)
     size.unlink()
@@ -44,9 +43,10 @@ def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project)
 
 def test_jobs_ask_for_what_they_may_hold(project):
     expected = {
-        "pose_1.h5": {"pose_refined": 1000},
-        "flow_2.h5": {"flow_finetuned": asked(project)},
-        "flow_0.h5": {"flow_initial": asked(project)},
+        "pose_1.h5": {"refine_pose": 1000},
+        "raft_2.pt": {"finetune_raft": FINETUNING_MB},
+        "flow_2.h5": {"adapt_flow": asked(project)},
+        "flow_0.h5": {"estimate_flow": asked(project)},
     }
     for name, memory in expected.items():
         target = f"results/toy/right/{name}"
@@ -60,17 +60,18 @@ def test_jobs_ask_for_what_they_may_hold(project):
 def test_as_many_jobs_run_as_the_machine_holds(project, machine, jobs_that_fit, side_by_side):
     """This needs no options."""
     machine(int(jobs_that_fit * asked(project)) + 1)
-    for target in FINETUNED:
+    for target in ADAPTED:
         (project.folder / target).unlink()
-    run = project.snakemake(target=FINETUNED)
+    run = project.snakemake(target=ADAPTED)
     assert run.ok, run.text
-    assert run.jobs() == {"flow_finetuned": 2}
-    assert ("Execute 2 jobs..." in run.text) == side_by_side
+    assert run.jobs() == {"adapt_flow": 2}
+    log = max(project.folder.glob(".snakemake/log/*")).read_text()
+    assert ("Execute 2 jobs..." in log) == side_by_side
 
 
 def test_what_the_user_says_counts_for_more(project, machine):
     machine(2)
-    (project.folder / FINETUNED[1]).unlink()
-    run = project.snakemake("--dry-run", "--resources", "mem_mb=50000", target=FINETUNED[1])
+    (project.folder / ADAPTED[1]).unlink()
+    run = project.snakemake("--dry-run", "--resources", "mem_mb=50000", target=ADAPTED[1])
     assert run.ok, run.text
-    assert asked_by_rule(run.text) == {"flow_finetuned": asked(project)}
+    assert asked_by_rule(run.text) == {"adapt_flow": asked(project)}

@@ -67,7 +67,7 @@ def test_results_are_current_in_a_module(finished, tmp_path):
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)
     truth = "results/toy/right/truth.h5"
-    run = project.snakemake("--forcerun", "flowpose_truth", target=truth)
+    run = project.snakemake("--forcerun", "flowpose_assemble_truth", target=truth)
     assert run.ok, run.text
     assert project.planned(target=truth) == {}
     # The report of the user's workflow must not have the introduction of flowpose.
@@ -88,7 +88,12 @@ def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):
         file.write("\nrule film:\n    output: 'filmed/{name}.avi'\n    shell: 'touch {output}'\n")
     run = project.snakemake("--dry-run", target="flowpose_all")
     assert run.ok, run.text
-    assert run.jobs()["film"] == run.jobs()["flowpose_frames"] == run.jobs()["flowpose_all"] == 1
+    assert (
+        run.jobs()["film"]
+        == run.jobs()["flowpose_extract_frames"]
+        == run.jobs()["flowpose_all"]
+        == 1
+    )
 
 
 def test_the_demo_is_found_from_any_folder(tmp_path):

@@ -29,7 +29,7 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     toy = ["--cores", "2", "--configfile", "config/toy.yaml", *ONE_THREAD]
     assert "Nothing to be done" in snakemake(*toy, "--dry-run", "results/table.csv")
     changed = ["--config", "pose={repair: false}", "--", "results/table.csv"]
-    assert "pose_refined" in snakemake(*toy, "--dry-run", *changed)
+    assert "refine_pose" in snakemake(*toy, "--dry-run", *changed)
     made = [f"results/toy/right/{stage}.h5" for stage in ("flow_0", "pose_1")]
     for path in made:
         (project.folder / path).unlink()
@@ -38,5 +38,8 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     # After a failed run, the workflow asks Snakemake which jobs are not finished.
     (project.folder / "inputs" / "right.avi").write_text("no video")
     text = snakemake(*toy, "--keep-going", "--", "results/table.csv", fails=True)
-    assert "right/logs/frames.log: frames right: inputs/right.avi: not a video that" in text
+    assert (
+        "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
+        in text
+    )
     assert "What is complete: results/toy/partial_table.csv" in text

@@ -1,5 +1,6 @@
 """Videos of users: in a table, with unusual names, as folders of images, and cropped."""
 
+import re
 import shutil
 from dataclasses import replace
 
@@ -43,7 +44,7 @@ def project(finished, tmp_path_factory):
     project.write_config(project.config | {"sequences": "clips.tsv"})
     run = project.snakemake(target=FRAMES)
     assert run.ok, run.text
-    assert run.jobs() == {"frames": 2}
+    assert run.jobs() == {"extract_frames": 2}
     return project
 
 
@@ -73,10 +74,10 @@ def test_what_frames_are_made_of_re_runs_them(project, tmp_path):
     shutil.copy(inputs / "estimates.npz", inputs / "estimates.old")
     with (inputs / "estimates.npz").open("ab") as stream:
         stream.write(b"\0")
-    assert project.planned(target=FRAMES) == {"frames": 1}
+    assert project.planned(target=FRAMES) == {"extract_frames": 1}
     shutil.copy(inputs / "estimates.old", inputs / "estimates.npz")
     shutil.copy(inputs / "pictures" / "8.png", inputs / "pictures" / "9.png")
-    assert project.planned(target=FRAMES) == {"frames": 1}
+    assert project.planned(target=FRAMES) == {"extract_frames": 1}
 
 
 def test_another_video_of_the_same_name_is_refused(project, tmp_path):
@@ -100,7 +101,7 @@ def test_another_video_of_the_same_name_is_refused(project, tmp_path):
     ],
 )
 def test_videos_on_the_command_line_take_the_place_of_the_demo(project, named, name):
-    """The other settings are those of config/video.yaml."""
+    """The other settings are those of the preset."""
     project = replace(project, configfile=None)
     run = project.snakemake("--dry-run", "--config", named, target="all")
     assert run.ok and f"results/video/{name}/overlay.mp4" in run.text, run.text
@@ -114,5 +115,16 @@ def test_the_pose_does_not_wait_for_raft(project):
         project.planned(*config, target=f"results/video/right/{name}")
         for name in ("pose.csv", "flow/flo")
     )
-    assert [rule for rule in pose if "flow" in rule] == [] and "frames" not in pose
-    assert flow["flow_initial"] == 1
+    assert [rule for rule in pose if "flow" in rule] == [] and "extract_frames" not in pose
+    assert flow["estimate_flow"] == 1
+
+
+def test_a_video_means_the_same_in_a_file_as_on_the_command_line(project):
+    (project.folder / "mine.yaml").write_text("video: inputs/right.avi\nheight: 1.7\n")
+    keys = ["--config", "video=inputs/right.avi", "height=1.7"]
+    plans = [
+        replace(project, configfile=None).snakemake("--summary", *arguments, target="all").text
+        for arguments in (["--configfile", "mine.yaml"], keys)
+    ]
+    files = [sorted(re.findall(r"^results/.*", plan, re.MULTILINE)) for plan in plans]
+    assert files[0] == files[1] and "results/video/right/cache/pose_1.h5" in plans[0]

@@ -26,7 +26,8 @@ CONFIG = {
         "dcpose": "ws_s0/dcpose_estimates_h36m",
         "subjects": ["S9"],
     },
-    "flow": {"weights": "raft-random.pth", "passes": 2},
+    "flow": {"weights": "raft-random.pth"},
+    "paper": {"epochs": 2},
 }
 
 

@@ -1,6 +1,5 @@
 """The workflow runs MediaPipe for sequences without estimates in the config."""
 
-import json
 import shutil
 from dataclasses import replace
 
@@ -28,8 +27,7 @@ def without_estimates(project):
     project.write_config(config)
 
 
-@pytest.fixture
-def spots(project):
+def use_spots(project):
     """Replace the networks by fake_mediapipe.py, which finds a person at each bright spot."""
     for file in ("fetched/VERIFIED.sha256", *NETWORKS):
         path = project.folder / DOWNLOAD / file
@@ -41,11 +39,16 @@ def spots(project):
     project.edit("workflow/scripts/find_people.py", real, f"{path}\n{fake}")
 
 
+@pytest.fixture
+def spots(project):
+    use_spots(project)
+
+
 def test_only_sequences_without_estimates_get_them_made(project):
     without_estimates(project)
     made = project.planned(target="results/toy/right/pose_0.h5")
     fetched = {"fetch_download": 1, "unpack_download": 2}
-    assert made == fetched | {"people": 1, "estimates": 1}
+    assert made == fetched | {"find_people": 1, "assemble_estimates": 1}
     assert project.planned(target="fetch") == fetched | {"fetch": 1}
     assert project.planned(target="results/toy/Walking 1/pose_0.h5") == {}
 
@@ -62,51 +65,30 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
     config["frames"] = {"first": 0, "step": 2}
     project.write_config(config)
     run = project.snakemake(target="results/toy/two/pose_0.h5")
-    assert run.ok and run.jobs() == {"people": 1, "estimates": 1}, run.text
+    assert run.ok and run.jobs() == {"find_people": 1, "assemble_estimates": 1}, run.text
     assert (project.folder / "results/toy/two/people.png").stat().st_size > 1000
 
     # To choose the other person, the people need not be found again.
     config["sequences"]["two"] = sequence | {"person": 2}
     project.write_config(config)
-    assert project.planned(target="results/toy/two/pose_0.h5") == {"estimates": 1}
+    assert project.planned(target="results/toy/two/pose_0.h5") == {"assemble_estimates": 1}
 
     project.write_config(
         config | {"sequences": "results/toy/two/people.tsv", "frames": {"rate": 30}}
     )
     targets = [f"results/toy/two {number}/pose_0.h5" for number in (1, 2)]
     run = project.snakemake(target=targets)
-    assert run.ok and run.jobs() == {"estimates": 2}, run.text
+    assert run.ok and run.jobs() == {"assemble_estimates": 2}, run.text
     # While somebody is tracked, the detector runs at every fourth keyframe: in frames 0, 12, ...
     for number, frames in ((1, range(0, 60, 2)), (2, range(12, 40, 2))):
         header = read_header(project.folder / f"results/toy/two {number}/pose_0.h5")
         assert header.index.tolist() == list(frames)
 
-    # METRO's poses are of the frames used, wherever MediaPipe sees the person.
     found = {"format": "people", "file": "results/toy/two/people.h5"}
-    metro = {"pose": {"format": "metro", "file": "inputs/metro.npz"}, "keypoints": found}
-    config["sequences"] = {"both": sequence | {"person": 2, "estimates": metro}}
+    config["sequences"] = {"both": sequence | {"person": 2, "estimates": found}}
     project.write_config(config)
     run = project.snakemake(target="results/toy/both/frames.h5")
     assert run.ok, run.text
-    header = read_header(project.folder / "results/toy/both/frames.h5")
-    assert header.index.tolist() == list(range(0, 60, 2))
-
-    # Another tool has found both people: the crop is around the one whose pose is used.
-    joints = np.array([[[80, 100], [92, 112]] * 8, [[240, 110], [250, 120]] * 8])
-    keypoints = [
-        {"image_id": frame, "keypoints": np.insert(points, 2, 1, axis=1).ravel().tolist()}
-        for frame in range(60)
-        for points in np.pad(joints, ((0, 0), (0, 1), (0, 0)), mode="edge")
-    ]
-    (project.folder / "coco.json").write_text(json.dumps(keypoints))
-    estimates = {"keypoints": {"format": "coco", "file": "coco.json"}, "pose": found}
-    config["sequences"] = {"crowd": sequence | {"person": 2, "estimates": estimates}}
-    project.write_config(config)
-    assert project.snakemake(target="results/toy/crowd/frames.h5").ok
-    x, _, width, _ = read_header(project.folder / "results/toy/crowd/frames.h5").view.crop
-    assert 100 < x < 240 and x + width > 250
-    config["sequences"] = {"both": sequence | {"person": 2, "estimates": metro}}
-    project.write_config(config)
 
     # The crop has code of its own.
     assert project.planned(target="results/toy/both/frames.h5") == {}
@@ -115,12 +97,12 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
         "_MARGIN_HEIGHTS = 0.2",
         "_MARGIN_HEIGHTS = 0.3",
     )
-    assert project.planned(target="results/toy/both/frames.h5") == {"frames": 1}
+    assert project.planned(target="results/toy/both/frames.h5") == {"extract_frames": 1}
 
     # Another data set may have a sequence of the same name, whose people are not known yet.
     config["sequences"] = {"two": sequence, "both": sequence | {"estimates": found}}
     project.write_config(config | {"dataset": "other"})
-    assert project.planned(target="results/other/two/people.h5") == {"people": 1}
+    assert project.planned(target="results/other/two/people.h5") == {"find_people": 1}
 
 
 @pytest.mark.slow
@@ -200,7 +182,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
     project.edit("workflow/scripts/flowpose/io/video/decoding.py", "damaged = []", counting)
     project, folder = replace(project, configfile=None), project.folder / "results/video/a"
-    run = project.snakemake("--config", "video=a.mp4", target="all")
+    run = project.snakemake("--config", "video=a.mp4", target="all", fork_jobs=False)
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
@@ -213,6 +195,12 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
 
     target = "results/video/a/pose.csv"
     planned = project.planned("--config", "video=a.mp4", "height=1.8", target=target)
-    assert planned == {"pose_refined": 1, "pose_export": 1}
+    assert planned == {"refine_pose": 1, "export_pose": 1}
     planned = project.planned("--config", "video=a.mp4", target="results/video/a/flow/flo")
-    assert set(planned) == {"frames", "flow_fast", "crops", "flow_fast_adapted", "flow_export"}
+    assert set(planned) == {
+        "extract_frames",
+        "estimate_flow",
+        "extract_crops",
+        "adapt_flow",
+        "export_flow",
+    }

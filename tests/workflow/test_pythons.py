@@ -54,8 +54,7 @@ def test_the_library_alone_finds_the_same_as_the_workflow(clone):
     with np.load(clone / "results/video/my/pose.npz") as pose:
         joints = pose["joints_3d_after"]
     assert joints.shape == (50, 18, 3) and np.isfinite(joints).all()
-    # The workflow rounds the flow to store it.
-    np.testing.assert_allclose(np.load(clone / "joints.npy"), joints[:, :14], atol=0.001)
+    np.testing.assert_allclose(np.load(clone / "joints.npy"), joints[:, :14], atol=1e-4)
 
     shutil.rmtree(clone / "docs/example")
     run(clone, "../python/bin/python", "-c", "".join(example))

@@ -7,31 +7,28 @@ import time
 import numpy as np
 import pytest
 
-TABLES = {"table": 1, "current_table": 1}
+TABLES = {"make_tables": 1, "current_table": 1}
+# The jobs of one cycle for each of the two sequences. The flow is that of the finetuned RAFT.
+LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", "finetune_raft", "estimate_flow"), 2)
+CYCLES = dict.fromkeys(LAST_CYCLE, 4)
 # Jobs that depend on the estimates of one sequence.
 OF_ONE_ESTIMATE = {
-    "estimates": 1,
-    "crops": 1,
-    "flow_finetuned": 2,
-    "pose_refined": 2,
-    "pose_scores": 1,
+    "assemble_estimates": 1,
+    "extract_crops": 1,
+    **dict.fromkeys(CYCLES, 2),
+    "score_poses": 1,
     # This includes the first flow, because it is compared with the estimated pose.
-    "flow_scores": 3,
+    "score_flow": 3,
     **TABLES,
 }
-ALL_SCORES = {"pose_scores": 2, "flow_scores": 6, **TABLES}
+ALL_SCORES = {"score_poses": 2, "score_flow": 6, **TABLES}
 # All metrics except those of the first flow.
-LATER_SCORES = {"pose_scores": 2, "flow_scores": 4, **TABLES}
-ALL_FLOWS = {"flow_initial": 2, "flow_finetuned": 4, "pose_refined": 4, **ALL_SCORES}
+LATER_SCORES = {"score_poses": 2, "score_flow": 4, **TABLES}
+ALL_FLOWS = CYCLES | {"estimate_flow": 6} | ALL_SCORES
 # All jobs from the first refinement of the pose.
-ALL_POSES = {"flow_finetuned": 4, "pose_refined": 4, **LATER_SCORES}
-LAST_CYCLE = {
-    "pose_refined": 2,
-    "flow_finetuned": 2,
-    "pose_scores": 2,
-    "flow_scores": 2,
-    **TABLES,
-}
+ALL_POSES = CYCLES | LATER_SCORES
+# All jobs from the first adaptation of the flow.
+ALL_ADAPTED = ALL_POSES | {"refine_pose": 2}
 LIBRARY = "workflow/scripts/flowpose"
 
 
@@ -49,15 +46,15 @@ def set_key(project, path: str, value) -> None:
     ("key", "value", "jobs"),
     [
         ("pose.follow_flow", False, ALL_POSES),
+        ("pose.energy.sigma_bone_m", 0.02, ALL_POSES),
+        # The second pose is refined against the first adapted flow, which has the old weights.
         (
-            "flow.passes",
-            2,
-            {"flow_finetuned": 4, "pose_refined": 2, **LATER_SCORES},
+            "finetuning.steps",
+            3,
+            {"finetune_raft": 4, "estimate_flow": 4, "adapt_flow": 2, "score_flow": 4, **TABLES},
         ),
         ("flow.updates", 3, ALL_FLOWS),
-        # All cycles then use the first flow, so the second refinement has other inputs.
-        ("flow.adaptation", "none", {"pose_refined": 2, **LATER_SCORES}),
-        ("cycles", 3, LAST_CYCLE),
+        ("cycles", 3, LAST_CYCLE | {"score_poses": 2, "score_flow": 2, **TABLES}),
     ],
 )
 def test_changed_key(project, key, value, jobs):
@@ -67,43 +64,38 @@ def test_changed_key(project, key, value, jobs):
 
 # Edits (file, old text, new text), and the jobs that they re-run.
 EDITS = [
-    (
-        "config.py",
-        "sigma_bone_m: float = 0.01",
-        "sigma_bone_m: float = 0.02",
-        ALL_POSES,
-    ),
+    ("pose/refinement/energy.py", "from dataclasses", "import os\nfrom dataclasses", ALL_POSES),
     (
         "metrics/pose.py",
         "_PCK_MM = 150",
         "_PCK_MM = 100",
-        {"pose_scores": 2, **TABLES},
+        {"score_poses": 2, **TABLES},
     ),
     (
         "metrics/flow.py",
         "PAPER_N_JOINTS = 32",
         "PAPER_N_JOINTS = 17",
-        {"flow_scores": 6, **TABLES},
+        {"score_flow": 6, **TABLES},
     ),
-    ("metrics/sequence_table.py", '"frames that are used"', '"frames used"', TABLES),
+    ("metrics/sequence_table.py", '"Frames that are used."', '"Frames used."', TABLES),
     (
         "flow/limbs.py",
         "POINTS_PER_LIMB = 22",
         "POINTS_PER_LIMB = 23",
         # The photometric error of every flow is measured on the limbs.
-        {"flow_finetuned": 4, "pose_refined": 2, **ALL_SCORES},
+        ALL_ADAPTED | ALL_SCORES,
     ),
     (
         "flow/guidance.py",
         "_FADE_M = 0.05",
         "_FADE_M = 0.06",
-        {"flow_finetuned": 4, "pose_refined": 2, **LATER_SCORES},
+        ALL_ADAPTED,
     ),
     (
         "datasets/joint_labels.py",
         "_M_PER_MM = 1e-3",
         "_M_PER_MM = 2e-3",
-        {"truth": 2, **ALL_SCORES},
+        {"assemble_truth": 2, **ALL_SCORES},
     ),
     # Readers: only the sequence that uses them.
     (
@@ -137,7 +129,9 @@ def test_edits_that_change_no_result(project):
     """
     for file, old, new in (
         # Comments and docstrings.
-        ("config.py", "sigma_bone_m: float = 0.01", "sigma_bone_m: float = 0.01  # 1 cm"),
+        ("flow/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
+        # A new key, which no job has among its parameters.
+        ("settings.py", "    mediapipe_model: File", "    new: int = 1\n    mediapipe_model: File"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5"),
@@ -166,7 +160,7 @@ def test_edits_that_change_no_result(project):
 
 def test_plot_style(project):
     project.edit(f"{LIBRARY}/viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5")
-    assert project.planned(target="all") == {"all": 1, "figure": 2}
+    assert project.planned(target="all") == {"all": 1, "draw_figures": 2}
 
 
 def replace_array(path, name, change):
@@ -178,8 +172,11 @@ def replace_array(path, name, change):
 @pytest.mark.parametrize(
     ("file", "jobs"),
     [
-        ("right.avi", {"frames": 1, "truth": 1, "flow_initial": 1, **OF_ONE_ESTIMATE}),
-        ("truth.npz", {"truth": 2, **ALL_SCORES}),
+        (
+            "right.avi",
+            OF_ONE_ESTIMATE | {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3},
+        ),
+        ("truth.npz", {"assemble_truth": 2, **ALL_SCORES}),
         ("estimates.npz", OF_ONE_ESTIMATE),
         ("raft.pth", ALL_FLOWS),
     ],
@@ -259,7 +256,7 @@ def test_a_mistyped_path_is_an_error_also_if_there_are_results(project, key, pat
 def test_another_video_is_read(project):
     shutil.copy(project.folder / "inputs" / "right.avi", project.folder / "inputs" / "other.avi")
     set_key(project, "sequences.right.video", "inputs/other.avi")
-    assert project.planned()["frames"] == 1
+    assert project.planned()["extract_frames"] == 1
 
 
 def test_results_outlive_the_video_they_came_from(project):
@@ -270,8 +267,8 @@ def test_results_outlive_the_video_they_came_from(project):
 def test_removed_files(project):
     """If the table exists, deleted files are made again only if they are targets."""
     folder = "results/toy/right"
-    (project.folder / folder / "flow_1.pt").unlink()
-    assert project.planned(target=f"{folder}/flow_1.pt") == {"flow_finetuned": 1}
+    (project.folder / folder / "raft_1.pt").unlink()
+    assert project.planned(target=f"{folder}/raft_1.pt") == {"finetune_raft": 1}
     for file in ("frames.h5", "pose_1.h5", "pose_scores.h5", "flow_scores_0.h5"):
         (project.folder / folder / file).unlink()
     assert project.planned() == {}
@@ -281,22 +278,18 @@ def test_removed_file_that_is_needed_again(project):
     """A deleted file is made again if a job that must run needs it."""
     (project.folder / "results" / "toy" / "right" / "flow_0.h5").unlink()
     set_key(project, "sequences.right.truth.camera", "left")
-    set_key(project, "flow.passes", 2)
+    set_key(project, "finetuning.steps", 3)
     planned = project.planned()
-    assert planned["truth"] == planned["flow_initial"] == 1
+    # The first flow, and those of the four finetuned networks.
+    assert (planned["assemble_truth"], planned["estimate_flow"]) == (1, 5)
 
 
 def test_added_sequence(project):
     config = project.config
     config["sequences"]["again"] = config["sequences"]["right"]
     project.write_config(config)
-    planned = project.planned()
-    assert planned.pop("table") == planned.pop("current_table") == 1
-    assert planned.pop("flow_finetuned") == 2
-    assert planned.pop("flow_scores") == 3
-    assert planned.pop("pose_refined") == 2
-    stages = ("frames", "truth", "estimates", "crops", "flow_initial")
-    assert planned == dict.fromkeys((*stages, "pose_scores"), 1)
+    first = {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3}
+    assert project.planned() == OF_ONE_ESTIMATE | first
 
 
 def test_a_config_file_replaces_the_demo(project):

@@ -10,12 +10,12 @@ import zipfile
 import h5py
 import numpy as np
 import pandas as pd
+from scoring import DENSE_METRICS
 from toy import ROOT
 
 from flowpose import __version__
 from flowpose.io.flow_file import open_flows
-from flowpose.io.hdf5 import read_text_attribute, write_text_attribute
-from flowpose.metrics.flow import DENSE_METRICS
+from flowpose.io.hdf5 import read_text_attribute
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
 
 STAGES = [
@@ -26,6 +26,8 @@ STAGES = [
     "flow_0",
     "crops",
     "flow_1",
+    "raft_1",
+    "network_flow_1",
     "pose_1",
     "flow_2",
     "pose_scores",
@@ -33,7 +35,8 @@ STAGES = [
     "flow_scores_2",
 ]
 # All sequences of the project have 3D ground truth, and none has a true flow.
-LEFT_OUT = {*(metric.name for metric in DENSE_METRICS), "network_epe_person_px", *SUBSTITUTE_FOR}
+LEFT_OUT = {*(metric.name for metric in DENSE_METRICS), *SUBSTITUTE_FOR}
+LEFT_OUT |= {"network_epe_person_px", "network_epe_background_px"}
 NAMES = [metric.name for metric in METRICS if metric.name not in LEFT_OUT]
 
 
@@ -44,10 +47,7 @@ def test_table(finished):
     assert list(table["cycle"]) == [0, 1, 2] * 3
     for counts in ("n_frames", "n_scored"):
         assert list(table[counts]) == [5] * 6 + [10] * 3
-    # Only a finetuned network has a flow of its own.
-    for name in NAMES:
-        expected = [not name.startswith("network_"), True, True] * 3
-        assert np.isfinite(table[name]).tolist() == expected, name
+    assert np.isfinite(table[NAMES]).all(axis=None)
     mean = table.set_index(["sequence", "cycle"])["mpjpe_mm"]
     np.testing.assert_allclose(mean["mean"], (mean["Walking 1"] + mean["right"]) / 2, rtol=1e-5)
     readable = (finished.folder / "results" / "table.md").read_text()
@@ -56,8 +56,8 @@ def test_table(finished):
 
 def test_snakemake_measures_the_long_jobs(finished):
     logs = finished.folder / "results" / "toy" / "right" / "logs"
-    for job in ("frames", "flow_0", "pose_1", "flow_1"):
-        assert pd.read_csv(logs / f"{job}.benchmark.tsv", sep="\t")["s"].item() > 0
+    for job in ("extract_frames", "estimate_flow.flow_0", "refine_pose.1", "finetune_raft.1"):
+        assert "max_rss" in pd.read_csv(logs / f"{job}.benchmark.tsv", sep="\t")
 
 
 def test_every_stage_explains_itself(finished):
@@ -77,9 +77,9 @@ def test_every_stage_explains_itself(finished):
                 assert len(read_text_attribute(item, "axes").split()) == item.ndim, item.name
                 assert item.fletcher32 and item.shuffle and item.compression == "gzip", item.name
                 assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
-    with h5py.File(folder / "flow_1.h5") as h5:
-        flow = json.loads(read_text_attribute(h5, "parameters"))["flow"]
-    assert (flow["updates"], flow["passes"], flow["adaptation"]) == (2, 1, "finetune")
+    with h5py.File(folder / "raft_1.h5") as h5:
+        settings = json.loads(read_text_attribute(h5, "parameters"))["settings"]
+    assert (settings["flow"]["updates"], settings["finetuning"]["steps"]) == (2, 2)
 
 
 def test_figures_and_report(project):
@@ -97,62 +97,42 @@ def test_figures_and_report(project):
     for words in ("flowpose on toy", "raft_small", "How to read it", "Walking 1", "joint angles"):
         assert words in page
     # The log must not contain messages about the fonts of the PDF.
-    log = picture.parent / "logs" / "figure.log"
+    log = picture.parent / "logs" / "draw_figures.log"
     assert len(log.read_text().splitlines()) == 2
     tex = (project.folder / "results" / "toy" / "summary.tex").read_text()
     assert rf"\caption{{toy, flowpose {__version__}, 2 sequences" in tex
 
 
-def test_only_the_weights_of_finetune_all_can_be_used_again(project):
+def test_finetuned_weights_can_be_used_again(project):
     project.keep_only("right")
-    weights, target = "results/toy/right/flow_1.pt", "results/again/right/flow_0.h5"
-    reuse = ["--config", "dataset=again", f"flow={{weights: {weights}}}"]
-    run = project.snakemake(*reuse, target=target)
-    assert not run.ok and f"{weights}: only RAFT's finetuned heads" in run.text
-
+    folder, target = "results/toy/right", "results/again/right/flow_0.h5"
     # The second cycle continues from the checkpoint of the first.
-    run = project.snakemake("--config", "flow={adaptation: finetune_all}")
-    assert run.ok, run.text
-    record = (project.folder / "results/toy/right/logs/flow_2.json").read_text()
-    assert weights in record
+    assert "raft_1.pt" in (project.folder / folder / "logs/finetune_raft.2.json").read_text()
+    reuse = ["--config", "dataset=again", f"flow={{weights: {folder}/raft_1.pt}}"]
     run = project.snakemake(*reuse, target=target)
     assert run.ok, run.text
     with (
         open_flows(project.folder / target) as again,
-        open_flows(project.folder / "results/toy/right/flow_1.h5") as finetuned,
+        open_flows(project.folder / folder / "flow_0.h5") as first,
+        open_flows(project.folder / folder / "network_flow_1.h5") as finetuned,
     ):
-        np.testing.assert_allclose(again[0], finetuned.network_flows[0], atol=1 / 64)
+        t = finetuned.pairs[0]
+        np.testing.assert_allclose(again[t], finetuned[0], atol=1 / 64)
+        assert np.abs(again[t] - first[t]).max() > 4 / 64
 
 
 def test_a_reserved_gpu_is_never_replaced_by_the_cpu(project, monkeypatch):
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
     (project.folder / "results/toy/right/flow_0.h5").unlink()
-    reserve = ["--set-resources", "flow_initial:gpu=1", "--config", "device=auto"]
+    reserve = ["--set-resources", "estimate_flow:gpu=1", "--config", "device=auto"]
     run = project.snakemake(*reserve, target="results/toy/right/flow_0.h5")
     assert not run.ok and "needs a GPU, but PyTorch finds no GPU" in run.text
 
 
-def test_two_precisions_in_a_sequence_are_reported(project):
-    """This can happen on a cluster whose nodes have different GPUs."""
-    folder = project.folder / "results" / "toy" / "right"
-    with h5py.File(folder / "flow_0.h5", "r+") as h5:
-        own = read_text_attribute(h5, "precision")
-        other = {"fast": "exact", "exact": "fast"}[own]
-        write_text_attribute(h5, "precision", other)
-    # Without this record, the workflow does not notice that the file was changed here.
-    (folder / "logs" / "flow_0.json").unlink()
-    run = project.snakemake(target="results/toy/right/flow_1.h5")
-    # The refinement of the pose also depends on this file.
-    assert run.ok and run.jobs() == {"pose_refined": 1, "flow_finetuned": 1}
-    assert f"finetunes in {own} precision, but" in run.text
-    assert f"flow_0.h5 was computed in {other}, on another device" in run.text
-    assert "on another device" in (folder / "logs" / "flow_1.log").read_text()
-
-
 def test_the_example_of_the_documents_runs(project):
     """The Python code in docs/results.md runs on the results of this project."""
-    read_text_attribute = (ROOT / "docs" / "results.md").read_text()
-    (code,) = re.findall(r"```python\n(.*?)```", read_text_attribute, re.DOTALL)
+    text = (ROOT / "docs" / "results.md").read_text()
+    (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     (project.folder / "example.py").write_text(code.replace("demo/cam04", "toy/right"))
     environment = os.environ | {"MPLBACKEND": "agg"}
     subprocess.run([sys.executable, "example.py"], cwd=project.folder, env=environment, check=True)

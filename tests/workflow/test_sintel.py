@@ -9,13 +9,13 @@ import pandas as pd
 import pytest
 import torch
 import yaml
+from scoring import DENSE_METRICS
 from torchvision.models.optical_flow import raft_small
 from toy import TABLE, Project, new_project
 
 from flowpose.io.flow_file import open_flows
 from flowpose.io.pose_file import read_pose
 from flowpose.io.true_flow_file import open_true_flow
-from flowpose.metrics.flow import DENSE_METRICS
 
 SCENE, N_FRAMES = "alley_2", 5
 # Of the frames that are used, the last does not show the person, as far as the estimates tell.
@@ -36,7 +36,8 @@ def project(tmp_path_factory) -> Project:
         "estimates": {"pose": {"format": "none"}, "keypoints": keypoints}
     }
     config["frames"]["width"] = 1024 // SCALE
-    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2, "passes": 1}
+    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2}
+    config["finetuning"] = {"steps": 1}
     project = new_project(tmp_path_factory.mktemp("sintel") / "project", config)
     mini_sintel.write_scenes(project.folder / mini_sintel.FOLDER, N_FRAMES, [SCENE])
     hide_person(project.folder / mini_sintel.FOLDER / "estimates" / f"{SCENE}.npz")
@@ -128,9 +129,11 @@ def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     config = project.config | {key: paper[key] for key in ("dataset", "mode", "paper")}
     pose = paper["sequences"][SCENE]["estimates"]["pose"]
     assert pose == config["sequences"][IN_2D]["estimates"]["pose"]
+    config["paper"]["epochs"] = 1
+    del config["finetuning"]
     project.write_config(config)
     project.keep_only(IN_2D)
-    run = project.snakemake(target="all")
+    run = project.snakemake()
     assert run.ok, run.text
     results = project.folder / "results" / "sintel-paper" / IN_2D
     before, after = (

@@ -19,7 +19,6 @@ PROFILE = ROOT / "profiles" / "slurm"
 STATUS = ["--slurm-status-command", "squeue", "--slurm-init-seconds-before-status-checks", "1"]
 TOY = ["--configfile", "config/toy.yaml", *ONE_THREAD, "--", TABLE]
 GPUS = {"0", "1", "2", "3"}
-pytestmark = pytest.mark.slow
 
 
 class Submitted:
@@ -124,11 +123,11 @@ def pipeline(hungry, local, tmp_path_factory) -> tuple[Project, Run, Run]:
     shutil.rmtree(project.folder / ".snakemake")
     with Submitted(project.folder, *TOY) as run:
         wait((hungry.folder / "other_gpu").exists, "two jobs on GPUs")
-        (job,) = jobs("rule_flow_finetuned")
+        (job,) = jobs("rule_finetune_raft")
         end_now = ["scontrol", "update", f"JobId={job}", "EndTime=now"]
         subprocess.run(end_now, check=True, timeout=10)
-        wait(lambda: jobs("rule_flow_finetuned_.*"), "a finetuning to cancel")
-        subprocess.run(["scancel", *jobs("rule_flow_finetuned_.*")[:1]], check=True, timeout=10)
+        wait(lambda: jobs("rule_finetune_raft_.*"), "a finetuning to cancel")
+        subprocess.run(["scancel", *jobs("rule_finetune_raft_.*")[:1]], check=True, timeout=10)
         wait(lambda: "Trying to restart job" in run.text, "another try at it")
         run.process.send_signal(signal.SIGINT)
         cancelled = run.end()
@@ -141,7 +140,7 @@ def test_cancelled_run_resumes_to_the_table_of_a_local_one(pipeline, local):
     project, cancelled, resumed = pipeline
     assert not cancelled.ok
     assert resumed.ok, resumed.text
-    assert "frames" not in resumed.jobs()
+    assert "extract_frames" not in resumed.jobs()
     assert (project.folder / TABLE).read_bytes() == (local.folder / TABLE).read_bytes()
 
 
@@ -149,7 +148,7 @@ def test_stages_around_the_flows_share_a_job(pipeline):
     """Three stages before the flow run in one SLURM job."""
     _, cancelled, _ = pipeline
     assert len(re.findall(r"submitted.*/group_prepare_", cancelled.text)) == 1
-    for rule in ("frames", "truth", "estimates"):
+    for rule in ("extract_frames", "assemble_truth", "assemble_estimates"):
         assert f"slurm_logs/rule_{rule}/" not in cancelled.text
 
 
@@ -160,8 +159,8 @@ def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
 
 def test_log_names_the_gpu(pipeline):
     project, _, _ = pipeline
-    logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/flow_[0-9].log")]
-    assert len(logs) == 2
+    logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/*_flow.*.log")]
+    assert len(logs) == 3
     assert all(re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE) for log in logs)
 
 
@@ -171,7 +170,7 @@ def test_second_attempt_has_more_memory_and_time(hungry, pipeline):
     assert run.text.count("Trying to restart job") == 2
     assert "SLURM status is: 'TIMEOUT'" in run.text
     profile = profile_for_clusters()
-    default, flow = profile["default-resources"], profile["set-resources"]["flow_finetuned"]
+    default, flow = profile["default-resources"], profile["set-resources"]["finetune_raft"]
     # The rule with this name in tests/slurm/Snakefile sets no memory.
     for file, resources in (("memory", default), ("time", default | flow)):
         asked = [eval(resources[key], {"attempt": 2}) for key in ("mem_mb", "runtime")]

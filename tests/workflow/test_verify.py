@@ -40,7 +40,7 @@ def test_finished_results_are_current(project):
         for path in results.rglob("*.*")
         if path.is_file() and "logs" not in path.parts
     }
-    assert len(made) == 49 and found == dict.fromkeys(made, "")
+    assert len(made) == 57 and found == dict.fromkeys(made, "")
 
 
 def test_changed_inputs_are_found_without_snakemakes_records(project):
@@ -49,7 +49,7 @@ def test_changed_inputs_are_found_without_snakemakes_records(project):
     shutil.copy(inputs / "right.avi", inputs / "Walking 1.60457274.avi")
     found = verdicts(project)
     changed = "inputs/Walking 1.60457274.avi has changed"
-    for file in ("Walking 1/frames.h5", "Walking 1/flow_2.pt", "table.csv"):
+    for file in ("Walking 1/frames.h5", "Walking 1/raft_2.pt", "table.csv"):
         assert found[f"toy/{file}"] == changed
     assert found["toy/right/figure.png"] == ""
 

@@ -21,15 +21,16 @@ def project(finished, tmp_path_factory):
     for sequence in config["sequences"].values():
         del sequence["truth"]
     project.write_config(config)
+    project.keep_only("right")
     return project
 
 
 def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    tables = {"table": 1, "current_table": 1, "summary": 1}
-    pictures = {"moment": 2, "figure": 2, "all": 1}
-    jobs = {"truth": 2, "pose_scores": 2, "flow_scores": 6, **tables, **pictures}
+    tables = {"make_tables": 1, "current_table": 1}
+    pictures = {"extract_preview": 1, "draw_figures": 1, "all": 1}
+    jobs = {"assemble_truth": 1, "score_poses": 1, "score_flow": 3, **tables, **pictures}
     assert run.jobs() == jobs
     table = pd.read_csv(project.folder / "results" / "table.csv")
     assert list(table.columns) == [*COUNTS, *PLAUSIBLE, *PHOTOMETRIC, *AGREEMENT]
@@ -38,7 +39,7 @@ def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     cycles = table[table["sequence"] == "mean"].set_index("cycle")
     for name in ("bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3", "pose_flow_px"):
         assert cycles.loc[2, name] < cycles.loc[0, name], name
-    assert list(table["n_frames"]) == [5] * 6 + [10] * 3
+    assert list(table["n_frames"]) == [5] * 6
     assert (table["n_scored"] == 0).all()
     readable = (project.folder / "results" / "table.md").read_text()
     assert "MPJPE" not in readable and "nan" not in readable

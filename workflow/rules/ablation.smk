@@ -1,5 +1,5 @@
 # The table that compares the variants of the config. Their sequences are made by the other rules.
-rule ablation_table:
+rule ablation:
     """Mean metrics of the variants of the config, and their differences."""
     input:
         # All sequences of a row, then those of the next one. The first two rows have the same poses.
@@ -28,24 +28,17 @@ rule ablation_table:
         md=update(f"{TABLES}/ablation.md"),
         tex=update(f"{TABLES}/ablation.tex"),
     log:
-        f"{FOLDER}/logs/{DATASET}/ablation_table.log",
+        f"{FOLDER}/logs/{DATASET}/ablation.log",
     localrule: True
     conda:
         ENVIRONMENT
     params:
         dataset=DATASET,
-        sequences=list(SEQUENCES),
+        sequences=SEQUENCES,
         rows=[
             {"name": row.name, "compared_with": row.compared_with, "cycle": row.cycle}
             for row in dataset.ablation_rows
         ],
-        code=code_digest("tabulate_ablation.py"),
+        code=code_digest("ablation.py"),
     script:
-        "../scripts/tabulate_ablation.py"
-
-
-rule ablation:
-    """The table that compares the variants."""
-    input:
-        rules.ablation_table.output,
-    localrule: True
+        "../scripts/ablation.py"

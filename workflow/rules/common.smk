@@ -1,16 +1,18 @@
 # Paths, and the functions that give the rules their inputs and parameters. `w` are a job's wildcards.
+# A rule, its script and its log have one name.
 import importlib.util
 import json
 import shutil
+from functools import cache
 
+from flowpose.settings import DETECTOR, DOWNLOADS
 from planning.code_digest import code_digest
-from planning.configuration import DOWNLOADS, DIS_MODEL
-from planning.dataset import DETECTOR, Dataset, any_of, exit_on_input_error
+from planning.dataset import Dataset, any_of, exit_on_input_error
 from planning.end_of_run import list_further_targets
-from planning.given_files import digest_files
-from planning.human36m import raw_files
-from planning.memory import flow_job_mb
-from planning.sequence import Sequence, first_flow_settings
+from planning.human36m import locate_raw_positions
+from planning.internals import deploys_software, has_default_storage
+from planning.memory import FINETUNING_MB, flow_job_mb
+from planning.sequence import Sequence
 
 # The demo's files are part of the workflow, wherever that runs.
 if not Path("resources/demo").exists():
@@ -18,18 +20,17 @@ if not Path("resources/demo").exists():
     config = json.loads(text)
 
 with exit_on_input_error():
-    dataset = Dataset(config, IS_MODULE)
-# Scripts see the complete config, too.
+    dataset = Dataset(config, IS_MODULE, has_default_storage(workflow))
+# Scripts and the report see the complete config, too.
 config = dataset.config
 
 FOLDER = config["results"]
 DATASET = config["dataset"]
-SEQUENCES = dataset.sequences
-LABELS = dataset.labels
+SEQUENCES = list(dataset.sequences)
 # The folder of the data set, and within it that of a sequence.
 TABLES = dataset.folder
 RESULTS = f"{TABLES}/{{sequence}}"
-# Its HDF5 files, which are in a subfolder for own videos.
+# Its HDF5 files, which may be in a subfolder.
 CACHE = RESULTS + dataset.cache
 LOGS = f"{CACHE}/logs"
 ENVIRONMENT = "../../envs/base.yaml"
@@ -39,137 +40,92 @@ OPENSIM_ENVIRONMENT = "../../envs/opensim.yaml"
 POSE_PRIORITY = 10
 # The ground truth comes next, so that bad labels are found before RAFT runs.
 TRUTH_PRIORITY = 1
+# The GPUs of a job with RAFT. On a cluster, the profile sets this resource.
+GPUS = int(
+    config["device"] == "cuda"
+    or (config["device"] == "auto" and shutil.which("nvidia-smi") is not None)
+)
 
-if dataset.raft_weights() and not workflow.deployment_settings.deployment_method:
+if dataset.raft_weights() and not deploys_software(workflow):
     if importlib.util.find_spec("torch") is None:
-        remedy = "type make .venv/workflow, or set flow.model to dis"
+        remedy = "type make .venv/workflow"
+        if all(variant.mode != "paper" for variant in dataset.variants.values()):
+            remedy += ', or use "flow={model: dis}" in place of the other keys of flow'
         sys.exit(f"flow.model: RAFT needs PyTorch ({remedy})")
 
 
 wildcard_constraints:
-    sequence=dataset.sequence_pattern(),
+    sequence=dataset.sequence_pattern("default", "paper"),
     cycle=r"[1-9]\d*",
     window=r"\.\d+_of_\d+",
     package=any_of(config["downloads"]),
 
 
+def list_targets():
+    """The files that the config's `exports` and `ablation` stand for."""
+    exports = config["exports"]
+    of_dataset = {
+        "table.csv": f"{FOLDER}/table.csv",
+        "motion.csv": f"{TABLES}/motion.csv",
+    }
+    return [
+        *(path for name, path in of_dataset.items() if name in exports),
+        *(
+            f"{TABLES}/{s}/{name}"
+            for s in SEQUENCES
+            for name in exports
+            if name not in of_dataset
+        ),
+        *([f"{TABLES}/ablation.csv"] if config["ablation"] else []),
+    ]
+
+
+@cache
+def get_sequence(wildcard):
+    return Sequence(dataset, wildcard)
+
+
 def sequence(w):
     """The `Sequence` of a job."""
-    return Sequence(dataset, w.sequence)
+    return get_sequence(w.sequence)
+
+
+# --- Inputs ---
 
 
 def result(name):
     """An input function for a file of the sequence, which variants of an ablation may share."""
-    return lambda w: sequence(w).result(name)
+    return lambda w: sequence(w).file(name)
 
 
-def kept(kind, path):
-    """An output; temporary for a window, or if `keep` in the config is false for its kind."""
-    return path if config["keep"][kind] and "{window}" not in str(path) else temp(path)
+def step_inputs(name):
+    """An input function for what `flowpose.pipeline` lets the step of this result read."""
+    return lambda w: sequence(w).step_files(name.format(**w))
 
 
-def content(*inputs):
-    """A parameter that changes with the content of input files."""
-    return dataset.content_digest(flatten(inputs))
-
-
-def with_earlier_runs(files, folder, pattern):
-    """Files of this config, and those that earlier runs have left in a folder."""
-    return sorted({*files, *map(str, Path(folder).glob(pattern))})
+def source_files(*kinds):
+    """An input function for the files of the sequence's estimates or ground truth."""
+    return lambda w: sequence(w).source_files(*kinds)
 
 
 def video(w):
     return sequence(w).video()
 
 
-def estimates_for_frames(w):
-    """The estimates that decide which frames are used, and where they are cropped."""
-    return sequence(w).files(*sequence(w).frame_readers())
-
-
-def images_for_estimates(w):
-    """What `estimates` needs of the video. The sequence's own people.h5 has all of that."""
-    if not uses_people_file(w):
-        return {"frames": sequence(w).result("frames.h5"), "video": video(w)}
-    is_own = sequence(w).entry["keypoints"]["file"] == sequence(w).result("people.h5")
-    return {} if is_own else {"video": video(w)}
-
-
-def mediapipe_model(w):
-    return sequence(w).as_input(config["mediapipe_model"])
-
-
-def depth_network(w):
-    """The weights of the network for the depth, if the config has its own."""
-    file = refinement(w).get("network")
-    return [sequence(w).as_input(file)] if isinstance(file, str) else []
-
-
-def raft_weights(w):
-    """The weights that a flow job starts from: the config's, or the checkpoint of the cycle before."""
-    flow, cycle = sequence(w).config["flow"], int(w.get("cycle", 0))
-    if cycle > 1 and flow["adaptation"] == "finetune_all":
-        return sequence(w).result(f"flow_{cycle - 1}{w.get('window', '')}.pt")
-    return sequence(w).as_input(flow["weights"])
-
-
-def guide_files(w):
-    """What the adaptation of a cycle reads."""
-    return {
-        "flow": sequence(w).flow(int(w.cycle) - 1),
-        "pose": sequence(w).pose(int(w.cycle)),
-        "frames": sequence(w).result("frames.h5"),
-        "crops": sequence(w).result("crops.h5"),
-    }
-
-
-def reader_environment(*kinds):
-    """A function that gives the conda environment for reading these inputs of a sequence."""
-
-    def choose(w):
-        formats = {sequence(w).entry[kind]["format"] for kind in kinds}
-        # The first two pickle tensors. Human3.6M's labels are projected as VideoPose3D does it.
-        needs_torch = formats & {"metro", "phalp", "human36m"}
-        return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
-
-    return choose
-
-
-def refinement_environment(w):
-    """The conda environment of the pose refinement. Only the paper's needs PyTorch."""
-    return TORCH_ENVIRONMENT if sequence(w).is_paper else ENVIRONMENT
-
-
-def check_human36m(w):
-    """No files, but ends the run if files of Human3.6M are missing."""
-    if config["human36m"] and not config["allow_missing"]:
-        with exit_on_input_error():
-            dataset.check_human36m()
-    return []
-
-
-def check_opensim(w):
-    """No files, but ends the run before its first job if the package opensim is missing."""
-    is_deployed = workflow.deployment_settings.deployment_method
-    if not is_deployed and importlib.util.find_spec("opensim") is None:
-        remedy = "type .venv/bin/pip install opensim; it exists for Python 3.11 to 3.13"
-        sys.exit(f"pose.mot: needs the package opensim ({remedy})")
-    return []
-
-
 def poses(w):
     """The distinct pose files of all cycles."""
-    return list(dict.fromkeys(sequence(w).pose(k) for k in sequence(w).cycles))
+    return [sequence(w).file(name) for name in dict.fromkeys(sequence(w).plan.poses)]
 
 
 def flows(w):
     """The distinct flow files of all cycles."""
-    return list(dict.fromkeys(sequence(w).flow(k) for k in sequence(w).cycles))
+    return [sequence(w).file(name) for name in dict.fromkeys(sequence(w).plan.flows)]
 
 
 def flow_scores(w):
     """The files with the flow's metrics in each cycle."""
-    return [sequence(w).result(f"flow_scores_{k}.h5") for k in sequence(w).cycles]
+    cycles = range(sequence(w).settings.cycles + 1)
+    return [f"{sequence(w).folder}{dataset.cache}/flow_scores_{k}.h5" for k in cycles]
 
 
 def first_and_last(files):
@@ -181,66 +137,170 @@ def pose_before_and_after(w):
 
 
 def true_flow(w):
-    """A list with true_flow.h5, if the sequence has a true flow."""
-    has_true_flow = "true_flow" in sequence(w).entry
-    return [sequence(w).result("true_flow.h5")] if has_true_flow else []
+    """true_flow.h5, if the sequence has a true flow."""
+    return sequence(w).file("true_flow") if sequence(w).has_true_flow else []
+
+
+def with_earlier_runs(files, folder, pattern):
+    """Files of this config, and those that earlier runs have left in a folder."""
+    return sorted({*files, *map(str, Path(folder).glob(pattern))})
+
+
+# --- Outputs and parameters ---
+
+
+def kept(kind, path):
+    """An output; temporary for a window, or if `keep` in the config is false for its kind."""
+    return path if config["keep"][kind] and "{window}" not in str(path) else temp(path)
+
+
+def step_settings(name):
+    """A parameter with the settings on which the step of this result depends."""
+    return lambda w: sequence(w).step(name.format(**w)).settings
+
+
+def content(*inputs):
+    """A parameter that changes with the content of the user's files among these input functions."""
+
+    def digest(w):
+        found = [function(w) for function in inputs]
+        files = [
+            list(item.values()) if isinstance(item, dict) else item for item in found
+        ]
+        return dataset.content_digest(dict.fromkeys(flatten(files)))
+
+    return digest
+
+
+def code(script, *kinds):
+    """A parameter that changes with the code that a script runs for the sequence."""
+    return lambda w: sequence(w).code(script, *kinds)
+
+
+def fps(w):
+    return sequence(w).settings.fps
 
 
 def is_paper(w):
     return sequence(w).is_paper
 
 
-def stores_compactly(w):
-    """Own videos may be long, so their joints are rounded. Experiments keep all digits."""
-    return config["pose_first"] and not is_paper(w)
+# --- The frames and the first estimate ---
 
 
-def crops_to_person(w):
-    return sequence(w).entry["crop"] == "person"
+def mediapipe_model(w):
+    return sequence(w).as_input(sequence(w).settings.mediapipe_model)
 
 
-def uses_people_file(w):
-    return sequence(w).uses_people_file()
+def search_settings(w):
+    """The keys that the search for people reads. It finds them before the frames are cut."""
+    settings = sequence(w).select("fps", "crop", "frames")
+    settings["frames"] |= dict.fromkeys(["count", "width", "max_side"])
+    return settings | ({"crop": None} if sequence(w).crops_to_person else {})
 
 
 def allows_nobody(w):
     """With a true flow, a sequence can be evaluated even if MediaPipe finds nobody in it."""
-    searches = uses_people_file(w) and not is_paper(w)
-    return searches and bool(true_flow(w)) and not crops_to_person(w)
+    s = sequence(w)
+    needs_person = (
+        s.is_paper or s.crops_to_person or not s.settings.estimates.are_tracked
+    )
+    return s.has_true_flow and not needs_person
 
 
-def frame_choice(w):
-    """What decides which frames are used, and how they are cropped."""
+def estimates_for_frames(w):
+    return sequence(w).source_files(*sequence(w).sources_of_frames)
+
+
+def has_fixed_crop(w):
+    """A true flow does not contain the motion of a crop that follows the person."""
+    return sequence(w).crops_to_person and sequence(w).has_true_flow
+
+
+def images_for_estimates(w):
+    """What the first estimate needs of the video. The sequence's own people.h5 has all of that."""
+    estimates = sequence(w).settings.estimates
+    if not estimates.are_tracked:
+        return {"frames": sequence(w).file("frames"), "video": video(w)}
+    return {"video": video(w)} if estimates.keypoints else {}
+
+
+def reader_environment(*kinds):
+    """A function that gives the conda environment for reading these inputs of a sequence."""
+
+    def choose(w):
+        needs_torch = any(item.needs_torch for item in sequence(w).formats(*kinds))
+        return TORCH_ENVIRONMENT if needs_torch else ENVIRONMENT
+
+    return choose
+
+
+def raw_positions(w):
+    """The original 3D positions of each subject of Human3.6M."""
     return {
-        "frames": sequence(w).entry["frames"],
-        "crop": sequence(w).entry["crop"],
-        "readers": sequence(w).frame_readers(),
-        "only_with_person": uses_people_file(w),
-        # True flow does not contain the motion of a crop.
-        "follow": crops_to_person(w) and not true_flow(w),
-        "allow_nobody": allows_nobody(w),
+        subject: dataset.as_input(locate_raw_positions(path), dataset.labels)
+        for subject, path in config["human36m"]["raw"].items()
     }
 
 
-def crop_modules(w):
-    """The code that finds the crop, if any does."""
-    return ["flowpose.pose.person_crop"] if crops_to_person(w) else []
+# --- The cycles ---
 
 
-def refinement(w):
-    """The settings of the pose's refinement."""
-    if is_paper(w):
-        return sequence(w).config["paper"]
-    return sequence(w).config["pose"] | {"height": sequence(w).entry["height"]}
+def uses_raft(w):
+    return sequence(w).settings.flow.model != "dis"
 
 
-def has_height(w):
-    return refinement(w).get("height") is not None
+def flow_environment(w):
+    return TORCH_ENVIRONMENT if uses_raft(w) else ENVIRONMENT
 
 
-def raft_mem_mb(w, input, attempt):
-    """The memory for a job with RAFT. It grows with each attempt."""
-    flow = sequence(w).config["flow"]
-    trains_all = bool(w.get("cycle")) and flow["adaptation"] == "finetune_all"
-    updates = flow["updates"] if trains_all else None
-    return attempt * flow_job_mb(input.frames, updates, gpu=FLOW_GPUS > 0)
+def flow_gpus(w):
+    return GPUS if uses_raft(w) else 0
+
+
+def flow_mem_mb(w, input, attempt):
+    """The memory for estimating a flow. It grows with each attempt."""
+    images = input.get("crops") or input.frames
+    return attempt * (flow_job_mb(images, gpu=GPUS > 0) if uses_raft(w) else 1000)
+
+
+def network_weights(w):
+    """The weights of the network for the depth, if the config has its own."""
+    network = sequence(w).settings.pose.network
+    return sequence(w).as_input(network) if isinstance(network, str) else []
+
+
+def training_mem_mb(w, input, attempt):
+    """The memory for training all of RAFT on whole frames. It grows with each attempt."""
+    return attempt * flow_job_mb(
+        input.frames, sequence(w).settings.flow.updates, gpu=GPUS > 0
+    )
+
+
+# --- Scores and exports ---
+
+
+def results_of_cycle(w):
+    """The pose and the flow of a cycle, and RAFT's own flow if our method finetunes it."""
+    s, k = sequence(w), int(w.cycle)
+    return {
+        "pose": s.file(s.plan.poses[k]),
+        "flow": s.file(s.plan.flows[k]),
+        "network_flow": s.file(s.plan.network_flows[k]) if s.plan.network_flows else [],
+    }
+
+
+def all_scores(w):
+    """The scores of all sequences. Ends the run if files of Human3.6M are missing."""
+    if config["human36m"] and not config["allow_missing"]:
+        with exit_on_input_error():
+            dataset.check_human36m()
+    return dataset.score_files()
+
+
+def check_opensim(w):
+    """No files, but ends the run before its first job if the package opensim is missing."""
+    if not deploys_software(workflow) and importlib.util.find_spec("opensim") is None:
+        remedy = "type .venv/bin/pip install opensim; it exists for Python 3.11 to 3.13"
+        sys.exit(f"pose.mot: needs the package opensim ({remedy})")
+    return []

@@ -1,12 +1,14 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
-rule pose_export:
+
+
+rule export_pose:
     """The pose before and after the method."""
     input:
         unpack(pose_before_and_after),
     output:
         f"{RESULTS}/pose.{{format}}",
     log:
-        f"{LOGS}/pose.{{format}}.log",
+        f"{LOGS}/export_pose.{{format}}.log",
     wildcard_constraints:
         format=r"npz|csv|bvh|trc|c3d|coco\.json",
     priority: POSE_PRIORITY
@@ -18,50 +20,50 @@ rule pose_export:
         "../scripts/export_pose.py"
 
 
-rule opensim_export:
+rule export_opensim:
     """The pose after the method as a motion of OpenSim, with its scaled model."""
     input:
         unpack(pose_before_and_after),
         check_opensim,
     output:
-        f"{RESULTS}/pose.mot",
-        f"{RESULTS}/pose.osim",
+        motion=f"{RESULTS}/pose.mot",
+        model=f"{RESULTS}/pose.osim",
     log:
-        f"{LOGS}/pose.mot.log",
+        f"{LOGS}/export_opensim.log",
     conda:
         OPENSIM_ENVIRONMENT
     params:
-        code=code_digest("export_pose.py"),
+        code=code_digest("export_opensim.py"),
     script:
-        "../scripts/export_pose.py"
+        "../scripts/export_opensim.py"
 
 
-rule openpose_export:
+rule export_openpose:
     """The pose after the method in the format of OpenPose, one file per frame."""
     input:
         unpack(pose_before_and_after),
     output:
         directory(f"{RESULTS}/openpose"),
     log:
-        f"{LOGS}/openpose.log",
+        f"{LOGS}/export_openpose.log",
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("export_pose.py"),
+        code=code_digest("export_openpose.py"),
     script:
-        "../scripts/export_pose.py"
+        "../scripts/export_openpose.py"
 
 
-rule flow_export:
+rule export_flow:
     """The flow after the method, one file per pair of frames."""
     input:
         # For the numbers of the frames: frames.h5 may be deleted.
-        pose=result("pose_0.h5"),
+        estimate=result("pose_0"),
         flow=lambda w: flows(w)[-1],
     output:
         directory(f"{RESULTS}/flow/{{format}}"),
     log:
-        f"{LOGS}/flow.{{format}}.log",
+        f"{LOGS}/export_flow.{{format}}.log",
     wildcard_constraints:
         format="flo|kitti",
     conda:

@@ -1,9 +1,10 @@
+# Downloads stay in this folder, also with a default storage provider.
 rule fetch_download:
     """Download the files of a package, and list them in a manifest."""
     output:
-        f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256",
+        local(f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"),
     log:
-        f"{DOWNLOADS}/logs/{{package}}.log",
+        local(f"{DOWNLOADS}/logs/{{package}}/fetch_download.log"),
     localrule: True
     conda:
         ENVIRONMENT
@@ -18,18 +19,19 @@ rule fetch_download:
 rule unpack_download:
     """Unpack a file of a download, or a folder, whose manifest is the output."""
     input:
-        f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256",
+        local(f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"),
     output:
-        f"{DOWNLOADS}/{{package}}/{{member}}",
+        local(f"{DOWNLOADS}/{{package}}/{{member}}"),
     log:
-        f"{DOWNLOADS}/logs/{{package}}/{{member}}.log",
+        local(f"{DOWNLOADS}/logs/{{package}}/{{member}}/unpack_download.log"),
     wildcard_constraints:
         member="(?!fetched/).+",
     localrule: True
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("unpack_download.py"),
+        # No digest: unpacking again would repeat all that is made from the file.
+        code="",
     script:
         "../scripts/unpack_download.py"
 
@@ -38,10 +40,9 @@ rule fetch:
     """Only download: everything that the config needs."""
     input:
         [
-            f"{DOWNLOADS}/{package}/fetched/VERIFIED.sha256"
-            for package in config["downloads"]
-            # Only if it is used.
-            if package != "mediapipe"
+            local(f"{DOWNLOADS}/{package}/fetched/VERIFIED.sha256")
+            for package in dataset.variants[""].downloads
+            if package in config["downloads"]
         ],
-        lambda w: dataset.downloads(),
+        lambda w: [local(path) for path in dataset.downloads()],
     localrule: True

@@ -1,16 +1,16 @@
-# Figures, videos and pages of sequences. They read copies of a few frames and flows (`moment`,
-# `small_frames`), as frames.h5 and the flows may be deleted.
-rule moment:
+# Figures, videos and pages of sequences. They read copies of a few frames and flows (moment.h5,
+# small_frames.h5), as frames.h5 and the flows may be deleted.
+rule extract_preview:
     """The pair of frames that the figure shows, with its flows."""
     input:
-        frames=result("frames.h5"),
+        frames=result("frames"),
         true_flow=true_flow,
         flow_scores=lambda w: first_and_last(flow_scores(w)),
         flows=lambda w: first_and_last(flows(w)),
     output:
         f"{CACHE}/moment.h5",
     log:
-        f"{LOGS}/moment.log",
+        f"{LOGS}/extract_preview.log",
     conda:
         ENVIRONMENT
     params:
@@ -19,50 +19,47 @@ rule moment:
         "../scripts/extract_preview.py"
 
 
-# The figures of a sequence, and what each shows.
-FIGURES = {
-    "figure": "what changed",
-    "angles": "joint angles over time",
-}
-
-
-rule figure:
+rule draw_figures:
     """What the method did to a sequence, in two figures."""
     input:
-        truth=f"{CACHE}/truth.h5",
+        truth=result("truth"),
         poses=lambda w: first_and_last(poses(w)),
-        moment=f"{CACHE}/moment.h5",
+        preview=f"{CACHE}/moment.h5",
         pose_scores=f"{CACHE}/pose_scores.h5",
         flow_scores=flow_scores,
     output:
-        [
-            report(
-                f"{RESULTS}/{name}.png",
-                caption=f"../report/{name}.rst",
-                category="Sequences",
-                labels={"sequence": "{sequence}", "picture": shows},
-            )
-            for name, shows in FIGURES.items()
-        ],
-        pdf=[f"{RESULTS}/{name}.pdf" for name in FIGURES],
+        figure=report(
+            f"{RESULTS}/figure.png",
+            caption="../report/figure.rst",
+            category="Sequences",
+            labels={"sequence": "{sequence}", "picture": "what changed"},
+        ),
+        angles=report(
+            f"{RESULTS}/angles.png",
+            caption="../report/angles.rst",
+            category="Sequences",
+            labels={"sequence": "{sequence}", "picture": "joint angles over time"},
+        ),
+        figure_pdf=f"{RESULTS}/figure.pdf",
+        angles_pdf=f"{RESULTS}/angles.pdf",
     log:
-        f"{LOGS}/figure.log",
+        f"{LOGS}/draw_figures.log",
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("draw_figure.py"),
+        code=code_digest("draw_figures.py"),
     script:
-        "../scripts/draw_figure.py"
+        "../scripts/draw_figures.py"
 
 
-rule small_frames:
+rule shrink_frames:
     """The frames of a sequence as small JPEGs."""
     input:
-        frames=result("frames.h5"),
+        frames=result("frames"),
     output:
         f"{CACHE}/small_frames.h5",
     log:
-        f"{LOGS}/small_frames.log",
+        f"{LOGS}/shrink_frames.log",
     conda:
         ENVIRONMENT
     params:
@@ -71,11 +68,11 @@ rule small_frames:
         "../scripts/shrink_frames.py"
 
 
-rule comparison_page:
+rule draw_comparison_page:
     """Frames, poses and curves of a sequence in a browser: one file, which needs no network."""
     input:
         frames=f"{CACHE}/small_frames.h5",
-        truth=result("truth.h5"),
+        truth=result("truth"),
         poses=lambda w: first_and_last(poses(w)),
         pose_scores=f"{CACHE}/pose_scores.h5",
         flow_scores=lambda w: first_and_last(flow_scores(w)),
@@ -87,37 +84,36 @@ rule comparison_page:
             labels={"sequence": "{sequence}", "shows": "before and after"},
         ),
     log:
-        f"{LOGS}/comparison_page.log",
+        f"{LOGS}/draw_comparison_page.log",
     conda:
         ENVIRONMENT
     params:
-        cycles=lambda w: sequence(w).config["cycles"],
+        cycles=lambda w: sequence(w).settings.cycles,
         code=code_digest("draw_comparison_page.py"),
     script:
         "../scripts/draw_comparison_page.py"
 
 
-rule comparison:
+rule draw_comparison:
     """The video of a sequence with its poses and flows."""
     input:
         video=video,
-        truth=result("truth.h5"),
+        truth=result("truth"),
         poses=lambda w: first_and_last(poses(w)),
         flows=lambda w: first_and_last(flows(w)),
     output:
         f"{RESULTS}/comparison.mp4",
     log:
-        f"{LOGS}/comparison.log",
+        f"{LOGS}/draw_comparison.log",
     benchmark:
-        f"{LOGS}/comparison.benchmark.tsv"
+        f"{LOGS}/draw_comparison.benchmark.tsv"
     conda:
         ENVIRONMENT
     threads: 4
     params:
-        video=lambda w: sequence(w).entry["video"],
-        fps=lambda w: sequence(w).entry["fps"],
-        cycles=lambda w: sequence(w).config["cycles"],
-        content=lambda w: content(video(w)),
+        fps=fps,
+        cycles=lambda w: sequence(w).settings.cycles,
+        content=content(video),
         code=code_digest("draw_comparison.py"),
     script:
         "../scripts/draw_comparison.py"

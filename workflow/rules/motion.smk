@@ -1,5 +1,9 @@
 # What a person does: ranges of motion, repetitions and steps, and a video and a page that show them.
-rule motion:
+
+MOTIONS = [f"{TABLES}/{name}/motion.csv" for name in SEQUENCES]
+
+
+rule measure_motion:
     """The ranges of motion, repetitions and steps of a sequence."""
     input:
         unpack(pose_before_and_after),
@@ -7,27 +11,26 @@ rule motion:
         csv=f"{RESULTS}/motion.csv",
         md=f"{RESULTS}/motion.md",
     log:
-        f"{LOGS}/motion.log",
+        f"{LOGS}/measure_motion.log",
     # After pose.csv.
     priority: POSE_PRIORITY - 1
     conda:
         ENVIRONMENT
     params:
-        has_height=has_height,
         code=code_digest("measure_motion.py"),
     script:
         "../scripts/measure_motion.py"
 
 
-rule motions:
+rule join_motions:
     """The motion of all sequences, with a row for each."""
     input:
-        expand(rules.motion.output.csv, sequence=SEQUENCES),
+        MOTIONS,
     output:
         csv=update(f"{TABLES}/motion.csv"),
         md=update(f"{TABLES}/motion.md"),
     log:
-        f"{FOLDER}/logs/{DATASET}/motions.log",
+        f"{FOLDER}/logs/{DATASET}/join_motions.log",
     localrule: True
     conda:
         ENVIRONMENT
@@ -38,18 +41,26 @@ rule motions:
         "../scripts/join_motions.py"
 
 
-# That table with the videos of earlier runs. Only made on request.
-use rule motions as all_motions with:
+rule all_motions:
+    """That table with the videos of earlier runs."""
     input:
-        lambda w: with_earlier_runs(rules.motions.input, TABLES, "*/motion.csv"),
+        lambda w: with_earlier_runs(MOTIONS, TABLES, "*/motion.csv"),
     output:
         csv=update(f"{TABLES}/all_motions.csv"),
         md=update(f"{TABLES}/all_motions.md"),
     log:
         f"{FOLDER}/logs/{DATASET}/all_motions.log",
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        dataset=DATASET,
+        code=code_digest("all_motions.py"),
+    script:
+        "../scripts/all_motions.py"
 
 
-rule overlay:
+rule draw_overlay:
     """The video of a sequence with its refined pose."""
     input:
         unpack(pose_before_and_after),
@@ -57,26 +68,25 @@ rule overlay:
     output:
         f"{RESULTS}/overlay.mp4",
     log:
-        f"{LOGS}/overlay.log",
+        f"{LOGS}/draw_overlay.log",
     benchmark:
-        f"{LOGS}/overlay.benchmark.tsv"
+        f"{LOGS}/draw_overlay.benchmark.tsv"
     conda:
         ENVIRONMENT
     threads: 4
     params:
-        video=lambda w: sequence(w).entry["video"],
-        fps=lambda w: sequence(w).entry["fps"],
-        content=lambda w: content(video(w)),
+        fps=fps,
+        content=content(video),
         code=code_digest("draw_overlay.py"),
     script:
         "../scripts/draw_overlay.py"
 
 
-rule page:
+rule draw_page:
     """The overlay, the angles and the tables in a browser."""
     input:
         unpack(pose_before_and_after),
-        overlay=rules.overlay.output[0],
+        overlay=f"{RESULTS}/overlay.mp4",
     output:
         report(
             f"{RESULTS}/page.html",
@@ -85,11 +95,10 @@ rule page:
             labels={"sequence": "{sequence}", "shows": "motion"},
         ),
     log:
-        f"{LOGS}/page.log",
+        f"{LOGS}/draw_page.log",
     conda:
         ENVIRONMENT
     params:
-        has_height=has_height,
         further_targets=lambda w: list_further_targets(dataset, w.sequence),
         code=code_digest("draw_page.py"),
     script:

@@ -1,14 +1,16 @@
 # Errors of each frame and joint, and their means in tables.
-rule pose_scores:
+
+
+rule score_poses:
     """How far the poses of all cycles are from the ground truth and the detections."""
     input:
-        truth=result("truth.h5"),
+        truth=result("truth"),
         poses=poses,
-        keypoints=result("keypoints.h5"),
+        keypoints=result("keypoints"),
     output:
         f"{CACHE}/pose_scores.h5",
     log:
-        f"{LOGS}/pose_scores.log",
+        f"{LOGS}/score_poses.log",
     conda:
         ENVIRONMENT
     params:
@@ -17,45 +19,37 @@ rule pose_scores:
         "../scripts/score_poses.py"
 
 
-# Separate from pose_scores: a new metric of poses needs no flows, which may be deleted.
-rule flow_scores:
+# Separate from score_poses: a new metric of poses needs no flows, which may be deleted.
+rule score_flow:
     """How far a cycle's flow is from the true motion, and from that of its pose."""
     input:
-        truth=result("truth.h5"),
+        unpack(results_of_cycle),
+        truth=result("truth"),
         true_flow=true_flow,
-        pose=lambda w: sequence(w).pose(int(w.cycle)),
-        flow=lambda w: sequence(w).flow(int(w.cycle)),
         # For the photometric error, on the same pixels in every cycle.
-        frames=result("frames.h5"),
-        estimate=result("pose_0.h5"),
-        keypoints=result("keypoints.h5"),
+        frames=result("frames"),
+        estimate=result("pose_0"),
+        keypoints=result("keypoints"),
     output:
         f"{CACHE}/flow_scores_{{cycle}}.h5",
     log:
-        f"{LOGS}/flow_scores_{{cycle}}.log",
+        f"{LOGS}/score_flow.{{cycle}}.log",
     wildcard_constraints:
         # Cycle 0, too.
         cycle=r"\d+",
     conda:
         ENVIRONMENT
     params:
-        paper=is_paper,
+        as_paper=is_paper,
         code=code_digest("score_flow.py"),
     script:
         "../scripts/score_flow.py"
 
 
-rule table:
-    """Mean metrics of every sequence and cycle, and for Human3.6M of every action."""
+rule make_tables:
+    """Mean metrics of every sequence and cycle, of the data set, and for Human3.6M of every action."""
     input:
-        check_human36m,
-        poses=expand(f"{CACHE}/pose_scores.h5", sequence=SEQUENCES),
-        # All cycles of a sequence, then those of the next one.
-        flows=expand(
-            f"{CACHE}/flow_scores_{{cycle}}.h5",
-            sequence=SEQUENCES,
-            cycle=range(config["cycles"] + 1),
-        ),
+        unpack(all_scores),
     output:
         # `update` keeps the old table if the job fails.
         csv=report(
@@ -65,29 +59,37 @@ rule table:
             labels={"shows": "means of every sequence and cycle"},
         ),
         md=update(f"{TABLES}/table.md"),
+        summary_csv=update(f"{TABLES}/summary.csv"),
+        summary_md=update(f"{TABLES}/summary.md"),
+        summary_tex=report(
+            update(f"{TABLES}/summary.tex"),
+            caption="../report/summary.rst",
+            category="Data set",
+            labels={"shows": "means and intervals, for LaTeX"},
+        ),
         by_action=update(
             multiext(f"{TABLES}/by_action", ".csv", ".md", ".tex")
             if config["human36m"]
             else []
         ),
     log:
-        f"{FOLDER}/logs/{DATASET}/table.log",
+        f"{FOLDER}/logs/{DATASET}/make_tables.log",
     # This job is too short for the queue of a cluster.
     localrule: True
     conda:
         ENVIRONMENT
     params:
         dataset=DATASET,
-        sequences=list(SEQUENCES),
+        sequences=SEQUENCES,
         left_out=dataset.left_out,
         recordings={
-            name: [item.get("subject", ""), item.get("action", "")]
-            for name, item in SEQUENCES.items()
-            if "subject" in item or "action" in item
+            name: [item.get("subject") or "", item.get("action") or ""]
+            for name, item in dataset.sequences.items()
+            if item.get("subject") or item.get("action")
         },
-        code=code_digest("make_table.py"),
+        code=code_digest("make_tables.py"),
     script:
-        "../scripts/make_table.py"
+        "../scripts/make_tables.py"
 
 
 rule current_table:
@@ -99,18 +101,18 @@ rule current_table:
         csv=update(f"{FOLDER}/table.csv"),
         md=update(f"{FOLDER}/table.md"),
     log:
-        f"{FOLDER}/logs/table.log",
+        f"{FOLDER}/logs/current_table.log",
     localrule: True
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("join_tables.py"),
+        code=code_digest("current_table.py"),
     script:
-        "../scripts/join_tables.py"
+        "../scripts/current_table.py"
 
 
-# The tables of this config and of all other data sets in the results, as one. Only made on request.
-use rule current_table as all_runs with:
+rule all_runs:
+    """The tables of this config and of all other data sets in the results, as one."""
     input:
         lambda w: with_earlier_runs([f"{TABLES}/table.csv"], FOLDER, "*/table.csv"),
     output:
@@ -118,33 +120,13 @@ use rule current_table as all_runs with:
         md=update(f"{FOLDER}/all_runs.md"),
     log:
         f"{FOLDER}/logs/all_runs.log",
-
-
-rule summary:
-    """Mean metrics of the data set in every cycle, with intervals, for papers."""
-    input:
-        poses=rules.table.input.poses,
-        flows=rules.table.input.flows,
-    output:
-        csv=update(f"{TABLES}/summary.csv"),
-        md=update(f"{TABLES}/summary.md"),
-        tex=report(
-            update(f"{TABLES}/summary.tex"),
-            caption="../report/summary.rst",
-            category="Data set",
-            labels={"shows": "means and intervals, for LaTeX"},
-        ),
-    log:
-        f"{FOLDER}/logs/{DATASET}/summary.log",
     localrule: True
     conda:
         ENVIRONMENT
     params:
-        dataset=DATASET,
-        sequences=list(SEQUENCES),
-        code=code_digest("make_summary.py"),
+        code=code_digest("all_runs.py"),
     script:
-        "../scripts/make_summary.py"
+        "../scripts/all_runs.py"
 
 
 rule verify:
@@ -157,4 +139,4 @@ rule verify:
     params:
         folder=FOLDER,
     script:
-        "../scripts/verify_results.py"
+        "../scripts/verify.py"

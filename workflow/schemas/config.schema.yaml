@@ -1,558 +1,1318 @@
-# The schema of the config. Error messages show a key's `description`: the values that are allowed.
-# `make docs` writes its `meaning` and its default to config/README.md.
-# workflow/scripts/planning/configuration.py has the defaults that differ in `mode: paper`.
+# `make docs` generates this file from workflow/scripts/planning/configuration.py.
 $schema: https://json-schema.org/draft/2020-12/schema
-type: object
-additionalProperties: false
-required: [dataset, flow]
-properties:
-  dataset:
-    meaning: name of the data set; results are in `results/<dataset>/<sequence>/`
-    type: string
-    pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
-    description: letters, digits, dashes, underscores and spaces
-  results:
-    meaning: folder for all results
-    type: string
-    # Snakemake would read braces as wildcards.
-    pattern: ^[^{}]*[^{}/]$
-    default: results
-    description: a folder, without braces and without a slash at its end
-  mode:
-    meaning: "`paper` computes what [the authors' code](../docs/paper.md) computes, including its errors"
-    enum: [default, paper]
-    default: default
-    description: default or paper
-  cycles:
-    meaning: "how often the pose is refined and the flow adapted; 2 with `mode: paper`"
-    type: integer
-    minimum: 1
-    default: 1
-    description: a whole number from 1
-  windows:
-    meaning: >-
-      number of jobs for the flow of a long video; RAFT is finetuned for each. It must be 1 with `mode: paper`
-    type: integer
-    minimum: 1
-    default: 1
-    description: a whole number from 1
-  device:
-    meaning: "`cpu`, `cuda`, or `auto` for a GPU if there is one"
-    enum: [auto, cpu, cuda]
-    default: auto
-    description: auto, cpu or cuda
-  mediapipe_model:
-    meaning: MediaPipe's network for the joints. Its model "heavy" did not improve the refined poses
-    $ref: "#/$defs/path"
-    default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
-  allow_missing:
-    meaning: "`true` leaves out sequences whose files are missing"
-    type: boolean
-    default: false
-    description: true or false
-  ablation:
-    meaning: "[variants to compare](#ablation)"
-    type: object
-    default: {}
-    properties: {}
-    additionalProperties:
-      type: object
-      additionalProperties: false
-      minProperties: 1
-      properties: {compared_with: {}, mode: {}, cycles: {}, flow: {}, pose: {}, paper: {}}
-      description: the keys that this variant changes, as in config/ablation.yaml
-    description: the name of each variant, and the keys that it changes
-  downloads:
-    meaning: "[files to download](#downloads)"
-    type: object
-    default: {}
-    propertyNames:
-      $ref: "#/$defs/download_name"
-    properties:
-      # The networks of MediaPipe Pose. The package is not installed.
-      mediapipe:
-        $ref: "#/$defs/download"
-        default:
-          requirement: mediapipe==0.10.21
-          sha256: 956eb1ebc275c629e61b085b2cab89c3a5b9e93bad1bb107348d98dafb5a4bb5
-    additionalProperties: {$ref: "#/$defs/download"}
-  keep:
-    type: object
-    additionalProperties: false
-    default: {}
-    properties:
-      frames:
-        meaning: "`false` deletes `frames.h5` and `crops.h5` when the run no longer needs them"
-        $ref: "#/$defs/switch"
-        default: true
-      flows:
-        meaning: the same for flows and finetuned weights
-        $ref: "#/$defs/switch"
-        default: true
-  exports:
-    meaning: list of [further files](../docs/exports.md) for every sequence
-    type: array
-    default: []
-    items:
-      enum: [pose.npz, pose.csv, pose.bvh, pose.trc, pose.c3d, pose.mot, pose.coco.json, openpose, flow/flo, flow/kitti, motion.csv, page.html, overlay.mp4, comparison.html, comparison.mp4]
-    description: a list of the names in docs/exports.md
-  human36m:
-    type: [object, "null"]
-    default: null
-    additionalProperties: false
-    properties:
-      folder:
-        meaning: the videos of [Human3.6M](../README.md#human36m)
-        $ref: "#/$defs/path"
-        default: data/h36m
-      labels_3d:
-        meaning: VideoPose3D's 3D labels
-        $ref: "#/$defs/path"
-        default: data/h36m/data_3d_h36m.npz
-      labels_2d:
-        meaning: its 2D labels
-        $ref: "#/$defs/path"
-        default: data/h36m/data_2d_h36m_gt.npz
-      raw:
-        meaning: to make both label files, the folder or `.tgz` of each subject's `D3_Positions`
-        type: object
-        default: {}
-        properties: {}
-        additionalProperties: {$ref: "#/$defs/path"}
-        description: for each subject, the path of a folder or an archive
-      joints_2d:
-        meaning: 17 or 32 joints in labels made from `raw`
-        enum: [17, 32]
-        default: 17
-        description: 17 or 32
-      metro:
-        meaning: folder of the poses; `null` uses our network. If the default folder does not exist, the download `metro` is used
-        type: [string, "null"]
-        description: the path of a folder, or null
-        default: metro_estimates_h36m
-      dcpose:
-        meaning: folder of the keypoints; the same with the download `dcpose`
-        $ref: "#/$defs/path"
-        default: dcpose_estimates_h36m
-      subjects:
-        meaning: subjects to use
-        type: array
-        minItems: 1
-        default: [S9, S11]
-        items: {enum: [S1, S5, S6, S7, S8, S9, S11]}
-        description: a list of S1, S5, S6, S7, S8, S9, S11
-      cameras:
-        meaning: cameras to use
-        type: array
-        minItems: 1
-        default: ["60457274"]
-        items: {enum: ["54138969", "55011271", "58860488", "60457274"]}
-        description: "a list of \"54138969\", \"55011271\", \"58860488\", \"60457274\""
-      without_shifted:
-        meaning: "`true` leaves out three recordings of S9 whose labels are shifted"
-        $ref: "#/$defs/switch"
-        default: false
-  # Before the check, `video`, `videos` and the path of a table in `sequences` are replaced by the
-  # sequences that they stand for.
-  video:
-    meaning: one video, or a folder of images. Set this, `videos`, `sequences` or `human36m`
-    type: [string, "null"]
-    default: null
-    description: the path of a video, or of a folder of images
-  videos:
-    meaning: a folder of videos
-    type: [string, "null"]
-    default: null
-    description: the path of a folder of videos
-  sequences:
-    meaning: the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table
-    type: object
-    default: {}
-    description: the name and the files of each sequence, or the path of a table
-    propertyNames:
-      $ref: "#/$defs/name"
-    properties: {}
-    additionalProperties:
-      type: object
-      additionalProperties: false
-      required: [video]
-      properties:
-        video:
-          meaning: a video, or a folder of numbered images
-          $ref: "#/$defs/path"
-        fps: {$ref: "#/$defs/fps"}
-        focal_length: {$ref: "#/$defs/focal_length"}
-        intrinsics: {$ref: "#/$defs/intrinsics"}
-        height: {$ref: "#/$defs/height"}
-        crop: {$ref: "#/$defs/crop"}
-        person: {$ref: "#/$defs/person"}
-        frames:
-          type: object
-          additionalProperties: false
-          properties:
-            first: {$ref: "#/$defs/index"}
-            step: {$ref: "#/$defs/step"}
-            rate: {$ref: "#/$defs/rate"}
-            count: {$ref: "#/$defs/count"}
-            start: {$ref: "#/$defs/seconds"}
-            end: {$ref: "#/$defs/seconds"}
-            width: {$ref: "#/$defs/side"}
-            max_side: {$ref: "#/$defs/side"}
-        estimates:
-          meaning: "`pose` and `keypoints`, each in one of [these formats](../docs/own-estimates.md#formats)"
-          type: object
-          if:
-            anyOf:
-              - {required: [pose]}
-              - {required: [keypoints], properties: {keypoints: {type: object}}}
-          then: {$ref: "#/$defs/estimates"}
-          else: {$ref: "#/$defs/estimates_in_short"}
-        truth:
-          meaning: ground truth of the joints
-          $ref: "#/$defs/truth"
-          default: {format: none}
-        true_flow:
-          meaning: ground truth of the flow
-          $ref: "#/$defs/true_flow"
-        subject:
-          meaning: label for the table
-          $ref: "#/$defs/text"
-        action:
-          meaning: label for the table
-          $ref: "#/$defs/text"
-  fps:
-    meaning: frame rate of the recording, for images and slow motion; `frames` then refers to the corrected times
-    $ref: "#/$defs/fps"
-    default: null
-  focal_length:
-    meaning: >-
-      `1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file, or is 0.85 of
-      the image's longer side
-    $ref: "#/$defs/focal_length"
-    default: null
-  intrinsics:
-    meaning: >-
-      `[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set, `focal_length` is not
-      used. Human3.6M's sequences have theirs already
-    $ref: "#/$defs/intrinsics"
-    default: null
-  height:
-    meaning: the person's height in m, which scales joints, path and speed
-    $ref: "#/$defs/height"
-    default: null
-  crop:
-    meaning: "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the whole image"
-    $ref: "#/$defs/crop"
-    default: null
-  person:
-    meaning: "`largest`, or a number in `people.png`"
-    $ref: "#/$defs/person"
-    default: largest
-  frames:
-    type: object
-    additionalProperties: false
-    default: {}
-    properties:
-      first:
-        meaning: the first frame used, counted from 0 at `start`
-        $ref: "#/$defs/index"
-        default: 1
-      step:
-        meaning: use every n-th frame; 5 unless `rate` is set
-        $ref: "#/$defs/step"
-        default: null
-      rate:
-        meaning: instead of `step`, use about this many frames per second
-        $ref: "#/$defs/rate"
-        default: null
-      count:
-        meaning: use at most this many frames
-        $ref: "#/$defs/count"
-        default: null
-      start:
-        meaning: start of the part to use, in seconds
-        $ref: "#/$defs/seconds"
-        default: null
-      end:
-        meaning: its end
-        $ref: "#/$defs/seconds"
-        default: null
-      width:
-        meaning: scale the crop to this width in px
-        $ref: "#/$defs/side"
-        default: null
-      max_side:
-        meaning: instead of `width`, scale it down until no side is longer
-        $ref: "#/$defs/side"
-        default: null
-  flow:
-    type: object
-    additionalProperties: false
-    if: {properties: {model: {const: dis}}}
-    else: {required: [weights]}
-    properties:
-      model:
-        meaning: >-
-          `raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster and serves the
-          pose nearly as well
-        enum: [raft_large, raft_small, dis]
-        default: raft_large
-        description: raft_large, raft_small or dis
-      weights:
-        meaning: checkpoint of RAFT, from its authors or torchvision; required unless the model is `dis`
-        $ref: "#/$defs/path"
-      updates:
-        meaning: RAFT's updates for each pair of frames; 6 were as accurate in all clips tried
-        type: integer
-        minimum: 1
-        default: 20
-        description: a whole number from 1
-      passes:
-        meaning: "passes over the sequence in each finetuning; 8 with `mode: paper`"
-        type: integer
-        minimum: 1
-        default: 5
-        description: a whole number from 1
-      precision:
-        meaning: "`exact` is float32, `fast` is bfloat16, and `auto` is `fast` where the hardware supports it"
-        enum: [auto, exact, fast]
-        default: auto
-        description: auto, exact or fast
-      adaptation:
-        meaning: >-
-          how [the pose improves the flow](../docs/method.md#adapting-the-flow). `fuse` estimates it again on
-          crops of the person. `finetune` also trains RAFT's last layers, and `finetune_all` all of RAFT. `none`
-          keeps the flow
-        enum: [finetune, finetune_all, fuse, none]
-        default: finetune
-        description: finetune, finetune_all, fuse or none
-  pose_first:
-    meaning: >-
-      `true` refines the pose against the flow at its joints alone, and makes only the `exports` by default. Dense
-      flow, scores and figures are made on request. HDF5 files and logs are in the subfolder `cache`
-    $ref: "#/$defs/switch"
-    default: false
-  pose:
-    type: object
-    additionalProperties: false
-    default: {}
-    properties:
-      network:
-        meaning: whether [our networks](../docs/lifter.md) correct MediaPipe's depth and feet, or a file with other weights for the depth
-        type: [boolean, string]
-        default: true
-        description: true, false, or the path of weights from training/train_lifter.py
-      repair:
-        meaning: whether left/right swaps and outliers are repaired
-        $ref: "#/$defs/switch"
-        default: true
-      follow_flow:
-        meaning: "`false` uses the flow only for the repair and for foot contacts"
-        $ref: "#/$defs/switch"
-        default: true
-      smooth:
-        meaning: "`gaussian` or `savitzky_golay` only smooths the estimate, for comparison. It ignores a camera's motion"
-        enum: [gaussian, savitzky_golay, null]
-        default: null
-        description: gaussian, savitzky_golay or null
-  # How `mode: paper` refines the pose. Only this mode has these keys.
-  paper:
-    type: object
-    additionalProperties: false
-    properties:
-      steps:
-        meaning: "maximum number of Adam's steps for the pose, with `mode: paper`"
-        type: integer
-        minimum: 1
-        default: 1500
-        description: a whole number from 1
-      learning_rate:
-        meaning: their learning rate
-        type: number
-        exclusiveMinimum: 0
-        default: 1.0e-3
-        description: a number above 0
-      weights:
-        type: object
-        additionalProperties: false
-        default: {}
-        properties:
-          prior:
-            meaning: weight of the estimate in [the paper's energy](../docs/paper.md#5-pose-optimisation)
-            $ref: "#/$defs/weight"
-            default: 400
-          temporal:
-            meaning: weight of the joints' motion
-            $ref: "#/$defs/weight"
-            default: 300
-          bones:
-            meaning: weight of changing bone lengths
-            $ref: "#/$defs/weight"
-            default: 10000
-          camera:
-            meaning: weight of the camera's motion
-            $ref: "#/$defs/weight"
-            default: 0.1
-          keypoints:
-            meaning: weight of the keypoints
-            $ref: "#/$defs/weight"
-            default: 0.01
-          flow:
-            meaning: weight of the flow
-            $ref: "#/$defs/weight"
-            default: 0.01
-# workflow/scripts/planning/formats.py adds pose, keypoints, truth and true_flow.
 $defs:
-  estimates:
+  Download:
     additionalProperties: false
-    properties:
-      pose: {$ref: "#/$defs/pose"}
-      keypoints: {$ref: "#/$defs/keypoints"}
-  # The short form, for MediaPipe, and for METRO with keypoints of DCPose.
-  estimates_in_short:
-    properties:
-      format:
-        enum: [mediapipe, metro, people]
-        description: mediapipe, metro or people
-    if: {required: [format], properties: {format: {const: people}}}
-    then:
-      additionalProperties: false
-      required: [file]
-      properties:
-        format: {}
-        file: {$ref: "#/$defs/path"}
-    else: {$ref: "#/$defs/other_estimates_in_short"}
-  other_estimates_in_short:
-    if: {required: [format], properties: {format: {const: metro}}}
-    then:
-      additionalProperties: false
-      required: [file, keypoints]
-      properties:
-        format: {}
-        file: {$ref: "#/$defs/path"}
-        keypoints: {$ref: "#/$defs/path"}
-    else:
-      additionalProperties: false
-      required: [file, camera]
-      properties:
-        format: {}
-        file: {$ref: "#/$defs/path"}
-        camera: {$ref: "#/$defs/text"}
-  download:
-    type: object
-    additionalProperties: false
-    description: "url, with or without sha256; or requirement and sha256; or gdrive; or file and sha256 with url, requirement or both"
-    oneOf:
-      - {required: [url], propertyNames: {enum: [url, sha256]}}
-      - {required: [requirement, sha256], maxProperties: 2}
-      - {required: [gdrive], maxProperties: 1}
-      - {required: [file, sha256], minProperties: 3, propertyNames: {enum: [file, sha256, url, requirement]}}
+    description: Where a file or a folder is downloaded from (config/README.md, Downloads).
     properties:
       file:
-        type: string
-        pattern: ^\w[\w.-]*$
-        description: the name of a file in the archive, without its folder
+        anyOf:
+        - pattern: ^\w[\w.-]*$
+          type: string
+        - type: 'null'
+        default: null
+        title: File
       url:
-        type: string
-        pattern: ^https?://[^/]+/.*[^/]$
-        description: the address of a file, starting with http:// or https://
+        anyOf:
+        - pattern: ^https?://[^/]+/.*[^/]$
+          type: string
+        - type: 'null'
+        default: null
+        title: Url
       requirement:
-        type: string
-        pattern: ^[A-Za-z0-9._-]+==[A-Za-z0-9._+-]+$
-        description: a package and its exact version, name==version
+        anyOf:
+        - pattern: ^[\w.-]+==[\w.+-]+$
+          type: string
+        - type: 'null'
+        default: null
+        title: Requirement
       gdrive:
-        type: string
-        pattern: ^[A-Za-z0-9_-]{25,}$
-        description: the id of a public folder on Google Drive, which is the last part of its address
+        anyOf:
+        - pattern: ^[\w-]{25,}$
+          type: string
+        - type: 'null'
+        default: null
+        title: Gdrive
       sha256:
+        anyOf:
+        - pattern: ^[0-9a-f]{64}$
+          type: string
+        - type: 'null'
+        default: null
+        title: Sha256
+    title: Download
+    type: object
+  EnergySettings:
+    additionalProperties: false
+    description: 'The weights of the energy of the pose (docs/method.md).
+
+
+      Each residual is divided by its sigma, which is the size that it is expected to have. So a
+
+      smaller sigma makes a term stronger. Lengths are in m at the person, also those in the image.
+
+      Time is in units of 0.1 s: a speed of 1 m/s is 0.1 m.'
+    properties:
+      sigma_prior_m:
+        default: 0.05
+        description: expected distance of a joint from the first estimate. A smaller sigma makes its term
+          of [the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in m per 0.1 s
+        exclusiveMinimum: 0
+        title: Sigma Prior M
+        type: number
+      sigma_keypoint_m:
+        default: 0.03
+        description: distance of a projected joint from its keypoint
+        exclusiveMinimum: 0
+        title: Sigma Keypoint M
+        type: number
+      sigma_flow_m:
+        default: 0.03
+        description: difference between a projected joint's motion and the flow
+        exclusiveMinimum: 0
+        title: Sigma Flow M
+        type: number
+      sigma_flow_per_speed:
+        default: 0.2
+        description: fraction of the joint's speed that is added to that, as the flow's error grows with
+          it
+        exclusiveMinimum: 0
+        title: Sigma Flow Per Speed
+        type: number
+      sigma_bone_m:
+        default: 0.01
+        description: rate at which the length of a bone changes
+        exclusiveMinimum: 0
+        title: Sigma Bone M
+        type: number
+      sigma_trunk_m:
+        default: 0.05
+        description: the same from hip to shoulder, where the back bends
+        exclusiveMinimum: 0
+        title: Sigma Trunk M
+        type: number
+      sigma_contact_m:
+        default: 0.02
+        description: speed of an ankle whose foot is on the ground
+        exclusiveMinimum: 0
+        title: Sigma Contact M
+        type: number
+      sigma_stance_m:
+        default: 0.004
+        description: the same if the contact lasts for half a second
+        exclusiveMinimum: 0
+        title: Sigma Stance M
+        type: number
+      sigma_acceleration_m:
+        default: 0.05
+        description: acceleration of a joint relative to the root; more where the estimate moves fast
+        exclusiveMinimum: 0
+        title: Sigma Acceleration M
+        type: number
+      sigma_acceleration_per_speed:
+        default: 0.3
+        description: fraction of the joint's speed that is added to that, as fast limbs accelerate more
+        exclusiveMinimum: 0
+        title: Sigma Acceleration Per Speed
+        type: number
+      sigma_root_xy_m:
+        default: 0.1
+        description: acceleration of the root parallel to the image
+        exclusiveMinimum: 0
+        title: Sigma Root Xy M
+        type: number
+      sigma_root_z_m:
+        default: 0.004
+        description: acceleration of the root in depth. It is small, because errors of the person's size
+          look like motion. In a jump, it rises up to `sigma_root_xy_m`
+        exclusiveMinimum: 0
+        title: Sigma Root Z M
+        type: number
+      sigma_rotation_deg:
+        default: 12.0
+        description: rotation of the whole estimate against the true pose
+        exclusiveMinimum: 0
+        title: Sigma Rotation Deg
+        type: number
+    title: EnergySettings
+    type: object
+  EstimateSettings:
+    anyOf:
+    - additionalProperties: false
+      description: The files of other tools' estimates. What is left out comes from MediaPipe.
+      properties:
+        pose:
+          anyOf:
+          - additionalProperties: false
+            properties:
+              format:
+                const: mediapipe
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              camera:
+                minLength: 1
+                title: Camera
+                type: string
+            required:
+            - format
+            - file
+            - camera
+            title: mediapipe
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: metro
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: metro
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: none
+                title: Format
+                type: string
+            required:
+            - format
+            title: none
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: npz
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: npz
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: people
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              person:
+                anyOf:
+                - minimum: 1
+                  type: integer
+                - const: largest
+                  type: string
+                - type: 'null'
+                default: null
+                title: Person
+            required:
+            - format
+            - file
+            title: people
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: phalp
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: phalp
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: trc
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: trc
+            type: object
+          - type: 'null'
+          default: null
+          description: the 3D pose, in one of [these formats](../docs/own-estimates.md#formats)
+          title: Pose
+        keypoints:
+          anyOf:
+          - additionalProperties: false
+            properties:
+              format:
+                const: coco
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: coco
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: dcpose
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: dcpose
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: mediapipe
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              camera:
+                minLength: 1
+                title: Camera
+                type: string
+            required:
+            - format
+            - file
+            - camera
+            title: mediapipe
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: mmpose
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: mmpose
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: movement
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: movement
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: npz
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: npz
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: openpose
+                title: Format
+                type: string
+              folder:
+                pattern: ^[^{}]*[^{}/]$
+                title: Folder
+                type: string
+            required:
+            - format
+            - folder
+            title: openpose
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: people
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              person:
+                anyOf:
+                - minimum: 1
+                  type: integer
+                - const: largest
+                  type: string
+                - type: 'null'
+                default: null
+                title: Person
+            required:
+            - format
+            - file
+            title: people
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: phalp
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+            required:
+            - format
+            - file
+            title: phalp
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: ultralytics
+                title: Format
+                type: string
+              folder:
+                pattern: ^[^{}]*[^{}/]$
+                title: Folder
+                type: string
+            required:
+            - format
+            - folder
+            title: ultralytics
+            type: object
+          - type: 'null'
+          default: null
+          description: the 2D keypoints. MediaPipe gives whichever of the two is left out
+          title: Keypoints
+      title: EstimateSettings
+      type: object
+    - required:
+      - file
+      type: object
+  FinetuningSettings:
+    additionalProperties: false
+    description: How our method finetunes RAFT.
+    properties:
+      steps:
+        default: 50
+        description: training steps of [our finetuning](../docs/method.md#finetuning)
+        minimum: 1
+        title: Steps
+        type: integer
+      learning_rate:
+        default: 5.0e-05
+        description: Adam's learning rate, which falls from this to 0
+        exclusiveMinimum: 0
+        title: Learning Rate
+        type: number
+    title: FinetuningSettings
+    type: object
+  FlowSettings:
+    additionalProperties: false
+    description: The estimator of the dense optical flow.
+    properties:
+      model:
+        default: raft_large
+        description: '`raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster
+          and serves the pose nearly as well. The next three keys are RAFT''s'
+        enum:
+        - raft_large
+        - raft_small
+        - dis
+        title: Model
         type: string
-        pattern: ^[0-9a-f]{64}$
-        description: 64 hexadecimal digits
-  download_name:
-    type: string
-    pattern: ^[A-Za-z0-9_][A-Za-z0-9_-]*$
-    not: {const: logs}
-    description: letters, digits, dashes and underscores; not "logs"
-  crop:
-    type: [array, string, "null"]
-    pattern: ^person$
-    minItems: 4
-    maxItems: 4
-    items: {type: integer, minimum: 0}
-    allOf:
-      - prefixItems: [{}, {}, {minimum: 1}, {minimum: 1}]
-    description: "[x, y, width, height] in whole video px, person, or null"
-  person:
-    type: [integer, string]
-    minimum: 1
-    pattern: ^largest$
-    description: largest, or a number from 1
+      weights:
+        default: resources/downloads/raft-sintel/raft-sintel.pth
+        description: a checkpoint of RAFT, from its authors, from torchvision or from a finetuning
+        pattern: ^[^{}]+$
+        title: Weights
+        type: string
+      updates:
+        default: 6
+        description: 'RAFT''s updates for each pair of frames; 20 with `mode: paper`'
+        minimum: 1
+        title: Updates
+        type: integer
+      precision:
+        default: auto
+        description: '`exact` is float32, `fast` is bfloat16, and `auto` is `fast` where the hardware
+          supports it. `mode: paper` is always exact'
+        enum:
+        - auto
+        - exact
+        - fast
+        title: Precision
+        type: string
+      adaptation:
+        default: finetune
+        description: '`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow).
+          `finetune` then also trains RAFT toward the result. `none` keeps the first flow. The default
+          for `dis` is `fuse`'
+        enum:
+        - finetune
+        - fuse
+        - none
+        title: Adaptation
+        type: string
+    title: FlowSettings
+    type: object
+  FrameSettings:
+    additionalProperties: false
+    description: Which frames of a video are used, and their size.
+    properties:
+      first:
+        default: 1
+        description: the first frame used, counted from 0 at `start`
+        minimum: 0
+        title: First
+        type: integer
+      step:
+        anyOf:
+        - minimum: 1
+          type: integer
+        - type: 'null'
+        default: null
+        description: use every n-th frame; 5 unless `rate` is set
+        title: Step
+      rate:
+        anyOf:
+        - exclusiveMinimum: 0
+          type: number
+        - type: 'null'
+        default: null
+        description: instead of `step`, use about this many frames per second
+        title: Rate
+      count:
+        anyOf:
+        - minimum: 3
+          type: integer
+        - type: 'null'
+        default: null
+        description: use at most this many frames
+        title: Count
+      start:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: 'null'
+        default: null
+        description: start of the part to use, in seconds
+        title: Start
+      end:
+        anyOf:
+        - minimum: 0
+          type: number
+        - type: 'null'
+        default: null
+        description: its end
+        title: End
+      width:
+        anyOf:
+        - minimum: 16
+          type: integer
+        - type: 'null'
+        default: null
+        description: scale the crop to this width in px
+        title: Width
+      max_side:
+        anyOf:
+        - minimum: 16
+          type: integer
+        - type: 'null'
+        default: null
+        description: instead of `width`, scale it down until no side is longer
+        title: Max Side
+    title: FrameSettings
+    type: object
+  Human36m:
+    additionalProperties: false
+    description: Where the files of Human3.6M are, and which part is used.
+    properties:
+      folder:
+        default: data/h36m
+        description: the videos of [Human3.6M](../README.md#human36m)
+        pattern: ^[^{}]+$
+        title: Folder
+        type: string
+      labels_3d:
+        default: data/h36m/data_3d_h36m.npz
+        description: VideoPose3D's 3D labels
+        pattern: ^[^{}]+$
+        title: Labels 3D
+        type: string
+      labels_2d:
+        default: data/h36m/data_2d_h36m_gt.npz
+        description: its 2D labels
+        pattern: ^[^{}]+$
+        title: Labels 2D
+        type: string
+      raw:
+        additionalProperties:
+          pattern: ^[^{}]+$
+          type: string
+        default: {}
+        description: to make both label files, the folder or `.tgz` of each subject's `D3_Positions`
+        title: Raw
+        type: object
+      joints_2d:
+        default: 17
+        description: 17 or 32 joints in labels made from `raw`
+        enum:
+        - 17
+        - 32
+        title: Joints 2D
+        type: integer
+      metro:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
+        default: metro_estimates_h36m
+        description: folder of the poses; `null` uses our network. If the default folder does not exist,
+          the download `metro` is used
+        title: Metro
+      dcpose:
+        default: dcpose_estimates_h36m
+        description: folder of the keypoints; the same with the download `dcpose`
+        pattern: ^[^{}]+$
+        title: Dcpose
+        type: string
+      subjects:
+        default:
+        - S9
+        - S11
+        description: subjects to use
+        items:
+          enum:
+          - S1
+          - S5
+          - S6
+          - S7
+          - S8
+          - S9
+          - S11
+          type: string
+        minItems: 1
+        title: Subjects
+        type: array
+      cameras:
+        default:
+        - '60457274'
+        description: cameras to use
+        items:
+          enum:
+          - '54138969'
+          - '55011271'
+          - '58860488'
+          - '60457274'
+          type: string
+        minItems: 1
+        title: Cameras
+        type: array
+      without_shifted:
+        default: false
+        description: '`true` leaves out three recordings of S9 whose labels are shifted'
+        title: Without Shifted
+        type: boolean
+    title: Human36m
+    type: object
+  Keep:
+    additionalProperties: false
+    description: Which large files stay after a run.
+    properties:
+      frames:
+        default: true
+        description: '`false` deletes `frames.h5` and `crops.h5` after their last use'
+        title: Frames
+        type: boolean
+      flows:
+        default: true
+        description: the same for flows and finetuned weights
+        title: Flows
+        type: boolean
+    title: Keep
+    type: object
+  PaperSettings:
+    additionalProperties: false
+    description: 'How `mode: paper` finetunes RAFT and refines the pose. The defaults are the authors''.'
+    properties:
+      epochs:
+        default: 8
+        description: 'passes over the sequence in each finetuning of `mode: paper`'
+        minimum: 1
+        title: Epochs
+        type: integer
+      steps:
+        default: 1500
+        description: maximum number of Adam's steps for its pose
+        minimum: 1
+        title: Steps
+        type: integer
+      learning_rate:
+        default: 0.001
+        description: their learning rate
+        exclusiveMinimum: 0
+        title: Learning Rate
+        type: number
+      weights:
+        $ref: '#/$defs/PaperWeights'
+    title: PaperSettings
+    type: object
+  PaperWeights:
+    additionalProperties: false
+    description: The weights of the terms of the paper's energy. The defaults are the authors'.
+    properties:
+      prior:
+        default: 400.0
+        description: weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)
+        minimum: 0
+        title: Prior
+        type: number
+      temporal:
+        default: 300.0
+        description: weight of the joints' motion
+        minimum: 0
+        title: Temporal
+        type: number
+      bones:
+        default: 10000.0
+        description: weight of changing bone lengths
+        minimum: 0
+        title: Bones
+        type: number
+      camera:
+        default: 0.1
+        description: weight of the camera's motion
+        minimum: 0
+        title: Camera
+        type: number
+      keypoints:
+        default: 0.01
+        description: weight of the keypoints
+        minimum: 0
+        title: Keypoints
+        type: number
+      flow:
+        default: 0.01
+        description: weight of the flow
+        minimum: 0
+        title: Flow
+        type: number
+    title: PaperWeights
+    type: object
+  PoseSettings:
+    additionalProperties: false
+    description: How our method refines the pose.
+    properties:
+      flow:
+        default: dense
+        description: 'the flow against which the first cycle refines the pose. `sparse` is the flow at
+          the joints alone: then the pose needs neither frames nor a dense flow'
+        enum:
+        - dense
+        - sparse
+        title: Flow
+        type: string
+      network:
+        anyOf:
+        - type: boolean
+        - pattern: ^[^{}]+$
+          type: string
+        default: true
+        description: whether [our networks](../docs/lifter.md) correct MediaPipe's depth and feet, or
+          a file with other weights for the depth
+        title: Network
+      repair:
+        default: true
+        description: whether left/right swaps and outliers are repaired
+        title: Repair
+        type: boolean
+      follow_flow:
+        default: true
+        description: '`false` uses the flow only for the repair and for foot contacts'
+        title: Follow Flow
+        type: boolean
+      smooth:
+        anyOf:
+        - enum:
+          - gaussian
+          - savitzky_golay
+          type: string
+        - type: 'null'
+        default: null
+        description: '`gaussian` or `savitzky_golay` only smooths the estimate, for comparison. It ignores
+          a camera''s motion'
+        title: Smooth
+      energy:
+        $ref: '#/$defs/EnergySettings'
+    title: PoseSettings
+    type: object
+  SequenceEntry:
+    additionalProperties: false
+    description: A video with its ground truth. The settings that it has replace those of the config.
+    properties:
+      fps:
+        anyOf:
+        - exclusiveMinimum: 0
+          type: number
+        - type: 'null'
+        default: null
+        description: frame rate of the recording, for images and slow motion; `frames` then refers to
+          the corrected times
+        title: Fps
+      focal_length:
+        anyOf:
+        - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$
+          type: string
+        - type: 'null'
+        default: null
+        description: '`1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the
+          file, or is 0.85 of the image''s longer side'
+        title: Focal Length
+      intrinsics:
+        anyOf:
+        - maxItems: 4
+          minItems: 4
+          prefixItems:
+          - exclusiveMinimum: 0
+            type: number
+          - exclusiveMinimum: 0
+            type: number
+          - exclusiveMinimum: 0
+            type: number
+          - exclusiveMinimum: 0
+            type: number
+          type: array
+        - type: 'null'
+        default: null
+        description: '`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set,
+          `focal_length` is not used. Human3.6M''s sequences have theirs already'
+        title: Intrinsics
+      height:
+        anyOf:
+        - maximum: 2.6
+          minimum: 0.4
+          type: number
+        - type: 'null'
+        default: null
+        description: the person's height in m, which scales joints and path
+        title: Height
+      crop:
+        anyOf:
+        - maxItems: 4
+          minItems: 4
+          prefixItems:
+          - minimum: 0
+            type: integer
+          - minimum: 0
+            type: integer
+          - minimum: 1
+            type: integer
+          - minimum: 1
+            type: integer
+          type: array
+        - const: person
+          type: string
+        - type: 'null'
+        default: null
+        description: '`[x, y, width, height]` in px of the video; `person` follows the person; `null`
+          is the whole image'
+        title: Crop
+      person:
+        anyOf:
+        - minimum: 1
+          type: integer
+        - const: largest
+          type: string
+        default: largest
+        description: '`largest`, or a number in `people.png`'
+        title: Person
+      frames:
+        $ref: '#/$defs/FrameSettings'
+      estimates:
+        $ref: '#/$defs/EstimateSettings'
+      video:
+        description: a video, or a folder of numbered images
+        pattern: ^[^{}]+$
+        title: Video
+        type: string
+      truth:
+        anyOf:
+        - additionalProperties: false
+          properties:
+            format:
+              const: annotated
+              title: Format
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              title: File
+              type: string
+          required:
+          - format
+          - file
+          title: annotated
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
+              const: human36m
+              title: Format
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              title: File
+              type: string
+            file_2d:
+              pattern: ^[^{}]+$
+              title: File 2D
+              type: string
+            subject:
+              minLength: 1
+              title: Subject
+              type: string
+            action:
+              minLength: 1
+              title: Action
+              type: string
+            camera:
+              minLength: 1
+              title: Camera
+              type: string
+          required:
+          - format
+          - file
+          - file_2d
+          - subject
+          - action
+          - camera
+          title: human36m
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
+              const: multiview
+              default: multiview
+              title: Format
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              title: File
+              type: string
+            camera:
+              minLength: 1
+              title: Camera
+              type: string
+          required:
+          - file
+          - camera
+          title: multiview
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
+              const: none
+              title: Format
+              type: string
+          required:
+          - format
+          title: none
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
+              const: opencap
+              title: Format
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              title: File
+              type: string
+            calibration:
+              pattern: ^[^{}]+$
+              title: Calibration
+              type: string
+            camera:
+              minLength: 1
+              title: Camera
+              type: string
+          required:
+          - format
+          - file
+          - calibration
+          - camera
+          title: opencap
+          type: object
+        - type: 'null'
+        default: null
+        description: ground truth of the joints, in one of [these formats](../docs/own-estimates.md#formats)
+        title: Truth
+      true_flow:
+        anyOf:
+        - additionalProperties: false
+          properties:
+            format:
+              const: files
+              default: files
+              title: Format
+              type: string
+            folder:
+              pattern: ^[^{}]*[^{}/]$
+              title: Folder
+              type: string
+            persons:
+              anyOf:
+              - pattern: ^[^{}]*[^{}/]$
+                type: string
+              - type: 'null'
+              default: null
+              title: Persons
+            occlusions:
+              anyOf:
+              - pattern: ^[^{}]*[^{}/]$
+                type: string
+              - type: 'null'
+              default: null
+              title: Occlusions
+          required:
+          - folder
+          title: files
+          type: object
+        - type: 'null'
+        default: null
+        description: ground truth of the flow
+        title: True Flow
+      subject:
+        anyOf:
+        - minLength: 1
+          type: string
+        - type: 'null'
+        default: null
+        description: label for the table
+        title: Subject
+      action:
+        anyOf:
+        - minLength: 1
+          type: string
+        - type: 'null'
+        default: null
+        description: label for the table
+        title: Action
+    required:
+    - video
+    title: SequenceEntry
+    type: object
+  Variant:
+    additionalProperties: false
+    description: The keys that a row of an ablation changes. They are validated with the whole config.
+    properties:
+      compared_with:
+        anyOf:
+        - minLength: 1
+          type: string
+        - type: 'null'
+        default: null
+        title: Compared With
+      mode:
+        default: null
+        title: Mode
+      cycles:
+        default: null
+        title: Cycles
+      flow:
+        default: null
+        title: Flow
+      finetuning:
+        default: null
+        title: Finetuning
+      pose:
+        default: null
+        title: Pose
+      paper:
+        default: null
+        title: Paper
+    title: Variant
+    type: object
+additionalProperties: false
+description: A config of flowpose. config/README.md explains its keys.
+properties:
   fps:
-    type: [number, "null"]
-    exclusiveMinimum: 0
-    description: a number above 0, or null
+    anyOf:
+    - exclusiveMinimum: 0
+      type: number
+    - type: 'null'
+    default: null
+    description: frame rate of the recording, for images and slow motion; `frames` then refers to the
+      corrected times
+    title: Fps
   focal_length:
-    type: [string, "null"]
-    pattern: ^(?=.*[1-9])[0-9]+(\.[0-9]+)? ?(px|mm)$
-    description: "a length in px of the video, such as 1500 px; in mm as of 35 mm film, such as 26 mm; or null"
+    anyOf:
+    - pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$
+      type: string
+    - type: 'null'
+    default: null
+    description: '`1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file,
+      or is 0.85 of the image''s longer side'
+    title: Focal Length
   intrinsics:
-    type: [array, "null"]
-    minItems: 4
-    maxItems: 4
-    items: {type: number, exclusiveMinimum: 0}
-    description: "[fx, fy, cx, cy] in px of the video, or null"
+    anyOf:
+    - maxItems: 4
+      minItems: 4
+      prefixItems:
+      - exclusiveMinimum: 0
+        type: number
+      - exclusiveMinimum: 0
+        type: number
+      - exclusiveMinimum: 0
+        type: number
+      - exclusiveMinimum: 0
+        type: number
+      type: array
+    - type: 'null'
+    default: null
+    description: '`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set,
+      `focal_length` is not used. Human3.6M''s sequences have theirs already'
+    title: Intrinsics
   height:
-    type: [number, "null"]
-    minimum: 0.4
-    maximum: 2.6
-    description: the height of the person in m, from 0.4 to 2.6, or null
-  index:
-    type: integer
-    minimum: 0
-    description: a whole number from 0
-  step:
-    type: [integer, "null"]
+    anyOf:
+    - maximum: 2.6
+      minimum: 0.4
+      type: number
+    - type: 'null'
+    default: null
+    description: the person's height in m, which scales joints and path
+    title: Height
+  crop:
+    anyOf:
+    - maxItems: 4
+      minItems: 4
+      prefixItems:
+      - minimum: 0
+        type: integer
+      - minimum: 0
+        type: integer
+      - minimum: 1
+        type: integer
+      - minimum: 1
+        type: integer
+      type: array
+    - const: person
+      type: string
+    - type: 'null'
+    default: null
+    description: '`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the
+      whole image'
+    title: Crop
+  person:
+    anyOf:
+    - minimum: 1
+      type: integer
+    - const: largest
+      type: string
+    default: largest
+    description: '`largest`, or a number in `people.png`'
+    title: Person
+  frames:
+    $ref: '#/$defs/FrameSettings'
+  estimates:
+    $ref: '#/$defs/EstimateSettings'
+  preset:
+    default: none
+    description: '`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the default
+      with `video` or `videos`, without `dataset`, and in Python'
+    enum:
+    - video
+    - none
+    title: Preset
+    type: string
+  mode:
+    default: default
+    description: '`paper` computes what [the authors'' code](../docs/paper.md) computes, with its errors'
+    enum:
+    - default
+    - paper
+    title: Mode
+    type: string
+  cycles:
+    default: 1
+    description: 'how often the pose is refined and the flow adapted; 2 with `mode: paper`'
     minimum: 1
-    description: a whole number from 1, or null
-  rate:
-    type: [number, "null"]
-    exclusiveMinimum: 0
-    description: a number above 0, or null
-  count:
-    type: [integer, "null"]
-    minimum: 3
-    description: a whole number from 3, or null
-  seconds:
-    type: [number, "null"]
-    minimum: 0
-    description: a number from 0, or null
-  side:
-    type: [integer, "null"]
-    minimum: 16
-    description: a whole number from 16, or null
-  name:
+    title: Cycles
+    type: integer
+  device:
+    default: auto
+    description: '`cpu`, `cuda`, or `auto` for a GPU if there is one'
+    enum:
+    - auto
+    - cpu
+    - cuda
+    title: Device
     type: string
-    pattern: ^\w[\w. -]*$
-    not: {const: mean}
-    description: "letters, digits, dots, dashes, underscores and spaces, not starting with a dot, dash or space; not \"mean\""
-  path:
+  mediapipe_model:
+    default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
+    description: MediaPipe's network for the joints. Its model "heavy" did not improve the refined poses
+    pattern: ^[^{}]+$
+    title: Mediapipe Model
     type: string
-    minLength: 1
-    # Snakemake would read braces as wildcards.
-    pattern: ^[^{}]*$
-    description: the path of a file, without braces
-  folder:
+  flow:
+    $ref: '#/$defs/FlowSettings'
+  finetuning:
+    $ref: '#/$defs/FinetuningSettings'
+  pose:
+    $ref: '#/$defs/PoseSettings'
+  paper:
+    $ref: '#/$defs/PaperSettings'
+  dataset:
+    description: name of the data set; results are in `results/<dataset>/`
+    pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
+    title: Dataset
     type: string
+  video:
+    anyOf:
+    - pattern: ^[^{}]+$
+      type: string
+    - type: 'null'
+    default: null
+    description: one video, or a folder of images. Set this, `videos`, `sequences` or `human36m`
+    title: Video
+  videos:
+    anyOf:
+    - pattern: ^[^{}]+$
+      type: string
+    - type: 'null'
+    default: null
+    description: a folder of videos
+    title: Videos
+  sequences:
+    anyOf:
+    - default: {}
+      description: the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table
+      patternProperties:
+        ^\w[\w. -]*$:
+          $ref: '#/$defs/SequenceEntry'
+      title: Sequences
+      type: object
+    - type: string
+  results:
+    default: results
+    description: folder for all results
     pattern: ^[^{}]*[^{}/]$
-    description: the path of a folder, without braces and without a slash at its end
-  switch:
-    type: boolean
-    description: true or false
-  weight:
-    type: number
-    minimum: 0
-    description: a number from 0
-  text:
+    title: Results
     type: string
-    minLength: 1
-    description: a text
+  exports:
+    default:
+    - table.csv
+    - figure.png
+    description: 'what a run without a target makes: these two, and [further files](../docs/exports.md)'
+    items:
+      enum:
+      - table.csv
+      - figure.png
+      - pose.npz
+      - pose.csv
+      - pose.bvh
+      - pose.trc
+      - pose.c3d
+      - pose.mot
+      - pose.coco.json
+      - openpose
+      - flow/flo
+      - flow/kitti
+      - motion.csv
+      - page.html
+      - overlay.mp4
+      - comparison.html
+      - comparison.mp4
+      type: string
+    title: Exports
+    type: array
+  cache_folder:
+    anyOf:
+    - pattern: ^[\w-]+$
+      type: string
+    - type: 'null'
+    default: null
+    description: a subfolder of each sequence for its HDF5 files and logs
+    title: Cache Folder
+  windows:
+    default: 1
+    description: number of jobs among which the flow of a long video is divided
+    minimum: 1
+    title: Windows
+    type: integer
+  allow_missing:
+    default: false
+    description: '`true` leaves out sequences whose files are missing'
+    title: Allow Missing
+    type: boolean
+  ablation:
+    additionalProperties:
+      $ref: '#/$defs/Variant'
+    default: {}
+    description: '[variants to compare](#ablation)'
+    title: Ablation
+    type: object
+  downloads:
+    default: {}
+    description: '[files to download](#downloads)'
+    patternProperties:
+      ^[A-Za-z0-9_][A-Za-z0-9_-]*$:
+        $ref: '#/$defs/Download'
+    title: Downloads
+    type: object
+  keep:
+    $ref: '#/$defs/Keep'
+  human36m:
+    anyOf:
+    - $ref: '#/$defs/Human36m'
+    - type: 'null'
+    default: null
+title: Config
+type: object

@@ -1,20 +1,33 @@
-"""Rule flow_adapted: adapt RAFT's flow to a pose, without finetuning."""
+"""Estimate the flow again on the crops, with the pose as a guide."""
 
-from jobs import job, progress
-from raft_jobs import start_raft
-from flowpose.flow.guidance import open_guide
-from flowpose.flow.raft.adaptation import adapt
-from flowpose.io.flow_file import write_flows
+from jobs import get_device, job, progress
+from flowpose.flow.estimator import open_estimator
+from flowpose.flow.pairs import select_pairs
+from flowpose.io.flow_file import open_flows, write_flows
+from flowpose.io.frames_file import open_frames, read_header
+from flowpose.io.pose_file import read_pose
+from flowpose.settings import FlowSettings
+from flowpose.stages.adapt_flow import adapt_flow
 
-with job(snakemake) as provenance, start_raft(snakemake) as raft:
-    inputs, window = snakemake.input, snakemake.wildcards.get("window")
-    with open_guide(inputs.flow, inputs.pose, inputs.frames, inputs.crops, window) as guide:
-        updates = snakemake.params.flow["updates"]
-        flows = adapt(raft.model, guide, updates=updates, precision=raft.precision)
-        write_flows(
-            snakemake.output[0],
-            progress(snakemake, "pair", len(guide))(flows),
-            provenance,
-            precision=raft.precision,
-            device=raft.device,
-        )
+inputs, settings = snakemake.input, snakemake.params.settings
+flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
+
+with (
+    job(snakemake) as provenance,
+    open_estimator(flow, inputs.get("weights"), device, snakemake.threads) as estimator,
+    open_flows(inputs.flow) as flows,
+    open_frames(inputs.crops) as crops,
+):
+    pose, header = read_pose(inputs.pose), read_header(inputs.estimate)
+    pairs = select_pairs(len(flows), snakemake.wildcards.get("window"))
+    adapted = adapt_flow(
+        flows.results, pose, header, crops, read_header(inputs.crops), estimator, pairs
+    )
+    write_flows(
+        snakemake.output[0],
+        progress(snakemake, "pair", len(pairs))(adapted),
+        provenance,
+        pairs=pairs,
+        precision=estimator.precision,
+        device=estimator.device,
+    )

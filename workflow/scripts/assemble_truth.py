@@ -1,15 +1,12 @@
-"""Rule truth: the ground truth of the joints, from the labels of any data set."""
+"""Resample the true joints of any data set to the frames that are used."""
 
-import logging
-
-from jobs import job, read_input
+from jobs import get_source, job
+from flowpose.formats import read_source
 from flowpose.io.frames_file import read_header
 from flowpose.io.truth_file import write_truth
 from flowpose.pose.ground_truth import assemble_truth
 
 with job(snakemake) as provenance:
-    labels = read_input(snakemake.params.truth)
-    for remark in labels.remarks:
-        logging.info(remark)
-    header = read_header(snakemake.input.frames)
-    write_truth(snakemake.output[0], assemble_truth(labels, header), provenance)
+    labels = read_source("truth", get_source(snakemake, "truth"))
+    truth = assemble_truth(labels, read_header(snakemake.input.frames))
+    write_truth(snakemake.output[0], truth, provenance)

@@ -1,7 +1,7 @@
-"""Rule comparison: the video of a sequence with its poses and flows."""
+"""Draw the video of a sequence with its poses and flows."""
 
 from jobs import job, progress
-from flowpose.io.video.encoding import VideoSource
+from flowpose.io.video.source import VideoSource
 from flowpose.viz.comparison_video import write_comparison_video
 from flowpose.viz.scene import read_scene
 
@@ -9,7 +9,7 @@ with job(snakemake) as provenance:
     inputs, params = snakemake.input, snakemake.params
     write_comparison_video(
         snakemake.output[0],
-        VideoSource(params.video, provenance.threads, params.fps, progress(snakemake, "frame")),
+        VideoSource(inputs.video, provenance.threads, params.fps, progress(snakemake, "frame")),
         read_scene(inputs.poses, inputs.truth),
         inputs.flows,
         title=snakemake.wildcards.sequence,

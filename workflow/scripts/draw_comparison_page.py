@@ -1,4 +1,4 @@
-"""Rule comparison_page: the poses and errors of a sequence in the browser."""
+"""Show the poses and errors of a sequence in a page for the browser."""
 
 from jobs import job
 from flowpose.io.images_file import ImageReader

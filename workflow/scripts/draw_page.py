@@ -1,9 +1,9 @@
-"""Rule page: the overlay, angles, steps and repetitions of a sequence in the browser."""
+"""Show the overlay, angles, steps and repetitions of a sequence in a page for the browser."""
 
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.pose_file import read_refined_pose
+from flowpose.io.pose_comparison import read_refined_pose
 from flowpose.io.video.encoding import compute_slowdown
 from flowpose.kinematics.measures import measure_motion
 from flowpose.viz.motion_page import write_motion_page
@@ -12,7 +12,7 @@ with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
     write_motion_page(
         snakemake.output[0],
-        measure_motion(pose, snakemake.params.has_height),
+        measure_motion(pose),
         Path(snakemake.input.overlay),
         title=snakemake.wildcards.sequence,
         slowdown=compute_slowdown(pose.header.video.fps),

@@ -1,28 +1,29 @@
-"""Rule flow_initial: RAFT's flow before any finetuning."""
+"""Estimate the dense flow: the first one, or that of a finetuned RAFT."""
 
-from importlib import import_module
-
-from jobs import job, progress
-from raft_jobs import start_raft
-from flowpose._utils.streams import slice_stream
-from flowpose.io.flow_file import get_window_pairs, write_flows
+from jobs import get_device, job, progress
+from flowpose.flow.estimator import open_estimator
+from flowpose.flow.pairs import select_pairs
+from flowpose.io.flow_file import write_flows
 from flowpose.io.frames_file import open_frames
+from flowpose.settings import FlowSettings
+from flowpose.stages.estimate_flow import estimate_flow
 
-with job(snakemake) as provenance:
-    inputs, params, flow = snakemake.input, snakemake.params, snakemake.params.flow
-    with start_raft(snakemake) as raft, open_frames(inputs.frames) as frames:
-        pairs = get_window_pairs(snakemake.wildcards.get("window"), len(frames) - 1)
-        flows = import_module(params.module).estimate_flow(
-            raft.model,
-            slice_stream(frames, range(pairs.start, pairs.stop + 1)),
-            updates=flow["updates"],
-            precision=raft.precision,
-        )
-        write_flows(
-            snakemake.output[0],
-            progress(snakemake, "pair", len(pairs))(flows),
-            provenance,
-            lossless=params.lossless,
-            precision=raft.precision,
-            device=raft.device,
-        )
+inputs, settings = snakemake.input, snakemake.params.settings
+flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
+
+with (
+    job(snakemake) as provenance,
+    open_estimator(flow, inputs.get("weights"), device, snakemake.threads) as estimator,
+    open_frames(inputs.frames) as frames,
+):
+    window = snakemake.wildcards.get("window")
+    pairs = select_pairs(len(frames) - 1, window, held_out=snakemake.params.held_out)
+    flows = estimate_flow(frames, estimator, pairs)
+    write_flows(
+        snakemake.output[0],
+        progress(snakemake, "pair", len(pairs))(flows),
+        provenance,
+        pairs=pairs,
+        precision=estimator.precision,
+        device=estimator.device,
+    )

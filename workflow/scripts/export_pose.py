@@ -1,10 +1,10 @@
-"""Rule pose_export: the pose before and after the method in a format of other tools."""
+"""Write the pose before and after the method in a format of other tools."""
 
 from pathlib import Path
 
 from jobs import job
 from flowpose.io.exports.by_suffix import export_pose
-from flowpose.io.pose_file import read_pose_comparison
+from flowpose.io.pose_comparison import read_pose_comparison
 
 with job(snakemake):
     pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)

@@ -1,22 +1,18 @@
-"""Rule crops: cut zoomed crops of the person out of the video."""
+"""Cut zoomed crops of the person out of the video."""
 
 from jobs import job, progress
-from flowpose.flow.crops import follow_person
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_pose
-from flowpose.io.video.frame_extraction import extract_frames
-from flowpose.io.video.frame_selection import FrameSettings
+from flowpose.io.video.frame_extraction import write_frames
+from flowpose.stages.extract_crops import extract_crops
 
 with job(snakemake) as provenance:
-    header = read_header(snakemake.input.pose)
-    view = follow_person(read_pose(snakemake.input.pose), header)
-    first, second = header.index[:2].tolist()
-    extract_frames(
-        snakemake.output[0],
-        snakemake.params.video,
-        provenance,
-        FrameSettings(first=first, step=second - first, count=len(header.index)),
-        crop=lambda *_: view,
+    inputs = snakemake.input
+    crops = extract_crops(
+        inputs.video,
+        read_pose(inputs.estimate),
+        read_header(inputs.estimate),
         fps=snakemake.params.fps,
         progress=progress(snakemake, "frame"),
     )
+    write_frames(snakemake.output[0], crops, provenance)

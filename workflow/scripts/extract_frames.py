@@ -1,26 +1,23 @@
-"""Rule frames: decode, crop and scale the frames that are used."""
+"""Decode, crop and scale the frames that are used."""
 
-from pathlib import Path
-
-from jobs import job, progress
+from jobs import get_source, job, progress
 from flowpose.io.atomic import write_text
-from flowpose.io.frames_file import read_header
-from flowpose.io.video.frame_extraction import extract_frames
-from frame_choice import choose_frames
+from flowpose.io.video.frame_extraction import write_frames
+from flowpose.pose.sources import read_sources
+from flowpose.settings import VideoSettings
+from flowpose.stages.extract_frames import extract_frames
 
 with job(snakemake) as provenance:
     params = snakemake.params
-    settings, crop = choose_frames(params.choice)
-    extract_frames(
-        snakemake.output[0],
-        params.video,
-        provenance,
-        settings,
-        crop=crop,
-        fps=params.fps,
-        jpeg=params.jpeg,
+    frames = extract_frames(
+        snakemake.input.video,
+        read_sources(get_source(snakemake, "pose"), get_source(snakemake, "keypoints")),
+        VideoSettings(**params.settings),
+        only_with_person=params.only_with_person,
+        fixed_crop=params.fixed_crop,
+        as_paper=params.as_paper,
+        threads=snakemake.threads,
         progress=progress(snakemake, "frame"),
     )
-    # The memory that flow jobs reserve depends on this size.
-    width, height = read_header(snakemake.output[0]).view.size
-    write_text(Path(snakemake.log[0]).with_suffix(".size"), f"{width} {height}\n")
+    write_frames(snakemake.output[0], frames, provenance)
+    write_text(snakemake.log.size_px, "{} {}\n".format(*frames.header.view.size))

@@ -1,6 +1,5 @@
 """The log, progress bar, error messages and record of a rule's script."""
 
-import builtins
 import gc
 import logging
 import os
@@ -8,18 +7,17 @@ import platform
 import signal
 import sys
 import traceback
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 from filelock import FileLock, Timeout
 
-from flowpose.errors import FlowposeError, check
+from flowpose.errors import FlowposeError
 from flowpose.io.atomic import sha256
 from flowpose.io.manifest import FOLDER_MANIFEST, check_folder
-from flowpose.io.provenance import Provenance, get_software_versions, read_records, write_record
+from flowpose.io.provenance import Provenance, get_software_versions, write_record
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -31,14 +29,6 @@ sys.dont_write_bytecode = False
 
 # OpenCV would use all cores, also those of other jobs. Our images are too small to gain from it.
 os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
-
-# Snakemake runs a copy of a script, which defines `snakemake`. The script itself gets it here.
-_SCRIPT = Path(sys.argv[0]).resolve()
-_STANDALONE = _SCRIPT.suffix == ".py" and _SCRIPT.parent == Path(__file__).resolve().parent
-if _STANDALONE:
-    from standalone import mock_snakemake
-
-    builtins.snakemake = mock_snakemake(_SCRIPT)
 
 # The time until a progress bar appears, and between its updates.
 _TERMINAL_INTERVAL_S = 0.5
@@ -77,9 +67,6 @@ def job(snakemake) -> Iterator[Provenance]:
         logging.error("interrupted")
         sys.exit(130)
     except Exception as error:
-        if _STANDALONE:
-            # For the debugger.
-            raise
         message = str(error)
         if not isinstance(error, FlowposeError):
             logging.error(traceback.format_exc())
@@ -92,19 +79,40 @@ def job(snakemake) -> Iterator[Provenance]:
         lock.release()
 
 
-def read_input(reader: Mapping[str, Any]) -> Any:
-    """Read an input of a sequence with the reader of its format.
+def get_source(snakemake, kind: str) -> dict[str, Any] | None:
+    """Join the format of an input with the job's own paths of its files.
 
-    The module is imported by name, so that a job does not depend on the code of other formats.
+    With a storage provider, these paths are not those of the config.
 
     Args:
-        reader: The `module`, its `function`, and the arguments (see `Sequence.reader`).
+        snakemake: The job's `snakemake` object, with the parameter `sources`.
+        kind: "pose", "keypoints", "truth" or "true_flow".
 
     Returns:
-        What the function returns.
+        The argument for `read_source`. None if the job does not read this input.
     """
-    arguments = {key: value for key, value in reader.items() if key not in ("module", "function")}
-    return getattr(import_module(reader["module"]), reader["function"])(**arguments)
+    if kind not in snakemake.params.sources:
+        return None
+    files = {
+        # A manifest stands for its folder.
+        name.removeprefix(f"{kind}_"): path.removesuffix(f"/{FOLDER_MANIFEST}")
+        for name, path in snakemake.input.items()
+        if name.startswith(f"{kind}_")
+    }
+    return snakemake.params.sources[kind] | files
+
+
+def get_device(snakemake) -> str:
+    """Get the device of a job, which must not hold a GPU while it computes on the CPU.
+
+    Args:
+        snakemake: The job's `snakemake` object, with the resource `gpu`.
+
+    Returns:
+        "auto", "cpu" or "cuda".
+    """
+    device = snakemake.config["device"]
+    return "cuda" if device == "auto" and snakemake.resources.gpu else device
 
 
 def _describe_job(snakemake) -> str:
@@ -173,16 +181,9 @@ def _collect_provenance(snakemake) -> Provenance:
     """The provenance of a job's outputs.
 
     Raises:
-        InputError: An input is a result of another job, and has changed since it was written.
+        InputError: A file of a downloaded folder is missing or has changed.
     """
     inputs = {str(path): sha256(path) for path in snakemake.input if Path(path).exists()}
-    for folder in {Path(path).parent for path in inputs}:
-        for record in read_records(folder) if (folder / "logs").is_dir() else ():
-            for path in record.outputs.keys() & inputs.keys():
-                is_intact = record.outputs[path] == inputs[path]
-                check(
-                    is_intact, path, "damaged", "delete it, and run the workflow to make it again"
-                )
     for path in inputs:
         if Path(path).name == FOLDER_MANIFEST:
             check_folder(Path(path))

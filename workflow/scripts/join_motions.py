@@ -1,4 +1,4 @@
-"""Rules motions and all_motions: the motion of several sequences in one table."""
+"""Join the motion of all sequences of the config in one table."""
 
 from pathlib import Path
 

@@ -1,11 +1,11 @@
-"""Rule motion: the ranges of motion, repetitions and steps of a sequence."""
+"""Measure the ranges of motion, repetitions and steps of a sequence."""
 
 from jobs import job
 from flowpose.io.exports.motion_report import write_motion
-from flowpose.io.pose_file import read_refined_pose
+from flowpose.io.pose_comparison import read_refined_pose
 from flowpose.kinematics.measures import measure_motion
 
 with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
-    motion = measure_motion(pose, snakemake.params.has_height)
+    motion = measure_motion(pose)
     write_motion(snakemake.output.csv, snakemake.output.md, motion, snakemake.wildcards.sequence)

@@ -1,23 +1,33 @@
-"""Rule flow_scores: the errors of a cycle's flow."""
+"""Compute the errors of a cycle's flow."""
+
+from contextlib import nullcontext
 
 from jobs import job
-from flowpose.flow.limbs import draw_person_masks
+from flowpose.flow.pairs import select_held_out
+from flowpose.io.flow_file import open_flows, read_pairs
 from flowpose.io.frames_file import open_frames
-from flowpose.io.pose_file import read_keypoints, read_pose
+from flowpose.io.pose_file import read_first_estimate, read_pose
+from flowpose.io.true_flow_file import open_true_flow
 from flowpose.io.truth_file import read_truth
-from flowpose.metrics.flow import write_flow_metrics
+from flowpose.metrics.flow import score_flow, write_flow_scores
 
-with job(snakemake) as provenance, open_frames(snakemake.input.frames) as frames:
-    inputs = snakemake.input
-    estimate, keypoints = read_pose(inputs.estimate), read_keypoints(inputs.keypoints)
-    write_flow_metrics(
-        snakemake.output[0],
-        inputs.flow,
-        read_truth(inputs.truth),
+inputs = snakemake.input
+
+with (
+    job(snakemake) as provenance,
+    open_flows(inputs.flow) as flows,
+    open_frames(inputs.frames) as frames,
+    open_true_flow(inputs.true_flow) if inputs.true_flow else nullcontext() as true_flows,
+):
+    truth, held_out = read_truth(inputs.truth), select_held_out(len(flows))
+    scores = score_flow(
+        flows,
         read_pose(inputs.pose),
-        next(iter(inputs.true_flow), None),
-        provenance,
-        frames=frames,
-        persons=draw_person_masks(estimate, keypoints, frames[0].shape[:2]),
-        as_paper=snakemake.params.paper,
+        truth,
+        frames,
+        read_first_estimate(inputs.estimate, inputs.keypoints),
+        true_flows=true_flows,
+        network_flows=read_pairs(inputs.network_flow, held_out) if inputs.network_flow else None,
+        as_paper=snakemake.params.as_paper,
     )
+    write_flow_scores(snakemake.output[0], scores, truth, provenance)

@@ -1,10 +1,10 @@
-"""Rule small_frames: the frames of a sequence as small JPEGs."""
+"""Store the frames of a sequence as small JPEGs."""
 
 from jobs import job, progress
-from flowpose.viz.previews import write_small_frames
+from flowpose.viz.previews import shrink_frames
 
 with job(snakemake) as provenance:
-    write_small_frames(
+    shrink_frames(
         snakemake.output[0],
         snakemake.input.frames,
         provenance,

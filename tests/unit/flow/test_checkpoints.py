@@ -9,93 +9,97 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_large, raft_small
 
+from flowpose.flow.estimator import Estimator
 from flowpose.flow.raft import finetuning
-from flowpose.flow.raft.adaptation import finetune_all, finetune_heads
-from flowpose.flow.raft.estimation import estimate_flow
 from flowpose.flow.raft.finetuning import (
     Checkpoint,
     CheckpointFile,
-    FinetuneConfig,
+    TrainingOptions,
+    resumable_training,
 )
-from flowpose.flow.raft.weights import move_raft
-from flowpose.paper.adapt import adapt
+from flowpose.settings import FinetuningSettings
+from flowpose.stages import finetune_raft as ours
+from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
 N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)
 FINGERPRINT = {"threads": 1, "inputs": {"frames.h5": "d1gest"}}
-BUILDERS = {"small": raft_small, "large": raft_large}
 
 
 class InterruptionError(Exception):
     """Stands for a job that is killed."""
 
 
-def finetune(method, model, config, precision):
-    """The losses of a finetuning."""
+def finetune(method, model, options):
+    """Take six steps, with a checkpoint after every second one. Returns the losses."""
+    estimator, flows = Estimator(model, 1), SCENE.true_flows
     if method == "paper":
-        return adapt(model, SCENE.frames, SCENE.pose, config, updates=1)[0]
-    guide, options = SCENE.make_guide(), {"updates": 1, "precision": precision}
-    if method == "heads":
-        return finetune_heads(model, guide, config, **options)[0]
-    return finetune_all(model, SCENE.frames, guide, config, **options)[0]
-
-
-def network(device, size="small", precision="exact"):
-    torch.manual_seed(0)
-    return move_raft(BUILDERS[size]().eval(), device, precision=precision)
+        return paper_finetune_raft(SCENE.frames, SCENE.pose, estimator, 3, options)
+    settings = FinetuningSettings(steps=6)
+    return ours.finetune_raft(SCENE.frames, 0 * flows, flows, estimator, settings, options)
 
 
 class Steps:
-    """Counts the steps of finetuning; interrupts the work before one of them."""
+    """Counts the steps of a finetuning, and interrupts the work before one of them."""
 
     def __init__(self, interrupted=None):
-        self.interrupted, self.n, self.is_prepared = interrupted, 0, False
+        self.interrupted, self.n = interrupted, 0
 
-    def __call__(self, order):
-        # The first loop prepares the targets, and takes no steps.
-        is_training, self.is_prepared = self.is_prepared, True
-        return self.counted(order) if is_training else order
-
-    def counted(self, order):
-        for n in order:
-            if n == self.interrupted:
-                raise InterruptionError
-            self.n += 1
+    def __call__(self, loop):
+        for n in loop:
+            # The paper's method also loops over the pairs, before its training.
+            if loop.stop > N_PAIRS:
+                if n == self.interrupted:
+                    raise InterruptionError
+                self.n += 1
             yield n
 
 
-@pytest.mark.parametrize(
-    ("method", "precision"),
-    [("heads", "exact"), ("heads", "fast"), ("all", "exact"), ("paper", "exact")],
-)
-def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, method, precision):
-    """Interrupted in the second of three epochs."""
+@pytest.mark.parametrize("method", ["ours", "paper"])
+# Only the large RAFT has BatchNorm, whose statistics the paper's method changes.
+@pytest.mark.parametrize("build", [raft_small, pytest.param(raft_large, marks=pytest.mark.slow)])
+def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, monkeypatch, device, method, build):
+    """Interrupted between the first checkpoint and the second."""
+    monkeypatch.setattr(ours, "_CHECKPOINT_INTERVAL_STEPS", 2)
     # On a GPU, the gradients of RAFT's lookups are summed in any order.
-    tolerance = 0.02 if device.type == "cuda" and method != "heads" else 0
+    tolerance = 0.02 if device.type == "cuda" else 0
 
     def run(steps, **options):
-        model = network(device, "large", precision)
-        losses = finetune(method, model, FinetuneConfig(3, progress=steps, **options), precision)
-        flows = estimate_flow(model, SCENE.frames, updates=1, precision=precision)
-        return model.state_dict(), losses, np.stack([flow for flow, _ in flows])
+        torch.manual_seed(0)
+        model = build().eval().to(device)
+        losses = finetune(method, model, TrainingOptions(progress=steps, **options))
+        return model.state_dict(), losses
 
     whole = run(Steps())
-    file = CheckpointFile(tmp_path / "flow_1.h5", FINGERPRINT)
+    file = CheckpointFile(tmp_path / "raft_1.pt", FINGERPRINT)
     with pytest.raises(InterruptionError):
-        run(Steps(interrupted=N_PAIRS + 1), save=file.write)
+        run(Steps(interrupted=3), save=file.write)
     checkpoint = file.read()
-    assert checkpoint.losses.shape == (1, N_PAIRS)
+    assert checkpoint.losses.shape == (2,)
     remaining = Steps()
     resumed = run(remaining, resume_from=checkpoint, save=file.write)
-    assert remaining.n == 2 * N_PAIRS
-    # The last checkpoint has all epochs, so only the flow remains to be computed.
-    last = file.read()
-    assert last.losses.shape == (3, N_PAIRS)
-    again = run(Steps(interrupted=0), resume_from=last)
-    for weights, losses, flow in (resumed, again):
+    assert remaining.n == 4
+    # The last checkpoint has all steps, so nothing remains to be trained.
+    again = run(Steps(interrupted=0), resume_from=file.read())
+    for weights, losses in (resumed, again):
         torch.testing.assert_close(weights, whole[0], rtol=0, atol=tolerance)
         np.testing.assert_allclose(losses, whole[1], rtol=tolerance)
-        np.testing.assert_allclose(flow, whole[2], rtol=0, atol=tolerance)
+
+
+def test_a_job_resumes_only_on_the_same_hardware_and_cleans_up(tmp_path, provenance, caplog):
+    output = tmp_path / "raft_1.pt"
+    with pytest.raises(InterruptionError), resumable_training(output, provenance, "cpu") as options:
+        options.save(Checkpoint({}, {}, torch.ones(7)))
+        raise InterruptionError
+    with (
+        pytest.raises(InterruptionError),
+        resumable_training(output, provenance, "A100") as options,
+    ):
+        assert options.resume_from is None
+        raise InterruptionError
+    with resumable_training(output, provenance, "cpu") as options:
+        assert len(options.resume_from.losses) == 7
+    assert "continues after step 7" in caplog.text and not list(tmp_path.iterdir())
 
 
 @pytest.fixture
@@ -105,23 +109,23 @@ def checkpoint_path(tmp_path):
     adam = torch.optim.Adam([weight], fused=True)
     weight.sum().backward()
     adam.step()
-    file = CheckpointFile(tmp_path / "flow_1.h5", FINGERPRINT)
-    file.write(Checkpoint({"weight": weight.detach()}, adam.state_dict(), torch.rand(2, 3)))
+    file = CheckpointFile(tmp_path / "raft_1.pt", FINGERPRINT)
+    file.write(Checkpoint({"weight": weight.detach()}, adam.state_dict(), torch.rand(6)))
     return file.path
 
 
 def test_a_checkpoint_with_another_fingerprint_is_ignored(checkpoint_path, caplog):
-    assert CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read() is not None
+    assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read() is not None
     with caplog.at_level(logging.INFO):
         for other in ({**FINGERPRINT, "threads": 2}, {"threads": 1}, {}):
-            assert CheckpointFile(checkpoint_path.with_name("flow_1.h5"), other).read() is None
+            assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), other).read() is None
             assert "was made with other inputs, settings or code" in caplog.messages[-1]
 
 
 def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
     """A truncated file or a flipped bit either changes nothing, or is rejected and logged."""
     whole = checkpoint_path.read_bytes()
-    expected = CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read()
+    expected = CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read()
     rng = random.Random(0)
     damaged = [whole[: rng.randrange(len(whole))] for _ in range(20)]
     for offset in [*rng.sample(range(len(whole)), 200), *range(len(whole) - 100, len(whole))]:
@@ -132,7 +136,7 @@ def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
     for content in damaged:
         checkpoint_path.write_bytes(content)
         caplog.clear()
-        checkpoint = CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read()
+        checkpoint = CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read()
         if checkpoint is None:
             n_rejected += 1
             assert str(checkpoint_path) in caplog.messages[-1]
@@ -151,7 +155,7 @@ def test_code_in_the_file_is_not_run(checkpoint_path, tmp_path, caplog):
             return (tmp_path.joinpath("made").touch, ())
 
     torch.save({"weights": Evil()}, checkpoint_path)
-    assert CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT).read() is None
+    assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read() is None
     assert not (tmp_path / "made").exists()
 
 
@@ -159,7 +163,7 @@ def test_code_in_the_file_is_not_run(checkpoint_path, tmp_path, caplog):
 def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
     checkpoint_path, monkeypatch, caplog, error
 ):
-    file = CheckpointFile(checkpoint_path.with_name("flow_1.h5"), FINGERPRINT)
+    file = CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT)
     checkpoint = file.read()
 
     def refuse(*_):
@@ -167,7 +171,7 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
 
     monkeypatch.setattr(finetuning.torch, "save", refuse)
     file.write(checkpoint)
-    assert "an interruption would lose the epochs so far" in caplog.text
+    assert "an interruption would lose the steps so far" in caplog.text
     # The previous checkpoint is still there.
     assert torch.equal(file.read().losses, checkpoint.losses)
     assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]

@@ -1,4 +1,4 @@
-"""Adapting RAFT's flow to a pose, and finetuning its heads or all of it."""
+"""Adapting RAFT's flow to a pose, and teaching RAFT the result."""
 
 import copy
 import time
@@ -11,19 +11,16 @@ from guided_scene import make_scene
 from torch.optim.optimizer import register_optimizer_step_pre_hook
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.errors import InputError
-from flowpose.flow.raft.adaptation import HEADS_LEARNING_RATE, adapt, finetune_all, finetune_heads
-from flowpose.flow.raft.estimation import estimate_flow
-from flowpose.flow.raft.finetuning import FinetuneConfig
-from flowpose.flow.raft.losses import distillation_loss, photometric_loss
+from flowpose._utils.streams import LazyStream
+from flowpose.flow.estimator import Estimator
+from flowpose.flow.raft.adaptation import adapt_raft_flow
+from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.weights import load_raft, save_raft
+from flowpose.settings import FinetuningSettings
+from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.stages.finetune_raft import _choose_patch, _stays_inside, finetune_raft
 
 SCENE = make_scene()
-
-
-@pytest.fixture
-def guide():
-    return SCENE.make_guide()
 
 
 @pytest.fixture
@@ -32,35 +29,19 @@ def model(device):
     return raft_small().eval().to(device)
 
 
-@pytest.fixture
-def with_batch_norm(device):
-    """The large RAFT's context encoder has BatchNorm."""
-    torch.manual_seed(0)
-    return raft_large().eval().to(device)
+def finetune(model, steps, *, scene=SCENE, teacher=None, updates=1, progress=iter, **settings):
+    """Train toward the true flow, from a first flow of zeros. Returns the losses."""
+    first, teacher = (
+        np.zeros_like(scene.true_flows),
+        scene.true_flows if teacher is None else teacher,
+    )
+    settings = FinetuningSettings(steps=steps, **settings)
+    options = TrainingOptions(progress=progress)
+    return finetune_raft(scene.frames, first, teacher, Estimator(model, updates), settings, options)
 
 
-def finetune(layers, model, guide, config, **options):
-    if layers == "heads":
-        return finetune_heads(model, guide, config, updates=1, **options)
-    return finetune_all(model, SCENE.frames, guide, config, updates=1, **options)
-
-
-@pytest.mark.parametrize("layers", ["heads", "all"])
-def test_the_loss_falls(model, guide, layers):
-    losses, results = finetune(layers, model, guide, FinetuneConfig(3))
-    assert losses.shape == (3, 2)
-    assert (losses[2] < losses[0]).all()
-    assert [result.network_flow.shape for result in results] == [(128, 128, 2)] * 2
-
-
-@pytest.mark.parametrize("layers", ["heads", "all"])
-def test_without_an_epoch_the_flow_is_that_of_adapt(model, guide, layers):
-    expected = list(adapt(model, guide, updates=1))
-    losses, results = finetune(layers, model, guide, FinetuneConfig(0))
-    assert losses.shape == (0, 2)
-    for result, other in zip(results, expected, strict=True):
-        np.testing.assert_allclose(result.flow, other.flow, atol=1e-4)
-        assert np.abs(result.network_flow - result.flow).max() > 0.1
+def estimate(model, pairs=range(2)):
+    return np.stack([flow for flow, _ in estimate_flow(SCENE.frames, Estimator(model, 1), pairs)])
 
 
 def test_the_network_starts_from_the_motion_of_the_pose(model):
@@ -69,92 +50,96 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
         parameter.data.zero_()
     scene = make_scene(2, (256, 256), (6, -4))
     guide = scene.make_guide(scene.masks[:1, ..., None] * np.float32([-4, -4]))
-    _, (result,) = finetune_heads(model, guide, FinetuneConfig(0), updates=2)
-    np.testing.assert_allclose(result.network_flow[108, 128], [6, -4], atol=0.1)
+    (result,) = adapt_raft_flow(model, guide, updates=2)
+    np.testing.assert_allclose(result.flow[108, 128], [6, -4], atol=0.1)
 
 
-def test_only_the_heads_change(with_batch_norm, guide):
-    before = copy.deepcopy(with_batch_norm.state_dict())
-    finetune("heads", with_batch_norm, guide, FinetuneConfig(1))
-    for name, value in with_batch_norm.state_dict().items():
-        is_head = name.startswith(("update_block.flow_head", "mask_predictor"))
-        assert torch.equal(value, before[name]) != is_head, name
+def test_the_network_learns_its_teacher_also_for_the_pair_that_is_held_out(model):
+    teacher = np.full_like(SCENE.true_flows, np.float32([2, -1]))
+
+    def error():
+        return np.linalg.norm(estimate(model, range(1, 2)) - teacher[1], axis=-1).mean()
+
+    before = error()
+    losses = finetune(model, 12, teacher=teacher, learning_rate=1e-3)
+    assert losses.shape == (12,) and losses[-1] < losses[0]
+    assert error() < before / 2
 
 
-def test_all_weights_change_but_not_the_statistics_of_batch_norm(with_batch_norm, guide):
-    before = copy.deepcopy(with_batch_norm.state_dict())
+def test_the_held_out_pairs_are_never_read(model):
+    scene, read = make_scene(7), set()
+    teacher = LazyStream(lambda t: read.add(t) or scene.true_flows[t], range(6))
+    finetune(model, 14, scene=scene, teacher=teacher)
+    assert read == {0, 2, 3, 4}
+
+
+def test_all_weights_change_but_not_the_statistics_of_batch_norm(device):
+    """The large RAFT's context encoder has BatchNorm."""
+    torch.manual_seed(0)
+    model = raft_large().to(device)
+    before = copy.deepcopy(model.state_dict())
     # The layer that reads the flow gets a gradient only from the second update on.
-    finetune_all(with_batch_norm.train(), SCENE.frames, guide, FinetuneConfig(1), updates=2)
-    for name, value in with_batch_norm.named_parameters():
+    finetune(model.train(), 1, updates=2)
+    for name, value in model.named_parameters():
         assert not name.endswith("weight") or not torch.equal(value, before[name]), name
-    for name, value in with_batch_norm.named_buffers():
+    for name, value in model.named_buffers():
         assert torch.equal(value, before[name]), name
 
 
-def test_all_of_raft_is_an_ordinary_checkpoint(model, guide, device, tmp_path):
-    """Loaded as any other, it gives the network's own flow without a pose."""
-    _, results = finetune("all", model, guide, FinetuneConfig(1))
-    save_raft(model, tmp_path / "all.pt")
-    loaded = load_raft(tmp_path / "all.pt", "raft_small").to(device)
-    flows = [flow for flow, _ in estimate_flow(loaded, SCENE.frames, updates=1)]
-    np.testing.assert_allclose(flows, [result.network_flow for result in results], atol=1e-5)
+def test_the_result_is_an_ordinary_checkpoint(model, device, tmp_path):
+    before = estimate(model)
+    finetune(model, 1)
+    save_raft(model, tmp_path / "raft_1.pt")
+    flows = estimate(load_raft(tmp_path / "raft_1.pt", "raft_small").to(device))
+    np.testing.assert_array_equal(flows, estimate(model))
+    assert np.abs(flows - before).mean() > 0.01
 
 
-@pytest.mark.parametrize("build", [raft_small, raft_large])
-def test_finetuned_heads_are_refused_as_weights(build, tmp_path):
-    save_raft(build(), tmp_path / "flow_1.pt", only_heads=True)
-    message = r"flow_1.pt: only RAFT's finetuned heads, .* flow.adaptation to finetune_all"
-    with pytest.raises(InputError, match=message):
-        load_raft(tmp_path / "flow_1.pt", build.__name__)
+def test_frames_may_be_smaller_than_a_patch(model):
+    assert np.isfinite(finetune(model, 1, scene=make_scene(3, (70, 150)))).all()
 
 
-def test_the_distillation_loss_is_the_weighted_smooth_l1_distance():
-    """Residuals of 3 px and of 0.15 px, with a beta of 0.3 px; one of two pixels counts half."""
-    teacher = torch.tensor([3, 0.15])[:, None, None].expand(2, 1, 2)
-    loss = distillation_loss(torch.zeros(2, 1, 2), teacher, torch.tensor([[0.5, 0]]))
-    assert loss.item() == pytest.approx(0.5 * (2.85 + 0.15**2 / 0.6) / 4)
+def test_three_quarters_of_the_patches_are_where_the_teacher_differs(rng):
+    difference = np.zeros((300, 1000), np.float32)
+    difference[290, 500] = 1
+    patches = [difference[_choose_patch(difference, rng)] for _ in range(100)]
+    assert {patch.shape for patch in patches} == {(128, 128)}
+    assert 0.65 < np.mean([patch.any() for patch in patches]) < 0.9
 
 
-def test_the_photometric_loss_pulls_toward_the_true_flow():
-    images = torch.tensor(SCENE.frames[:2]).permute(0, 3, 1, 2).float()
-    true, person = torch.tensor(SCENE.true_flows[0]).permute(2, 0, 1), torch.tensor(SCENE.masks[0])
-    assert photometric_loss(true, images, person.float()) < 1e-6
-    offset = torch.tensor([0.4, -0.3], requires_grad=True)
-    photometric_loss(true + offset[:, None, None], images, person.float()).backward()
-    assert offset.grad.sign().tolist() == [1, -1]
+def test_pixels_that_leave_the_patch_do_not_count():
+    inside = _stays_inside(np.full((4, 6, 2), np.float32([2, -1])))
+    assert inside[1:, :4].all() and inside.sum() == 12
 
 
-def test_only_one_thread_reads_ahead(model, guide, two_threads):
+def test_the_learning_rate_falls_and_the_gradients_are_clipped(model):
+    rates, norms = [], []
+
+    def record(adam, *_):
+        (group,) = adam.param_groups
+        rates.append(group["lr"])
+        gradients = [weight.grad for weight in group["params"] if weight.grad is not None]
+        norms.append(torch.nn.utils.get_total_norm(gradients).item())
+
+    with register_optimizer_step_pre_hook(record):
+        finetune(model, 4, teacher=np.full_like(SCENE.true_flows, 5))
+    np.testing.assert_allclose(rates, 5e-5 * np.array([1, 0.75, 0.5, 0.25]))
+    np.testing.assert_allclose(norms, 1, rtol=1e-3)
+
+
+def test_only_one_thread_reads_ahead(model, two_threads):
     """Threads of torch's own for it would cost as much as all of the speed gained."""
     process, counted = psutil.Process(), []
 
     def count(steps):
-        # Before the four steps of the training, two pairs are prepared, with more threads.
-        if len(steps) == 4:
-            # These need a moment to end.
-            time.sleep(0.5)
         for step in steps:
-            counted.extend([process.num_threads()] * (len(steps) == 4))
+            counted.append(process.num_threads())
             yield step
 
     for _ in range(2):  # those that compute are there after the first
+        # The thread of an earlier run needs a moment to end.
+        time.sleep(0.2)
+        counted.clear()
         before = process.num_threads()
-        finetune("heads", model, guide, FinetuneConfig(2, progress=count))
+        finetune(model, 3, progress=count)
     assert max(counted) <= before + 1
-
-
-def test_result_hardly_depends_on_the_precision(model, guide):
-    other = copy.deepcopy(model)
-    losses, _ = finetune("heads", model, guide, FinetuneConfig(1))
-    changed, _ = finetune("heads", other, guide, FinetuneConfig(1), precision="fast")
-    np.testing.assert_allclose(changed, losses, rtol=0.1)
-
-
-def test_the_learning_rate_falls_over_all_epochs(model, guide):
-    rates = []
-    hook = register_optimizer_step_pre_hook(
-        lambda adam, *_: rates.append(adam.param_groups[0]["lr"])
-    )
-    finetune("heads", model, guide, FinetuneConfig(2))
-    hook.remove()
-    np.testing.assert_allclose(rates, HEADS_LEARNING_RATE * np.array([1, 0.75, 0.5, 0.25]))

@@ -106,9 +106,7 @@ def test_the_pose_replaces_a_flow_only_on_evidence(rng, options, backward_px, is
     middle = np.s_[50:80, 45:55]
     assert np.abs(fused.flow[middle] - is_replaced * BAR_MOTION).max() < 1
     assert np.abs(fused.flow[:, :30]).max() < 0.1
-    # An error of 9 px is 6 times the limit.
-    expected = 1 if is_replaced or not backward_px else 1 / (1 + 6**2)
-    np.testing.assert_allclose(fused.confidence[middle], expected, rtol=1e-4)
+    np.testing.assert_allclose(fused.fb_error[middle], abs(backward_px), atol=1e-4)
 
 
 def test_the_proposal_reaches_as_far_as_the_old_flow_shows_the_body(rng):

@@ -14,14 +14,18 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 from torchvision.models.optical_flow import raft_large
 
-from flowpose._utils.memory import estimate_inference_mb, estimate_training_mb
+from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
+from flowpose.flow.estimator import Estimator
 from flowpose.flow.raft import inference
-from flowpose.flow.raft.adaptation import finetune_all, finetune_heads
-from flowpose.flow.raft.estimation import estimate_flow
-from flowpose.flow.raft.finetuning import Checkpoint, FinetuneConfig
+from flowpose.flow.raft.adaptation import adapt_raft_flow
+from flowpose.flow.raft.estimation import estimate_raft_flow
+from flowpose.flow.raft.finetuning import Checkpoint, TrainingOptions
 from flowpose.flow.raft.padding import upload
 from flowpose.flow.raft.training import predict_flow, should_recompute
-from flowpose.paper.adapt import adapt
+from flowpose.settings import FinetuningSettings
+from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from planning.memory import FINETUNING_MB
 
 PAPER_SHAPE = 1002, 1000
 
@@ -70,49 +74,63 @@ def scene():
     return make_scene(2, PAPER_SHAPE)
 
 
-def finetune(method, model, scene, config, updates):
+def finetune(method, model, scene, options, *, steps=1, updates=1):
+    estimator = Estimator(model, updates)
     if method == "paper":
-        losses, flows = adapt(model, scene.frames, scene.pose, config, updates=updates)
-    elif method == "heads":
-        losses, flows = finetune_heads(model, scene.make_guide(), config, updates=updates)
-    else:
-        guide = scene.make_guide()
-        losses, flows = finetune_all(model, scene.frames, guide, config, updates=updates)
-    return losses, list(flows)
+        return paper_finetune_raft(scene.frames, scene.pose, estimator, steps, options)
+    # The only pair is given twice, because one is held out.
+    frames, flows = scene.frames[[0, 1, 1]], scene.true_flows[[0, 0]]
+    return finetune_raft(frames, flows, flows, estimator, FinetuningSettings(steps=steps), options)
 
 
 def test_inference(model, scene):
     with Audit() as audit:
-        ((flow, _),) = estimate_flow(model, scene.frames, updates=2)
+        ((flow, _),) = estimate_raft_flow(model, scene.frames, updates=2)
     assert flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
     assert 1000 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
 
-@pytest.mark.parametrize(("method", "updates"), [("paper", 20), ("all", 2), ("heads", 2)])
-def test_each_finetuning_fits_into_5_gb_if_memory_is_short(model, scene, method, updates):
+def test_adaptation(model, scene):
     with Audit() as audit:
-        losses, flows = finetune(method, model, scene, FinetuneConfig(1, memory_mb=8000), updates)
-    assert losses.shape == (1, 1) and len(flows) == 1 and not audit.mixed
+        (result,) = adapt_raft_flow(model, scene.make_guide(), updates=1)
+    assert result.flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
+    assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
+
+
+@pytest.mark.parametrize("updates", [2, pytest.param(20, marks=pytest.mark.slow)])
+def test_the_papers_finetuning_fits_into_5_gb_if_memory_is_short(model, scene, updates):
+    with Audit() as audit:
+        losses = finetune("paper", model, scene, TrainingOptions(memory_mb=8000), updates=updates)
+    assert losses.shape == (1,) and not audit.mixed
     assert 100 < audit.peak_mb < 5000
     assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, updates=updates, recompute=True)
 
 
-@pytest.mark.filterwarnings("ignore:.*copying from a non-meta parameter")
-@pytest.mark.parametrize("method", ["paper", "all", "heads"])
-def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, method):
-    """Files are loaded to the CPU. The checkpoint is that of a real epoch there."""
-    scene, saved = make_scene(2), []
-    finetune(method, raft_large().eval(), scene, FinetuneConfig(1, save=saved.append), 1)
-    config = FinetuneConfig(2, resume_from=saved.pop(), save=saved.append)
+def test_our_finetuning_needs_little_memory_even_for_large_frames(model, scene):
     with Audit() as audit:
-        finetune(method, model, scene, config, 1)
+        losses = finetune("ours", model, scene, TrainingOptions(), updates=6)
+    assert losses.shape == (1,) and not audit.mixed
+    assert 50 < audit.peak_mb < FINETUNING_MB - PROCESS_MB
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:.*copying from a non-meta parameter")
+@pytest.mark.parametrize("method", ["paper", "ours"])
+def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, monkeypatch, method):
+    """Files are loaded to the CPU. The checkpoint is that of a real step there."""
+    monkeypatch.setattr("flowpose.stages.finetune_raft._CHECKPOINT_INTERVAL_STEPS", 1)
+    scene, saved = make_scene(2), []
+    finetune(method, raft_large().eval(), scene, TrainingOptions(save=saved.append))
+    with Audit() as audit:
+        finetune(method, model, scene, TrainingOptions(saved.pop(), saved.append), steps=2)
     (checkpoint,) = saved
     assert isinstance(checkpoint, Checkpoint) and not audit.mixed
     states = checkpoint.optimizer["state"].values()
     assert all(state["exp_avg"].is_meta and state["step"] == 2 for state in states)
-    assert checkpoint.losses.is_meta and checkpoint.losses.shape == (2, 1)
+    assert checkpoint.losses.is_meta and checkpoint.losses.shape == (2,)
 
 
+@pytest.mark.slow
 def test_storing_all_activations_takes_13_6_gb_as_estimated(model):
     with Audit() as audit:
         images = torch.empty(2, 3, 1008, 1000, device="meta")

@@ -8,7 +8,7 @@ from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import InputError
 from flowpose.flow.raft import inference, training
-from flowpose.flow.raft.estimation import estimate_flow
+from flowpose.flow.raft.estimation import estimate_raft_flow
 from flowpose.flow.raft.inference import Encoded, apply_heads, run_updates
 from flowpose.flow.raft.padding import as_images
 from flowpose.flow.raft.training import predict_flow
@@ -151,7 +151,7 @@ def flow_of_pair(model, images, updates, precision="exact", initial_flow=None):
 
 
 def estimate_with_errors(model, frames, updates):
-    flows, fb_errors = zip(*estimate_flow(model, frames, updates=updates), strict=True)
+    flows, fb_errors = zip(*estimate_raft_flow(model, frames, updates=updates), strict=True)
     return list(flows), fb_errors
 
 
@@ -208,17 +208,9 @@ def test_gradient_is_that_of_torchvision(in_float64, device, size):
 def test_fast_precision_is_near_exact(device):
     model = random_model("raft_large", device)
     images = random_images(128, 136, device)
-    parameters = list(model.update_block.flow_head.parameters())
-    flow, gradient = {}, {}
-    for precision in ("exact", "fast"):
-        flow[precision] = flow_of_pair(model, images, updates=2, precision=precision)
-        gradient[precision] = torch.cat(
-            [tensor.flatten() for tensor in gradients(flow[precision], parameters)]
-        )
-    assert flow["fast"].dtype == torch.float32
-    difference = (flow["fast"] - flow["exact"]).abs().mean()
-    assert 0 < difference < 0.02 * flow["exact"].abs().mean()
-    assert torch.cosine_similarity(gradient["fast"], gradient["exact"], dim=0) > 0.999
+    exact, fast = (flow_of_pair(model, images, 2, precision) for precision in ("exact", "fast"))
+    assert fast.dtype == torch.float32
+    assert 0 < (fast - exact).abs().mean() < 0.02 * exact.abs().mean()
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import h5py
 import numpy as np
 import pytest
 from PIL import ExifTags, Image
+from refining import refine_pose
 from video_files import write_video
 from walker import JointFlow, walker
 
@@ -20,7 +21,6 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, 
 from flowpose.geometry.vectors import root_relative
 from flowpose.io.frames_file import add_header, read_header
 from flowpose.io.video.decoding import open_video
-from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE = (1920, 1080)

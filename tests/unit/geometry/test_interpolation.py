@@ -12,7 +12,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io import hdf5
 from flowpose.io.pose_file import read_pose, write_pose
-from flowpose.pose.assembly import assemble_estimates
+from flowpose.pose.assembly import assemble_pose
 from flowpose.types.estimates import Detections, Joints
 from flowpose.types.pose import RefinedPose
 
@@ -33,7 +33,7 @@ def make_header(first=0, step=5, count=None):
 
 
 def assemble(joints, detections, header):
-    return assemble_estimates(joints, detections, header, PinholeCamera.from_header(header))
+    return assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
 
 
 @pytest.fixture

@@ -12,13 +12,13 @@ from flowpose.datasets.flow_files import read_true_flow
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.io.atomic import sha256
-from flowpose.io.exports.flow_formats import _FORMATS, _encode_kitti, write_flow_folder
+from flowpose.io.exports.flow_formats import _FORMATS, _encode_kitti, export_flow
 from flowpose.io.exports.pose_formats import (
     write_coco,
     write_openpose,
 )
 from flowpose.io.flow_file import open_flows, write_flows
-from flowpose.io.pose_file import read_pose_comparison
+from flowpose.io.pose_comparison import read_pose_comparison
 from flowpose.io.readers.keypoints import BODY_25, read_openpose
 from flowpose.types.estimates import align_to_video
 
@@ -149,7 +149,7 @@ def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, file_format):
     folder = tmp_path / "flow"
     folder.mkdir()
     (folder / "of_another_run.flo").touch()
-    write_flow_folder(folder, reader, HEADER, file_format)
+    export_flow(folder, reader, HEADER, file_format)
     names = [f"000003_000009{_FORMATS[file_format][0]}", f"000009_000015{_FORMATS[file_format][0]}"]
     assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == names
     for name, field in zip(names, fields, strict=True):
@@ -198,5 +198,5 @@ def test_a_failed_export_leaves_the_old_folder(tmp_path, flows, monkeypatch):
 
     monkeypatch.setitem(_FORMATS, "flo", (".flo", encode))
     with pytest.raises(OSError, match="no"):
-        write_flow_folder(tmp_path / "flow", reader, HEADER, "flo")
+        export_flow(tmp_path / "flow", reader, HEADER, "flo")
     assert [path.name for path in tmp_path.glob("*flow*/*")] == ["old.flo"]

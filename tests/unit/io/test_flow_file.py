@@ -7,7 +7,8 @@ from hypothesis.extra import numpy as arrays
 
 from flowpose.errors import InputError
 from flowpose.io import hdf5
-from flowpose.io.flow_file import open_flows, write_flows
+from flowpose.io.flow_file import open_flows, read_pairs, write_flows
+from flowpose.types.flow import FlowResult
 
 SHAPE = (3, 4, 5)
 DEFAULTS = {"lossless": False, "precision": "exact", "device": "cpu"}
@@ -64,21 +65,28 @@ def test_hdf5_itself_unpacks_the_fields(tmp_path, provenance, flows, lossless):
     assert np.abs(loaded - flows).max() <= (0 if lossless else 1 / 256)
 
 
-def test_the_file_has_its_precision_device_and_loss(tmp_path, provenance, flows):
-    loss = np.arange(6.0).reshape(2, 3)
-    metadata = {"precision": "fast", "device": "NVIDIA H200", "loss": loss}
-    round_trip(tmp_path / "flow.h5", provenance, flows, **metadata)
-    with hdf5.open_file(tmp_path / "flow.h5") as h5, open_flows(tmp_path / "flow.h5") as reader:
-        assert reader.precision == "fast"
-        assert hdf5.read_text_attribute(h5, "device") == "NVIDIA H200"
-        np.testing.assert_array_equal(hdf5.read(h5, "loss"), loss)
+def test_the_file_has_its_precision_device_and_pairs(tmp_path, provenance, flows):
+    metadata = {"precision": "fast", "device": "NVIDIA H200", "pairs": range(1, 10, 4)}
+    loaded, _ = round_trip(tmp_path / "flow.h5", provenance, flows, **metadata)
+    with open_flows(tmp_path / "flow.h5") as reader:
+        assert (reader.precision, reader.device, reader.pairs) == ("fast", "NVIDIA H200", [1, 5, 9])
+    np.testing.assert_array_equal(read_pairs(tmp_path / "flow.h5", [5])[5], loaded[1])
+
+
+@pytest.mark.parametrize("scale", [1, 30])
+def test_a_rounded_flow_is_stored_as_it_is(tmp_path, provenance, flows, scale):
+    """So the API, which stores nothing, computes with the numbers of the workflow."""
+    results = [FlowResult(scale * flow, np.abs(flow[..., 0])).round() for flow in flows]
+    write_flows(tmp_path / "flow.h5", results, provenance)
+    with open_flows(tmp_path / "flow.h5") as reader:
+        np.testing.assert_equal(list(reader.results), results)
 
 
 @pytest.mark.parametrize(("bad", "lossless"), [(np.nan, False), (np.inf, True)])
 def test_flow_that_is_not_finite_is_refused(tmp_path, provenance, flows, bad, lossless):
     flows[1, 2, 3, 0] = bad
     options = DEFAULTS | {"lossless": lossless}
-    with pytest.raises(InputError, match=r"flow.h5: the flow of pair 1 is not finite .*fuse"):
+    with pytest.raises(InputError, match=r"flow.h5: the flow of pair 1 is not finite .*diverged"):
         write_flows(tmp_path / "flow.h5", flows, provenance, **options)
     assert list(tmp_path.iterdir()) == []
 

@@ -7,6 +7,7 @@ import numpy as np
 import pyfive
 import pytest
 
+from flowpose._utils.rounding import round_joints
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
@@ -165,7 +166,8 @@ def test_compact_joints_lose_little_and_take_half(tmp_path, provenance, rng, sha
     values[3] = np.nan
     with create(tmp_path / "joints.h5", provenance) as h5:
         add_joints(h5, "exact", values, METRO_14.joints)
-        add_joints(h5, "compact", values, METRO_14.joints, compact=True)
+        unit = {(3,): "m", (2,): "px", (): ""}[shape]
+        add_joints(h5, "compact", round_joints(values, unit), METRO_14.joints)
     with open_file(tmp_path / "joints.h5") as h5:
         np.testing.assert_array_equal(read(h5, "exact"), values)
         np.testing.assert_allclose(read(h5, "compact"), values, rtol=0, atol=error)

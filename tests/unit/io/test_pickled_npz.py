@@ -182,11 +182,12 @@ def test_arrays_of_every_protocol_come_back(protocol):
 FUZZ = Path(__file__).with_name("fuzz_pickles.py")
 
 
-def test_no_pickle_crashes_calls_or_opens_anything():
-    """10,000 mutated pickles and made-up streams of opcodes, in a process of their own."""
+@pytest.mark.parametrize("n_pickles", [1000, pytest.param(10_000, marks=pytest.mark.slow)])
+def test_no_pickle_crashes_calls_or_opens_anything(n_pickles):
+    """Mutated pickles and made-up streams of opcodes, in a process of their own."""
     process = subprocess.run(
-        [sys.executable, FUZZ, "10000"], capture_output=True, text=True, check=False
+        [sys.executable, FUZZ, str(n_pickles)], capture_output=True, text=True, check=False
     )
     assert process.returncode == 0, process.stdout[-2000:] + process.stderr[-2000:]
-    assert re.fullmatch(r"10000 tried, \d+ read\n", process.stdout)
-    assert int(process.stdout.split()[2]) > 100, "hardly any was good enough to be read"
+    assert re.fullmatch(rf"{n_pickles} tried, \d+ read\n", process.stdout)
+    assert int(process.stdout.split()[2]) > n_pickles / 100, "hardly any was good enough to be read"

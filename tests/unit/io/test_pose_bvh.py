@@ -18,7 +18,7 @@ from flowpose.io.exports.pose_bvh import (
     _unwrap_euler,
     write_bvh,
 )
-from flowpose.io.pose_file import read_pose_comparison
+from flowpose.io.pose_comparison import read_pose_comparison
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
 

@@ -17,7 +17,8 @@ from flowpose.io.exports.pose_formats import (
     write_npz,
 )
 from flowpose.io.npz import read_npz
-from flowpose.io.pose_file import read_pose_comparison, read_refined_pose, write_pose
+from flowpose.io.pose_comparison import read_pose_comparison, read_refined_pose
+from flowpose.io.pose_file import write_pose
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.types.pose import Pose, RefinedPose
 

@@ -17,7 +17,7 @@ from flowpose.io.exports.pose_formats import (
     write_c3d,
     write_trc,
 )
-from flowpose.io.pose_file import read_pose_comparison
+from flowpose.io.pose_comparison import read_pose_comparison
 
 ANKLE_Y = 0.85
 # The man faces a level camera, and his ankles are 8 cm above the ground.

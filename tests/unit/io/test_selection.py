@@ -3,14 +3,16 @@
 import numpy as np
 import pytest
 
-from flowpose.io.video.frame_selection import FrameSettings
+from flowpose.io.video.frame_selection import select_indices
+from flowpose.settings import FrameSettings
 
 # 30 frames a second for 3 s, then 10 for 2 s.
 SLOWING = np.concatenate([np.arange(90) / 30, 3 + np.arange(20) / 10])
 
 
 def select(times=SLOWING, **changes):
-    return list(FrameSettings(**changes).select(times))
+    frame_range = changes.pop("frame_range", None)
+    return list(select_indices(FrameSettings(**{"first": 0} | changes), times, frame_range))
 
 
 def test_frames_from_a_time_on_and_before_another_are_used():

@@ -101,11 +101,13 @@ def test_the_tables_of_three_squats(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("has_height", "keys"), [(False, "height and focal_length"), (True, "focal_length")]
+    ("height", "keys"), [(None, "height and focal_length"), (1.7, "focal_length")]
 )
-def test_a_walk_asks_only_for_the_settings_that_are_missing(has_height, keys):
+def test_a_walk_asks_only_for_the_settings_that_are_missing(height, keys):
     pose = filmed(*striding())
     pose = replace(
         pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
     )
-    assert f"Without {keys}, lengths" in " ".join(describe_motion(measure_motion(pose, has_height)))
+    assert f"Without {keys}, lengths" in " ".join(
+        describe_motion(measure_motion(replace(pose, height=height)))
+    )

@@ -1,7 +1,8 @@
 import numpy as np
 import pytest
+from scoring import flow_metrics
 
-from flowpose.metrics.flow import _region_masks, compute_dense_metrics
+from flowpose.metrics.flow import _region_masks
 from flowpose.types.ground_truth import GroundTruthFlow
 
 HEIGHT, WIDTH = 120, 90
@@ -23,7 +24,7 @@ def dense_errors(flows, fields):
     """The errors that have values, by name."""
     return {
         name: values.mean()
-        for name, values in compute_dense_metrics(flows, fields).items()
+        for name, values in flow_metrics(flows, true_flows=fields).items()
         if values.valid.all()
     }
 

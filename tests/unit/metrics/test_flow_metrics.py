@@ -1,21 +1,22 @@
 import numpy as np
 import pytest
+from scoring import flow_metrics
+from video_files import all_frames
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import person_height
 from flowpose.io import hdf5
-from flowpose.io.flow_file import write_flows
-from flowpose.io.true_flow_file import write_true_flow
 from flowpose.metrics.flow import (
     FLOW_METRICS,
-    compute_joint_metrics,
     end_point_errors,
     paper_end_point_errors,
-    write_flow_metrics,
+    score_flow,
+    write_flow_scores,
 )
 from flowpose.metrics.metric import read_metrics
-from flowpose.types.flow import FlowResult
+from flowpose.pose.assembly import make_empty_estimates
+from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
 
@@ -60,7 +61,7 @@ def test_joints_off_the_image_or_unknown_do_not_count(joints):
 
 
 def per_height(flows, joints):
-    return compute_joint_metrics(flows, joints, np.zeros((T, 14, 2)), False)["epe_height_percent"]
+    return flow_metrics(flows, true_joints=joints)["epe_height_percent"]
 
 
 def test_error_per_height_does_not_depend_on_the_width_of_the_frames(joints):
@@ -146,30 +147,24 @@ def truth(rng):
 @pytest.fixture
 def evaluate(tmp_path, provenance):
     """Writes and reads the metrics of a flow with an error of (4, 0) px."""
-    flows = tmp_path / "flow_0.h5"
-    write_flows(
-        flows,
-        np.tile(np.float32([5, 0.5]), (T - 1, HEIGHT, WIDTH, 1)),
-        provenance,
-        lossless=False,
-        precision="exact",
-        device="cpu",
-    )
+    flows = np.tile(np.float32([5, 0.5]), (T - 1, HEIGHT, WIDTH, 1))
+    header = all_frames(np.arange(T) / 10, (WIDTH, HEIGHT))
+    nobody = FirstEstimate(header, *make_empty_estimates(T))
 
     def run(truth, *, pose=STILL, true_flow=None, as_paper=False):
         path = tmp_path / "flow_scores_0.h5"
         frames = np.zeros((T, HEIGHT, WIDTH, 3), np.uint8)
-        images = {"frames": frames, "persons": np.zeros((T - 1, HEIGHT, WIDTH), bool)}
-        write_flow_metrics(
-            path, flows, truth, pose, true_flow, provenance, **images, as_paper=as_paper
+        scores = score_flow(
+            flows, pose, truth, frames, nobody, true_flows=true_flow, as_paper=as_paper
         )
+        write_flow_scores(path, scores, truth, provenance)
         with hdf5.open_file(path) as h5:
             return read_metrics(h5, FLOW_METRICS)
 
     return run
 
 
-def test_the_network_is_evaluated_apart_from_the_final_flow(tmp_path, provenance, truth):
+def test_the_network_is_evaluated_apart_from_the_final_flow():
     """The images have a slope of 3 grey levels a px, and move by 1 px to the right."""
     ramps = 3 * np.arange(WIDTH) - 3 * np.arange(T)[:, None] + 50
     frames = np.broadcast_to(ramps[:, None, :, None], (T, HEIGHT, WIDTH, 3)).astype(np.uint8)
@@ -180,13 +175,9 @@ def test_the_network_is_evaluated_apart_from_the_final_flow(tmp_path, provenance
     final, network = (
         np.where(person[..., None], true + [px, 0], 9).astype(np.float32) for px in (1, 2)
     )
-    files = [tmp_path / name for name in ("scores.h5", "flow.h5", "true.h5")]
-    write_flows(files[1], [FlowResult(final, None, network)] * (T - 1), provenance)
-    write_true_flow(files[2], [GroundTruthFlow(true, person)] * (T - 1), provenance)
-    images = {"frames": frames, "persons": [person] * (T - 1)}
-    write_flow_metrics(files[0], files[1], truth, STILL, files[2], provenance, **images)
-    with hdf5.open_file(files[0]) as h5:
-        result = read_metrics(h5, FLOW_METRICS)
+    known = {"true_flows": [GroundTruthFlow(true, person)] * (T - 1), "network_flows": {1: network}}
+    result = flow_metrics([final] * (T - 1), frames=frames, persons=[person] * (T - 1), **known)
+    assert np.flatnonzero(result["network_photometric_error"].valid).tolist() == [1]
     names = ("epe_person_px", "photometric_error")
     means = [result[prefix + name].mean() for prefix in ("", "network_") for name in names]
     np.testing.assert_allclose(means, [1, 3, 2, 6], rtol=1e-5)
@@ -246,24 +237,22 @@ def test_each_metric_has_the_names_of_its_joints(tmp_path, truth, evaluate):
 
 def test_flows_of_another_length_than_the_truth_are_refused(tmp_path, truth, evaluate):
     short = GroundTruth(truth.joints_3d[:4], truth.joints_2d[:4], truth.names_2d, truth.time[:4])
-    with pytest.raises(InputError, match=r"flow_0.h5: 5 flow fields, but .* has 4 frames"):
+    with pytest.raises(InputError, match=r"flow: 5 flow fields, but .* has 4 frames"):
         evaluate(short)
-    with pytest.raises(InputError, match=r"the pose has 3 frames, but .* has 6"):
+    with pytest.raises(InputError, match=r"pose: 3 frames, but .* has 6"):
         evaluate(truth, pose=pose_at(np.zeros((3, 14, 2))))
     assert not (tmp_path / "flow_scores_0.h5").exists()
 
 
 @pytest.fixture
-def true_flow(tmp_path, provenance):
-    """Writes a true flow that moves a person's left half of the image by (5, 3.5) px."""
+def true_flow():
+    """Makes a true flow that moves a person's left half of the image by (5, 3.5) px."""
 
     def run(n):
         person = np.arange(WIDTH) < WIDTH // 2
         flow = np.where(person[:, None], np.float32([5, 3.5]), np.float32([5, 0.5]))
         field = GroundTruthFlow(np.tile(flow, (HEIGHT, 1, 1)), np.tile(person, (HEIGHT, 1)))
-        path = tmp_path / "true_flow.h5"
-        write_true_flow(path, [field] * n, provenance)
-        return path
+        return [field] * n
 
     return run
 
@@ -279,5 +268,5 @@ def test_a_true_flow_gives_errors_for_regions_of_the_image(truth, evaluate, true
 
 
 def test_a_true_flow_of_another_length_is_refused(truth, evaluate, true_flow):
-    with pytest.raises(InputError, match=r"true_flow.h5: 4 flow fields, but .* has 6 frames"):
+    with pytest.raises(InputError, match=r"true flow: 4 flow fields, but .* has 6 frames"):
         evaluate(truth, true_flow=true_flow(4))

@@ -2,22 +2,16 @@
 
 import numpy as np
 import pytest
+from scoring import flow_metrics, pose_metrics
 
 from flowpose.geometry.vectors import mask_points
 from flowpose.io import hdf5
 from flowpose.metrics.flow import (
     FLOW_METRICS,
-    _compute_network_metrics,
-    _photometric_errors,
-    compute_dense_metrics,
-    compute_joint_metrics,
 )
 from flowpose.metrics.metric import MetricValues, read_metrics
 from flowpose.metrics.pose import (
     POSE_METRICS,
-    compute_2d_metrics,
-    compute_3d_metrics,
-    compute_plausibility_metrics,
 )
 from flowpose.metrics.sequence import METRICS
 from flowpose.types.ground_truth import GroundTruthFlow
@@ -45,10 +39,10 @@ def glide(body):
 
 def evaluate_pose(metric, pose, pose_2d, true, true_2d, available):
     time = np.arange(T) / FPS
-    result = compute_3d_metrics(mask_points(pose, available), true, time) | compute_2d_metrics(
-        pose_2d, true_2d, true_2d
-    )
-    return (result | compute_plausibility_metrics(mask_points(pose, available), time))[metric.name]
+    in_2d = {"joints_2d": pose_2d, "true_2d": true_2d, "keypoints": true_2d}
+    return pose_metrics(joints_3d=mask_points(pose, available), true_3d=true, time=time, **in_2d)[
+        metric.name
+    ]
 
 
 def evaluate_flow(metric, flows, joints, fields):
@@ -58,10 +52,15 @@ def evaluate_flow(metric, flows, joints, fields):
     # The person is away from the border, and only in the pairs that have a ground truth.
     persons = np.zeros((T - 1, HEIGHT, WIDTH), bool)
     persons[[np.isfinite(field.flow).all() for field in fields], 5:15, 5:15] = True
-    results = compute_joint_metrics(flows, joints, joints, False)
-    results |= compute_dense_metrics(flows, fields)
-    results["photometric_error"] = _photometric_errors(flows, frames, persons)
-    results |= _compute_network_metrics(flows, joints, fields, frames, persons)
+    results = flow_metrics(
+        flows,
+        true_joints=joints,
+        pose_joints=joints,
+        frames=frames,
+        persons=persons,
+        true_flows=fields,
+        network_flows=dict(enumerate(flows)),
+    )
     return results[metric.name]
 
 

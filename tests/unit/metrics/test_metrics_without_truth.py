@@ -3,12 +3,11 @@
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
+from scoring import pose_metrics
 
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import mask_points
 from flowpose.metrics.pose import (
-    compute_2d_metrics,
-    compute_plausibility_metrics,
     derivative_magnitude,
 )
 
@@ -49,7 +48,7 @@ def test_the_derivative_of_a_polynomial_is_exact_at_uneven_times(body, order):
 
 
 def bone_deviations(joints, estimated):
-    return compute_plausibility_metrics(mask_points(joints, estimated), UNEVEN)["bone_sd_mm"]
+    return pose_metrics(joints_3d=mask_points(joints, estimated), time=UNEVEN)["bone_sd_mm"]
 
 
 def test_a_rigid_motion_has_no_variation_of_bones(body, rng):
@@ -92,9 +91,11 @@ def evaluate(joints, *, estimated=None, detections=None, time=None):
     estimated = ALL[:n] if estimated is None else estimated
     unknown = np.full((n, 14, 2), np.nan)
     projected = np.where(estimated[..., None], joints[..., :2], np.nan)
-    result = compute_2d_metrics(projected, unknown, unknown if detections is None else detections)
-    return result | compute_plausibility_metrics(
-        mask_points(joints, estimated), np.arange(n) / 10 if time is None else time
+    return pose_metrics(
+        joints_3d=mask_points(joints, estimated),
+        joints_2d=projected,
+        keypoints=unknown if detections is None else detections,
+        time=np.arange(n) / 10 if time is None else time,
     )
 
 

@@ -5,14 +5,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from scipy.spatial.transform import Rotation
+from scoring import pose_metrics
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import mask_points, root_relative
 from flowpose.metrics.pose import (
     POSE_METRICS,
-    compute_2d_metrics,
-    compute_3d_metrics,
-    compute_plausibility_metrics,
     mpjpe,
     n_mpjpe,
     pa_mpjpe,
@@ -198,12 +196,12 @@ def test_auc_is_the_mean_of_pck_over_thresholds(walk, rng):
 def test_the_motion_error_ignores_constant_offsets(rng):
     true = rng.uniform(0, 200, (6, 14, 2))
     predicted = true + rng.normal(0, 20, (14, 2))
-    assert compute_2d_metrics(predicted, true, true)["motion_px"].values.max() < 1e-9
+    assert pose_metrics(joints_2d=predicted, true_2d=true)["motion_px"].values.max() < 1e-9
     predicted[3:, 5] += [3, -4]
     expected = np.zeros((5, 14))
     expected[2, 5] = 5
     np.testing.assert_allclose(
-        compute_2d_metrics(predicted, true, true)["motion_px"].values, expected, atol=1e-9
+        pose_metrics(joints_2d=predicted, true_2d=true)["motion_px"].values, expected, atol=1e-9
     )
 
 
@@ -216,9 +214,10 @@ def evaluate(predicted, true, estimated=True, fps=10.0, time=None):
     if time is None:
         time = np.arange(n) / fps
     estimated = np.full((n, 14), True) & estimated
-    result = compute_3d_metrics(mask_points(predicted, estimated), true, time)
-    result |= compute_2d_metrics(predicted[..., :2], true[..., :2], true[..., :2])
-    return result | compute_plausibility_metrics(mask_points(predicted, estimated), time)
+    in_2d = {"joints_2d": predicted[..., :2], "true_2d": true[..., :2], "keypoints": true[..., :2]}
+    return pose_metrics(
+        joints_3d=mask_points(predicted, estimated), true_3d=true, time=time, **in_2d
+    )
 
 
 def test_the_path_error_ignores_a_constant_offset(walk):

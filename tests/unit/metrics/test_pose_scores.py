@@ -6,9 +6,9 @@ from flowpose.errors import InputError
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.io import hdf5
 from flowpose.metrics.metric import read_metrics
-from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, read_repair_flags, write_pose_metrics
+from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, score_poses, write_pose_scores
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Keypoints, Repairs
+from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 
 T, PX_PER_M, MIDDLE = 6, 100, 250
 
@@ -22,13 +22,14 @@ def truth(walk):
 def evaluate(tmp_path, truth, provenance):
     """Writes the metrics of poses. Returns the evaluated frames, and the metrics of each pose."""
 
-    def run(*joints, missing=(), detections=None):
+    def run(*joints, missing=(), detections=None, repairs=None):
         poses = [far_pose(x, PX_PER_M, MIDDLE, missing) for x in joints]
         path = tmp_path / "pose_scores.h5"
-        t = np.arange(T)
-        flags = [{"repaired": t < k, "masked": t > k} for k in range(len(poses))]
         keypoints = np.full((T, 14, 2), np.nan) if detections is None else detections
-        write_pose_metrics(path, poses, flags, truth, keypoints, provenance)
+        detected = Keypoints(keypoints, np.isfinite(keypoints).all(-1).astype(float))
+        refined = [RefinedPose(poses[0]), *(RefinedPose(pose, repairs) for pose in poses[1:])]
+        scores = score_poses(refined, truth, detected)
+        write_pose_scores(path, scores, provenance)
         with hdf5.open_file(path) as h5:
             groups = [h5[f"pose_{k}"] for k in range(len(poses))]
             return hdf5.read(h5, "scored"), [read_metrics(g, POSE_METRICS) for g in groups]
@@ -39,7 +40,10 @@ def evaluate(tmp_path, truth, provenance):
 def test_every_pose_has_all_metrics(tmp_path, truth, evaluate):
     wrong = truth.joints_3d.copy()
     wrong[:, 13, 0] += 0.014
-    scored, (first, second) = evaluate(truth.joints_3d, wrong)
+    swapped, outliers = np.zeros((T, 3), bool), np.zeros((T, 14), bool)
+    swapped[0, 1] = outliers[2:, 5] = True
+    repairs = Repairs(swapped, swapped, outliers)
+    scored, (first, second) = evaluate(truth.joints_3d, wrong, repairs=repairs)
     assert list(first) == list(second) == [metric.name for metric in POSE_METRICS]
     means = [metrics["mpjpe_mm"].mean() for metrics in (first, second)]
     assert means == pytest.approx([0, 1], abs=1e-9)
@@ -71,7 +75,7 @@ def test_a_later_pose_may_not_lose_joints(truth, evaluate):
     """Or its errors would be averaged over fewer, easier ones."""
     lost = truth.joints_3d.copy()
     lost[1, 2] = np.nan
-    with pytest.raises(InputError, match="the pose of cycle 1 lacks joints"):
+    with pytest.raises(InputError, match="the pose of cycle 1: it lacks joints"):
         evaluate(truth.joints_3d, lost)
 
 
@@ -88,7 +92,7 @@ def test_a_truth_for_images_of_another_size_is_refused(truth, evaluate, scale):
 
 @pytest.mark.parametrize("poses", [(5,), (T, 5)])
 def test_poses_of_another_length_than_the_truth_are_refused(tmp_path, truth, evaluate, poses):
-    with pytest.raises(InputError, match=r"the pose of cycle . has the shape \(5, 14, 3\)"):
+    with pytest.raises(InputError, match=r"the pose of cycle .: its shape is \(5, 14, 3\)"):
         evaluate(*(truth.joints_3d[:n] for n in poses))
     assert not (tmp_path / "pose_scores.h5").exists()
 
@@ -161,16 +165,17 @@ def test_detections_are_used_as_the_repair_left_them(rng):
     )
 
 
-def test_repair_flags_are_read_per_frame(tmp_path, provenance):
-    """A frame is flagged if any of its joints is."""
-    joints = np.zeros((5, 14), bool)
-    joints[[1, 3], 4] = True
-    with hdf5.create(tmp_path / "pose_1.h5", provenance) as h5:
-        hdf5.add(h5, "repaired", np.zeros(5, bool), axes="frame")
-        hdf5.add(h5, "outliers", joints, axes="frame joint")
-        for name in ("keypoints_swapped", "pose_swapped"):
-            hdf5.add(h5, name, np.zeros((5, 3), bool), axes="frame part")
-    flags = read_repair_flags(tmp_path / "pose_1.h5", 5)
-    assert list(flags) == list(REPAIR_FLAGS)
-    assert flags["masked"].tolist() == [False, True, False, True, False]
-    assert not flags["repaired"].any() and flags["repaired"].shape == (5,)
+def test_repairs_are_flagged_per_frame(tmp_path, provenance, truth):
+    """A frame is flagged if any of its joints or limbs is."""
+    outliers, swapped = np.zeros((T, 14), bool), np.zeros((T, 3), bool)
+    outliers[[1, 3], 4] = swapped[2, 1] = True
+    pose = far_pose(truth.joints_3d, PX_PER_M, MIDDLE)
+    poses = [RefinedPose(pose), RefinedPose(pose, Repairs(swapped, swapped & False, outliers))]
+    scores = score_poses(poses, truth, Keypoints(pose.joints_2d, np.zeros((T, 14))))
+    write_pose_scores(tmp_path / "scores.h5", scores, provenance)
+    with hdf5.open_file(tmp_path / "scores.h5") as h5:
+        flagged = [
+            {flag: np.flatnonzero(h5[f"pose_{k}/{flag}"]).tolist() for flag in REPAIR_FLAGS}
+            for k in (0, 1)
+        ]
+    assert flagged == [{"repaired": [], "masked": []}, {"repaired": [2], "masked": [1, 3]}]

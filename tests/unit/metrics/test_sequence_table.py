@@ -1,5 +1,4 @@
 import re
-from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -9,7 +8,6 @@ from flowpose.errors import InputError
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR, MetricFiles, read_sequence_metrics
 from flowpose.metrics.sequence_table import (
-    _COLUMN_DESCRIPTIONS,
     build_table,
     join_tables,
     write_table,
@@ -19,7 +17,6 @@ COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
 # The metrics that get a column if all have values: the substitutes do not.
 SHOWN = [metric for metric in METRICS if metric.name not in SUBSTITUTE_FOR]
 COLUMNS = [*COUNTED, *(metric.name for metric in SHOWN)]
-ROOT = Path(__file__).parents[3]
 
 
 def test_there_is_a_row_per_sequence_and_cycle_and_their_mean(metric_files):
@@ -128,7 +125,7 @@ def test_repaired_and_masked_frames_are_counted(metric_files, tmp_path):
     assert table["n_repaired"].tolist() == [0, 3, 3, 0, 1, 1, 0, 4, 4]
     assert "n_masked" not in table
     write_table(table, tmp_path / "table.csv", tmp_path / "table.md")
-    assert "- n_repaired: frames" in (tmp_path / "table.md").read_text()
+    assert "- n_repaired: Frames" in (tmp_path / "table.md").read_text()
     assert "n_masked" not in (tmp_path / "table.md").read_text()
 
 
@@ -205,13 +202,6 @@ def test_markdown_has_titles_units_and_rounded_numbers(written):
     assert rows[3][:4] == ["sit", "", "", ""]
     assert rows[3][-1] == "no such video"
     assert rows[4][:2] == ["mean", "0"]
-
-
-def test_the_documents_explain_the_columns():
-    text = (ROOT / "docs" / "results.md").read_text()
-    section = text.partition("\n## Metrics\n")[2].partition("\n## ")[0]
-    first_cells = " ".join(re.findall(r"^\|(.*?)\|", section, re.MULTILINE))
-    assert sorted(re.findall(r"`(\w+)`", first_cells)) == sorted(_COLUMN_DESCRIPTIONS)
 
 
 def test_a_cycle_without_a_pose_of_its_own_has_the_last_one(metric_files):

@@ -7,19 +7,21 @@ import pytest
 import torch
 from far_poses import whole_image
 from golden_check import as_variables, energy_terms
+from refining import refine_as_authors
 from torch.nn.functional import smooth_l1_loss
 
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import LENGTH_BONES
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.paper.energy import PaperEnergy, PoseWeights
-from flowpose.paper.refine import AdamOptions, _minimize, refine_pose
+from flowpose.paper.energy import PaperEnergy
+from flowpose.paper.refine import _minimize
+from flowpose.settings import PaperSettings, PaperWeights
 from flowpose.types.pose import Keypoints, Pose
 
 T = 5
 HEIGHT, WIDTH = 40, 60
-ZERO_WEIGHTS = dict.fromkeys(vars(PoseWeights()), 0)
+ZERO_WEIGHTS = dict.fromkeys(vars(PaperWeights()), 0)
 # The camera only gives the root translation, which the tests of `geometry.camera` cover.
 CAMERA = PinholeCamera(np.full((T, 2), 50.0), np.full((T, 2), 25.0))
 TIME = np.arange(T) / 10
@@ -124,17 +126,17 @@ def flat_gradient(loss, variables):
 
 def test_energy_and_gradient_are_those_of_the_specification(problem, perturbed):
     exact = in_float64(perturbed)
-    naive = NaiveEnergy(*problem, PoseWeights())(*exact)
-    loss = make_energy(*problem, PoseWeights())(*perturbed)
+    naive = NaiveEnergy(*problem, PaperWeights())(*exact)
+    loss = make_energy(*problem, PaperWeights())(*perturbed)
     assert loss.item() == pytest.approx(naive.item(), rel=1e-5)
     gradient, expected = flat_gradient(loss, perturbed), flat_gradient(naive, exact)
     assert (gradient - expected).norm() <= 1e-5 * expected.norm()
 
 
 def test_each_term_is_weighted_and_averaged_over_all_frames(problem, perturbed):
-    naive = NaiveEnergy(*problem, PoseWeights()).terms(*in_float64(perturbed))
+    naive = NaiveEnergy(*problem, PaperWeights()).terms(*in_float64(perturbed))
     for name in ZERO_WEIGHTS:
-        energy = make_energy(*problem, PoseWeights(**ZERO_WEIGHTS | {name: 7}))
+        energy = make_energy(*problem, PaperWeights(**ZERO_WEIGHTS | {name: 7}))
         expected = [frame[name].item() for frame in naive if name in frame]
         terms = energy_terms(energy, *perturbed)
         np.testing.assert_allclose(terms[name], expected, rtol=1e-4, err_msg=name)
@@ -142,7 +144,7 @@ def test_each_term_is_weighted_and_averaged_over_all_frames(problem, perturbed):
 
 
 def test_detections_are_compared_in_float64_and_the_rest_in_float32(problem, perturbed):
-    energy = make_energy(*problem, PoseWeights())
+    energy = make_energy(*problem, PaperWeights())
     terms = energy_terms(energy, *perturbed)
     assert {name for name, term in terms.items() if term.dtype == np.float64} == {"keypoints"}
     assert flat_gradient(energy(*perturbed), perturbed).dtype == torch.float32
@@ -159,7 +161,7 @@ def standing_still(body, shift=(0, 0)):
 
 def refine(pose, keypoints, motion=(0, 0), *, weights=ZERO_WEIGHTS, **options):
     flow = np.broadcast_to(np.float32(motion), (T - 1, HEIGHT, WIDTH, 2))
-    return refine_pose(pose, keypoints, flow, CAMERA, TIME, weights=weights, **options)
+    return refine_as_authors(pose, keypoints, flow, CAMERA, TIME, weights=weights, **options)
 
 
 def test_a_pose_that_agrees_with_everything_does_not_change(body):
@@ -207,21 +209,18 @@ def paraboloid(x):
     return ((x - 1) ** 2).sum()
 
 
-@pytest.mark.parametrize(("patience", "steps"), [(0, 20), (3, 4)])
-def test_minimisation_stops_after_equal_losses_or_all_steps(patience, steps):
-    options = AdamOptions(steps=20, stop_patience=patience)
-    _, losses = _minimize(lambda x: 5 + 0 * x.sum(), [np.ones(3)], options)
+@pytest.mark.parametrize(("limit", "steps"), [(7, 7), (20, 11)])
+def test_minimisation_stops_after_eleven_equal_losses_or_all_steps(limit, steps):
+    _, losses = _minimize(lambda x: 5 + 0 * x.sum(), [np.ones(3)], PaperSettings(steps=limit))
     assert losses.tolist() == steps * [5]
 
 
-@pytest.mark.parametrize(("decimals", "patience"), [(0, 3), (1, 6)])
-def test_minimisation_stops_if_the_rounded_loss_does_not_change(decimals, patience):
-    initial = [np.zeros(3)]
-    losses = _minimize(paraboloid, initial, AdamOptions(200, 0.1, stop_patience=0))[1]
-    rounded = [f"{loss:.{decimals}f}" for loss in losses]
-    stop = next(n for n in range(patience, 200) if len(set(rounded[n - patience : n + 1])) == 1)
-    options = AdamOptions(200, 0.1, decimals, patience)
-    assert len(_minimize(paraboloid, initial, options)[1]) == stop + 1 < 200
+def test_minimisation_stops_if_the_rounded_loss_does_not_change():
+    _, losses = _minimize(paraboloid, [np.zeros(3)], PaperSettings(steps=500, learning_rate=0.1))
+    rounded = [f"{loss:.4f}" for loss in losses]
+    stops = [n for n in range(10, len(losses)) if len(set(rounded[n - 10 : n + 1])) == 1]
+    assert stops == [len(losses) - 1] and len(losses) < 500
+    assert len(set(losses[-11:])) == 11
 
 
 def test_steps_are_those_of_pytorchs_adam(rng):
@@ -232,7 +231,7 @@ def test_steps_are_those_of_pytorchs_adam(rng):
         adam.zero_grad()
         (torch.tensor(scale) * expected**2).sum().backward()
         adam.step()
-    options = AdamOptions(30, 0.02, stop_patience=0)
+    options = PaperSettings(steps=30, learning_rate=0.02)
     (actual,), _ = _minimize(lambda x: (torch.tensor(scale) * x**2).sum(), [start], options)
     np.testing.assert_allclose(actual, expected.detach().numpy(), rtol=1e-9)
 

@@ -8,11 +8,13 @@ from hypothesis import strategies as st
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.flow.raft.finetuning import FinetuneConfig
+from flowpose.flow.estimator import Estimator
+from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.padding import as_images
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
-from flowpose.paper.adapt import adapt, draw_skeleton_target, finetune_toward
+from flowpose.paper.adapt import draw_skeleton_target, finetune_toward
 from flowpose.paper.estimate_flow import estimate_flow
+from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 from flowpose.types.pose import Pose
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128
@@ -130,7 +132,9 @@ def test_finetuning_takes_one_step_of_adam_per_pair(frames, device):
         loss.backward()
         adam.step()
         losses.append(loss.item())
-    finetuned = finetune_toward(model, frames, targets.__getitem__, FinetuneConfig(2), updates=2)
+    finetuned = finetune_toward(
+        model, frames, targets.__getitem__, TrainingOptions(), epochs=2, updates=2
+    )
     np.testing.assert_allclose(finetuned.ravel(), losses, rtol=1e-3)
 
 
@@ -145,12 +149,11 @@ def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     joints = np.stack([joints, joints + np.float32([2, 1])])
     pose = Pose(np.zeros((2, 14, 3)), np.zeros((2, 3)), joints)
     other = copy.deepcopy(model).train()
-    losses, flows = adapt(model, frames[:2], pose, FinetuneConfig(2), updates=1)
+    losses = paper_finetune_raft(frames[:2], pose, Estimator(model, 1), 2, TrainingOptions())
     (flow,) = estimate_flow(other, frames[:2], updates=1)
     distance = np.abs(draw_skeleton_target(flow, *joints) - flow)
     expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()
-    assert losses.shape == (2, 1)
-    assert losses[0, 0] == pytest.approx(expected, rel=1e-3)
-    assert len(list(flows)) == 1
+    assert losses.shape == (2,)
+    assert losses[0] == pytest.approx(expected, rel=1e-3)
     batch_counts = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
     assert batch_counts == {1 + 2}

@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from flowpose.errors import InputError
+from flowpose.settings import FlowSettings, PoseSettings
 from planning.ablation import CONFIGURED, ESTIMATED, expand_variants
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
@@ -32,7 +33,7 @@ def test_a_variant_is_the_config_with_keys_changed(raw_config):
         raw_config,
         {
             "no repair": {"cycles": 2, "pose": {"repair": False}},
-            "fast": {"flow": {"updates": 6}, "compared_with": "no repair"},
+            "fast": {"flow": {"updates": 3}, "compared_with": "no repair"},
         },
     )
     assert {
@@ -43,24 +44,31 @@ def test_a_variant_is_the_config_with_keys_changed(raw_config):
         "no repair": ("ablation/no-repair", 2, CONFIGURED),
         "fast": ("ablation/fast", 1, "no repair"),
     }
-    own = rows[CONFIGURED][1]
-    assert own["pose"] == {"network": True, "repair": True, "follow_flow": False, "smooth": None}
-    assert rows["no repair"][1]["pose"] == own["pose"] | {"repair": False}
-    assert rows["fast"][1]["flow"] == own["flow"] | {"updates": 6}
+    assert rows[CONFIGURED][1].pose == PoseSettings(follow_flow=False)
+    assert rows["no repair"][1].pose == PoseSettings(follow_flow=False, repair=False)
+    assert rows["fast"][1].flow == FlowSettings(weights="raft.pth", updates=3)
     assert raw_config == before
 
 
-def test_paper_mode_has_defaults_of_its_own(raw_config):
-    config = expand_rows(raw_config, {"paper": {"mode": "paper"}})["paper"][1]
-    assert config["paper"]["weights"]["keypoints"] == 0.01 and config["cycles"] == 2
-    assert config["flow"]["adaptation"] == "finetune_all"
+def test_the_row_of_the_paper_is_the_paper_whatever_the_config_says_of_our_method(raw_config):
+    paper = expand_rows(raw_config | {"mode": "paper"}, {})[CONFIGURED][1]
+    raw_config |= {"cycles": 3, "height": 1.7, "windows": 2, "pose": {"repair": False}}
+    raw_config["flow"] |= {"updates": 6, "precision": "fast", "adaptation": "fuse"}
+    row = expand_rows(raw_config, {"paper": {"mode": "paper"}})["paper"][1]
+    assert row.model_dump() == paper.model_dump() and row.flow.updates == 20
+
+
+def test_a_variant_does_not_inherit_keys_that_it_makes_useless(raw_config):
+    raw_config |= {"finetuning": {"steps": 9}, "pose": {"repair": False}}
+    changes = {"flow": {"adaptation": "none"}, "pose": {"smooth": "gaussian"}}
+    assert expand_rows(raw_config, {"smoothed": changes})["smoothed"][1].pose.smooth == "gaussian"
 
 
 def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(raw_config):
     raw_config |= {"mode": "paper", "paper": {"steps": 9}}
     rows = expand_rows(raw_config, {"own": {"mode": "default"}, "short": {"paper": {"steps": 3}}})
-    assert "paper" not in rows["own"][1] and rows["own"][0].cycle == 1
-    assert [rows[name][1]["paper"]["steps"] for name in (CONFIGURED, "short")] == [9, 3]
+    assert rows["own"][1].flow.updates == 6 and rows["own"][0].cycle == 1
+    assert [rows[name][1].paper.steps for name in (CONFIGURED, "short")] == [9, 3]
 
 
 def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
@@ -68,7 +76,7 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
     path = Path(__file__).parents[3] / "config" / "ablation.yaml"
     rows = expand_rows(raw_config, yaml.safe_load(path.read_text())["ablation"])
     assert len(rows) == 11
-    configs = [str({**config, "ablation": {}}) for name, (_, config) in rows.items()]
+    configs = [config.model_dump_json(exclude={"ablation"}) for name, (_, config) in rows.items()]
     # The config itself is two rows.
     assert len(set(configs)) == 10
 
@@ -78,7 +86,7 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
     [
         (
             {"a": {"pose": {"repiar": 1}}},
-            "ablation.a.pose.repiar: unknown key; allowed: network, repair",
+            "ablation.a.pose.repiar: unknown key; allowed: flow, network, repair",
         ),
         (
             {"a": {"mode": "paper", "pose": {"repair": False}}},
@@ -90,24 +98,16 @@ def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):
         ),
         (
             {"a": {"paper": {"steps": 9}}},
-            "ablation.a.paper: has no effect without mode: paper",
+            "ablation.a.paper: no effect without mode: paper",
         ),
         ({"a": {"frames": {"step": 2}}}, "ablation.a.frames: unknown key; allowed: compared_with"),
         ({"a": {"cycles": 2, "compared_with": "b"}}, "ablation.a.compared_with: no row above has"),
         ({CONFIGURED: {"cycles": 2}}, "ablation.as configured: another row has this name"),
         ({"a b": {"cycles": 2}, "a-b": {"cycles": 3}}, "ablation.a-b: another row has this name"),
-        ({"a": {}}, "ablation.a: {} should be non-empty"),
+        ({"a": {}}, "ablation.a: expected the keys that this variant changes"),
     ],
 )
 def test_refused(raw_config, ablation, line):
     with pytest.raises(InputError) as error:
         expand_rows(raw_config, ablation)
     assert str(error.value).startswith(line)
-
-
-def test_reference_is_the_former_name_of_the_mode_paper(raw_config):
-    def named(name):
-        variant = {"short": {"mode": name, name: {"steps": 3}}}
-        return expand_variants(raw_config | {"mode": name, name: {"steps": 9}, "ablation": variant})
-
-    assert named("reference") == named("paper")

@@ -121,30 +121,6 @@ def test_a_string_that_is_not_a_docstring_changes_the_digest(scripts):
     assert digest() != before
 
 
-def test_only_rules_that_use_a_module_depend_on_it():
-    """An edit of the pose refinement reruns no flow, and one of the method no `mode: paper`."""
-
-    def used(script, module):
-        files = [code_digest.SCRIPTS / script, *code_digest._module_files(f"flowpose.{module}")]
-        closure = code_digest._closure(files)
-        return {name for path in closure for name in (path.stem, path.parent.name)}
-
-    flow = used("estimate_flow.py", "flow.raft.estimation")
-    adapted = used("finetune_flow.py", "flow.raft.adaptation")
-    assert "guidance" not in used("finetune_paper.py", "paper.adapt")
-    refined = used("refine_pose.py", "pose.refinement.refine")
-    paper = used("refine_pose.py", "paper.refine")
-    assert {"refine", "solver"} <= refined and "paper" in paper
-    assert not {"weights", "paper"} & refined and "solver" not in paper
-    assert "weights" in flow and "limbs" in adapted
-    assert not {"refine", "solver"} & (flow | adapted)
-    # They read frames, and do not decode a video.
-    assert "decoding" not in flow | adapted
-    # How results are written and passed on matters to all.
-    assert {"hdf5", "streams"} <= flow & adapted & refined & paper
-    assert not {"errors", "jobs"} & (flow | adapted | refined | paper)
-
-
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -166,6 +142,16 @@ def test_a_module_that_is_imported_by_name_counts_where_it_is_named(scripts):
     assert before != without
     edit(scripts / "library" / "unused.py", "3 * x", "4 * x")
     assert digest() == without and digest("rule.py", "library.unused") != before
+
+
+def test_a_module_that_a_job_skips_does_not_count(scripts):
+    def digest_without_tools():
+        digest()
+        return code_digest.code_digest("rule.py", without=("library.tools",))
+
+    before = digest_without_tools()
+    (scripts / "library" / "tools.py").write_text("changed = True")
+    assert digest_without_tools() == before != digest()
 
 
 # Syntax whose tree or text differs between versions of Python, or that a digest might overlook.

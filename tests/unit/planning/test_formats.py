@@ -1,31 +1,41 @@
-"""Every format has the keys that its reader takes, and is documented."""
+"""The formats that are found in the source of the readers are those of the imported readers."""
 
 import inspect
 from importlib import import_module
-from pathlib import Path
 
-from planning.formats import FORMATS
+from flowpose.formats import _find_readers, find_formats
 
-PAGE = Path(__file__).parents[3] / "docs" / "own-estimates.md"
-ENTRIES = [(kind, name, reader) for kind in FORMATS for name, reader in FORMATS[kind].items()]
+FORMATS = [item for formats in find_formats().values() for item in formats.values()]
 
 
 def test_a_reader_takes_the_keys_of_its_format():
-    for _, name, reader in ENTRIES:
-        read = getattr(import_module(reader.module), reader.function)
-        parameters = inspect.signature(read).parameters
-        assert list(parameters) == list(reader.keys), name
-        optional = [
-            key for key, parameter in parameters.items() if parameter.default is not parameter.empty
-        ]
-        assert optional == list(reader.optional), name
+    assert list(find_formats()) == ["keypoints", "pose", "true_flow", "truth"]
+    for item in FORMATS:
+        parameters = inspect.signature(
+            getattr(import_module(item.module), item.function)
+        ).parameters
+        assert list(parameters) == list(item.keys), item
+        optional = [key for key, value in parameters.items() if value.default is not value.empty]
+        assert optional == list(item.optional), item
+        assert set(item.keys.values()) <= {"File", "Folder", "str", "Person"}, item
+        assert item.summary.startswith("Read "), item
 
 
-def test_the_documentation_has_every_format_with_its_keys():
-    rows = PAGE.read_text().splitlines()
-    for kind, name, reader in ENTRIES:
-        keys = (
-            f"`{key}` (optional)" if key in reader.optional else f"`{key}`" for key in reader.keys
-        )
-        cells = f"| `{name}` | {', '.join(keys)} |"
-        assert any(f"`{kind}`" in row.partition(cells)[0] for row in rows if cells in row), cells
+def test_a_decorated_function_is_all_that_a_format_needs():
+    code = """
+@reader("keypoints", "mine", needs_torch=True)
+def read_mine(file: File, masks: Folder | None = None, *, camera: str):
+    '''Read my
+    format.
+
+    More.'''
+"""
+    ((kind, name, item),) = _find_readers("module", code)
+    assert (kind, name, item.function, item.summary) == (
+        "keypoints",
+        "mine",
+        "read_mine",
+        "Read my format.",
+    )
+    assert item.keys == {"file": "File", "masks": "Folder", "camera": "str"}
+    assert item.optional == ("masks",) and item.needs_torch

@@ -14,7 +14,7 @@ def frames(tmp_path):
     def make(height, width):
         (tmp_path / "frames.h5").touch()
         (tmp_path / "logs").mkdir(exist_ok=True)
-        (tmp_path / "logs" / "frames.size").write_text(f"{width} {height}\n")
+        (tmp_path / "logs" / "extract_frames.size").write_text(f"{width} {height}\n")
         return str(tmp_path / "frames.h5")
 
     return make

@@ -9,7 +9,7 @@ import pytest
 from snakemake_interface_logger_plugins.common import LogEvent
 
 from flowpose._utils.stderr import silence_stderr
-from planning.end_of_run import cancel_timers
+from planning.internals import cancel_timers
 from planning.terminal import shorten_terminal
 
 JOB = {"event": LogEvent.JOB_INFO, "jobid": 3, "rule_name": "motions", "output": ["a.csv (update)"]}

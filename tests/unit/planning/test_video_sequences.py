@@ -3,11 +3,11 @@
 import pytest
 
 from flowpose.errors import InputError
-from planning.configuration import complete, find_config_key
+from planning.dataset import Dataset
 from planning.named_videos import expand_sequences, sequence_name
 
-REST = {"dataset": "mine", "flow": {"weights": "raft.pth"}}
-MADE = {"format": "people", "file": "results/mine/{}/people.h5", "person": "largest"}
+REST = {"dataset": "mine"}
+MADE = {"format": "people", "file": "results/mine/{}/people.h5"}
 
 
 def made(name):
@@ -29,7 +29,7 @@ def table(tmp_path, monkeypatch):
 
 def problems(config):
     with pytest.raises(InputError) as error:
-        complete(config)
+        Dataset(config)
     return str(error.value).splitlines()
 
 
@@ -53,14 +53,14 @@ NAMES = {
 def test_a_video_gives_its_sequence_a_name_that_a_folder_can_have():
     assert {video: sequence_name(video) for video in NAMES} == NAMES
     sequences = {name: {"video": video} for video, name in NAMES.items()}
-    assert len(complete(REST | {"sequences": sequences})["sequences"]) == len(NAMES)
+    assert len(Dataset(REST | {"sequences": sequences}).sequences) == len(NAMES)
 
 
 def test_a_video_is_a_sequence_whose_estimates_are_made():
-    full = complete(REST | {"video": "clips/-take 1.mp4"})
-    estimates = {"pose": made("take 1"), "keypoints": made("take 1")}
-    (sequence,) = full["sequences"].values()
-    assert (sequence["video"], sequence["estimates"]) == ("clips/-take 1.mp4", estimates)
+    dataset = Dataset(REST | {"video": "clips/-take 1.mp4"})
+    assert dataset.sequences == {"take 1": {"video": "clips/-take 1.mp4"}}
+    sources = [dataset.source("take 1", kind) for kind in ("pose", "keypoints")]
+    assert sources == [made("take 1/cache")] * 2
 
 
 def test_the_home_folder_may_be_written_in_short(monkeypatch):
@@ -76,24 +76,26 @@ def test_the_home_folder_may_be_written_in_short(monkeypatch):
 )
 def test_a_text_that_is_read_as_something_else_says_how_to_write_it(config):
     (line,) = problems(REST | {"video": None} | config)
-    assert " is not of type 'string'" in line and "in quotes" in line
+    assert ": expected a " in line and "in quotes" in line
 
 
 def test_errors_name_the_key_that_was_typed():
-    (line,) = problems(REST | {"video": "{take}.mp4"})
-    assert line.startswith("video: '{take}.mp4' does not match")
-    assert line.endswith("; allowed: the path of a file, without braces")
-    assert find_config_key("my.mp4", complete(REST | {"video": "my.mp4"})) == "video"
-    named = complete(REST | {"sequences": {"walk": {"video": "my.mp4"}}})
-    assert find_config_key("my.mp4", named) == "sequences.walk.video"
+    expected = "video: expected a path without braces, found '{take}.mp4'"
+    assert expected in problems(REST | {"video": "{take}.mp4"})
+    for config, key in (
+        ({"video": "my.mp4"}, "video"),
+        ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),
+    ):
+        with pytest.raises(SystemExit, match=f"^{key}: my.mp4: no such file"):
+            Dataset(REST | config).as_input("my.mp4", "results")
 
 
 def test_every_video_in_a_folder_is_a_sequence(tmp_path):
     for name in ("b.MP4", "a 1.mov", ".c.mp4", "notes.txt", "e.mkv.part"):
         (tmp_path / name).touch()
     (tmp_path / "pictures").mkdir()
-    full = complete(REST | {"videos": str(tmp_path), "crop": "person"})
-    videos = {name: item["video"] for name, item in full["sequences"].items()}
+    full = Dataset(REST | {"videos": str(tmp_path), "crop": "person"})
+    videos = {name: item["video"] for name, item in full.sequences.items()}
     assert videos == {"a 1": f"{tmp_path}/a 1.mov", "b": f"{tmp_path}/b.MP4"}
 
 
@@ -129,24 +131,25 @@ def test_a_row_of_a_table_is_a_sequence_and_an_empty_cell_no_key(table, encoding
         ["whole", " b.mp4 ", "null", "", "", ""],
         encoding=encoding,
     )
-    full = complete(config | {"frames": {"rate": 10}, "crop": [0, 0, 20, 20]})
-    jump, second, whole = full["sequences"].values()
-    assert list(full["sequences"]) == ["jump", "é", "whole"]
-    assert (jump["crop"], jump["frames"]["start"]) == ([20, 290, 1040, 1040], 2.5)
-    assert jump["frames"]["rate"] == 10
+    dataset = Dataset(config | {"frames": {"rate": 10}, "crop": [0, 0, 20, 20]})
+    videos = {name: entry["video"] for name, entry in dataset.sequences.items()}
+    assert videos == {"jump": "a.mp4", "é": "clips/é.mov", "whole": "b.mp4"}
+    jump, second, whole = map(dataset.settings, videos)
+    assert (jump.crop, jump.frames.start, jump.frames.rate) == ((20, 290, 1040, 1040), 2.5, 10)
     mediapipe = {"format": "mediapipe", "file": "m.npz", "camera": "01"}
-    assert jump["estimates"] == {"pose": mediapipe, "keypoints": mediapipe}
-    assert (second["video"], second["crop"]) == ("clips/é.mov", "person")
-    assert second["estimates"]["pose"] == made("é")
-    assert (whole["video"], whole["crop"], "frames" in whole) == ("b.mp4", None, False)
-    assert complete(full) == full
+    assert jump.estimates.pose == jump.estimates.keypoints == mediapipe
+    assert (second.crop, dataset.source("é", "pose")) == ("person", made("é"))
+    assert (whole.crop, whole.frames.start) == (None, None)
 
 
 @pytest.mark.parametrize(
     ("rows", "expected"),
     [
-        ([["video", "vidoe"], ["a.mp4", "b"]], "sequences.a.vidoe: unknown key; allowed: video, "),
-        ([["video", "crop"], ["a.mp4", "[1, 2"]], "sequences.a.crop: '[1, 2' does not match"),
+        ([["video", "vidoe"], ["a.mp4", "b"]], "sequences.a.vidoe: unknown key; allowed: "),
+        (
+            [["video", "crop"], ["a.mp4", "[1, 2"]],
+            "sequences.a.crop: expected [x, y, width, height]",
+        ),
         ([["video"], ["x/a.mp4"], [], ["y/a.mov"]], "clips.tsv, line 4: a second sequence 'a'"),
         ([["video"], ["a.mp4", "x"]], "clips.tsv, line 2: more cells than the first line has"),
         ([["video,crop"], ["a.mp4,null"]], "clips.tsv: no column video (save it as text in UTF-8"),

@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.assembly import _select_person, assemble_estimates
+from flowpose.pose.assembly import _select_person, assemble_pose
 from flowpose.types.estimates import Detections, Joints
 
 F, SIZE, FPS = 10, (640, 480), 30
@@ -38,7 +38,7 @@ def in_frames(pixels):
 
 
 def assemble(joints, detections, header):
-    return assemble_estimates(joints, detections, header, PinholeCamera.from_header(header))
+    return assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
 
 
 def project_pinhole(world):

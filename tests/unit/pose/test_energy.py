@@ -4,14 +4,14 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.refinement.energy import Observations, PoseEnergy
 from flowpose.pose.refinement.solver import _compute_step
+from flowpose.settings import EnergySettings
 
 T = 4
-CONFIG = EnergyConfig()
+CONFIG = EnergySettings()
 TIME = np.array([0, 0.1, 0.14, 0.3])
 TERMS = ("prior", "keypoints", "flow", "bones", "contact", "acceleration", "rotation")
 

@@ -5,6 +5,7 @@ import pandas as pd
 import pytest
 from bvh_reader import read_back
 from puppet import SIZE, black_video, detected, filmed, puppet, squats
+from refining import refine_pose
 from video_files import decode
 from walker import JointFlow
 
@@ -15,10 +16,9 @@ from flowpose.io.exports.pose_formats import (
     write_csv,
     write_trc,
 )
-from flowpose.io.video.encoding import VideoSource
+from flowpose.io.video.source import VideoSource
 from flowpose.kinematics.measures import measure_motion
 from flowpose.kinematics.motion_summary import describe_motion
-from flowpose.pose.refinement.refine import refine_pose
 from flowpose.viz.overlay import write_overlay
 
 INDEX = WITH_FEET.index
@@ -49,7 +49,7 @@ def test_feet_and_confidences_are_swapped_back_with_their_legs():
     keypoints.feet[5:8] = keypoints.feet[5:8, [2, 3, 0, 1]]
     pose = refine_pose(estimate, keypoints, flow, PinholeCamera.from_header(header), time).pose
     np.testing.assert_allclose(pose.feet[6], pose.feet[0], atol=1e-3)
-    np.testing.assert_allclose(pose.confidence[6], confidence)
+    np.testing.assert_allclose(pose.confidence[6], confidence, atol=1e-3)
 
 
 def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):

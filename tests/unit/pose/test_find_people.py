@@ -13,13 +13,14 @@ from video_files import write_video
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
-from flowpose.io.readers.people import to_detections, to_joints
-from flowpose.io.video.frame_selection import FrameSettings
-from flowpose.pose.assembly import assemble_estimates
-from flowpose.pose.estimation.from_video import estimate_pose
-from flowpose.pose.estimation.people import find_people
+from flowpose.pose.assembly import assemble_pose
+from flowpose.pose.estimation.people import track_people
+from flowpose.pose.sources import select_detections, select_joints
+from flowpose.settings import FrameSettings
+from flowpose.types.people import Tracks
 from planning import code_digest
 
+EVERY_FRAME = FrameSettings(first=0)
 NETWORKS = FakeMediaPipe()
 SIZE = (320, 240)
 # Where the middle of somebody's hips is in each frame.
@@ -44,7 +45,7 @@ def video(tmp_path):
 def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     caplog.set_level("INFO")
     later = [None] * 9 + [(250, 120)] * 21
-    people = find_people(video(WALK, later, fps=10), NETWORKS, frames=FrameSettings())
+    people = track_people(video(WALK, later, fps=10), NETWORKS, frames=EVERY_FRAME)
     assert people.frames[people.numbers == 1].tolist() == list(range(30))
     assert people.frames[people.numbers == 2].tolist() == list(range(9, 30))
     hips = [MEDIAPIPE_33.index[joint] for joint in ("l_hip", "r_hip")]
@@ -60,7 +61,7 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
 
 def test_a_short_track_is_dropped(video):
     brief = [(250, 120) if n in (5, 6, 7) else None for n in range(30)]
-    people = find_people(video(WALK, brief, fps=10), NETWORKS, frames=FrameSettings())
+    people = track_people(video(WALK, brief, fps=10), NETWORKS, frames=EVERY_FRAME)
     assert set(people.numbers) == {1}
 
 
@@ -70,35 +71,27 @@ def test_a_short_track_is_dropped(video):
 def test_a_track_with_unstable_bone_lengths_is_dropped(video, brightness, fps, numbers):
     """By 7 % from frame to frame, or by 14 %. In a slow video, that may be a person."""
     other = [(250, 120, (255, brightness)[n % 2]) for n in range(30)]
-    people = find_people(video(WALK, other, fps=fps), NETWORKS, frames=FrameSettings())
+    people = track_people(video(WALK, other, fps=fps), NETWORKS, frames=EVERY_FRAME)
     assert set(people.numbers) == numbers
 
 
 def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
     """The bones change by 2 % from frame to frame, so by 12 % between every other frame used."""
     person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
-    people = find_people(video(person, fps=30), NETWORKS, frames=FrameSettings(rate=10))
+    people = track_people(video(person, fps=30), NETWORKS, frames=FrameSettings(first=0, rate=10))
     assert people.frames.tolist() == list(range(0, 30, 3))
-
-
-@pytest.mark.parametrize("wrong", [{"focal_length": "1500"}, {"rate": 0}])
-def test_estimate_pose_checks_its_arguments_first(wrong):
-    with pytest.raises(InputError, match=f"^{next(iter(wrong))}: "):
-        estimate_pose("none.mp4", **wrong)
 
 
 def test_only_the_crop_is_searched(video):
     other = [(250, 120)] * 30
-    people = find_people(
-        video(WALK, other), NETWORKS, crop=(200, 0, 120, 240), frames=FrameSettings()
-    )
+    people = track_people(video(WALK, other), NETWORKS, crop=(200, 0, 120, 240), frames=EVERY_FRAME)
     assert set(people.numbers) == {1}
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), other, atol=1)
 
 
 def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
     path = video(WALK, codec="libx264", options={"qp": "1"}, aspect=Fraction(2))
-    people = find_people(path, NETWORKS, frames=FrameSettings())
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), WALK, atol=1)
 
 
@@ -106,7 +99,9 @@ def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
 def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
     caplog.set_level("INFO")
     frames = {**ALL, "step": None, "rate": rate, "start": 0.05, "end": 0.44}
-    people = find_people(video(WALK, fps=60), NETWORKS, frames=FrameSettings(**frames))
+    people = track_people(
+        video(WALK, fps=60), NETWORKS, frames=FrameSettings(**{"first": 0} | frames)
+    )
     assert people.frames.tolist() == list(searched)
     np.testing.assert_allclose(
         people.joints_2d[:, 23:25].mean(1), np.take(WALK, searched, 0), atol=1
@@ -119,7 +114,7 @@ def count_runs(path, **frames):
     """Return the people, and in how many frames the landmark network has followed somebody."""
     networks = FakeMediaPipe()
     networks.infer_near = Mock(wraps=networks.infer_near)
-    people = find_people(path, networks, frames=FrameSettings(**frames))
+    people = track_people(path, networks, frames=FrameSettings(**{"first": 0} | frames))
     return people, networks.infer_near.call_count
 
 
@@ -178,18 +173,17 @@ def write_visitors(path, *visits):
 @pytest.mark.parametrize(("second_colour", "n_people"), [((85, 0, 5), 1), ((0, 0, 90), 2)])
 def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_colour, n_people):
     path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, second_colour)
-    people = find_people(path, NETWORKS, frames=FrameSettings())
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
     assert people.frames.tolist() == [*range(10), *range(40, 50)]
     assert people.numbers.max() == n_people
 
 
 def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
     path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, (90, 0, 0))
-    people = find_people(path, NETWORKS, frames=FrameSettings())
-    estimates = to_joints(people, "a"), to_detections(people, "a")
-    pose, _ = assemble_estimates(
-        *estimates, people.header, PinholeCamera.from_header(people.header)
-    )
+    people = track_people(path, NETWORKS, frames=EVERY_FRAME)
+    tracks = Tracks(people, "a")
+    estimates = select_joints(tracks, 1), select_detections(tracks, 1)
+    pose, _ = assemble_pose(*estimates, people.header, PinholeCamera.from_header(people.header))
     assert pose.missing == tuple(range(10, 40))
 
 
@@ -205,20 +199,20 @@ def test_bones_outside_the_image_do_not_make_a_person_a_false_positive(video):
             return result
 
     low, high = ([(150, y)] * 20 for y in (228, 110))
-    assert len(find_people(video(low, fps=10), Guessing(), frames=FrameSettings()).frames) == 20
+    assert len(track_people(video(low, fps=10), Guessing(), frames=EVERY_FRAME).frames) == 20
     with pytest.raises(InputError, match="finds nobody"):
-        find_people(video(high, fps=10), Guessing(), frames=FrameSettings())
+        track_people(video(high, fps=10), Guessing(), frames=EVERY_FRAME)
 
 
 def test_a_start_beyond_the_end_is_refused(video):
     message = r"walk.mkv: 30 frames, of which 0 are used .*: check frames.first, step, .* start"
     with pytest.raises(InputError, match=message):
-        find_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(start=5))
+        track_people(video(WALK, fps=10), NETWORKS, frames=FrameSettings(first=0, start=5))
 
 
 def test_a_crop_beyond_the_image_is_refused(video):
     with pytest.raises(InputError, match=r"walk.mkv: the crop reaches to \(330, 240\)"):
-        find_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=FrameSettings())
+        track_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=EVERY_FRAME)
 
 
 def test_a_video_without_anybody_is_refused(video):
@@ -226,18 +220,18 @@ def test_a_video_without_anybody_is_refused(video):
         r"walk.mkv: MediaPipe finds nobody in 3 frames, .* \(is a person visible from head to hips"
     )
     with pytest.raises(InputError, match=message):
-        find_people(video([None] * 3), NETWORKS, frames=FrameSettings())
+        track_people(video([None] * 3), NETWORKS, frames=EVERY_FRAME)
 
 
 def test_a_damaged_video_is_refused(video):
     path = video(WALK * 3)
     path.write_bytes(path.read_bytes()[:-2000])
     with pytest.raises(InputError, match=r"walk.mkv: .*truncated or damaged"):
-        find_people(path, NETWORKS, frames=FrameSettings())
+        track_people(path, NETWORKS, frames=EVERY_FRAME)
 
 
 def test_an_edit_of_the_estimator_runs_it_again_and_one_of_a_reader_does_not():
-    counted = code_digest._closure([code_digest.SCRIPTS / "find_people.py"])
+    counted = code_digest._closure([code_digest.SCRIPTS / "track_people.py"])
     names = {path.relative_to(code_digest.SCRIPTS).as_posix() for path in counted}
     assert "flowpose/pose/estimation/mediapipe_pose.py" in names
     assert not [name for name in names if name.startswith("flowpose/io/readers/")]

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from puppet import detected, puppet, squats
+from refining import refine_pose
 from walker import JointFlow
 
 from flowpose.geometry.camera import PinholeCamera
@@ -14,8 +15,8 @@ from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, KNEES, MIRRORED
 from flowpose.geometry.vectors import normalize
 from flowpose.pose import foot_network
 from flowpose.pose.feet import add_feet
+from flowpose.pose.foot_network import estimate_foot_directions
 from flowpose.pose.perceptron import run_perceptron
-from flowpose.pose.refinement.refine import refine_pose
 
 ROOT = Path(__file__).parents[3]
 MOCAP = ROOT / "resources" / "mocap"
@@ -45,7 +46,10 @@ def ankle_errors(joints, time, confidence=1.0):
     pose, keypoints, header = detected(with_raised_heels(joints), time, confidence)
     camera = PinholeCamera.from_header(header)
     true = dorsiflexion(joints, joints[:, 14:])
-    poses = (add_feet(pose, keypoints, camera, time, network=on) for on in (False, True))
+    poses = (
+        add_feet(pose, keypoints, camera, time, network=on)
+        for on in (None, estimate_foot_directions)
+    )
     return [dorsiflexion(joints, pose.feet) - true for pose in poses]
 
 
@@ -118,8 +122,10 @@ def test_the_refinement_uses_it_only_for_a_lifted_pose(lifted, network, is_used)
     flow = JointFlow(keypoints.joints_2d, header.video.size)
     estimate = replace(estimate, needs_lifting=lifted)
     pose = refine_pose(estimate, keypoints, flow, camera, time, network=network, repair=False).pose
-    expected = add_feet(pose, keypoints, camera, time, network=is_used)
-    np.testing.assert_allclose(pose.feet, expected.feet, atol=1e-6)
+    expected = add_feet(
+        pose, keypoints, camera, time, network=estimate_foot_directions if is_used else None
+    )
+    np.testing.assert_allclose(pose.feet, expected.feet, atol=4e-5)
 
 
 def test_the_weights_fit_the_examples_of_the_training_script(monkeypatch):

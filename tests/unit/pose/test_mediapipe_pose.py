@@ -9,15 +9,13 @@ import pytest
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
-from flowpose.io.download import fetch
-from flowpose.io.manifest import extract_member, write_manifest
 from flowpose.pose.estimation.mediapipe_pose import (
     DETECTOR_INPUT_PX,
     LANDMARK_INPUT_PX,
     Landmarks,
     MediaPipe,
 )
-from planning.configuration import complete
+from flowpose.settings import DETECTOR, Settings
 
 PORTRAIT = Path(matplotlib.get_data_path()) / "sample_data" / "grace_hopper.jpg"
 # What the package mediapipe 0.10.21 itself finds: px, m, visibility. Her hips are not in the image.
@@ -29,16 +27,9 @@ ROI = [[126.151, 151.451], [126.112, 28.016]]
 
 
 @pytest.fixture(scope="module")
-def files(tmp_path_factory):
+def files(downloads):
     """The networks of the default config: the detector and the landmark network."""
-    folder = tmp_path_factory.mktemp("mediapipe")
-    config = complete({"dataset": "a", "video": "a.mp4", "flow": {"weights": "a.pth"}})
-    fetched = fetch(folder / "fetched", **config["downloads"]["mediapipe"])
-    manifest = folder / "fetched" / "VERIFIED.sha256"
-    write_manifest(manifest, fetched)
-    landmarks = str(Path(config["mediapipe_model"]).relative_to("resources/downloads/mediapipe"))
-    detector = "mediapipe/modules/pose_detection/pose_detection.tflite"
-    return [extract_member(manifest, member, folder)[0] for member in (detector, landmarks)]
+    return [downloads(path) for path in (DETECTOR, Settings().mediapipe_model)]
 
 
 @pytest.fixture(scope="module")

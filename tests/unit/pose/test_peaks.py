@@ -4,13 +4,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from refining import refine_pose
 from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES
 from flowpose.geometry.vectors import norm, normalize, root_relative
 from flowpose.pose.lifting import lift_pose
-from flowpose.pose.refinement.refine import refine_pose
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.pose import Keypoints, Pose
 

@@ -9,15 +9,16 @@ from video_files import all_frames
 from flowpose.errors import InputError
 from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
-from flowpose.io.hdf5 import round_for_storage
 from flowpose.io.people_file import read_people, write_people
-from flowpose.io.readers.people import match_person, read_detections, read_joints
-from flowpose.io.video.frame_selection import FrameSettings
+from flowpose.io.readers.people import read_tracks
+from flowpose.io.video.frame_selection import select_indices
 from flowpose.pose.estimation.overview import write_people_table
+from flowpose.pose.sources import match_person, select_detections, select_joints
+from flowpose.settings import VideoSettings
 from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
-from planning.configuration import complete
+from planning.dataset import Dataset
 
 F, SIZE = 6, (640, 480)
 
@@ -62,9 +63,6 @@ def people(rng):
     background = BackgroundFlow(shifts, np.ones((F, 2)), np.ones((F, 2)))
     arrays = frames, numbers, pixels, world, confidence, flow, fb_error
     header = all_frames(np.arange(F) / 3, SIZE)
-    # The file rounds its values.
-    for array, unit in ((pixels, "px"), (world, "m")):
-        array[:] = round_for_storage(array, unit)
     return People(*arrays, skeleton, header, range(F), background, "Estimator 1")
 
 
@@ -93,7 +91,10 @@ def test_people_come_back_as_they_were(people, file):
     [("largest", [0, 2, 4], range(1, 5)), (2, [1, 3], range(2, 4))],
 )
 def test_a_reader_gives_one_person(people, file, person, rows, frame_range):
-    detections, joints = read_detections(file, person), read_joints(file, person)
+    detections, joints = (
+        select_detections(read_tracks(file), person),
+        select_joints(read_tracks(file), person),
+    )
     assert joints.frames.tolist() == people.frames[rows].tolist()
     np.testing.assert_array_equal(joints.points, people.joints_3d[rows])
     np.testing.assert_array_equal(joints.joints_2d, people.joints_2d[rows])
@@ -123,39 +124,42 @@ def test_the_flow_of_a_sequence_is_in_px_of_its_frames(people):
 
 def test_a_number_that_nobody_has_is_refused(file):
     with pytest.raises(InputError, match=r"person: 3: .*people.h5 has 2 .*people.png shows"):
-        read_joints(file, 3)
+        select_joints(read_tracks(file), 3)
 
 
 def test_keypoints_of_another_tool_tell_the_person(people, file):
     """They are a little off, and the other person is nearer in one frame."""
-    second = replace(read_detections(file, 2), source="k.json")
+    second = replace(select_detections(read_tracks(file), 2), source="k.json")
     points = second.points + 10
-    assert match_person(file, replace(second, points=points)) == 2
+    assert match_person(read_tracks(file), replace(second, points=points)) == 2
     # Trackers of several animals have rows for each of them in every frame.
     rows = {"frames": second.frames.repeat(2), "confidence": second.confidence.repeat(2, 0)}
     empty = np.stack([points, np.full_like(points, np.nan)], 1).reshape(-1, *points.shape[1:])
-    assert match_person(file, replace(second, points=empty, **rows)) == 2
+    assert match_person(read_tracks(file), replace(second, points=empty, **rows)) == 2
     # Of several people, it is the largest, even if another one is detected more often.
     rows = {"frames": people.frames[1:4], "confidence": people.confidence[1:4]}
-    assert match_person(file, replace(second, points=people.joints_2d[1:4], **rows)) == 1
+    assert (
+        match_person(read_tracks(file), replace(second, points=people.joints_2d[1:4], **rows)) == 1
+    )
     with pytest.raises(InputError, match=r"k.json: .*people.h5 has nobody in these frames"):
-        match_person(file, replace(second, frames=second.frames + 100))
+        match_person(read_tracks(file), replace(second, frames=second.frames + 100))
+
+
+def test_a_person_in_the_source_comes_before_that_of_the_sequence(file):
+    assert select_joints(read_tracks(file, 2), "largest").frames.tolist() == [2, 3]
 
 
 def test_the_table_has_a_sequence_for_each_person(people, file, tmp_path):
-    table = tmp_path / "my" / "people.tsv"
-    options = {"video": "my.mp4", "crop": (1, 2, 30, 40), "fps": None}
-    write_people_table(table, people, "results/video/my/people.h5", **options)
-    config = {"dataset": "video", "flow": {"weights": "raft.pth"}, "sequences": str(table)}
-    sequences = complete(config)["sequences"]
-    assert list(sequences) == ["my 1", "my 2"]
-    second = sequences["my 2"]
-    estimates = {"format": "people", "file": "results/video/my/people.h5", "person": 2}
-    assert second["estimates"] == {"pose": estimates, "keypoints": estimates}
-    assert (second["video"], second["crop"]) == ("my.mp4", [1, 2, 30, 40])
-    assert "fps" not in second
-    settings = {key: second["frames"][key] for key in ("first", "start", "end")}
-    assert FrameSettings(**settings).select(people.header.time) == range(2, 4)
+    table, tracks = tmp_path / "my" / "people.tsv", "results/video/my/people.h5"
+    write_people_table(table, people, tracks, "my.mp4", VideoSettings(crop=(1, 2, 30, 40)))
+    dataset = Dataset({"sequences": str(table)})
+    assert list(dataset.sequences) == ["my 1", "my 2"]
+    second = dataset.settings("my 2")
+    assert (
+        second.estimates.pose == second.estimates.keypoints == {"format": "people", "file": tracks}
+    )
+    assert (second.person, second.crop, second.fps) == (2, (1, 2, 30, 40), None)
+    assert select_indices(second.frames, people.header.time) == range(2, 4)
 
 
 @pytest.mark.parametrize(

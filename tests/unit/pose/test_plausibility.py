@@ -12,9 +12,10 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
 from flowpose.io.readers.poses import read_mediapipe_detections, read_mediapipe_joints
-from flowpose.io.video.frame_selection import FrameSettings
-from flowpose.pose.assembly import assemble_estimates
+from flowpose.io.video.frame_selection import select_indices
+from flowpose.pose.assembly import assemble_pose
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.settings import FrameSettings
 from flowpose.types.estimates import Joints
 
 DEMO = Path(__file__).parents[3] / "resources" / "demo" / "mediapipe.npz"
@@ -139,7 +140,7 @@ def test_real_estimates_are_accepted(camera, step, caplog):
         index, index / 60, info, CropTransform.from_video_size(joints.image_size, None, 432)
     )
     detections = read_mediapipe_detections(DEMO, camera)
-    pose, _ = assemble_estimates(joints, detections, used, PinholeCamera.from_header(used))
+    pose, _ = assemble_pose(joints, detections, used, PinholeCamera.from_header(used))
     assert pose.missing == () and "other axes" not in caplog.text
 
 
@@ -168,7 +169,7 @@ def test_somebody_else_is_noticed_and_the_suggested_segments_have_one_person(bod
     segments = []
     for settings in text.partition("longest parts: ")[2].split("; or "):
         keys = {key: float(s) for key, s in re.findall(r"frames\.(\w+) ([\d.]+\d)", settings)}
-        segments.append(FrameSettings(**keys).select(used.time))
+        segments.append(select_indices(FrameSettings(first=0, **keys), used.time))
     n = len(joints_2d)
     assert sorted(segments, key=min) == [range(first), range(first, second), range(second, n)]
     assert len(segments[0]) == max(map(len, segments))

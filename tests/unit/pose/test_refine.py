@@ -1,27 +1,23 @@
 """The refinement of a 3D pose, on people whose true pose is known."""
 
-import inspect
-from dataclasses import fields, replace
+from dataclasses import replace
 
 import numpy as np
 import pytest
 from estimate_noise import MEDIAPIPE_LIKE, METRO_LIKE, Rates, noisy_sequence
+from refining import refine_pose
 from scipy.spatial.transform import Rotation
 from walker import SIZE, AffineFlow, JointFlow, Scene, captured, film_joints, walker
 
-from flowpose.config import EnergyConfig
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import solver
-from flowpose.pose.refinement.refine import (
-    _equalise_bone_lengths,
-    compute_height_scale,
-    refine_pose,
-)
+from flowpose.pose.refinement.initialisation import _equalise_bone_lengths, compute_height_scale
 from flowpose.pose.refinement.smoothing import FILTERS
+from flowpose.settings import EnergySettings
 from flowpose.types.pose import Keypoints
 
 T = 20
@@ -161,7 +157,7 @@ def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
 @pytest.mark.parametrize("grows", [False, True])
 def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grows):
     """It differs only because the flow's error grows with the motion in the frames."""
-    energy = EnergyConfig() if grows else EnergyConfig(sigma_flow_per_speed=1e-12)
+    energy = EnergySettings() if grows else EnergySettings(sigma_flow_per_speed=1e-12)
     one, other = (
         scene.refined(
             scene.estimate(lambda joints: joints + noise),
@@ -383,7 +379,7 @@ def test_outliers_are_ignored(walk, noise):
     assert np.argwhere(one.repairs.outliers).tolist() == [[9, WRIST]]
     np.testing.assert_array_equal(one.pose.joints_camera, other.pose.joints_camera)
     np.testing.assert_array_equal(one.pose.fused_2d[9, WRIST], one.pose.joints_2d[9, WRIST])
-    np.testing.assert_array_equal(one.pose.fused_2d[8], walk.pixels[8])
+    np.testing.assert_allclose(one.pose.fused_2d[8], walk.pixels[8], atol=1 / 256)
     assert np.linalg.norm(one.pose.joints_2d[9, WRIST] - walk.pixels[9, WRIST]) < 1
 
 
@@ -479,42 +475,14 @@ def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
         unknown.refined(walk.estimate(), smooth=smooth)
 
 
-@pytest.mark.parametrize("smooth", [None, "gaussian"])
-@pytest.mark.parametrize("height", [170, 0.39, 2.61, -1.7, np.nan])
-def test_implausible_heights_are_refused(walk, height, smooth):
-    with pytest.raises(InputError, match=r"height: .* is not a number from 0.4 to 2.6"):
-        walk.refined(walk.estimate(), height=height, smooth=smooth)
-
-
-@pytest.mark.parametrize(
-    ("name", "value"),
-    [
-        ("smooth", "median"),
-        ("height", True),
-        ("repair", "no"),
-        ("follow_flow", 0.5),
-        ("network", None),
-    ],
-)
-def test_invalid_options_are_refused(walk, name, value):
-    # Users call it without the checks of type annotations that the tests add.
-    unchecked = inspect.unwrap(refine_pose)
-    arguments = walk.estimate(), walk.keypoints, JointFlow(walk.pixels), walk.camera, walk.time
-    with pytest.raises(InputError, match=f"{name}: {value!r} is not"):
-        unchecked(*arguments, **{name: value})
-
-
-@pytest.mark.parametrize("name", ["estimate", "keypoints", "flow", "fb_errors"])
-def test_arguments_with_too_few_frames_are_refused(walk, name):
-    short = walker(range(0, 50, 5))
+@pytest.mark.parametrize("name", ["flow", "fb_errors"])
+def test_flows_of_too_few_frames_are_refused(walk, name):
     too_short = {
-        "estimate": short.estimate(),
-        "keypoints": short.keypoints,
-        "flow": JointFlow(short.pixels),
+        "flow": JointFlow(walker(range(0, 50, 5)).pixels),
         "fb_errors": np.zeros((9, 15, 20), np.float32),
     }
-    with pytest.raises(InputError, match=f"{name}: its length is"):
-        walk.refined(**{"estimate": walk.estimate(), name: too_short[name]})
+    with pytest.raises(InputError, match=f"{name}s?: there are 9, for 19 pairs"):
+        walk.refined(walk.estimate(), **{name: too_short[name]})
 
 
 @pytest.mark.parametrize("smooth", FILTERS)
@@ -524,9 +492,10 @@ def test_a_smoothed_pose_is_scaled_to_the_height(walk, smooth):
     height = 1.2 / compute_height_scale(walk.joints, 1.0)
     unscaled = walk.refined(estimate, smooth=smooth).pose
     larger = walk.refined(estimate, smooth=smooth, height=height).pose
-    np.testing.assert_allclose(larger.joints_camera, 1.2 * unscaled.joints_camera, atol=1e-9)
-    np.testing.assert_allclose(larger.feet, 1.2 * unscaled.feet)
-    np.testing.assert_allclose(larger.joints_2d, unscaled.joints_2d, atol=1e-6)
+    # A refined pose is rounded to 0.015 mm and 1/128 px.
+    np.testing.assert_allclose(larger.joints_camera, 1.2 * unscaled.joints_camera, atol=4e-5)
+    np.testing.assert_allclose(larger.feet, 1.2 * unscaled.feet, atol=2e-5)
+    np.testing.assert_allclose(larger.joints_2d, unscaled.joints_2d, atol=1 / 128)
 
 
 def test_a_smoothed_pose_without_legs_cannot_be_scaled(walk):
@@ -536,7 +505,7 @@ def test_a_smoothed_pose_without_legs_cannot_be_scaled(walk):
         walk.refined(estimate, smooth="gaussian", height=1.7)
 
 
-@pytest.mark.parametrize("name", [field.name for field in fields(EnergyConfig)])
+@pytest.mark.parametrize("name", EnergySettings.model_fields)
 def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     """One foot stands all the time, the other half of it, so that both contact sigmas count."""
     joints = walk.joints.copy()
@@ -544,7 +513,7 @@ def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     joints[T // 2 :, 0] = walk.joints[T // 2 :, 0]
     scene = replace(walk, joints=joints)
     estimate = scene.estimate(lambda joints: joints + noise)
-    changed = EnergyConfig(**{name: 2 * getattr(EnergyConfig(), name)})
+    changed = EnergySettings(**{name: 2 * getattr(EnergySettings(), name)})
     default = scene.refined(estimate, repair=False).pose
     assert distance(scene.refined(estimate, repair=False, energy=changed).pose, default) > 1e-7
 

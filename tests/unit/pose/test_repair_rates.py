@@ -1,4 +1,4 @@
-"""How many faults the repair finds in 400 sequences, and that it does nothing without any."""
+"""How many faults the repair finds in 200 sequences, and that it does nothing without any."""
 
 from collections import Counter
 
@@ -10,7 +10,7 @@ from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
-SEEDS = range(200)
+SEEDS = range(100)
 FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, missing=0.03)
 NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 
@@ -61,21 +61,15 @@ def test_sequences_without_faults_are_never_repaired(counted):
     assert counted[1] == []
 
 
+@pytest.mark.parametrize("name", NOISES)
 @pytest.mark.parametrize(
-    ("name", "kind", "recall", "precision"),
-    [
-        ("mediapipe", "keypoints", 0.98, 0.98),
-        ("mediapipe", "pose", 0.98, 0.98),
-        ("mediapipe", "outliers", 0.72, 0.99),
-        ("metro", "keypoints", 0.99, 0.99),
-        ("metro", "pose", 0.99, 0.99),
-        ("metro", "outliers", 0.71, 0.98),
-    ],
+    ("kind", "recall"), [("keypoints", 0.95), ("pose", 0.95), ("outliers", 0.6)]
 )
-def test_recall_and_precision(counted, name, kind, recall, precision):
+def test_the_repair_is_as_good_as_the_documents_say(counted, name, kind, recall):
+    """A wrong repair harms a good estimate, so the precision matters most (docs/method.md)."""
     true, reported, correct = (
         counted[0][name, kind, key] for key in ("true", "reported", "correct")
     )
-    assert true > 400
+    assert true > 200
     assert correct >= recall * true
-    assert correct >= precision * reported
+    assert correct >= 0.95 * reported

@@ -17,7 +17,7 @@ import reference_flow  # noqa: E402
 from bench_flow import moving_frames  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
 
-from flowpose.flow.raft.finetuning import FinetuneConfig  # noqa: E402
+from flowpose.flow.raft.finetuning import TrainingOptions  # noqa: E402
 from flowpose.paper.adapt import finetune_toward  # noqa: E402
 
 
@@ -33,7 +33,9 @@ def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
     model = raft_small().eval()
     frames, targets = moving_frames((128, 128), 3), np.zeros((2, 128, 128, 2), np.float32)
     target = targets.__getitem__
-    ours = finetune_toward(copy.deepcopy(model), frames, target, FinetuneConfig(1), updates=3)
+    ours = finetune_toward(
+        copy.deepcopy(model), frames, target, TrainingOptions(), epochs=1, updates=3
+    )
     theirs = reference_flow.finetune_step_by_step(model, frames, targets)
     np.testing.assert_allclose(ours[0], theirs, rtol=1e-3)
 

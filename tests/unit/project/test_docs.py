@@ -1,13 +1,12 @@
 """The documents are up to date, and what they refer to exists."""
 
 import re
-import runpy
-from dataclasses import fields
 from pathlib import Path
 
+import generate
 import pytest
 
-from flowpose.config import EnergyConfig
+from flowpose.settings import EnergySettings
 
 ROOT = Path(__file__).parents[3]
 PATTERNS = "*.md", "config/*.md", "docs/*.md", "resources/*/README.md", "tests/*/README.md"
@@ -44,7 +43,7 @@ def test_the_pages_that_code_and_configs_name_exist():
 
 
 def test_the_named_sigmas_of_the_energy_exist_and_the_method_names_all():
-    sigmas = {field.name for field in fields(EnergyConfig)}
+    sigmas = set(EnergySettings.model_fields)
     in_readme, in_method = (
         set(re.findall(r"\bsigma_\w+", (ROOT / name).read_text()))
         for name in ("README.md", "docs/method.md")
@@ -53,6 +52,22 @@ def test_the_named_sigmas_of_the_energy_exist_and_the_method_names_all():
     assert in_method == sigmas
 
 
-def test_the_keys_of_the_config_are_those_of_the_schema():
-    script = runpy.run_path(str(ROOT / "docs" / "config_keys.py"))
-    assert script["PAGE"].read_text() == script["current_page"](), "run `make docs`"
+def test_the_schema_and_the_tables_of_keys_formats_and_metrics_are_those_of_the_code():
+    for path, text in generate.make_files().items():
+        assert path.read_text() == text, f"{path.name} is out of date: type make docs"
+
+
+@pytest.mark.parametrize("mode", generate.PICTURES)
+def test_the_picture_shows_the_real_rules(mode):
+    assert generate.PICTURES[mode].read_text() == generate.draw_jobs(mode), "type make docs"
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_a_table_of_numbers_is_written_by_a_command_that_stands_beside_it(name):
+    page = (ROOT / name).read_text()
+    parts = re.findall(r"<!-- (make results-\w+).*? -->(.*?)<!-- end -->", page, re.DOTALL)
+    for command, text in parts:
+        assert f"`{command}`" in text
+        assert f"\n{command.removeprefix('make ')}:" in (ROOT / "Makefile").read_text()
+    by_hand = re.sub(r"<!-- make .*?<!-- end -->", "", page, flags=re.DOTALL)
+    assert not re.findall(r"^\|.*\| \**\d+\.\d+\** \|.*", by_hand, re.MULTILINE)

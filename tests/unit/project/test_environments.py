@@ -10,7 +10,7 @@ from packaging.requirements import Requirement
 ENVS = Path(__file__).parents[3] / "envs"
 CONTAINER = (ENVS / "Containerfile").read_text()
 # Snakemake makes the environment for the scripts of rules: itself it runs outside of it.
-SNAKEMAKE = {"snakemake", "snakemake-executor-plugin-slurm", "pygments", "jsonschema", "pyyaml"}
+SNAKEMAKE = {"snakemake", "snakemake-executor-plugin-slurm", "pygments"}
 
 
 def requirements(path: Path) -> dict[str, Requirement]:

@@ -12,8 +12,8 @@ LIBRARY = Path(flowpose.__path__[0])
 MODULES = [
     ".".join(path.relative_to(LIBRARY.parent).with_suffix("").parts)
     for path in sorted(LIBRARY.rglob("*.py"))
-    # The examples of these two need a video: tests/workflow/test_api.py runs them.
-    if ">>> " in path.read_text() and path.stem not in ("api", "from_video")
+    # The examples of the API need a video: tests/workflow/test_api.py runs them.
+    if ">>> " in path.read_text() and path.stem != "api"
 ]
 
 

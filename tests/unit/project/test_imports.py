@@ -33,9 +33,10 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
         ),
         *(f"flowpose.io.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),
-        "flowpose.pose.refinement.refine",
+        "flowpose.stages.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.
-        *("flowpose.pose.estimation.people", "flowpose.flow.dis"),
+        *("flowpose.stages.find_people", "flowpose.stages.assemble_estimates"),
+        *("flowpose.stages.estimate_flow", "flowpose.stages.adapt_flow", "flowpose.flow.dis"),
         *("flowpose.flow.dis_adaptation", "flowpose.viz.comparison_video"),
         *("flowpose.metrics.pose", "flowpose.metrics.flow"),
         *("flowpose.metrics.sequence_table", "flowpose.metrics.summary_tables"),

@@ -20,7 +20,7 @@ RULES = {
 def test_gpus_for_the_rules_that_can_use_one():
     assert SLURM["set-resources"].keys() | SLURM["groups"].keys() <= RULES.keys()
     asked = {rule for rule, resources in SLURM["set-resources"].items() if "gpu" in resources}
-    assert asked == {rule for rule, text in RULES.items() if "gpu=FLOW_GPUS" in text}
+    assert asked == {rule for rule, text in RULES.items() if "gpu=" in text}
 
 
 def test_the_same_runs_again_as_on_one_machine():

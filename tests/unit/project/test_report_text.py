@@ -18,10 +18,9 @@ CONFIG = {
         "adaptation": "finetune",
         "model": "raft_large",
         "weights": "raft.pth",
-        "passes": 3,
         "updates": 8,
     },
-    "pose": {},
+    "finetuning": {"steps": 3},
 }
 
 

@@ -2,12 +2,12 @@ import multiprocessing
 import os
 import time
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 import torch
 
 from flowpose._utils.devices import (
-    choose_device,
     compute_device,
     configure_torch,
     resolve_precision,
@@ -125,3 +125,11 @@ def test_auto_precision_is_fast_on_devices_with_bfloat16(monkeypatch, device, ca
     assert resolve_precision(torch.device(device), "auto") == expected
     for requested in ("exact", "fast"):
         assert resolve_precision(torch.device(device), requested) == requested
+
+
+def choose_device(configured, reserved):
+    job = SimpleNamespace(config={"device": configured}, resources=SimpleNamespace(gpu=reserved))
+    # Importing this module changes signals and the garbage collector, as a job needs them.
+    with patch("signal.signal"), patch("gc.disable"):
+        from jobs import get_device
+    return get_device(job)

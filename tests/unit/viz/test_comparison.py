@@ -19,7 +19,7 @@ from flowpose.io.pose_file import write_pose
 from flowpose.io.provenance import Provenance
 from flowpose.io.truth_file import write_truth
 from flowpose.io.video.decoding import Video, open_video
-from flowpose.io.video.encoding import VideoSource
+from flowpose.io.video.source import VideoSource
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import RefinedPose, Repairs
 from flowpose.viz import comparison_video, palette

@@ -20,8 +20,8 @@ from flowpose.viz.previews import (
     PreviewPair,
     choose_preview_pair,
     read_preview,
+    shrink_frames,
     write_preview,
-    write_small_frames,
 )
 
 
@@ -154,7 +154,7 @@ def shrink(frames, folder, provenance):
     with hdf5.create(folder / "frames.h5", provenance) as h5:
         hdf5.add(h5, "frames", frames, axes="frame row column rgb")
         add_header(h5, all_frames(np.arange(len(frames)) / 10, frames.shape[2:0:-1]))
-    write_small_frames(folder / "small.h5", folder / "frames.h5", provenance)
+    shrink_frames(folder / "small.h5", folder / "frames.h5", provenance)
     return ImageReader(folder / "small.h5")
 
 

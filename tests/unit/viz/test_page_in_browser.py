@@ -10,7 +10,8 @@ from page_content import EPE, GREYS, HEIGHT, WIDTH, N, make_page_content
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.video.encoding import VideoSource, compute_slowdown
+from flowpose.io.video.encoding import compute_slowdown
+from flowpose.io.video.source import VideoSource
 from flowpose.kinematics.measures import measure_motion
 from flowpose.viz.comparison_page import write_comparison_page
 from flowpose.viz.motion_page import write_motion_page

@@ -10,34 +10,36 @@ __version__ = "0.1.0"
 
 if TYPE_CHECKING:
     from flowpose.api import (
+        Clip,
         Result,
+        VideoResult,
         adapt_flow,
-        bootstrap,
         estimate_flow,
         estimate_pose,
+        finetune_raft,
         measure_motion,
         process_video,
         refine_pose,
     )
-    from flowpose.config import EnergyConfig
     from flowpose.errors import InputError
     from flowpose.flow.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
-    from flowpose.types.clip import Clip
+    from flowpose.settings import Settings
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose
 
 __all__ = [
     "Clip",
-    "EnergyConfig",
     "FlowResult",
     "InputError",
     "Pose",
     "Result",
+    "Settings",
+    "VideoResult",
     "adapt_flow",
-    "bootstrap",
     "estimate_flow",
     "estimate_pose",
+    "finetune_raft",
     "load_raft",
     "measure_motion",
     "mpjpe",
@@ -48,11 +50,10 @@ __all__ = [
 # Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.
 # Those that are not listed here are in `flowpose.api`.
 _MODULES = {
-    "Clip": "types.clip",
-    "EnergyConfig": "config",
     "FlowResult": "types.flow",
     "InputError": "errors",
     "Pose": "types.pose",
+    "Settings": "settings",
     "load_raft": "flow.raft.weights",
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",

@@ -1,51 +1,93 @@
-"""The public API: the steps of the workflow for one video, in memory.
+"""The public API: the stages of the workflow for one video, chained in memory.
 
-The pose needs little memory. But the frames and dense flows of a minute take about 2 GB, and a
-finetuning 6 GB of temporary files: use the workflow for these. In the examples, `video` is the path
-of the demo's clip, and `weights` that of a checkpoint of RAFT.
+Settings are the keys of a config (config/README.md), with the same names and defaults. The pose
+needs little memory. But the frames and dense flows of a minute take about 2 GB: use the workflow
+for long videos. In the examples, `video` is the path of the demo's clip, and `weights` that of a
+checkpoint of the small RAFT.
 """
 
-from collections.abc import Sequence
-from copy import deepcopy
-from dataclasses import dataclass
+import os
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field, replace
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pandas as pd
+import pooch
+from tqdm import tqdm
 
-from flowpose.arrays import FbErrorMap, File, Flow, Times
-from flowpose.config import EnergyConfig, check_height
+from flowpose._utils.streams import LazyStream
+from flowpose.arrays import File, Frames, Progress, Times
 from flowpose.errors import check
-from flowpose.flow import dis
-from flowpose.flow.crops import follow_person
-from flowpose.flow.dis_adaptation import adapt_dis_flow
-from flowpose.flow.guidance import PoseGuide
+from flowpose.flow.estimator import Estimator, Raft, open_estimator
+from flowpose.io.download import fetch
 from flowpose.io.exports.by_suffix import export_pose
-from flowpose.io.video.decoding import open_video
+from flowpose.io.manifest import extract_member, write_manifest
+from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.kinematics import measures
-from flowpose.kinematics.comparison import PoseComparison, compare_poses
+from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.kinematics.motion_tables import compute_totals
-from flowpose.pose.estimation.from_video import estimate_pose
-from flowpose.pose.refinement import refine
-from flowpose.types.clip import Clip
+from flowpose.pipeline import make_plan
+from flowpose.pose.estimation.mediapipe_pose import MediaPipe
+from flowpose.pose.sources import Sources, read_sources
+from flowpose.settings import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS, Settings, VideoSettings
+from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
+from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
+from flowpose.stages.extract_crops import extract_crops
+from flowpose.stages.extract_frames import extract_frames
+from flowpose.stages.find_people import find_people
+from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
+from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
+from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose
 
-__all__ = [
-    "Result",
-    "adapt_flow",
-    "bootstrap",
-    "estimate_flow",
-    "estimate_pose",
-    "measure_motion",
-    "process_video",
-    "refine_pose",
-]
+# The rules use at most this many threads, too.
+_MAX_THREADS = 4
 
-# torchvision's RAFT. Naming its class would import PyTorch, which only these models need.
-Raft = Any
-_ADAPTATIONS = ("fuse", "finetune", "finetune_all")
+
+@dataclass(frozen=True, kw_only=True)
+class Clip(FirstEstimate):
+    """One person in a video, with the first estimate of their pose.
+
+    Attributes:
+        header: The numbers and times of the T frames that are used, and where they are.
+        pose: The estimated 3D pose.
+        keypoints: The detected 2D joints, in px of the frames.
+        video: The video file, or the folder of images.
+        settings: The settings of all steps.
+        frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
+    """
+
+    video: File
+    settings: Settings
+    frames: Frames
+
+    def with_settings(self, **changes: Any) -> "Clip":
+        """Change the settings of the steps that follow.
+
+        Args:
+            **changes: Keys of a config, such as `height`, `flow` or `pose`.
+
+        Returns:
+            A copy with these settings.
+
+        Raises:
+            InputError: A key is not valid, or would change the first estimate.
+
+        Examples:
+            >>> clip.with_settings(pose={"repair": False}).settings.pose.repair
+            False
+        """
+        fixed = {*VideoSettings.model_fields, "preset", "mode", "mediapipe_model"} - {"height"}
+        for name in sorted(fixed & changes.keys()):
+            check(False, name, "it decides the first estimate", "give it to estimate_pose")
+        values = self.settings.model_dump(exclude_unset=True)
+        return replace(self, settings=Settings.parse_changed(values, changes))
 
 
 @dataclass(frozen=True)
@@ -90,176 +132,276 @@ class Result:
         export_pose(Path(path), self.comparison)
 
 
-def process_video(
-    video: File, *, height: float | None = None, energy: EnergyConfig | None = None, **options: Any
-) -> Result:
-    """Measure how a person moves in a video, as `snakemake --config video=...` does.
+@dataclass(frozen=True)
+class VideoResult(Result):
+    """The `Result` of all cycles. What the pose did not need is computed when it is first read.
+
+    Attributes:
+        clip: The frames and the first estimate.
+    """
+
+    clip: Clip
+    _compute: Callable[[str], Any] = field(repr=False)
+
+    @property
+    def flows(self) -> list[FlowResult]:
+        """The T-1 flows of the last cycle, in px of the frames."""
+        return list(self._compute(make_plan(self.clip.settings).flows[-1]))
+
+    @property
+    def raft(self) -> Raft | None:
+        """RAFT after the last finetuning. None if the settings have no finetuning."""
+        name = f"raft_{self.clip.settings.cycles}"
+        return self._compute(name) if name in make_plan(self.clip.settings).steps else None
+
+
+def process_video(video: File, **settings: Any) -> VideoResult:
+    """Run the whole method on a video, as `snakemake --config video=...` does.
 
     Args:
-        video: A video file.
-        height: The person's height, m. Without it, distances may be wrong by a fifth.
-        energy: The weights of the refinement. None are the defaults.
-        **options: For `estimate_pose`: `person`, `rate`, `start`, `end` and `focal_length`.
+        video: A video file, or a folder of images.
+        **settings: Keys of a config, such as `height`, `crop`, `frames`, `estimates`, `flow`,
+            `pose` and `mode`. A section is a dictionary. config/README.md lists them.
 
     Returns:
-        The refined pose, its angles and its measures.
+        The refined pose with its angles and measures, and the flow.
 
     Raises:
-        InputError: An argument is not valid, or the video is missing, damaged or shows nobody.
+        InputError: A setting is not valid, or the video is missing, damaged or shows nobody.
 
     Examples:
-        >>> result = flowpose.process_video(video, height=1.7, end=0.5)
+        >>> result = flowpose.process_video(video, height=1.7, frames={"end": 0.2})
         >>> result.pose.joints_camera.shape
-        (15, 14, 3)
+        (6, 14, 3)
         >>> result.measures["steps"]
         0
         >>> result.save("pose.trc")
+        >>> len(result.flows)
+        5
+    """
+    clip = estimate_pose(video, **settings)
+    plan = make_plan(clip.settings)
+    steps: dict[str, Callable[..., Any]] = {
+        "estimate_flow": lambda weights=None: estimate_flow(clip, weights),
+        "refine_pose": lambda flow=None: refine_pose(clip, flow),
+        "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
+        "finetune_raft": lambda weights, first_flow, teacher: finetune_raft(
+            clip, first_flow, teacher, weights
+        ),
+        "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
+        "paper_refine_pose": lambda flow: refine_pose(clip, flow),
+        "paper_finetune_raft": lambda weights, pose: _finetune_as_paper(clip, pose, weights),
+    }
+    # None stands for the weights of the settings.
+    results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
+
+    def compute(name: str) -> Any:
+        if name not in results:
+            step = plan.steps[name]
+            inputs = {role: compute(source) for role, source in step.inputs.items()}
+            results[name] = steps[step.stage](**inputs)
+        return results[name]
+
+    result = measure_motion(clip, compute(plan.poses[-1]))
+    return VideoResult(result.pose, result.comparison, result.motion, clip, compute)
+
+
+def estimate_pose(video: File, **settings: Any) -> Clip:
+    """Make the first estimate: with MediaPipe, or from the files that `estimates` names.
+
+    The first call with MediaPipe downloads its networks.
+
+    Args:
+        video: A video file, or a folder of images.
+        **settings: Keys of a config, as for `process_video`. The clip keeps them for later steps.
+
+    Returns:
+        The frames around the person, with the 3D pose, the 2D keypoints and the flow at these.
+
+    Raises:
+        InputError: A setting is not valid, a file is missing or damaged, or the video has no such
+            person.
+
+    Examples:
+        >>> short = flowpose.estimate_pose(video, frames={"rate": 10, "end": 0.3})
+        >>> short.keypoints.joints_2d.shape
+        (3, 14, 2)
     """
     # Before the search for people, which takes long.
-    check_height(height)
-    clip = estimate_pose(video, **options)
-    pose = refine_pose(clip, height=height, energy=energy)
-    return measure_motion(clip, pose, has_height=height is not None)
+    config = Settings.parse({"preset": "video"} | settings)
+    estimates, as_paper = config.estimates, config.mode == "paper"
+
+    sources = read_sources(estimates.pose, estimates.keypoints)
+    if not (estimates.pose and estimates.keypoints):
+        networks = MediaPipe(_locate(DETECTOR), _locate(config.mediapipe_model), _count_threads())
+        people = find_people(video, networks, config, progress=_progress("find_people"))
+        tracks = Tracks(people, str(video))
+        sources = Sources(sources.pose if estimates.pose else tracks, sources.keypoints or tracks)
+
+    @cache
+    def choose_frames() -> FrameExtraction:
+        return extract_frames(
+            video, sources, config, only_with_person=estimates.are_tracked, as_paper=as_paper
+        )
+
+    header = None
+    if not estimates.are_tracked:
+        # Only decoding shows how many frames there are. They are not kept, as the pose needs none.
+        deque(choose_frames(), maxlen=0)
+        header = choose_frames().header
+    is_searched = estimates.are_tracked and not estimates.keypoints
+    first = assemble_estimates(
+        sources, config, video=None if is_searched else video, header=header, as_paper=as_paper
+    )
+    # A copy, because a crop may be a view of the whole image.
+    decode = cache(lambda: [frame.copy() for frame in choose_frames()])
+    frames = LazyStream(lambda t: decode()[t], range(len(first.header.index)))
+    return Clip(**vars(first), video=video, settings=config, frames=frames)
 
 
-def estimate_flow(clip: Clip, raft: Raft | None = None, *, updates: int = 6) -> list[FlowResult]:
-    """Estimate the optical flow from each frame of a clip to the next.
+def estimate_flow(clip: Clip, raft: Raft | None = None) -> list[FlowResult]:
+    """Estimate the optical flow from each frame of a clip to the next, with its `flow.model`.
 
     Args:
         clip: The result of `estimate_pose`.
-        raft: The result of `load_raft`, on any device. None uses dense inverse search, which is
-            much faster and needs no PyTorch.
-        updates: RAFT's number of recurrent updates.
+        raft: The result of `load_raft` or `finetune_raft`, in place of `flow.weights`.
 
     Returns:
         For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px.
 
     Raises:
-        InputError: `updates` is not a whole number from 1.
+        InputError: The weights cannot be loaded.
 
     Examples:
         >>> flows = flowpose.estimate_flow(clip)
         >>> len(flows) == len(clip.frames) - 1
         True
     """
-    _check_counts(updates=updates)
-    if raft is None:
-        return [FlowResult(*result) for result in dis.estimate_dis_flow(clip.frames)]
-    from flowpose.flow.raft import estimation
+    with _open_estimator(clip, raft) as estimator:
+        if clip.settings.mode == "paper":
+            from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
-    results = estimation.estimate_flow(raft, clip.frames, updates=updates)
-    return [FlowResult(*result) for result in results]
+            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, estimator)]
+        return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
 
 
-def refine_pose(
-    clip: Clip,
-    flows: Sequence[FlowResult] | None = None,
-    *,
-    height: float | None = None,
-    energy: EnergyConfig | None = None,
-) -> Pose:
+def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
     """Repair the pose of a clip, and refine it against the keypoints and the flow.
+
+    The clip's settings `height` and `pose` apply, or `paper` in that mode.
 
     Args:
         clip: The result of `estimate_pose`.
         flows: The result of `estimate_flow` or `adapt_flow`. None uses the clip's sparse flow,
             which serves the pose as well.
-        height: The person's height, m. None keeps the size of the estimate.
-        energy: The weights of the refinement. None are the defaults.
 
     Returns:
         The refined pose.
 
     Raises:
-        InputError: The height is not from 0.4 to 2.6 m, or the flows are of another clip.
+        InputError: The flows are of another clip, or are missing in `mode: paper`.
 
     Examples:
-        >>> follow_closely = flowpose.EnergyConfig(sigma_flow_m=0.01)
-        >>> pose = flowpose.refine_pose(clip, flows, height=1.7, energy=follow_closely)
-        >>> flowpose.refine_pose(clip, flows, height=170)
-        Traceback (most recent call last):
-        flowpose.errors.InputError: height...
+        >>> follow_closely = clip.with_settings(height=1.7, pose={"energy": {"sigma_flow_m": 0.01}})
+        >>> flowpose.refine_pose(follow_closely, flows).height
+        1.7
     """
+    settings, fields, fb_errors = clip.settings, None, None
     if flows is not None:
         _check_flows(clip, flows)
-    refined = refine.refine_pose(
-        clip.pose,
-        clip.keypoints,
-        clip.sparse_flow.joints if flows is None else [result.flow for result in flows],
-        clip.camera,
-        clip.header.time,
-        fb_errors=None if flows is None else _get_fb_errors(flows),
-        background=clip.sparse_flow.background,
-        header=clip.header,
-        height=height,
-        energy=energy or EnergyConfig(),
-    )
-    return refined.pose
+        fields = [result.flow for result in flows]
+        errors = [result.fb_error for result in flows if result.fb_error is not None]
+        fb_errors = errors if len(errors) == len(flows) else None
+    if settings.mode == "paper":
+        from flowpose.stages.paper_refine_pose import paper_refine_pose
+
+        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
+        return paper_refine_pose(clip, fields or [], settings.paper).pose
+    return refine_pose_stage(
+        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
+    ).pose
 
 
 def adapt_flow(
-    clip: Clip,
-    flows: Sequence[FlowResult],
-    pose: Pose,
-    raft: Raft | None = None,
-    *,
-    adaptation: str = "fuse",
-    epochs: int = 5,
-    updates: int = 6,
+    clip: Clip, flows: Sequence[FlowResult], pose: Pose, raft: Raft | None = None
 ) -> list[FlowResult]:
     """Improve the flow on the person, with the pose as a guide (docs/method.md).
 
     Args:
         clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
-        flows: The result of `estimate_flow`.
+        flows: The result of `estimate_flow`, or the flows of any other estimator.
         pose: The result of `refine_pose`.
-        raft: The result of `load_raft`. None uses dense inverse search.
-        adaptation: `fuse` trains nothing. `finetune` trains the heads of a copy of RAFT.
-            `finetune_all` trains all of `raft` in place.
-        epochs: Of the finetuning.
-        updates: RAFT's number of recurrent updates.
+        raft: The result of `load_raft` or `finetune_raft`, in place of `flow.weights`.
 
     Returns:
         The adapted flow of each pair of frames, and its forward-backward error, in px.
 
     Raises:
-        InputError: An argument is not valid, or the flows are of another clip.
+        InputError: The flows or the pose are of another clip.
 
     Examples:
         >>> adapted = flowpose.adapt_flow(clip, flows, pose)
         >>> adapted[0].flow.shape == flows[0].flow.shape
         True
     """
-    _check_counts(epochs=epochs, updates=updates)
     _check_flows(clip, flows)
     check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
-    where = f"adaptation: {adaptation}"
-    check(adaptation in _ADAPTATIONS, where, f"must be one of {', '.join(_ADAPTATIONS)}")
-    check(raft is not None or adaptation == "fuse", where, "only RAFT can be finetuned")
-
-    guide = _make_guide(clip, flows, pose)
-    if raft is None:
-        return list(adapt_dis_flow(guide))
-    from flowpose.flow.raft.adaptation import adapt, finetune_all, finetune_heads
-    from flowpose.flow.raft.finetuning import FinetuneConfig
-
-    if adaptation == "fuse":
-        return list(adapt(raft, guide, updates=updates))
-    if adaptation == "finetune":
-        # The new heads would spoil any other estimate of the network.
-        _, results = finetune_heads(deepcopy(raft), guide, FinetuneConfig(epochs), updates=updates)
-    else:
-        _, results = finetune_all(raft, clip.frames, guide, FinetuneConfig(epochs), updates=updates)
-    return list(results)
+    extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
+    crops, pairs = [crop.copy() for crop in extraction], range(len(flows))
+    with _open_estimator(clip, raft) as estimator:
+        return list(
+            adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator, pairs)
+        )
 
 
-def measure_motion(clip: Clip, pose: Pose, *, has_height: bool = False) -> Result:
+def finetune_raft(
+    clip: Clip,
+    flows: Sequence[FlowResult],
+    adapted: Sequence[FlowResult],
+    raft: Raft | None = None,
+) -> Raft:
+    """Teach RAFT the adapted flow, as the clip's settings `finetuning` say (docs/method.md).
+
+    Args:
+        clip: The result of `estimate_pose`. Its `flow.model` must be RAFT.
+        flows: The result of `estimate_flow`.
+        adapted: The result of `adapt_flow`.
+        raft: The network to start from, in place of `flow.weights`. It is not changed.
+
+    Returns:
+        The finetuned network. `torch.save` of its `state_dict()` is a file for `flow.weights`.
+
+    Raises:
+        InputError: The model is not RAFT, or the flows are of another clip.
+
+    Examples:
+        >>> flow = {"model": "raft_small", "weights": weights, "adaptation": "finetune"}
+        >>> with_raft = clip.with_settings(flow=flow, finetuning={"steps": 1})
+        >>> raft = flowpose.finetune_raft(with_raft, flows, flowpose.adapt_flow(clip, flows, pose))
+        >>> type(raft).__name__
+        'RAFT'
+    """
+    check(clip.settings.flow.model != "dis", "flow.model", "only RAFT can be finetuned")
+    for results in (flows, adapted):
+        _check_flows(clip, results)
+    from flowpose.flow.raft.finetuning import TrainingOptions
+    from flowpose.stages.finetune_raft import finetune_raft as finetune_raft_stage
+
+    first, teacher = ([result.flow for result in results] for results in (flows, adapted))
+    options = TrainingOptions(progress=_progress("finetune_raft"))
+    with _open_estimator(clip, raft) as estimator:
+        finetune_raft_stage(
+            clip.frames, first, teacher, estimator, clip.settings.finetuning, options
+        )
+        return estimator.raft
+
+
+def measure_motion(clip: Clip, pose: Pose) -> Result:
     """Compute the joint angles of a pose, and find its steps and repetitions (docs/motion.md).
 
     Args:
         clip: The result of `estimate_pose`.
-        pose: The result of `refine_pose` or `bootstrap`.
-        has_height: Whether the pose was scaled to the person's true height.
+        pose: The result of `refine_pose`.
 
     Returns:
         The pose with its angles and measures.
@@ -269,83 +411,64 @@ def measure_motion(clip: Clip, pose: Pose, *, has_height: bool = False) -> Resul
         >>> bool(0 < angles["left knee flexion"].mean() < 90)
         True
     """
-    comparison = compare_poses(clip.pose, pose, clip.header)
-    return Result(pose, comparison, measures.measure_motion(comparison, has_height))
-
-
-def bootstrap(
-    clip: Clip, raft: Raft, *, cycles: int = 2, epochs: int = 8, updates: int = 20
-) -> tuple[Pose, list[FlowResult]]:
-    """Run the method of "Bootstrapping Human Optical Flow and Pose" (BMVC 2022) on a clip.
-
-    Each cycle finetunes all of RAFT toward the motion of the pose. Between two cycles, the pose is
-    refined against the new flow. The defaults are the paper's, and need a GPU (docs/paper.md).
-
-    Args:
-        clip: The result of `estimate_pose`.
-        raft: The result of `load_raft`, on any device. It is changed in place.
-        cycles: The number of finetunings.
-        epochs: Of each finetuning.
-        updates: RAFT's number of recurrent updates.
-
-    Returns:
-        The last pose, and the finetuned network's flow for each of the T-1 pairs of frames, px.
-
-    Raises:
-        InputError: A count is not a whole number from 1.
-
-    Examples:
-        >>> raft = flowpose.load_raft(weights, "raft_small")
-        >>> short = flowpose.estimate_pose(video, rate=10, end=0.3)
-        >>> paper_pose, paper_flows = flowpose.bootstrap(short, raft, epochs=1, updates=1)
-        >>> len(paper_flows)
-        2
-    """
-    _check_counts(cycles=cycles, epochs=epochs, updates=updates)
-    from flowpose.flow.raft.finetuning import FinetuneConfig
-    from flowpose.paper import adapt as paper_flow
-    from flowpose.paper import refine as paper_pose
-
-    def finetune(pose: Pose) -> list[Flow]:
-        config = FinetuneConfig(epochs)
-        return list(paper_flow.adapt(raft, clip.frames, pose, config, updates=updates)[1])
-
-    pose, flows = clip.pose, finetune(clip.pose)
-    for _ in range(cycles - 1):
-        observations = clip.keypoints, flows, clip.camera, clip.header.time
-        pose = paper_pose.refine_pose(clip.pose, *observations, weights={}).pose
-        flows = finetune(pose)
-    return pose, [FlowResult(flow) for flow in flows]
-
-
-def _make_guide(clip: Clip, flows: Sequence[FlowResult], pose: Pose) -> PoseGuide:
-    """Cut the crops of the person from the video."""
-    view = follow_person(clip.pose, clip.header)
-    with open_video(clip.video) as video:
-        images = video.read_images(clip.header.frame_range)
-        crops = [view.at(t).apply(image) for t, (_, image) in enumerate(images)]
-    flows_with_errors = list(
-        zip((result.flow for result in flows), _get_fb_errors(flows), strict=True)
+    comparison = compare_poses(
+        to_single_precision(clip.pose), to_single_precision(pose), clip.header
     )
-    return PoseGuide(flows_with_errors, pose, clip.header.view, crops, view)
+    return Result(pose, comparison, measures.measure_motion(comparison))
 
 
-def _get_fb_errors(flows: Sequence[FlowResult]) -> list[FbErrorMap]:
-    """Get the forward-backward errors. A flow without them counts as consistent everywhere."""
-    no_error = np.zeros((1, 1), np.float32)
-    return [no_error if result.fb_error is None else result.fb_error for result in flows]
+def _finetune_as_paper(clip: Clip, pose: Pose, raft: Raft | None) -> Raft:
+    """Finetune a copy of RAFT toward the motion of a pose."""
+    from flowpose.flow.raft.finetuning import TrainingOptions
+    from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+
+    options = TrainingOptions(progress=_progress("paper_finetune_raft"))
+    with _open_estimator(clip, raft) as estimator:
+        paper_finetune_raft(clip.frames, pose, estimator, clip.settings.paper.epochs, options)
+        return estimator.raft
 
 
-def _check_counts(**counts: object) -> None:
-    """Raise an InputError unless each argument is a whole number from 1."""
-    for name, count in counts.items():
-        is_valid = type(count) is int and count >= 1
-        check(is_valid, f"{name}: {count}", "must be a whole number from 1")
+def _open_estimator(clip: Clip, raft: Raft | None) -> AbstractContextManager[Estimator]:
+    """Load the estimator of a clip's settings, or a copy of this network."""
+    flow = clip.settings.flow
+    is_dis = flow.model == "dis"
+    remedy = 'first call clip.with_settings(flow={"model": "raft_large"})'
+    check(raft is None or not is_dis, "flow.model", "it is dis, but RAFT was given", remedy)
+    weights = _locate(flow.weights) if raft is None and not is_dis else raft
+    return open_estimator(flow, weights, clip.settings.device, _count_threads())
+
+
+def _locate(path: str) -> File:
+    """Find a file of the settings. A default that the workflow has not downloaded is cached."""
+    for name, download in DEFAULT_DOWNLOADS.items():
+        if Path(path).is_relative_to(f"{DOWNLOADS}/{name}") and not Path(path).exists():
+            member = str(Path(path).relative_to(f"{DOWNLOADS}/{name}"))
+            # Another version of the download gets another folder.
+            folder = Path(pooch.os_cache("flowpose"), f"{name}-{download['sha256'][:12]}")
+            if not (folder / member).exists():
+                manifest = folder / "fetched" / "VERIFIED.sha256"
+                write_manifest(manifest, fetch(manifest.parent, **download))
+                extract_member(manifest, member, folder)
+            return folder / member
+    return path
+
+
+def _count_threads() -> int:
+    """Choose the number of threads. OMP_NUM_THREADS limits it, as it does for a job."""
+    limit = os.environ.get("OMP_NUM_THREADS", "")
+    return (
+        int(limit) if limit.isdecimal() and int(limit) else min(os.cpu_count() or 1, _MAX_THREADS)
+    )
+
+
+def _progress(stage: str) -> Progress:
+    """Make a progress bar that is left out if the output is a file."""
+    return partial(tqdm, desc=stage, disable=None, leave=False)
 
 
 def _check_flows(clip: Clip, flows: Sequence[FlowResult]) -> None:
     """Raise an InputError unless there is a flow of the frames' size for each pair of frames."""
-    expected = [(*clip.frames[0].shape[:2], 2)] * (len(clip.frames) - 1)
+    expected = [(*clip.header.view.size[::-1], 2)] * (len(clip.frames) - 1)
     problem = f"expected {len(expected)} flows of the shape {expected[0]}"
     remedy = "use the result of estimate_flow for this clip"
     check([result.flow.shape for result in flows] == expected, "flows", problem, remedy)

@@ -13,10 +13,6 @@ class InputError(FlowposeError):
     """An invalid file or setting."""
 
 
-class NobodyFoundError(InputError):
-    """A video in which no person was detected."""
-
-
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
     """Validate an input.
 

@@ -1,19 +1,19 @@
 """The variants of a config that an ablation compares, and the rows of its table."""
 
-import copy
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from snakemake.utils import update_config
-
 from flowpose.errors import InputError, check
-from planning.configuration import complete, rename_reference
+from flowpose.settings import without
+from planning.configuration import Config, parse_config, spell_out
 
 # The names of the first two rows: before the method, and after it with the config itself.
 ESTIMATED = "as estimated"
 CONFIGURED = "as configured"
+# A variant with another mode is that method as it is defined, so it has its own values of these.
+_SCHEDULE_KEYS = ("cycles", "flow.updates", "flow.precision")
 
 
 @dataclass(frozen=True)
@@ -33,49 +33,37 @@ class Row:
     compared_with: str | None
 
 
-def expand_variants(raw_config: Mapping[str, Any]) -> tuple[dict[str, dict[str, Any]], list[Row]]:
-    """Make a complete config for each variant, from the changes that the key `ablation` lists.
+def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[Row]]:
+    """Make a config for each variant, from the changes that the key `ablation` lists.
 
     Args:
-        raw_config: The config without defaults, because these depend on the `mode` of a variant.
+        values: The config without defaults, because these depend on the `mode` of a variant.
 
     Returns:
-        Each complete config by the folder of its variant, the config itself first; and the rows of
-        the table.
+        Each config by the folder of its variant, the config itself first; and the table's rows.
 
     Raises:
         InputError: The config, or a variant, is not valid.
     """
-    raw_config = rename_reference(raw_config)
-    base = complete(raw_config)
+    base = parse_config(values)
     configs = {"": base}
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
-    rows[CONFIGURED] = Row(CONFIGURED, "", base["cycles"], ESTIMATED)
-    for name, changes in base["ablation"].items():
+    rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED)
+    for name, variant in base.ablation.items():
         where = f"ablation.{name}"
         folder = "ablation/" + re.sub(r"[^\w.-]+", "-", name).strip("-.")
         is_unique = folder not in {*configs, "ablation/"} and name not in rows
         check(is_unique, where, "another row has this name, or its folder", "take another")
-        baseline = changes.get("compared_with", CONFIGURED)
+        baseline = variant.compared_with or CONFIGURED
         check(baseline in rows, f"{where}.compared_with", f"no row above has the name {baseline!r}")
-        variant = copy.deepcopy({**raw_config, "ablation": {}})
-        if changes.get("mode", base["mode"]) != "paper":
-            variant.pop("paper", None)
-        update_config(variant, {key: changes[key] for key in changes if key != "compared_with"})
+        changes = variant.model_dump(exclude_unset=True, exclude={"compared_with"})
+        inherited = without(spell_out(values), ["ablation"])
+        if changes.get("mode", base.mode) != base.mode:
+            inherited = without(inherited, _SCHEDULE_KEYS)
         try:
-            configs[folder] = complete(variant)
+            configs[folder] = Config.parse_changed(inherited, changes)
         except InputError as error:
             lines = (f"{where}.{line}" for line in str(error).splitlines())
             raise InputError("\n".join(lines)) from error
-        if configs[folder]["mode"] == "paper":
-            ignored_keys = ["pose"] if "pose" in changes else []
-            ignored_keys += [
-                f"flow.{key}"
-                for key in ("adaptation", "precision")
-                if key in changes.get("flow", {})
-            ]
-            check(
-                not ignored_keys, f"{where}.{', '.join(ignored_keys)}", "no effect in mode: paper"
-            )
-        rows[name] = Row(name, folder, configs[folder]["cycles"], baseline)
+        rows[name] = Row(name, folder, configs[folder].cycles, baseline)
     return configs, list(rows.values())

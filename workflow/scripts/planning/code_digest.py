@@ -7,19 +7,20 @@ rules whose script was only touched.
 import ast
 import hashlib
 import json
-from collections.abc import Iterable
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).parents[1]
-# These files change no result: they only log, check and define types. They are ignored, and so is
-# what only they import.
+# These files change no result. They only log, check and define types, or their values are among a
+# job's parameters. They are ignored, and so is what only they import.
 _IGNORED_FILES = (
     "jobs.py",
     "flowpose/errors.py",
     "flowpose/arrays.py",
     "flowpose/__init__.py",
+    "flowpose/formats.py",
+    "flowpose/settings.py",
     "flowpose/io/provenance.py",
     "flowpose/io/atomic.py",
 )
@@ -28,23 +29,43 @@ _DATA_SUFFIXES = (".html", ".js", ".npz")
 
 
 @cache
-def code_digest(script: str, *modules: str) -> str:
-    """Hash a script and all modules that it imports from workflow/scripts.
-
-    Comments, docstrings and formatting do not change the digest.
+def code_digest(script: str, *readers: str, without: tuple[str, ...] = ()) -> str:
+    """Hash the files that `list_code` finds. Comments, docstrings and formatting do not count.
 
     Args:
         script: The name of a file in workflow/scripts.
-        *modules: The modules that the script imports by name, with `import_module`.
+        *readers: See `list_code`.
+        without: See `list_code`.
 
     Returns:
         12 hexadecimal digits.
     """
     digest = hashlib.sha256()
-    files = [file for module in modules for file in _module_files(module)]
-    for path in sorted(_closure([SCRIPTS / script, *files])):
+    for path in list_code(script, *readers, without=without):
         digest.update(_content(path))
     return digest.hexdigest()[:12]
+
+
+def list_code(script: str, *readers: str, without: tuple[str, ...] = ()) -> list[Path]:
+    """List a script and all modules that it imports from workflow/scripts, directly or not.
+
+    Args:
+        script: The name of a file in workflow/scripts.
+        *readers: The modules of the formats that the job reads, which it imports by name.
+        without: Modules that cannot change this job's result, such as those of another estimator.
+            They are left out, and so is what only they import.
+
+    Returns:
+        The sorted files.
+    """
+    ignored = {SCRIPTS / name for name in _IGNORED_FILES}
+    ignored |= {SCRIPTS.joinpath(*module.split(".")).with_suffix(".py") for module in without}
+    files = [SCRIPTS / script, *(file for module in readers for file in _module_files(module))]
+    visited, frontier = set[Path](), set(files) - ignored
+    while frontier:
+        visited |= frontier
+        frontier = {file for path in frontier for file in _parse(path)[1]} - visited - ignored
+    return sorted(visited)
 
 
 @cache
@@ -53,16 +74,6 @@ def _content(path: Path) -> bytes:
     code = f"{path.relative_to(SCRIPTS).as_posix()}\n{_parse(path)[0]}\n".encode()
     data_files = filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES))
     return b"".join([code, *map(Path.read_bytes, data_files)])
-
-
-def _closure(files: Iterable[Path]) -> set[Path]:
-    """The files, and all files of workflow/scripts that they import, directly or not."""
-    ignored = {SCRIPTS / name for name in _IGNORED_FILES}
-    visited, frontier = set[Path](), set(files) - ignored
-    while frontier:
-        visited |= frontier
-        frontier = {file for path in frontier for file in _parse(path)[1]} - visited - ignored
-    return visited
 
 
 @cache

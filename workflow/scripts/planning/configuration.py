@@ -1,259 +1,267 @@
-"""Checking the config with its schema, and filling in the defaults."""
+"""The config of the workflow: the method's settings, and the keys that only the workflow has."""
 
-import json
-import math
 import os
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
-from functools import cache
-from pathlib import Path
-from typing import Any
+from collections.abc import Mapping
+from typing import Annotated, Any, Literal, Self
 
-import jsonschema
-import yaml
-from snakemake.utils import update_config
+from pydantic import AfterValidator, Field, model_validator
 
-from flowpose.errors import InputError
-from planning.formats import FORMATS, build_schema
+from flowpose._utils.validation import Model, expects, make_error
+from flowpose.errors import InputError, check
+from flowpose.settings import (
+    DEFAULT_DOWNLOADS,
+    Count,
+    File,
+    Folder,
+    Settings,
+    SourceOf,
+    Text,
+    VideoSettings,
+    key,
+    merge,
+)
 from planning.named_videos import SOURCES, expand_sequences
 
-_SCHEMA = Path(__file__).parents[2] / "schemas" / "config.schema.yaml"
-# Each of the config's `downloads` has a folder in here.
-DOWNLOADS = "resources/downloads"
 
-# The value of `flow.model` for Dense Inverse Search, which needs no network.
-DIS_MODEL = "dis"
-# Keys of `frames` of which only one can be set.
-_ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
-# The paper uses every fifth frame. That is the default if neither `step` nor `rate` is set.
-_PAPER_FRAME_STEP = 5
-# Defaults of `mode: paper` that differ from those in the schema.
-_PAPER_DEFAULTS = {"cycles": 2, "flow": {"passes": 8}, "paper": {}}
+def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
+    """The type of a text that matches a pattern, and is not the reserved word."""
 
-Keys = tuple[str, ...]  # the path to a key, such as ("flow", "model")
-Problem = tuple[Keys, str]  # a key, and what is wrong with it
+    def refuse_reserved(text: str) -> str:
+        if text == reserved:
+            raise ValueError(text)
+        return text
+
+    return Annotated[str, Field(pattern=pattern), AfterValidator(refuse_reserved), expects(allowed)]
 
 
-def rename_reference(config: Mapping[str, Any]) -> dict[str, Any]:
-    """Replace `reference`, the former name of the mode `paper` and of its key.
+DatasetName = _matching(r"^[A-Za-z0-9_][A-Za-z0-9_ -]*$", "letters, digits, dashes and spaces")
+# The table has a row `mean`.
+SequenceName = _matching(
+    r"^\w[\w. -]*$", 'a name of letters, digits, dots, dashes and spaces, but not "mean"', "mean"
+)
+DownloadName = _matching(
+    r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
+)
+Export = Literal[
+    "table.csv",
+    "figure.png",
+    "pose.npz",
+    "pose.csv",
+    "pose.bvh",
+    "pose.trc",
+    "pose.c3d",
+    "pose.mot",
+    "pose.coco.json",
+    "openpose",
+    "flow/flo",
+    "flow/kitti",
+    "motion.csv",
+    "page.html",
+    "overlay.mp4",
+    "comparison.html",
+    "comparison.mp4",
+]
+Subject = Literal["S1", "S5", "S6", "S7", "S8", "S9", "S11"]
+Camera = Literal["54138969", "55011271", "58860488", "60457274"]
+
+
+class Download(Model):
+    """Where a file or a folder is downloaded from (config/README.md, Downloads)."""
+
+    file: _matching(r"^\w[\w.-]*$", "the name of a file, without its folder") | None = None
+    url: _matching(r"^https?://[^/]+/.*[^/]$", "the http or https address of a file") | None = None
+    requirement: _matching(r"^[\w.-]+==[\w.+-]+$", "a package as name==version") | None = None
+    gdrive: _matching(r"^[\w-]{25,}$", "the last part of a Drive folder's address") | None = None
+    sha256: _matching(r"^[0-9a-f]{64}$", "64 hexadecimal digits") | None = None
+
+    @model_validator(mode="after")
+    def _check_combination(self) -> Self:
+        keys = set(self.model_dump(exclude_none=True))
+        whole_files = ({"url"}, {"url", "sha256"}, {"requirement", "sha256"}, {"gdrive"})
+        if keys not in whole_files and not ({"file", "sha256"} < keys and "gdrive" not in keys):
+            allowed = (
+                "url, with or without sha256; or requirement and sha256; or gdrive; "
+                "or file and sha256 with url, requirement or both"
+            )
+            raise make_error([((), f"expected {allowed}")])
+        return self
+
+
+class Keep(Model):
+    """Which large files stay after a run."""
+
+    frames: bool = key(True, "`false` deletes `frames.h5` and `crops.h5` after their last use")
+    flows: bool = key(True, "the same for flows and finetuned weights")
+
+
+class Human36m(Model):
+    """Where the files of Human3.6M are, and which part is used."""
+
+    folder: File = key("data/h36m", "the videos of [Human3.6M](../README.md#human36m)")
+    labels_3d: File = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
+    labels_2d: File = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
+    raw: dict[str, File] = key(
+        {}, "to make both label files, the folder or `.tgz` of each subject's `D3_Positions`"
+    )
+    joints_2d: Literal[17, 32] = key(17, "17 or 32 joints in labels made from `raw`")
+    metro: File | None = key(
+        "metro_estimates_h36m",
+        "folder of the poses; `null` uses our network. If the default folder does not exist, the "
+        "download `metro` is used",
+    )
+    dcpose: File = key(
+        "dcpose_estimates_h36m", "folder of the keypoints; the same with the download `dcpose`"
+    )
+    subjects: Annotated[list[Subject], Field(min_length=1)] = key(["S9", "S11"], "subjects to use")
+    cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "cameras to use")
+    without_shifted: bool = key(
+        False, "`true` leaves out three recordings of S9 whose labels are shifted"
+    )
+
+
+class SequenceEntry(VideoSettings):
+    """A video with its ground truth. The settings that it has replace those of the config."""
+
+    video: File = key(..., "a video, or a folder of numbered images")
+    truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
+        None,
+        "ground truth of the joints, in one of [these formats](../docs/own-estimates.md#formats)",
+    )
+    true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = key(
+        None, "ground truth of the flow"
+    )
+    subject: Text | None = key(None, "label for the table")
+    action: Text | None = key(None, "label for the table")
+
+
+class Variant(Model):
+    """The keys that a row of an ablation changes. They are validated with the whole config."""
+
+    compared_with: Text | None = None
+    mode: Any = None
+    cycles: Any = None
+    flow: Any = None
+    finetuning: Any = None
+    pose: Any = None
+    paper: Any = None
+
+    @model_validator(mode="after")
+    def _check_not_empty(self) -> Self:
+        if not self.model_fields_set:
+            raise make_error([((), "expected the keys that this variant changes")])
+        return self
+
+
+class Config(Settings):
+    """A config of flowpose. config/README.md explains its keys."""
+
+    dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
+    video: File | None = key(
+        None, "one video, or a folder of images. Set this, `videos`, `sequences` or `human36m`"
+    )
+    videos: File | None = key(None, "a folder of videos")
+    # By now, a table has been replaced by its sequences.
+    sequences: dict[SequenceName, SequenceEntry] = key(
+        {}, "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table"
+    )
+    # Snakemake also removes the ./ of targets such as ./results/table.csv.
+    results: Annotated[Folder, AfterValidator(os.path.normpath)] = key(
+        "results", "folder for all results"
+    )
+    exports: list[Export] = key(
+        ["table.csv", "figure.png"],
+        "what a run without a target makes: these two, and [further files](../docs/exports.md)",
+    )
+    cache_folder: _matching(r"^[\w-]+$", "the name of a folder") | None = key(
+        None, "a subfolder of each sequence for its HDF5 files and logs"
+    )
+    windows: Count = key(1, "number of jobs among which the flow of a long video is divided")
+    allow_missing: bool = key(False, "`true` leaves out sequences whose files are missing")
+    ablation: dict[str, Variant] = key({}, "[variants to compare](#ablation)")
+    downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
+    keep: Keep = Field(default_factory=Keep)
+    human36m: Human36m | None = None
+
+    @classmethod
+    def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Add the defaults that the preset has for the workflow.
+
+        Args:
+            values: The keys as a user has written them.
+        """
+        defaults = super().choose_defaults(values)
+        if values.get("preset") == "video":
+            exports = ["page.html", "motion.csv", "overlay.mp4", "pose.npz", "pose.csv"]
+            defaults |= {"dataset": "video", "exports": exports, "cache_folder": "cache"}
+        return defaults
+
+    def find_unused_keys(self) -> dict[str, str]:
+        """Add the keys of the workflow that have no effect in the chosen method."""
+        unused = super().find_unused_keys()
+        if self.mode == "paper" and self.windows != 1:
+            unused["windows"] = "no effect in mode: paper"
+        return unused
+
+    def settings_for(self, entry: Mapping[str, Any]) -> Settings:
+        """Combine the config with the keys of a sequence.
+
+        Args:
+            entry: The keys that the sequence sets.
+        """
+        shared = self.model_dump(include=set(Settings.model_fields))
+        own = {name: value for name, value in entry.items() if name in VideoSettings.model_fields}
+        return Settings.model_validate(merge(shared, own))
+
+    def list_downloads(self) -> dict[str, dict[str, str]]:
+        """The keys of each download, also of those that every config has."""
+        own = {name: item.model_dump(exclude_none=True) for name, item in self.downloads.items()}
+        return DEFAULT_DOWNLOADS | own
+
+
+def names_videos(values: Mapping[str, Any]) -> bool:
+    """Tell whether a config says what to work on. If not, it only changes the demo.
 
     Args:
-        config: A config as the user wrote it.
-
-    Returns:
-        A copy with the new name, also in the variants of an ablation.
+        values: The keys as a user has written them.
     """
-    renamed = {"paper" if key == "reference" else key: value for key, value in config.items()}
-    if renamed.get("mode") == "reference":
-        renamed["mode"] = "paper"
-    if isinstance(variants := renamed.get("ablation"), dict):
-        renamed["ablation"] = {
-            name: rename_reference(changes) if isinstance(changes, dict) else changes
-            for name, changes in variants.items()
-        }
-    return renamed
+    return any(values.get(name) is not None for name in SOURCES)
 
 
-def complete(config: dict[str, Any]) -> dict[str, Any]:
+def parse_config(values: Mapping[str, Any]) -> Config:
     """Validate a config, and fill in its defaults.
 
     Args:
-        config: A config as the user wrote it. It is not changed.
+        values: The keys as a user has written them, in files or after --config.
 
     Returns:
-        The config with all defaults, and with `sequences` and their estimates spelled out.
+        The config. `video`, `videos` or a table have been turned into `sequences`.
 
     Raises:
-        InputError: Keys are unknown or missing, or values are not allowed. Each has one line.
+        InputError: Keys are unknown, missing or have no effect, or values are not allowed. Each has
+            one line.
     """
-    merged: dict[str, Any] = {}
-    update_config(merged, _PAPER_DEFAULTS if config.get("mode") == "paper" else {})
-    update_config(merged, expand_sequences(config))
-    root = _schema()
-    filled = _with_defaults(merged, root, root)
-    errors = _Validator(root).iter_errors(filled)
-    problems = [problem for error in errors for problem in _explain(error)]
-    if not (problems or filled["sequences"] or filled["human36m"]):
-        example = "for example: --config video=my.mp4"
-        problems = [((), f"one of {', '.join(SOURCES)} must be set ({example})")]
-    if filled["mode"] == "paper" and filled["windows"] != 1:
-        problems.append((("windows",), "must be 1 with mode: paper"))
-    if filled["mode"] != "paper" and "paper" in filled:
-        problems.append((("paper",), "has no effect without mode: paper"))
-    problems = problems or [*_complete_frames(filled)]
-    if not problems and filled["flow"]["model"] == DIS_MODEL:
-        if filled["mode"] == "paper":
-            problems.append((("flow", "model"), "must be RAFT's with mode: paper"))
-        elif filled["flow"]["adaptation"] in ("finetune", "finetune_all"):
-            problem = "only RAFT can be finetuned; set it to fuse or none, or set flow.model"
-            problems.append((("flow", "adaptation"), problem))
+    config = Config.parse(spell_out(values))
+    problem = f"one of {', '.join(SOURCES)} must be set"
+    check(config.sequences or config.human36m, "config", problem, "such as --config video=my.mp4")
+    unused = config.find_unused_keys()
+    problems = [
+        f"sequences.{name}.{field}: {unused[field]}"
+        for name, entry in config.sequences.items()
+        for field in entry.model_dump(exclude_unset=True, exclude_none=True).keys() & unused.keys()
+    ]
     if problems:
-        # jsonschema reports every missing key once for each of them.
-        lines = {f"{_format_key(path, filled)}: {text}" for path, text in problems}
-        raise InputError("\n".join(sorted(lines)))
-    if filled["mode"] == "paper":
-        # The authors' code has no alternatives to these.
-        filled["flow"] |= {"precision": "exact", "adaptation": "finetune_all"}
-    # Snakemake also removes the ./ of targets such as ./results/table.csv.
-    filled["results"] = os.path.normpath(filled["results"])
-    folder = f"{filled['results']}/{filled['dataset']}"
-    suffix = get_cache_suffix(filled)
-    for name, sequence in filled["sequences"].items():
-        people_file = {"format": "people", "file": f"{folder}/{name}{suffix}/people.h5"}
-        estimates = {"pose": people_file, "keypoints": people_file} | _split_estimates(
-            sequence.get("estimates", {})
-        )
-        person = sequence.get("person", filled["person"])
-        sequence["estimates"] = {
-            kind: {"person": person} | reader if reader["format"] == "people" else reader
-            for kind, reader in estimates.items()
-        }
-    return filled
+        raise InputError("\n".join(problems))
+    return config
 
 
-def get_cache_suffix(config: Mapping[str, Any]) -> str:
-    """Say where the HDF5 files and the logs of a sequence are.
+def spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Choose the preset of a config, and list its sequences.
 
     Args:
-        config: A complete config.
+        values: The keys as a user has written them.
 
-    Returns:
-        What is appended to the sequence's folder. If the pose is the main result, these files are
-        only steps toward it, and have a subfolder.
+    Raises:
+        InputError: The videos cannot be listed.
     """
-    return "/cache" if config["pose_first"] else ""
-
-
-@cache
-def _schema() -> dict[str, Any]:
-    """The schema, with the formats of estimates and ground truth."""
-    root = yaml.load(_SCHEMA.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
-    root["$defs"] |= {kind: build_schema(kind) for kind in FORMATS}
-    return root
-
-
-def _split_estimates(estimates: dict[str, Any]) -> dict[str, dict[str, str]]:
-    """Split the estimates of one tool into `pose` and `keypoints`."""
-    if "file" not in estimates:
-        return estimates
-    if estimates.get("format") == "metro":
-        return {
-            "pose": {"format": "metro", "file": estimates["file"]},
-            "keypoints": {"format": "dcpose", "file": estimates["keypoints"]},
-        }
-    both = {"format": "mediapipe"} | estimates
-    return {"pose": both, "keypoints": both}
-
-
-def _complete_frames(filled: dict[str, Any]) -> Iterator[Problem]:
-    """Complete `frames` of the config and of each sequence in place, and yield the problems."""
-    sections: dict[Keys, dict[str, Any]] = {("frames",): filled["frames"]}
-    for name, sequence in filled["sequences"].items():
-        if (overrides := sequence.get("frames")) is not None:
-            # If a sequence sets one of two alternatives, it overrides the config's other one.
-            set_keys = {key for key, value in overrides.items() if value is not None}
-            replaced = {key: None for pair in _ALTERNATIVES if set_keys & {*pair} for key in pair}
-            sequence["frames"] = filled["frames"] | replaced | overrides
-            sections["sequences", name, "frames"] = sequence["frames"]
-    for path, frames in sections.items():
-        for one, other in _ALTERNATIVES:
-            if frames[one] is not None and frames[other] is not None:
-                both = f"{{{one}: {frames[one]}, {other}: null}}"
-                yield (*path, one), f"{other} is set, too; set one of them to null: frames={both}"
-        if frames["step"] is None and frames["rate"] is None:
-            frames["step"] = _PAPER_FRAME_STEP
-
-
-def find_config_key(path: str, config: Mapping[str, Any]) -> str:
-    """Find the key that a path comes from, for an error message.
-
-    Args:
-        path: A path in the config, or a path inside a folder in the config.
-        config: The complete config.
-
-    Returns:
-        The key, such as `sequences.walk.video`.
-    """
-    keys_by_path = {
-        text: keys for keys, text in _iter_strings(config) if Path(path).is_relative_to(text)
-    }
-    return _format_key(keys_by_path[max(keys_by_path, key=len)], config)
-
-
-def _iter_strings(value: Any, path: Keys = ()) -> Iterator[tuple[Keys, str]]:
-    """Yield each string in a section of the config, with its key."""
-    if isinstance(value, dict):
-        for name, item in value.items():
-            yield from _iter_strings(item, (*path, name))
-    elif isinstance(value, str):
-        yield path, value
-
-
-def _with_defaults(value: Any, schema: dict[str, Any], root: dict[str, Any]) -> Any:
-    """A value with the schema's defaults put in wherever a key is absent."""
-    if "$ref" in schema:
-        schema = root["$defs"][schema["$ref"].rpartition("/")[2]]
-    if isinstance(value, str):
-        return _parse_string(value, schema.get("type", ()))
-    if isinstance(value, list):
-        return [_with_defaults(item, schema.get("items", {}), root) for item in value]
-    if not isinstance(value, dict):
-        return value
-    properties = schema.get("properties", {})
-    others = schema.get("additionalProperties") or {}
-    filled = {key: sub["default"] for key, sub in properties.items() if "default" in sub} | value
-    return {k: _with_defaults(item, properties.get(k, others), root) for k, item in filled.items()}
-
-
-def _parse_string(text: str, types: str | list[str]) -> Any:
-    """The value of a text that should be a number, a list, true, false or null.
-
-    The command line and tables leave all of these as text, and YAML 1.1 some numbers (`1e-5`). `~/`
-    is the home folder.
-    """
-    if text.startswith("~/"):
-        return str(Path(text).expanduser())
-    for read in (json.loads, float):
-        with suppress(ValueError):
-            value = read(text)
-            if not isinstance(value, str) and _Validator({"type": types}).is_valid(value):
-                return value
-    return text
-
-
-# JSON Schema also accepts 6.0 as an integer, and NaN as a number.
-_Draft = jsonschema.Draft202012Validator
-_TYPES = _Draft.TYPE_CHECKER.redefine_many(
-    {
-        "integer": lambda _, value: type(value) is int,
-        "number": lambda _, value: type(value) in (int, float) and math.isfinite(value),
-    }
-)
-_Validator = jsonschema.validators.extend(_Draft, type_checker=_TYPES)
-
-
-def _explain(error: jsonschema.ValidationError) -> list[Problem]:
-    """The keys with an error, and messages that say what was found and what is allowed."""
-    path = tuple(map(str, error.absolute_path))
-    if error.validator == "additionalProperties":
-        allowed = error.schema["properties"]
-        unknown = [key for key in error.instance if key not in allowed]
-        text = f"unknown key; allowed: {', '.join(allowed)}"
-        return [((*path, str(key)), text) for key in unknown]
-    if error.validator == "required":
-        missing = [key for key in error.validator_value if key not in error.instance]
-        return [((*path, key), "this key must be set") for key in missing]
-    if "propertyNames" in error.absolute_schema_path:
-        path = (*path, str(error.instance))
-    meaning = error.schema.get("description", "")
-    text = error.message + (f"; allowed: {meaning}" if meaning else "")
-    if error.validator == "type" and _Validator(error.schema).is_valid(str(error.instance)):
-        text += ' (in a config file, write "007" in quotes; with --config, write a path as ./007)'
-    return [(path, text)]
-
-
-def _format_key(path: Keys, config: Mapping[str, Any]) -> str:
-    """A key as `a.b.c`. That of a config with a single video is `video`, not one of `sequences`."""
-    if path[:1] == ("sequences",) and config.get("video"):
-        return "video"
-    return ".".join(path) or "config"
+    is_own = values.get("video") or values.get("videos") or "dataset" not in values
+    return {"preset": "video" if is_own else "none"} | expand_sequences(values)

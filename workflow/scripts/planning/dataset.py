@@ -2,25 +2,23 @@
 
 import re
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from snakemake.io import ancient
+from snakemake.io import ancient, local
 
 from flowpose.errors import InputError
+from flowpose.formats import Source, find_formats
 from flowpose.io.manifest import FOLDER_MANIFEST
+from flowpose.settings import DETECTOR, DOWNLOADS, Settings
 from planning.ablation import expand_variants
-from planning.configuration import DIS_MODEL, DOWNLOADS, find_config_key, get_cache_suffix
-from planning.formats import FORMATS
 from planning.given_files import digest_files, suggest_path, was_read
 from planning.human36m import find_missing_videos, human36m_sequences, locate_estimates
 
-# MediaPipe's person detector, in the download `mediapipe` that every config has.
-DETECTOR = f"{DOWNLOADS}/mediapipe/mediapipe/modules/pose_detection/pose_detection.tflite"
-# Keys of the config that a sequence inherits, unless it sets them.
-_SHARED_KEYS = ("fps", "crop", "frames", "focal_length", "intrinsics", "height")
+# The inputs of a sequence that have a format.
+KINDS = ("pose", "keypoints", "truth", "true_flow")
 
 
 @contextmanager
@@ -41,37 +39,95 @@ class Dataset:
     """A config with its defaults, and with the variants of an ablation.
 
     Args:
-        raw_config: The config as the user wrote it.
+        values: The config as the user wrote it.
         is_module: Whether another workflow uses this one. Its rules may make the config's files.
+        has_storage: Whether a default storage provider may have the config's files.
 
     Attributes:
-        config: The complete config.
-        variants: The complete config of each variant by its folder; "" is the config itself.
+        variants: The config of each variant by its folder; "" is the config itself.
+        config: The config itself as a dictionary, with all defaults.
         ablation_rows: The rows of the ablation table.
         folder: The folder of the results.
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
-        sequences: The entry of each sequence. It has `pose` and `keypoints` as keys beside `truth`.
+        sequences: The keys that each sequence sets.
         left_out: The sequences that are skipped, with the reason.
     """
 
-    def __init__(self, raw_config: dict[str, Any], is_module: bool) -> None:
-        self.is_module = is_module
-        self.variants, self.ablation_rows = expand_variants(raw_config)
-        self.config = config = self.variants[""]
-        self.folder = f"{config['results']}/{config['dataset']}"
-        self.cache = get_cache_suffix(config)
+    def __init__(
+        self, values: Mapping[str, Any], is_module: bool = False, has_storage: bool = False
+    ) -> None:
+        self.is_module, self._has_storage = is_module, has_storage
+        self.variants, self.ablation_rows = expand_variants(values)
+        base = self.variants[""]
+        self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
+        self.folder = f"{base.results}/{base.dataset}"
+        self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
-        entries, self.left_out = config["sequences"], {}
-        if config["human36m"]:
-            locate_estimates(config, self.folder)
-            entries, self.left_out = human36m_sequences(config["human36m"], labels=self.labels)
-        shared = {key: config[key] for key in _SHARED_KEYS}
-        self.sequences = {
-            name: shared | entry | entry["estimates"] for name, entry in entries.items()
+        self.sequences = config["sequences"] = {
+            name: entry.model_dump(mode="json", exclude_unset=True)
+            for name, entry in base.sequences.items()
         }
-        if config["allow_missing"]:
+        self.left_out: dict[str, str] = {}
+        self._settings: dict[tuple[str, str], Settings] = {}
+        if base.human36m:
+            locate_estimates(config, self.folder)
+            self.sequences, self.left_out = human36m_sequences(
+                config["human36m"], labels=self.labels
+            )
+        if base.allow_missing:
             self._leave_out_missing()
+
+    def settings(self, name: str, variant: str = "") -> Settings:
+        """Get the settings of the method for a sequence.
+
+        Args:
+            name: The name of the sequence.
+            variant: The folder of a variant.
+        """
+        if (name, variant) not in self._settings:
+            self._settings[name, variant] = self.variants[variant].settings_for(
+                self.sequences.get(name, {})
+            )
+        return self._settings[name, variant]
+
+    def source(self, name: str, kind: str) -> Source | None:
+        """Get the format and the files of an input of a sequence.
+
+        Args:
+            name: The name of the sequence.
+            kind: One of KINDS.
+
+        Returns:
+            What the config says. Without estimates, they are those of the rule `find_people`. None
+            if there is no true flow.
+        """
+        if kind in ("pose", "keypoints"):
+            own = {"format": "people", "file": f"{self.folder}/{name}{self.cache}/people.h5"}
+            return getattr(self.settings(name).estimates, kind) or own
+        return self.sequences[name].get(kind) or ({"format": "none"} if kind == "truth" else None)
+
+    def source_files(self, name: str, *kinds: str) -> dict[str, str]:
+        """List the files and folders that the inputs of a sequence name.
+
+        Args:
+            name: The name of the sequence.
+            *kinds: Any of KINDS.
+
+        Returns:
+            Each path by its kind and its key, such as `pose_file`.
+        """
+        paths = {}
+        for kind in kinds:
+            source = self.source(name, kind) or {}
+            key_types = find_formats()[kind][source["format"]].keys if source else {}
+            for key, path in source.items():
+                # Snakemake downloads files, not folders: the manifest represents the folder.
+                if key_types.get(key) == "Folder" and Path(path).is_relative_to(DOWNLOADS):
+                    paths[f"{kind}_{key}"] = f"{path}/{FOLDER_MANIFEST}"
+                elif key_types.get(key) in ("File", "Folder"):
+                    paths[f"{kind}_{key}"] = path
+        return paths
 
     def as_input(self, path: str, results: str) -> str:
         """Turn a path of the config into the input of a rule. End the run if it is missing.
@@ -84,10 +140,13 @@ class Dataset:
             The path for Snakemake.
         """
         if not self.is_module and self._is_missing(path, results):
-            where = f"{find_config_key(path, self.config)}: {path}"
+            where = f"{self._find_key(path)}: {path}"
             sys.exit(f"{where}: no such file or folder ({suggest_path(path)})")
+        # Downloads, and the user's files that are here, are not in a default storage.
+        is_here = Path(path).exists() and not self._is_generated(path)
+        file = local(path) if is_here or Path(path).is_relative_to(DOWNLOADS) else path
         # Snakemake compares folders only by date; `content_digest` notices changes.
-        return ancient(path) if Path(path).is_dir() else path
+        return ancient(file) if Path(path).is_dir() else file
 
     def content_digest(self, paths: Iterable[str]) -> str:
         """Hash the user's own files, because their dates do not show every change.
@@ -103,48 +162,45 @@ class Dataset:
         )
 
     def raft_weights(self) -> list[str]:
-        """List RAFT's weights.
-
-        Returns:
-            The file of each variant that uses RAFT.
-        """
-        flows = (config["flow"] for config in self.variants.values())
-        return [flow["weights"] for flow in flows if flow["model"] != DIS_MODEL]
+        """List the file of weights of each variant that uses RAFT."""
+        flows = (config.flow for config in self.variants.values())
+        return [flow.weights for flow in flows if flow.model != "dis"]
 
     def downloads(self) -> list[str]:
-        """List the downloads.
-
-        Returns:
-            The downloaded files that the config uses.
-        """
+        """List the downloaded files that the config uses."""
         paths = self.raft_weights()
-        for entry in self.sequences.values():
-            paths += [entry["video"], *input_paths(entry, *FORMATS)]
+        for name, entry in self.sequences.items():
+            paths += [entry["video"], *self.source_files(name, *KINDS).values()]
         if any(Path(path).name == "people.h5" for path in paths):
             paths += [DETECTOR, self.config["mediapipe_model"]]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
-    def sequence_pattern(
-        self, condition: Callable[[dict[str, Any]], bool] | None = None, mode: str | None = None
-    ) -> str:
-        """Constrain the wildcard `{sequence}` to some variants.
+    def sequence_pattern(self, *modes: str) -> str:
+        """Constrain the wildcard `{sequence}` to the variants of some modes.
 
         Args:
-            condition: Gets the section `flow` of a variant's config, and says whether it matches.
-                None matches all.
-            mode: The mode that a variant must have. None matches both.
+            *modes: The modes that match.
 
         Returns:
-            A regular expression for the sequences of the matching variants.
+            A regular expression for the sequences of these variants.
         """
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
-        names = [
-            name
-            for name, config in self.variants.items()
-            if mode in (None, config["mode"]) and (condition is None or condition(config["flow"]))
-        ]
-        folders = [f"{name}/" if name else "" for name in names]
-        return f"(?:{any_of(folders)})[^/]+"
+        names = [name for name, config in self.variants.items() if config.mode in modes]
+        return f"(?:{any_of(f'{name}/' if name else '' for name in names)})[^/]+"
+
+    def score_files(self) -> dict[str, list[str]]:
+        """List the scores that the table reads.
+
+        Returns:
+            `poses` has a file for each sequence. `flows` has all cycles of the first sequence, then
+            those of the second, and so on.
+        """
+        caches = [f"{self.folder}/{name}{self.cache}" for name in self.sequences]
+        cycles = range(self.config["cycles"] + 1)
+        return {
+            "poses": [f"{cache}/pose_scores.h5" for cache in caches],
+            "flows": [f"{cache}/flow_scores_{k}.h5" for cache in caches for k in cycles],
+        }
 
     def check_human36m(self) -> None:
         """Check that all files of Human3.6M exist which the workflow cannot download.
@@ -158,9 +214,11 @@ class Dataset:
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
             missing += [path for path in labels if self._is_missing(path, self.folder)]
-            for name, entry in self.sequences.items():
-                paths, results = input_paths(entry, "pose", "keypoints"), f"{self.folder}/{name}"
-                missing += [path for path in paths if self._is_missing(path, results)]
+            for name in self.sequences:
+                paths = self.source_files(name, "pose", "keypoints").values()
+                missing += [
+                    path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
+                ]
         if missing:
             listing = "".join(f"    {path}\n" for path in missing)
             raise InputError(
@@ -172,17 +230,17 @@ class Dataset:
     def _leave_out_missing(self) -> None:
         """Move the sequences with missing files to `left_out`."""
         for name, entry in list(self.sequences.items()):
-            paths, results = (
-                [entry["video"], *input_paths(entry, *FORMATS)],
-                f"{self.folder}/{name}",
-            )
-            if missing := [path for path in paths if self._is_missing(path, results)]:
+            paths = [entry["video"], *self.source_files(name, *KINDS).values()]
+            if missing := [
+                path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
+            ]:
                 self.left_out[name] = f"{missing[0]}: no such file or folder"
                 del self.sequences[name]
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
-        return not (self._is_generated(path) or Path(path).exists() or was_read(path, results))
+        may_exist = self._has_storage or self._is_generated(path)
+        return not (may_exist or Path(path).exists() or was_read(path, results))
 
     def _is_generated(self, path: str) -> bool:
         """Whether the workflow makes or downloads a file."""
@@ -193,24 +251,22 @@ class Dataset:
                 return name in names or Path(path).is_relative_to(self.labels)
         return False
 
+    def _find_key(self, path: str) -> str:
+        """The key that names a path or its folder, such as `sequences.walk.video`."""
+        keys = {
+            text: key for key, text in _iter_texts(self.config) if Path(path).is_relative_to(text)
+        }
+        key = keys[max(keys, key=len)]
+        return "video" if key.startswith("sequences.") and path == self.config["video"] else key
 
-def input_paths(entry: dict[str, Any], *kinds: str) -> Iterator[str]:
-    """List the input files of a sequence.
 
-    Args:
-        entry: The entry of the sequence in `Dataset.sequences`.
-        *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
-
-    Yields:
-        The files and folders that the entry names for these inputs.
-    """
-    for kind in filter(entry.get, kinds):
-        reader = entry[kind]
-        for key, key_type in FORMATS[kind][reader["format"]].keys.items():
-            if key in reader and key_type in ("path", "folder"):
-                # Snakemake downloads files, not folders: the manifest represents the folder.
-                has_manifest = key_type == "folder" and Path(reader[key]).is_relative_to(DOWNLOADS)
-                yield f"{reader[key]}/{FOLDER_MANIFEST}" if has_manifest else reader[key]
+def _iter_texts(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the key and the value of each text in a section of the config."""
+    for name, value in section.items():
+        if isinstance(value, Mapping):
+            yield from _iter_texts(value, f"{prefix}{name}.")
+        elif isinstance(value, str):
+            yield prefix + name, value
 
 
 def any_of(names: Iterable[str]) -> str:

@@ -2,7 +2,6 @@
 
 import re
 import shlex
-import threading
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
@@ -17,22 +16,15 @@ _KILLED_MESSAGE = (
 )
 
 
-def cancel_timers() -> None:
-    """Cancel the timer of Snakemake's scheduler. Python would wait for it, for up to a second."""
-    for thread in threading.enumerate():
-        if isinstance(thread, threading.Timer) and not thread.daemon:
-            thread.cancel()
-
-
 def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
-    """List the results that an own video gets only on request.
+    """List the results that are made only on request, if the config's `exports` lack the table.
 
     Args:
         dataset: The data set of the run.
         sequence: The name of a sequence.
 
     Returns:
-        What each result is, by its path, which is quoted for a shell. For other data, it is empty.
+        What each result is, by its path, which is quoted for a shell.
     """
     folder = f"{dataset.folder}/{sequence}"
     targets = {
@@ -40,8 +32,9 @@ def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
         f"{folder}/figure.png": "figures of both",
         f"{folder}/flow/flo": "the dense flow, adapted to the pose",
     }
-    is_own = dataset.config["pose_first"]
-    return {shlex.quote(path): meaning for path, meaning in targets.items() if is_own}
+    if "table.csv" in dataset.config["exports"]:
+        return {}
+    return {shlex.quote(path): meaning for path, meaning in targets.items()}
 
 
 def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
@@ -73,16 +66,25 @@ def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
     return "\n".join(["", *lines])
 
 
-def describe_failure(
-    dataset: Dataset, jobs: Collection[Any], since: float, table_input: Any
-) -> str:
+def remove_partial_table(dataset: Dataset, jobs: Collection[Any]) -> None:
+    """Delete the partial table of an earlier run that failed, if the whole table is now current.
+
+    Args:
+        dataset: The data set of the run.
+        jobs: All of Snakemake's jobs, after a success.
+    """
+    if any(f"{dataset.folder}/table.csv" in job.output for job in jobs):
+        for path in Path(dataset.folder).glob("partial_table.*"):
+            path.unlink()
+
+
+def describe_failure(dataset: Dataset, jobs: Collection[Any], since: float) -> str:
     """Say why jobs failed. If only some sequences are complete, write a table of them.
 
     Args:
         dataset: The data set of the run.
         jobs: Snakemake's jobs that are not finished; some may not have begun.
         since: The start of the run, as `time.time()`.
-        table_input: The input of the rule `table`.
 
     Returns:
         The message, with a line for each failed job.
@@ -94,13 +96,13 @@ def describe_failure(
     with suppress(ModuleNotFoundError):
         # If these files exist, they are of earlier settings.
         outdated = {path for job in jobs for path in job.output}
-        if table := _write_partial_table(dataset, table_input, outdated, errors):
+        if table := _write_partial_table(dataset, outdated, errors):
             lines.append(f"What is complete: {table}")
     return "\n".join(lines)
 
 
 def _write_partial_table(
-    dataset: Dataset, table_input: Any, outdated: set[str], errors: dict[str, str]
+    dataset: Dataset, outdated: set[str], errors: dict[str, str]
 ) -> str | None:
     """Write a table of the complete sequences if others are not complete, and return its path."""
     # These take half a second to load, and every job reads the Snakefile.
@@ -108,7 +110,7 @@ def _write_partial_table(
     from flowpose.metrics.sequence_table import build_table, write_table
 
     folder, title = dataset.folder, dataset.config["dataset"]
-    metric_files = group_metric_files(list(dataset.sequences), table_input.poses, table_input.flows)
+    metric_files = group_metric_files(list(dataset.sequences), **dataset.score_files())
     complete, missing = {}, {}
     for name, files in metric_files.items():
         if outdated.isdisjoint([files.poses, *files.flows]):

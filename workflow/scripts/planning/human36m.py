@@ -13,7 +13,7 @@ from flowpose.datasets.h36m_names import (
     UNLABELLED_RECORDINGS,
     split_video_name,
 )
-from planning.configuration import DOWNLOADS
+from flowpose.settings import DOWNLOADS
 from planning.given_files import was_read
 
 
@@ -101,19 +101,18 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
     return [str(folder / pattern) for pattern in patterns if not any(folder.glob(pattern))]
 
 
-def raw_files(raw: Mapping[str, str]) -> list[str]:
-    """List the original files that the labels are made from.
+def locate_raw_positions(path: str) -> str:
+    """Narrow a subject's folder to its 3D positions, so that its videos are no input of the labels.
 
     Args:
-        raw: For each subject, an archive or a folder.
+        path: An archive or a folder.
 
     Returns:
-        The archives, and the relevant files in the folders.
+        The subfolder with the original files, or else the path itself.
     """
-    patterns = [f"{folder}/*{suffix}" for folder in RAW_FOLDERS for suffix in RAW_SUFFIXES]
-    files: list[str] = []
-    for path in raw.values():
-        matches = {file for pattern in patterns for file in Path(path).glob(pattern)}
-        # An archive has no matches, and is an input itself.
-        files += map(str, sorted(matches) or [path])
-    return files
+    folders = (
+        Path(path, folder)
+        for suffix, folder in product(RAW_SUFFIXES, RAW_FOLDERS)
+        if any(Path(path, folder).glob(f"*{suffix}"))
+    )
+    return str(next(folders, path))

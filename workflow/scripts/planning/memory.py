@@ -8,6 +8,8 @@ from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_t
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
+# Our finetuning trains on small patches, so it needs the same for all frames.
+FINETUNING_MB = 2000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 # Height and width of frames whose logs were deleted, px: those of Human3.6M.
@@ -18,8 +20,8 @@ def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) 
     """Estimate the memory that a job with RAFT needs at most.
 
     Args:
-        frames: Its frames.h5.
-        training_updates: RAFT's number of updates, if all of it is trained.
+        frames: Its frames.h5 or crops.h5. Crops have about as many px as frames.
+        training_updates: RAFT's number of updates, if it is trained on whole frames.
         gpu: Whether its tensors are on a GPU.
 
     Returns:
@@ -42,11 +44,13 @@ def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) 
 
 
 def _read_frame_shape(frames: Path) -> tuple[int, int]:
-    """Read the height and width that the rule `frames` has noted: Snakemake may lack h5py."""
+    """Read the height and width that `extract_frames` has noted: Snakemake may lack h5py."""
     # After a FileNotFoundError for an input, Snakemake asks again when the input exists.
     frames.stat()
     try:
-        width, height = map(int, (frames.parent / "logs" / "frames.size").read_text().split())
+        width, height = map(
+            int, (frames.parent / "logs" / "extract_frames.size").read_text().split()
+        )
     except (OSError, ValueError):
         return _ASSUMED_SHAPE_PX
     return height, width

@@ -41,7 +41,7 @@ def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
         "sequences": _sequences_from_table,
     }
     for source in sources:
-        # The schema checks values that are not text.
+        # The model checks values that are not text.
         if source in readers and isinstance(config[source], str):
             path = str(Path(config[source]).expanduser())
             return {**config, "sequences": readers[source](path)}

@@ -1,32 +1,17 @@
-"""The files and settings of one sequence."""
+"""The files, the settings and the code of one sequence: what the rules ask while they plan."""
 
+from functools import cached_property
 from typing import Any
 
 from snakemake.exceptions import WorkflowError
 
-from planning.dataset import Dataset, exit_on_input_error, input_paths
-from planning.formats import FORMATS
+from flowpose.formats import Format, find_formats
+from flowpose.pipeline import Plan, Step, make_plan
+from flowpose.settings import Settings
+from planning.code_digest import code_digest
+from planning.dataset import Dataset, exit_on_input_error
 from planning.given_files import check_same_video
 from planning.named_videos import sequence_name
-
-# Files that do not depend on the pose or the adaptation of the flow.
-_INPUTS = ("frames.h5", "crops.h5", "truth.h5", "true_flow.h5", "keypoints.h5", "pose_0.h5")
-_DEFAULT_MODULES = {
-    "estimate_flow": "flowpose.flow.raft.estimation",
-    "refine": "flowpose.pose.refinement.refine",
-}
-
-
-def first_flow_settings(config: dict[str, Any]) -> dict[str, Any]:
-    """Select the settings on which flow_0.h5 depends.
-
-    Args:
-        config: A complete config.
-
-    Returns:
-        These keys of its section `flow`.
-    """
-    return {key: config["flow"].get(key) for key in ("model", "weights", "updates", "precision")}
 
 
 class Sequence:
@@ -38,99 +23,97 @@ class Sequence:
 
     Attributes:
         name: The name of the sequence, without the variant.
-        config: The complete config of its variant.
         folder: The folder of its results.
-        cycles: The numbers of all cycles, from 0.
+        settings: The settings of the method, with the changes of its variant.
         is_paper: Whether its mode is `paper`.
     """
 
     def __init__(self, dataset: Dataset, wildcard: str) -> None:
-        variant, _, self.name = wildcard.rpartition("/")
-        self.dataset, self.config = dataset, dataset.variants[variant]
-        self.folder = f"{dataset.folder}/{wildcard}"
-        self.cycles = range(self.config["cycles"] + 1)
-        self.is_paper = self.config["mode"] == "paper"
+        self._variant, _, self.name = wildcard.rpartition("/")
+        self.dataset, self.folder = dataset, f"{dataset.folder}/{wildcard}"
+        self.settings: Settings = dataset.settings(self.name, self._variant)
+        self.is_paper = self.settings.mode == "paper"
 
     @property
     def entry(self) -> dict[str, Any]:
-        """Its entry in the config's `sequences`."""
-        if self.name not in self.dataset.sequences:
-            raise WorkflowError(f"The config has no sequence {self.name!r}.")
+        """The keys that it sets in the config's `sequences`."""
+        self._check_configured()
         return self.dataset.sequences[self.name]
 
-    def result(self, name: str) -> str:
-        """Locate an HDF5 file or a checkpoint. A variant shares identical ones with the config.
+    def _check_configured(self) -> None:
+        """Raise unless the config has this sequence.
+
+        Only the rules that read the user's files check this. Snakemake then accepts the later
+        results of other sequences as they are, so that these can be inputs.
+        """
+        if self.name not in self.dataset.sequences:
+            raise WorkflowError(f"The config has no sequence {self.name!r}.")
+
+    # --- The cycles ---
+
+    @cached_property
+    def plan(self) -> Plan:
+        """The steps of its method."""
+        return make_plan(self.settings)
+
+    def step(self, result: str) -> Step:
+        """Get the step that makes a result.
 
         Args:
-            name: The name of the file.
+            result: Its name in the plan, such as `pose_1`.
+        """
+        if result not in self.plan.steps:
+            raise WorkflowError(f"With this config, there is no {result}: see cycles and flow.")
+        return self.plan.steps[result]
+
+    def file(self, result: str) -> str:
+        """Locate a result. A variant shares those with the config that are made in the same way.
+
+        Args:
+            result: A name in the plan, or that of another HDF5 file, such as `frames`.
 
         Returns:
             Its path.
         """
-        base = self.dataset.config
-        identical = name in _INPUTS or (
-            name == "flow_0.h5" and first_flow_settings(self.config) == first_flow_settings(base)
-        )
-        if identical and self.config["mode"] == base["mode"]:
-            return f"{self.dataset.folder}/{self.name}{self.dataset.cache}/{name}"
-        return f"{self.folder}{self.dataset.cache}/{name}"
+        if result == "raft_0":
+            return self.as_input(self.settings.flow.weights)
+        folder = self._base.folder if self._shares(result) else self.folder
+        suffix = ".pt" if result.startswith("raft_") else ".h5"
+        return f"{folder}{self.dataset.cache}/{result}{suffix}"
 
-    def pose(self, cycle: int) -> str:
-        """Locate the pose of a cycle. In mode: paper, the last cycle keeps the previous pose.
+    def step_files(self, result: str) -> dict[str, str]:
+        """Locate the results that a step reads, by their role.
 
         Args:
-            cycle: The number of the cycle.
-
-        Returns:
-            The path of a pose_k.h5.
+            result: The name of the result that the step makes.
         """
-        last = self.config["cycles"] - 1 if self.is_paper else self.config["cycles"]
-        return self.result(f"pose_{min(cycle, last)}.h5")
+        return {role: self.file(name) for role, name in self.step(result).inputs.items()}
 
-    def flow(self, cycle: int) -> str:
-        """Locate the flow of a cycle. Without adaptation, it is always the first.
+    @cached_property
+    def _base(self) -> "Sequence":
+        """The same sequence with the config itself."""
+        return Sequence(self.dataset, self.name) if self._variant else self
 
-        Args:
-            cycle: The number of the cycle.
+    def _shares(self, result: str) -> bool:
+        """Whether the config itself makes a result from the same inputs and settings."""
+        if self._base is self or self._base.is_paper != self.is_paper:
+            return False
+        step = self.plan.steps.get(result)
+        inputs = step.inputs.values() if step else ()
+        return step == self._base.plan.steps.get(result) and all(map(self._shares, inputs))
 
-        Returns:
-            The path of a flow_k.h5.
-        """
-        is_adapted = self.config["flow"]["adaptation"] != "none"
-        return self.result(f"flow_{cycle if is_adapted else 0}.h5")
-
-    def flow_for_pose(self, cycle: int) -> str | list[str]:
-        """Locate the dense flow against which the pose of a cycle is refined.
-
-        Args:
-            cycle: The number of the cycle.
-
-        Returns:
-            The path of a flow_k.h5. An empty list stands for the sparse flow in keypoints.h5.
-        """
-        if self.is_paper:
-            return self.flow(cycle)
-        if cycle == 1 and self.config["pose_first"]:
-            return []
-        return self.flow(cycle - 1)
+    # --- The user's files ---
 
     def as_input(self, path: str) -> str:
         """Turn a path of the config into the input of a rule. End the run if it is missing.
 
         Args:
             path: A file or folder that the config names.
-
-        Returns:
-            The path for Snakemake.
         """
         return self.dataset.as_input(path, self.folder)
 
     def video(self) -> str:
-        """Locate the video. End the run if it would replace another video's results.
-
-        Returns:
-            The video or the folder of images, as the input of a rule.
-        """
+        """Locate the video. End the run if it would replace another video's results."""
         video = self.entry["video"]
         # Snakemake calls this whenever it plans a sequence, so earlier results are checked here.
         if self.name == sequence_name(video):
@@ -138,69 +121,96 @@ class Sequence:
                 check_same_video(video, self.folder)
         return self.as_input(video)
 
-    def files(self, *kinds: str) -> list[str]:
-        """List input files.
+    def source_files(self, *kinds: str) -> dict[str, str]:
+        """List the files of some inputs, with the names that `jobs.get_source` expects.
 
         Args:
             *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
-
-        Returns:
-            Their files and folders, as the inputs of a rule.
         """
-        return [self.as_input(path) for path in dict.fromkeys(input_paths(self.entry, *kinds))]
+        self._check_configured()
+        paths = self.dataset.source_files(self.name, *kinds)
+        return {name: self.as_input(path) for name, path in paths.items()}
 
-    def reader(self, kind: str) -> dict[str, Any]:
-        """Describe how to read an input, for `jobs.read_input`.
-
-        Args:
-            kind: "pose", "keypoints", "truth" or "true_flow".
-
-        Returns:
-            The `module` and the `function` of its reader, and the arguments.
-        """
-        arguments = dict(sorted(self.entry[kind].items()))
-        reader = FORMATS[kind][arguments.pop("format")]
-        return {"module": reader.module, "function": reader.function, **arguments}
-
-    def reader_modules(self, *kinds: str) -> list[str]:
-        """List the code that reads inputs, for `code_digest`.
+    def sources(self, *kinds: str) -> dict[str, dict[str, Any]]:
+        """List the formats of some inputs, with those of their keys that are no files.
 
         Args:
             *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
-
-        Returns:
-            The names of the modules.
         """
-        return [self.reader(kind)["module"] for kind in kinds]
+        files = self.dataset.source_files(self.name, *kinds)
+        return {
+            kind: {key: source[key] for key in source if f"{kind}_{key}" not in files}
+            for kind in kinds
+            if (source := self.dataset.source(self.name, kind))
+        }
 
-    def module(self, step: str) -> str:
-        """Choose the implementation of a step, which depends on the mode.
+    def formats(self, *kinds: str) -> list[Format]:
+        """List the formats of some inputs.
 
         Args:
-            step: "estimate_flow" or "refine".
-
-        Returns:
-            The name of its module.
+            *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
         """
-        return f"flowpose.paper.{step}" if self.is_paper else _DEFAULT_MODULES[step]
+        sources = self.sources(*kinds).items()
+        return [find_formats()[kind][source["format"]] for kind, source in sources]
 
-    def uses_people_file(self) -> bool:
-        """Test whether all estimates come from the rule `people`.
+    # --- What the first stages do with them ---
 
-        Returns:
-            False if another tool gives any of them. Such estimates have frames of their own.
-        """
-        formats = {self.entry[kind]["format"] for kind in ("pose", "keypoints")}
-        return formats <= {"people", "none"}
+    @property
+    def has_true_flow(self) -> bool:
+        """Whether the data set has its dense ground truth."""
+        return bool(self.entry.get("true_flow"))
 
-    def frame_readers(self) -> dict[str, dict[str, Any]]:
-        """Choose the inputs that decide which frames are used, and where the person is.
+    @property
+    def crops_to_person(self) -> bool:
+        """Whether its crop is found from its estimates."""
+        return self.settings.crop == "person"
 
-        Returns:
-            The `reader` of each, by its kind.
-        """
-        kinds = ["keypoints"] if self.uses_people_file() or self.entry["crop"] == "person" else []
+    @property
+    def sources_of_frames(self) -> list[str]:
+        """The kinds of estimates that decide which frames are used, and where the person is."""
+        if self.settings.estimates.are_tracked:
+            return ["keypoints"]
+        if not self.crops_to_person:
+            return []
         # Another tool's keypoints may show several people. Then MediaPipe's pose selects one.
-        if kinds and not self.uses_people_file() and self.entry["pose"]["format"] == "people":
-            kinds.append("pose")
-        return {kind: self.reader(kind) for kind in kinds}
+        is_tracked = self.sources("pose")["pose"]["format"] == "people"
+        return ["keypoints", "pose"] if is_tracked else ["keypoints"]
+
+    def select(self, *keys: str) -> dict[str, Any]:
+        """Get the values of some settings, as the parameter of a rule.
+
+        Args:
+            *keys: Keys at the top level.
+        """
+        return self.settings.model_dump(mode="json", include=set(keys))
+
+    # --- The code ---
+
+    def unused_modules(self, script: str) -> tuple[str, ...]:
+        """List the modules that a script imports only on demand, and that this sequence skips.
+
+        Args:
+            script: The name of a file in workflow/scripts.
+        """
+        if script in ("extract_frames.py", "assemble_estimates.py"):
+            is_used = {
+                "flowpose.pose.person_crop": self.crops_to_person,
+                "flowpose.pose.lifting": self.sources("pose")["pose"]["format"] == "none",
+                "flowpose.pose.sparse_flow": not self.is_paper,
+            }
+            return tuple(module for module, used in is_used.items() if not used)
+        if self.settings.flow.model == "dis":
+            return tuple(
+                f"flowpose.flow.raft.{name}" for name in ("weights", "estimation", "adaptation")
+            )
+        return "flowpose.flow.dis", "flowpose.flow.dis_adaptation"
+
+    def code(self, script: str, *kinds: str) -> str:
+        """Hash the code that a script runs for this sequence.
+
+        Args:
+            script: The name of a file in workflow/scripts.
+            *kinds: The kinds of input that it reads with the readers of their formats.
+        """
+        readers = (file_format.module for file_format in self.formats(*kinds))
+        return code_digest(script, *readers, without=self.unused_modules(script))

@@ -1,4 +1,8 @@
-"""A short terminal for own videos: one line for each job, and the details in Snakemake's log."""
+"""A short terminal: one line for each job, and the details in Snakemake's log.
+
+A logger plugin would have to be installed beside Snakemake, and `--quiet` also shortens the log. So
+this filters the messages of Snakemake's logger. One that it does not know is shown.
+"""
 
 import logging
 
@@ -57,7 +61,7 @@ def _is_unusual(record: logging.LogRecord) -> bool:
 
 
 class _JobLines(logging.Handler):
-    """Writes a line such as `[2/9] estimates: pose_0.h5` to a terminal when a job starts."""
+    """Writes a line such as `[2/9] refine_pose: pose_1.h5` to a terminal when a job starts."""
 
     def __init__(self, terminal: logging.StreamHandler) -> None:
         super().__init__()

@@ -32,19 +32,6 @@ _MMAP_THRESHOLD_BYTES = 32 * 2**20
 _TRIM_THRESHOLD_BYTES = 2**30
 
 
-def choose_device(configured: Device, reserved_gpus: int) -> Device:
-    """Choose the device of a job, which must not hold a GPU while it computes on the CPU.
-
-    Args:
-        configured: `device` of the config.
-        reserved_gpus: The number of GPUs that Snakemake has reserved for the job.
-
-    Returns:
-        The argument for `compute_device`.
-    """
-    return "cuda" if configured == "auto" and reserved_gpus else configured
-
-
 @contextmanager
 def compute_device(device: Device) -> Iterator[torch.device]:
     """Reserve a device within a `with`.
@@ -129,7 +116,7 @@ def _reserve_gpu(lock: socket.socket) -> int:
 
 
 def configure_torch(threads: int, *, fast: bool = False) -> None:
-    """Set PyTorch's threads, seed and precision, and select deterministic algorithms.
+    """Set PyTorch's threads and precision, and select deterministic algorithms.
 
     The same input then gives the same result on the same machine with the same number of threads.
     The exception is the training of all of RAFT on a GPU, which sums some gradients in any order.
@@ -139,7 +126,6 @@ def configure_torch(threads: int, *, fast: bool = False) -> None:
         fast: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
     """
     torch.set_num_threads(threads)
-    torch.manual_seed(0)
     torch.backends.cudnn.benchmark = False
     torch.backends.cudnn.deterministic = True
     torch.backends.cudnn.allow_tf32 = fast

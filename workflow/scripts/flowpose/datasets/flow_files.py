@@ -8,8 +8,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from flowpose.arrays import File, Flow, Mask
+from flowpose.arrays import File, Flow, Folder, Mask
 from flowpose.errors import check
+from flowpose.formats import reader
 from flowpose.geometry.frames import FramesHeader
 from flowpose.io.video.file_names import natural_sort_key
 
@@ -67,10 +68,13 @@ class FlowFiles:
             yield flow, person, occluded
 
 
+@reader("true_flow", "files")
 def read_true_flow(
-    folder: File, persons: File | None = None, occlusions: File | None = None
+    folder: Folder, persons: Folder | None = None, occlusions: Folder | None = None
 ) -> FlowFiles:
-    """List the files of a ground-truth flow. All of them have the size of the video.
+    """Read a `.flo` or KITTI `.png` for each pair of frames, and perhaps folders of masks.
+
+    All files have the size of the video. They are only listed here, and read later.
 
     Args:
         folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).

@@ -22,6 +22,7 @@ from flowpose.datasets.h36m_names import (
     canonical_action,
 )
 from flowpose.errors import check
+from flowpose.formats import reader
 from flowpose.geometry.skeletons import Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
 from flowpose.io.npz import as_float_array, read_pickled
@@ -63,8 +64,11 @@ Positions = Float[np.ndarray, "F 32 3"]  # m
 CoordinateFrame = Literal["world", "camera"]
 
 
+@reader("truth", "human36m", needs_torch=True)
 def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera: str) -> Labels:
-    """Read the labels of one video, and verify that the 2D labels are those of its camera.
+    """Read a recording of Human3.6M from VideoPose3D's two label files.
+
+    This also verifies that the 2D labels are those of the camera.
 
     Args:
         file: The 3D labels, `data_3d_h36m.npz`.

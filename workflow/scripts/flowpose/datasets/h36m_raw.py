@@ -4,6 +4,7 @@ Each raw file has one action of a subject: x, y, z of 32 joints in every frame, 
 coordinates, in mm.
 """
 
+import logging
 import re
 import shutil
 import tarfile
@@ -19,7 +20,7 @@ from scipy.io import loadmat
 
 from flowpose.arrays import File
 from flowpose.datasets.h36m_cameras import H36mCamera
-from flowpose.datasets.h36m_labels import H36M_32, Positions, infer_coordinate_frame
+from flowpose.datasets.h36m_labels import H36M_32, SKELETONS, Positions, infer_coordinate_frame
 from flowpose.datasets.h36m_names import (
     CAMERAS,
     RAW_FOLDERS,
@@ -48,6 +49,8 @@ _WRONG_FEATURE_REMEDY = (
 # By the canonical name of the action: joints in world coordinates, m.
 Actions = dict[str, Positions]
 
+_log = logging.getLogger(__name__)
+
 
 class _RawFile(NamedTuple):
     """The file of one action."""
@@ -57,11 +60,31 @@ class _RawFile(NamedTuple):
     where: str  # names the file in error messages
 
 
+def make_labels(raw: Mapping[str, File], path_3d: File, path_2d: File, n_joints: int) -> None:
+    """Make both label files from the original files. An action with a bad file is left out.
+
+    Args:
+        raw: For each subject, the argument of `read_raw`.
+        path_3d: The file for the joints in world coordinates, m.
+        path_2d: The file for their projections into the four cameras, px.
+        n_joints: The number of joints of the 2D labels: 17 or 32.
+
+    Raises:
+        InputError: A subject has no 3D positions, or an archive is damaged or unsafe.
+    """
+    subjects = {name: read_raw(path, name, on_bad_file=_log.warning) for name, path in raw.items()}
+    for name, actions in subjects.items():
+        names = ", ".join(sorted(actions))
+        _log.info("%s: %d of %d actions: %s", name, len(actions), ACTIONS_PER_SUBJECT, names)
+    write_labels(path_3d, path_2d, subjects, SKELETONS[n_joints])
+
+
 def read_raw(path: File, subject: str, on_bad_file: Callable | None = None) -> Actions:
     """Read the 3D positions of all actions of a subject.
 
     Args:
-        path: The subject's folder, or the official `Poses_D3_Positions_<subject>.tgz`.
+        path: The subject's folder, its subfolder with the positions, or the official
+            `Poses_D3_Positions_<subject>.tgz`.
         subject: Such as "S9".
         on_bad_file: Is called with the InputError of a wrong or damaged file, whose action is then
             left out. If None, the error is raised.
@@ -127,7 +150,11 @@ def write_labels(
 
 def _iter_folder(folder: Path, subject: str) -> Iterator[_RawFile]:
     """Yield the files of the first format and subfolder that has any."""
-    _check_subject(folder.resolve().name, subject, folder)
+    root = folder.resolve()
+    for subfolder in RAW_FOLDERS:
+        if subfolder != "." and root.match(subfolder):
+            root = root.parents[subfolder.count("/")]
+    _check_subject(root.name, subject, folder)
     for suffix in RAW_SUFFIXES:
         for subfolder in RAW_FOLDERS:
             if paths := sorted((folder / subfolder).glob(f"*{suffix}")):

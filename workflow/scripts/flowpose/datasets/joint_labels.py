@@ -10,6 +10,7 @@ import numpy as np
 
 from flowpose.arrays import File, Joints3D
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.formats import reader
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_npz
@@ -35,8 +36,9 @@ _OPENSIM_SKELETON = Skeleton.with_midpoints(
 )
 
 
+@reader("truth", "multiview")
 def read_multiview(file: File, camera: str) -> Labels:
-    """Read joints that were triangulated from calibrated cameras.
+    """Read joints that calibrated cameras have seen, from an npz file like the demo's.
 
     Args:
         file: An npz with `joints_world_mm` (F, 14, 3) and the calibration, like that of the demo
@@ -57,8 +59,11 @@ def read_multiview(file: File, camera: str) -> Labels:
     return _project_to_camera(world_mm, file, camera, source)
 
 
+@reader("truth", "opencap")
 def read_opencap(file: File, calibration: File, camera: str) -> Labels:
-    """Read the joint centres of an OpenSim model (resources/opencap/README.md).
+    """Read the JSON of OpenCap's visualizer, with a calibration of its camera.
+
+    It has the joint centres of an OpenSim model (resources/opencap/README.md).
 
     Args:
         file: The JSON of a motion for OpenCap's visualizer.
@@ -85,8 +90,9 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     return replace(labels, time=time - video_start_s)
 
 
+@reader("truth", "annotated")
 def read_annotated(file: File) -> Labels:
-    """Read 2D keypoints that were annotated by hand.
+    """Read an npz file with `joints` and `joints_2d`, annotated by hand.
 
     Args:
         file: An npz with the names `joints` (K,) and `joints_2d` (F, K, 2) in px of the video. NaN,
@@ -117,8 +123,9 @@ def read_annotated(file: File) -> Labels:
     return Labels(source, joints_3d, METRO_14, points, skeleton)
 
 
+@reader("truth", "none")
 def read_no_labels() -> Labels:
-    """Stand in for a reader if a video has no ground truth (`format: none`).
+    """Read no labels, so that no errors are computed.
 
     Returns:
         Labels of zero frames.

@@ -3,8 +3,6 @@
 crops.py explains the px of the video, the frames and the crops.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -13,16 +11,13 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose._utils.streams import LazyStream, Stream, slice_stream
-from flowpose.arrays import FbErrorMap, File, Flow, Frame, Frames, Mask
+from flowpose._utils.streams import Stream, slice_stream
+from flowpose.arrays import FbErrorMap, Flow, Frame, Frames, Mask
 from flowpose.flow.crops import ViewPair, convert_flow, convert_image
 from flowpose.flow.limbs import Body, RenderedLimbs
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.warping import ErrorMap, forward_backward_error, photometric_error
-from flowpose.io.flow_file import get_window_pairs, open_flows
-from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.pose_file import read_pose
-from flowpose.types.flow import FlowResult, FlowWithError
+from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose
 
 # Lengths are in m at the person, so that they do not depend on the size of the images.
@@ -39,7 +34,6 @@ _WINDOW_SIGMA_M = 0.045
 # The pose's motion wins if its photometric error is below this fraction of the estimator's.
 _MAX_ERROR_RATIO = 2 / 3
 
-WeightMap = Float[np.ndarray, "H W"]  # 0 to 1
 FrameFlow = Float[np.ndarray, "h w 2"]  # between frames; H and W are the size of the crops
 
 
@@ -48,15 +42,14 @@ class FusedFlow(NamedTuple):
 
     flow: Flow  # px of the crops
     fb_error: ErrorMap  # of the estimator's flow, px of the crops
-    confidence: WeightMap  # in the fused flow
-    visible: WeightMap  # 1 on the limbs that the next frame shows, too; 0 elsewhere
 
 
 class PoseGuide:
     """Guides a flow estimator on the zoomed crops of a person. `guide[t]` is a `GuidedPair`.
 
     Args:
-        flows: The T-1 flows to improve, with their forward-backward errors, in px of the frames.
+        flows: The T-1 flows to improve, in px of the frames. One without a forward-backward error
+            counts as consistent everywhere.
         pose: The pose in px of the frames.
         view: Where the frames are in the video.
         crops: The T zoomed crops.
@@ -64,22 +57,20 @@ class PoseGuide:
         pairs: The pairs of frames to use. None is all of them.
 
     Attributes:
-        frame_numbers: The frames of these pairs.
-        crops: The crops of these frames.
+        crops: The crops of these pairs.
     """
 
     def __init__(
         self,
-        flows: Stream[FlowWithError],
+        flows: Stream[FlowResult],
         pose: Pose,
         view: CropTransform | TrackingCrop,
         crops: Frames,
         crop_view: TrackingCrop,
         pairs: range | None = None,
     ) -> None:
-        self._pairs = pairs or range(len(flows))
-        self.frame_numbers = range(self._pairs.start, self._pairs.stop + 1)
-        self.crops = slice_stream(crops, self.frame_numbers)
+        self._pairs = range(len(flows)) if pairs is None else pairs
+        self.crops = slice_stream(crops, range(self._pairs.start, self._pairs.stop + 1))
         self._flows, self._view, self._crop_view = flows, view, crop_view
         keypoints = pose.joints_2d if pose.fused_2d is None else pose.fused_2d
         pose = replace(
@@ -94,42 +85,14 @@ class PoseGuide:
 
     def __getitem__(self, n: int) -> "GuidedPair":
         t, images = self._pairs[n], (self.crops[n], self.crops[n + 1])
+        flow, fb_error = self._flows[t]
         return GuidedPair(
             images,
             self._body.render(t, images[0].shape[:2]),
-            self._flows[t],
+            (flow, np.zeros((1, 1), np.float32) if fb_error is None else fb_error),
             views=(self._view.at(t), self._view.at(t + 1)),
             crop_views=(self._crop_view.at(t), self._crop_view.at(t + 1)),
         )
-
-
-@contextmanager
-def open_guide(
-    flows: File, pose: File, frames: File, crops: File, window: str | None = None
-) -> Iterator[PoseGuide]:
-    """Open the files of a sequence as a guide.
-
-    Args:
-        flows: The flow_k.h5 to improve.
-        pose: A pose_k.h5.
-        frames: frames.h5.
-        crops: crops.h5.
-        window: A part of a long video, such as `.2_of_9`. None is all of it.
-
-    Yields:
-        The guide, which reads one pair of frames at a time.
-
-    Raises:
-        InputError: A file is missing or damaged.
-    """
-    view, crop_view = read_header(frames).view, read_header(crops).view
-    assert isinstance(crop_view, TrackingCrop)
-    with open_flows(flows) as reader, open_frames(crops) as images:
-        fb_errors = reader.fb_errors
-        assert fb_errors is not None, "only the paper's flows have no forward-backward errors"
-        with_errors = LazyStream(lambda t: (reader[t], fb_errors[t]), range(len(reader)))
-        pairs = get_window_pairs(window, len(reader))
-        yield PoseGuide(with_errors, read_pose(pose), view, images, crop_view, pairs)
 
 
 class GuidedPair:
@@ -213,12 +176,11 @@ class GuidedPair:
             backward: Its flow from the second crop to the first, px.
 
         Returns:
-            The fused flow, and the confidence in it.
+            The fused flow, and the estimator's forward-backward error.
         """
         limbs = self._limbs
         fb_error = forward_backward_error(forward, backward)
-        fb_error_m = fb_error / self._px_per_m
-        consistent = fb_error_m < _MAX_FB_ERROR_M
+        consistent = fb_error / self._px_per_m < _MAX_FB_ERROR_M
         # Background that becomes occluded has no match, and would be pulled to a wrong one.
         has_match = consistent | limbs.mask
         flow = np.where(has_match[..., None], _refine_variationally(self.images, forward), forward)
@@ -228,9 +190,7 @@ class GuidedPair:
         visible = limbs.mask & ~limbs.occluded
         replaced = visible & ~consistent & (pose_error < _MAX_ERROR_RATIO * error)
         flow[replaced] = limbs.flow[replaced]
-        # Geman and McClure's weight, as in the refinement of the pose.
-        confidence = np.where(replaced, 1, 1 / (1 + (fb_error_m / _MAX_FB_ERROR_M) ** 2))
-        return FusedFlow(flow, fb_error, confidence, visible.astype(np.float32))
+        return FusedFlow(flow, fb_error)
 
     def paste_result(self, fused: FusedFlow) -> FlowResult:
         """Put a fused flow into the old one, near the person.

@@ -13,7 +13,7 @@ from typing import Any, get_args
 
 import h5py
 import numpy as np
-from jaxtyping import Float, jaxtyped
+from jaxtyping import jaxtyped
 
 from flowpose import __version__
 from flowpose._utils.streams import LazyStream, Stream
@@ -25,8 +25,6 @@ from flowpose.io.provenance import Provenance
 # Small rows share a chunk of about this size, because tiny chunks are slow and compress badly.
 _CHUNK_BYTES = 2**16
 _FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
-# Compact values are multiples of these steps, by their unit: about 0.015 mm, 0.008 px and 0.001.
-_COMPACT_STEPS = {"m": 2**-16, "px": 2**-7, "": 2**-10}
 
 
 @contextmanager
@@ -215,13 +213,7 @@ def read_joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
 
 
 def add_joints(
-    h5: h5py.Group,
-    name: str,
-    values: np.ndarray,
-    joints: Sequence[str],
-    rows: str = "frame",
-    *,
-    compact: bool = False,
+    h5: h5py.Group, name: str, values: np.ndarray, joints: Sequence[str], rows: str = "frame"
 ) -> None:
     """Store an array of joints. Its shape determines the axes and the unit.
 
@@ -231,31 +223,9 @@ def add_joints(
         values: Shape (T, J, 3) in m, (T, J, 2) in px, or (T, J) without a unit.
         joints: The J joint names.
         rows: The name of the first axis.
-        compact: Whether to apply `round_for_storage`, and to store single precision, which halves
-            the memory of readers. Never for `mode: paper`, which is exact.
     """
     axis, unit = {(3,): (" xyz", "m"), (2,): (" xy", "px"), (): ("", "")}[values.shape[2:]]
-    stored = round_for_storage(values, unit).astype(np.float32) if compact else values
-    add(h5, name, stored, axes=f"{rows} joint{axis}", unit=unit, joints=joints)
-
-
-def round_for_storage(
-    values: Float[np.ndarray, "*shape"], unit: str
-) -> Float[np.ndarray, "*shape"]:
-    """Round values far below their errors, so that they take less disk.
-
-    The step is a power of two. So the last bits of each number are zeros, which the filters shuffle
-    and gzip remove. Readers need nothing special.
-
-    Args:
-        values: Positions, motions or confidences.
-        unit: "m", "px", or "" for values from 0 to 1.
-
-    Returns:
-        The nearest multiples of 0.015 mm, 0.008 px or 0.001, with the same dtype.
-    """
-    step = _COMPACT_STEPS[unit]
-    return np.round(values / step) * step
+    add(h5, name, values, axes=f"{rows} joint{axis}", unit=unit, joints=joints)
 
 
 def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:

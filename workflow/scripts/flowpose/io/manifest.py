@@ -46,6 +46,31 @@ def check_folder(manifest: Path) -> None:
         check(intact, file, "missing or changed since it was downloaded", remedy)
 
 
+def unpack_download(manifest: Path, member: str, output: Path) -> None:
+    """Unpack a file of a download, or a folder with a manifest of its own.
+
+    Args:
+        manifest: The manifest of the download.
+        member: The relative path of the file. For a folder, its name is `FOLDER_MANIFEST`.
+        output: Where that file is written. The path ends with `member`.
+
+    Raises:
+        FlowposeError: The member is missing, or an archive is damaged.
+    """
+    path = Path(member)
+    target = output.parents[len(path.parts) - 1]
+    if path.name != FOLDER_MANIFEST:
+        extract_member(manifest, member, target)
+        return
+    files = set(extract_member(manifest, str(path.parent), target))
+    # Delete the files of an earlier archive that this one lacks.
+    for old in output.parent.rglob("*"):
+        is_outdated = old.is_file() and old.stat().st_mtime < manifest.stat().st_mtime
+        if is_outdated and old not in files and not old.is_relative_to(manifest.parent):
+            old.unlink()
+    write_manifest(output, files)
+
+
 def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
     """Copy a file or folder out of a download, or out of a zip archive or wheel in it.
 

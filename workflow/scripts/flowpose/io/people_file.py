@@ -22,11 +22,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         hdf5.add(h5, "frame", people.frames, axes="row")
         hdf5.add(h5, "person", people.numbers, axes="row")
         for name in ("joints_2d", "joints_3d", "confidence"):
-            # A small confidence must not be rounded to 0, which means that there is no joint.
-            compact = name != "confidence"
-            hdf5.add_joints(
-                h5, name, getattr(people, name), people.skeleton.joints, "row", compact=compact
-            )
+            hdf5.add_joints(h5, name, getattr(people, name), people.skeleton.joints, "row")
         joints = METRO_14.joints
         hdf5.add(h5, "flow", people.flow, axes="row step joint xy", unit="px", joints=joints)
         hdf5.add(h5, "fb_error", people.fb_error, axes="row joint", unit="px", joints=joints)

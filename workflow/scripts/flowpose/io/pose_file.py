@@ -1,7 +1,5 @@
 """Reading and writing pose_k.h5 and keypoints.h5. docs/results.md lists their datasets."""
 
-from dataclasses import replace
-
 import h5py
 import numpy as np
 
@@ -22,8 +20,8 @@ from flowpose.io.hdf5 import (
     write_text_attribute,
 )
 from flowpose.io.provenance import Provenance
-from flowpose.kinematics.comparison import PoseComparison, compare_poses
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow, SparseFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
@@ -33,8 +31,6 @@ def write_pose(
     refined: RefinedPose,
     provenance: Provenance,
     header: FramesHeader | None = None,
-    *,
-    compact: bool = False,
 ) -> None:
     """Write pose_k.h5.
 
@@ -43,17 +39,18 @@ def write_pose(
         refined: The pose, with its repairs and its loss if it has any.
         provenance: How the file is made.
         header: The header of frames.h5, to keep a copy: frames.h5 may be deleted.
-        compact: Whether to round the joints far below their errors, to save disk.
     """
     pose = refined.pose
     with create(path, provenance) as h5:
         for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
             if (array := getattr(pose, name)) is not None:
                 joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
-                add_joints(h5, name, array, joints, compact=compact)
+                add_joints(h5, name, array, joints)
         add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
         add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
+        if pose.height is not None:
+            h5.attrs["height_m"] = pose.height
         if pose.camera_to_world is not None:
             add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
         if pose.keypoints_with_confidence is not None:
@@ -97,6 +94,7 @@ def read_pose(path: File) -> Pose:
             camera_estimate=_read_camera_estimate(h5),
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
+            height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
         )
 
 
@@ -121,8 +119,6 @@ def write_keypoints(
     keypoints: Keypoints,
     provenance: Provenance,
     sparse_flow: SparseFlow | None = None,
-    *,
-    compact: bool = False,
 ) -> None:
     """Write keypoints.h5.
 
@@ -131,10 +127,9 @@ def write_keypoints(
         keypoints: The 2D keypoints in px of the frames, with their confidence.
         provenance: How the file is made.
         sparse_flow: The flow at the keypoints and of the background.
-        compact: Whether to round the joints far below their errors, to save disk.
     """
     with create(path, provenance) as h5:
-        add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints, compact=compact)
+        add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
         add_joints(h5, "confidence", keypoints.confidence, METRO_14.joints)
         if keypoints.feet is not None:
             axes = "frame joint x_y_confidence"
@@ -142,7 +137,7 @@ def write_keypoints(
         if sparse_flow is not None:
             flow, joints = sparse_flow.joints, METRO_14.joints
             for step, tracks in enumerate(flow.tracks, 1):
-                add_joints(h5, f"tracks/{step}", tracks, joints, compact=compact)
+                add_joints(h5, f"tracks/{step}", tracks, joints)
             add(h5, "fb_error", flow.fb_error, axes="pair joint", unit="px", joints=joints)
             add_background_flow(h5, sparse_flow.background)
 
@@ -182,54 +177,63 @@ def read_keypoints(path: File) -> Keypoints:
         return read_fields(h5, Keypoints)
 
 
-def read_pose_comparison(before: File, after: File) -> PoseComparison:
-    """Read the initial and the refined pose of a sequence, for exports and figures.
+def write_first_estimate(
+    pose_path: File, keypoints_path: File, estimate: FirstEstimate, provenance: Provenance
+) -> None:
+    """Write pose_0.h5 and keypoints.h5.
 
     Args:
-        before: pose_0.h5, which also has the header of the frames.
-        after: The last pose_k.h5.
-
-    Returns:
-        Both poses, as `compare_poses` combines them. They have single precision, which is exact to
-        a micrometre and halves the memory for a long video.
-
-    Raises:
-        InputError: A file is missing or damaged.
+        pose_path: The file for the pose and the header.
+        keypoints_path: The file for the keypoints and the sparse flow.
+        estimate: The estimates of one person.
+        provenance: How the files are made.
     """
-    estimate, refined = (_to_single_precision(read_pose(path)) for path in (before, after))
-    return compare_poses(estimate, refined, read_header(before))
+    write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header)
+    flow, background = estimate.joint_flow, estimate.background
+    sparse_flow = SparseFlow(flow, background) if flow and background else None
+    write_keypoints(keypoints_path, estimate.keypoints, provenance, sparse_flow)
 
 
-def read_refined_pose(path: File, estimate_file: File) -> PoseComparison:
-    """Read the refined pose alone, for measures and pictures. That takes half the memory.
+def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
+    """Read pose_0.h5 and keypoints.h5.
 
     Args:
-        path: The last pose_k.h5.
-        estimate_file: pose_0.h5, for the header and the frames without an estimate.
+        pose_path: pose_0.h5.
+        keypoints_path: keypoints.h5.
 
     Returns:
-        The pose in single precision, compared with itself: `before` is `after`.
+        What `write_first_estimate` has stored.
 
     Raises:
-        InputError: A file is missing or damaged.
+        InputError: A file is missing or damaged, or an array has the wrong shape.
     """
-    with open_file(estimate_file) as h5:
-        missing = _read_missing(h5)
-    pose = replace(_to_single_precision(read_pose(path)), missing=missing)
-    return compare_poses(pose, pose, read_header(estimate_file))
+    return FirstEstimate(
+        read_header(pose_path),
+        read_pose(pose_path),
+        read_keypoints(keypoints_path),
+        *read_sparse_flow(keypoints_path) or (None, None),
+    )
+
+
+def read_missing_frames(path: File) -> tuple[int, ...]:
+    """Read only which frames of a pose have no estimate.
+
+    Args:
+        path: A pose_k.h5.
+
+    Returns:
+        Their indices.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        return _read_missing(h5)
 
 
 def _read_missing(h5: h5py.File) -> tuple[int, ...]:
     """Return the frames without an estimate."""
     return tuple(np.flatnonzero(~read(h5, "estimated")).tolist())
-
-
-def _to_single_precision(pose: Pose) -> Pose:
-    """Convert the arrays that a comparison needs to float32."""
-    names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
-    arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
-    single = {name: array.astype(np.float32) for name, array in arrays.items()}
-    return replace(pose, fused_2d=None, **single)
 
 
 def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:

@@ -2,7 +2,6 @@
 
 import json
 import platform
-import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
@@ -12,18 +11,18 @@ from pathlib import Path
 
 from flowpose.io.atomic import sha256, write_text
 
-# The packages whose versions can change results, by the name of their module.
-_PACKAGES = {
-    "torch": "torch",
-    "torchvision": "torchvision",
-    "numpy": "numpy",
-    "scipy": "scipy",
-    "av": "av",
-    "h5py": "h5py",
-    "cv2": "opencv-python-headless",
-    "PIL": "pillow",
-    "opensim": "opensim",
-}
+# The packages whose versions can change results.
+_PACKAGES = (
+    "torch",
+    "torchvision",
+    "numpy",
+    "scipy",
+    "av",
+    "h5py",
+    "opencv-python-headless",
+    "pillow",
+    "opensim",
+)
 
 
 @dataclass(frozen=True)
@@ -82,13 +81,25 @@ def read_records(folder: Path | str) -> Iterator[JobRecord]:
     Yields:
         The records. If the results were moved or renamed, their paths are updated.
     """
-    for path in sorted(Path(folder).glob("**/logs/**/*.json")):
-        with suppress(OSError, ValueError, KeyError, TypeError):
-            text = path.read_text()
-            original_path = Path(json.loads(text)["record"])
-            if original_path != path:
-                text = text.replace(*_find_moved_prefixes(original_path, path))
-            yield JobRecord(**json.loads(text))
+    yield from filter(None, map(read_record, sorted(Path(folder).glob("**/logs/**/*.json"))))
+
+
+def read_record(path: Path) -> JobRecord | None:
+    """Read the record of one job.
+
+    Args:
+        path: Its file.
+
+    Returns:
+        The record, or None if it is missing or damaged.
+    """
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        text = path.read_text()
+        original_path = Path(json.loads(text)["record"])
+        if original_path != path:
+            text = text.replace(*_find_moved_prefixes(original_path, path))
+        return JobRecord(**json.loads(text))
+    return None
 
 
 def _find_moved_prefixes(old_path: Path, new_path: Path) -> tuple[str, str]:
@@ -138,15 +149,32 @@ def find_problems(records: Iterable[JobRecord]) -> dict[str, str]:
     return problems
 
 
+def verify(folder: Path | str) -> tuple[str, bool]:
+    """Check that results and their inputs have not changed since the results were written.
+
+    Args:
+        folder: The results folder.
+
+    Returns:
+        A report with a line for each file, and whether all files are current.
+    """
+    problems = find_problems(read_records(folder))
+    n_problems = len([problem for problem in problems.values() if problem])
+    lines = [f"{path}: {problem or 'current'}" for path, problem in sorted(problems.items())]
+    lines.append(f"{len(problems)} files, {n_problems} damaged or out of date")
+    if n_problems:
+        lines.append("Delete these, and run the workflow to make them again.")
+    return "\n".join(lines) + "\n", not n_problems
+
+
 def get_software_versions() -> dict[str, str]:
-    """Look up the versions of Python and of the numerical packages that are imported.
+    """Look up the versions of Python and of the numerical packages that are installed.
 
     Returns:
         The versions, by package name.
     """
     versions = {"python": platform.python_version()}
-    for module, package in _PACKAGES.items():
-        if module in sys.modules:
-            with suppress(PackageNotFoundError):
-                versions[package] = version(package)
+    for package in _PACKAGES:
+        with suppress(PackageNotFoundError):
+            versions[package] = version(package)
     return versions

@@ -76,6 +76,7 @@ class PoseComparison:
             the detector does not have, and 0 outside the image and in frames without an estimate.
         camera_to_world: The world frame of the refined pose; see `Pose`.
         camera: How the camera moves, and the focal length if it was estimated.
+        height: The person's height to which the refined pose was scaled, m; None if it was not.
     """
 
     header: FramesHeader
@@ -85,6 +86,7 @@ class PoseComparison:
     confidence: Float[np.ndarray, "T J"]
     camera_to_world: Transform
     camera: CameraEstimate = field(default_factory=CameraEstimate)
+    height: float | None = None
 
     @property
     def skeleton(self) -> Skeleton:
@@ -211,8 +213,30 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         refined = add_world_frame(refined)
     assert refined.camera_to_world is not None
     return PoseComparison(
-        header, before, after, estimate.estimated, confidence, refined.camera_to_world, camera
+        header,
+        before,
+        after,
+        estimate.estimated,
+        confidence,
+        refined.camera_to_world,
+        camera,
+        refined.height,
     )
+
+
+def to_single_precision(pose: Pose) -> Pose:
+    """Convert the arrays that a comparison needs to float32.
+
+    Args:
+        pose: Any pose.
+
+    Returns:
+        A copy that is exact to a micrometre, and takes half the memory.
+    """
+    names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
+    arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
+    single = {name: array.astype(np.float32) for name, array in arrays.items()}
+    return replace(pose, fused_2d=None, **single)
 
 
 def mask_outside_image(points: Points2D, header: FramesHeader) -> Points2D:

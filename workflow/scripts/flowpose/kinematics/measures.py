@@ -97,12 +97,11 @@ class Motion:
         return self.exercises[0].repetitions if self.exercises else []
 
 
-def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
+def measure_motion(pose: PoseComparison) -> Motion:
     """Measure the joint angles, steps and repetitions of a refined pose.
 
     Args:
         pose: The pose of a sequence. Only its refined version is measured.
-        has_height: Whether the pose was scaled to the person's true height.
 
     Returns:
         The measurements.
@@ -120,7 +119,7 @@ def measure_motion(pose: PoseComparison, has_height: bool = False) -> Motion:
 
     video = pose.header.video
     guessed_settings = []
-    if not has_height:
+    if pose.height is None:
         guessed_settings.append("height")
     is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
     if not (video.focal_length or video.intrinsics or is_estimated_well):

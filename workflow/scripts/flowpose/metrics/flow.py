@@ -1,22 +1,25 @@
-"""Metrics of optical flow. docs/results.md defines each."""
+"""Metrics of optical flow. Each is a function of a `FlowCase`."""
 
-from contextlib import nullcontext
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from functools import cached_property
 
 import cv2
 import numpy as np
 
 from flowpose._utils.streams import Stream
-from flowpose.arrays import File, Flows, Frames, Joints2D, Mask, Points2D
+from flowpose.arrays import File, Flow, Flows, Frames, Joints2D, Mask, Points2D
 from flowpose.errors import check
+from flowpose.flow.limbs import draw_person_masks
 from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
 from flowpose.geometry.warping import photometric_error
 from flowpose.io import hdf5
-from flowpose.io.flow_file import open_flows
 from flowpose.io.provenance import Provenance
-from flowpose.io.true_flow_file import open_true_flow
-from flowpose.metrics.metric import Metric, MetricValues, add_metric
+from flowpose.metrics.metric import MetricList, MetricValues, add_metric
+from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose
 
@@ -30,122 +33,284 @@ _OUTLIER_FRACTION = 0.05
 # The usual thresholds for the percentage of accurate pixels, as in RAFT's evaluation.
 _ACCURACY_THRESHOLDS_PX = (1, 3, 5)
 
-# These metrics need a dense ground truth.
-DENSE_METRICS = (
-    Metric("epe_person_px", "EPE on the person", "px", digits=3, span=None),
-    Metric("epe_border_px", "EPE at the border", "px", digits=3, span=None),
-    Metric("epe_background_px", "EPE off the person", "px", digits=3, span=None),
-    Metric("epe_everywhere_px", "EPE everywhere", "px", digits=3, span=None),
-    Metric("epe_matched_px", "EPE matched", "px", digits=3, span=None),
-    Metric("epe_unmatched_px", "EPE unmatched", "px", digits=3, span=None),
-    Metric("epe_below_1_percent", "EPE < 1 px", "%", digits=2, span=None, better="higher"),
-    Metric("epe_below_3_percent", "EPE < 3 px", "%", digits=2, span=None, better="higher"),
-    Metric("epe_below_5_percent", "EPE < 5 px", "%", digits=2, span=None, better="higher"),
-    Metric("fl_percent", "Fl", "%", digits=2, span=None),
-)
-# In the order of the table's columns.
-FLOW_METRICS = (
-    Metric("epe_px", "EPE", "px", digits=3, span=2, at_true_joints=True),
-    Metric(
-        "epe_height_percent", "EPE per person height", "%", digits=2, span=2, at_true_joints=True
-    ),
-    *DENSE_METRICS,
-    Metric("photometric_error", "Photometric error", "grey levels", digits=2, span=2),
-    Metric("network_epe_px", "Network's own EPE", "px", digits=3, span=2, at_true_joints=True),
-    Metric("network_epe_person_px", "Network's own EPE on the person", "px", digits=3, span=None),
-    Metric(
-        "network_photometric_error",
-        "Network's own photometric error",
-        "grey levels",
-        digits=2,
-        span=2,
-    ),
-    Metric("epe_reference", "EPE, reference's count", "px", digits=3, span=2),
-    Metric("pose_flow_px", "Pose from flow", "px", digits=3, span=2),
-    Metric("pose_flow_height_percent", "Pose from flow per person height", "%", digits=2, span=2),
-)
+FLOW_METRICS = MetricList()
 
 
-def write_flow_metrics(
-    path: File,
-    flows: File,
-    truth: GroundTruth,
-    pose: Pose,
-    true_flow: File | None,
-    provenance: Provenance,
-    *,
-    frames: Frames,
-    persons: Stream[Mask],
-    as_paper: bool = False,
-) -> None:
-    """Compute all FLOW_METRICS of a cycle, and write them to flow_scores_k.h5.
+@dataclass(frozen=True)
+class FlowCase:
+    """The flow of a cycle, and all that it can be compared with.
 
-    Args:
-        path: The file to write.
-        flows: The flow_k.h5 to evaluate.
-        truth: The true joints.
-        pose: The pose of the same cycle.
-        true_flow: true_flow.h5, if there is one.
-        provenance: Is stored in the new file.
+    Attributes:
+        flows: The T-1 flows, px.
+        true_joints: The ground truth of the joints in px, shape (T, J, 2); NaN where it is missing.
+        pose_joints: The projected pose of the same cycle, shape (T, 14, 2), in the same form.
         frames: The T frames.
-        persons: The pixels for the photometric error in each pair. Use the same for all cycles.
+        persons: The pixels for the photometric error in each pair. All cycles have the same.
+        true_flows: The dense ground truth of each pair, with its masks; or None.
+        network_flows: RAFT's own flow of the pairs that it was not finetuned on, by their numbers.
         as_paper: See `paper_end_point_errors`.
-
-    Raises:
-        InputError: The numbers of frames differ.
     """
-    true_joints = truth.joints_2d
-    pose_joints = mask_points(pose.joints_2d, pose.estimated[:, None]).astype(float)
-    n_frames = len(true_joints)
-    expected = f"but the ground truth has {n_frames}"
-    with (
-        open_flows(flows) as fields,
-        open_true_flow(true_flow) if true_flow else nullcontext() as true_fields,
-        hdf5.create(path, provenance) as h5,
-    ):
-        for file, stream in ((flows, fields), (true_flow, true_fields)):
-            if stream is not None:
-                problem = f"{len(stream)} flow fields, {expected} frames"
-                check(len(stream) == n_frames - 1, file, problem)
-        problem = f"the pose has {len(pose_joints)} frames, {expected}"
-        check(len(pose_joints) == n_frames, path, problem)
 
-        results = compute_joint_metrics(fields, true_joints, pose_joints, as_paper)
-        results |= compute_dense_metrics(fields, true_fields)
-        results["photometric_error"] = _photometric_errors(fields, frames, persons)
-        results |= _compute_network_metrics(
-            fields.network_flows, true_joints, true_fields, frames, persons
-        )
-        for metric in FLOW_METRICS:
-            joint_names = truth.names_2d if metric.at_true_joints else METRO_14.joints
-            row_axis = "pair" if metric.span else "sequence"
-            add_metric(h5, metric, results[metric.name], joint_names, (row_axis, "joint"))
+    flows: Flows
+    true_joints: Points2D
+    pose_joints: Joints2D
+    frames: Frames
+    persons: Stream[Mask]
+    true_flows: Stream[GroundTruthFlow] | None = None
+    network_flows: Mapping[int, Flow] | None = None
+    as_paper: bool = False
+
+    @cached_property
+    def joint_errors(self) -> list[np.ndarray]:
+        """The end-point errors at the pose's joints and at the true ones, px."""
+        # One call for both sets of joints, so that each flow is read only once.
+        errors = end_point_errors(self.flows, np.hstack([self.pose_joints, self.true_joints]))
+        return np.hsplit(errors.values, [len(METRO_14.joints)])
+
+    @cached_property
+    def pixel_errors(self) -> dict[str, np.ndarray]:
+        """The result of `summarise_pixel_errors` for all pairs."""
+        pairs = enumerate(iter(self.true_flows or ()))
+        return summarise_pixel_errors((self.flows[t], true) for t, true in pairs)
+
+    def compute_photometric_error(self, t: int, flow: Flow) -> float:
+        """Compute the mean photometric error on the person in one pair.
+
+        Args:
+            t: The number of the pair.
+            flow: Its flow, px.
+
+        Returns:
+            The error in grey levels; NaN without a person.
+        """
+        person = self.persons[t]
+        if not person.any():
+            return np.nan
+        return float(photometric_error(self.frames[t], self.frames[t + 1], flow)[person].mean())
 
 
-def compute_joint_metrics(
-    flows: Flows, true_joints: Points2D, pose_joints: Joints2D, as_paper: bool
+@FLOW_METRICS.define("epe_px", "EPE", "px", digits=3, span=2, at_true_joints=True)
+def _epe(case: FlowCase) -> np.ndarray:
+    """Mean end-point error (EPE): the distance of the flow at the true joints from their motion.
+
+    The flow is interpolated bilinearly. (Baker et al., IJCV 2011)
+    """
+    return case.joint_errors[1]
+
+
+@FLOW_METRICS.define(
+    "epe_height_percent", "EPE per person height", "%", digits=2, span=2, at_true_joints=True
+)
+def _relative_epe(case: FlowCase) -> np.ndarray:
+    """The same in percent of the person's size."""
+    return np.asarray(100 * _epe(case) / person_height(case.true_joints))
+
+
+@FLOW_METRICS.define("epe_person_px", "EPE on the person", "px", digits=3, span=None)
+def _epe_on_person(case: FlowCase) -> np.ndarray:
+    """Mean end-point error on the person. This and the next metrics need a true flow.
+
+    Without masks, a narrow body is drawn at the detected joints.
+    """
+    return case.pixel_errors["person"]
+
+
+@FLOW_METRICS.define("epe_border_px", "EPE at the border", "px", digits=3, span=None)
+def _epe_at_border(case: FlowCase) -> np.ndarray:
+    """The same within 2 % of the person's size from their outline, on both sides."""
+    return case.pixel_errors["border"]
+
+
+@FLOW_METRICS.define("epe_background_px", "EPE off the person", "px", digits=3, span=None)
+def _epe_in_background(case: FlowCase) -> np.ndarray:
+    """The same outside the person."""
+    return case.pixel_errors["background"]
+
+
+@FLOW_METRICS.define("epe_everywhere_px", "EPE everywhere", "px", digits=3, span=None)
+def _epe_everywhere(case: FlowCase) -> np.ndarray:
+    """The same for all pixels.
+
+    Sintel's masks of invalid pixels are not used. (MPI-Sintel: Butler et al., ECCV 2012)
+    """
+    return case.pixel_errors["everywhere"]
+
+
+@FLOW_METRICS.define("epe_matched_px", "EPE matched", "px", digits=3, span=None)
+def _epe_matched(case: FlowCase) -> np.ndarray:
+    """The same for the pixels that the next frame shows, too."""
+    return case.pixel_errors["matched"]
+
+
+@FLOW_METRICS.define("epe_unmatched_px", "EPE unmatched", "px", digits=3, span=None)
+def _epe_unmatched(case: FlowCase) -> np.ndarray:
+    """The same for the pixels that are hidden in the next frame, or outside it."""
+    return case.pixel_errors["unmatched"]
+
+
+@FLOW_METRICS.define("epe_below_1_percent", "EPE < 1 px", "%", digits=2, span=None, better="higher")
+def _below_1_px(case: FlowCase) -> np.ndarray:
+    """Percentage of all pixels with an end-point error below 1 px.
+
+    (Teed and Deng, ECCV 2020)
+    """
+    return case.pixel_errors["below_1"]
+
+
+@FLOW_METRICS.define("epe_below_3_percent", "EPE < 3 px", "%", digits=2, span=None, better="higher")
+def _below_3_px(case: FlowCase) -> np.ndarray:
+    """The same for 3 px."""
+    return case.pixel_errors["below_3"]
+
+
+@FLOW_METRICS.define("epe_below_5_percent", "EPE < 5 px", "%", digits=2, span=None, better="higher")
+def _below_5_px(case: FlowCase) -> np.ndarray:
+    """The same for 5 px."""
+    return case.pixel_errors["below_5"]
+
+
+@FLOW_METRICS.define("fl_percent", "Fl", "%", digits=2, span=None)
+def _outliers(case: FlowCase) -> np.ndarray:
+    """Percentage of all pixels with an error above 3 px and 5 % of their motion.
+
+    (KITTI: Menze and Geiger, CVPR 2015)
+    """
+    return case.pixel_errors["outliers"]
+
+
+@FLOW_METRICS.define("photometric_error", "Photometric error", "grey levels", digits=2, span=2)
+def _photometric_error(case: FlowCase) -> np.ndarray:
+    """Mean difference on the person between a frame and the next one, warped back by the flow.
+    It needs no ground truth. The adaptation itself looks at this error, so a lower one is no proof.
+
+    The person is a narrow body at the detected joints, which is the same in all cycles.
+    """
+    pairs = range(len(case.flows))
+    return np.array([case.compute_photometric_error(t, case.flows[t]) for t in pairs])
+
+
+@FLOW_METRICS.define(
+    "network_epe_px", "Network's own EPE", "px", digits=3, span=2, at_true_joints=True
+)
+def _network_epe(case: FlowCase) -> np.ndarray:
+    """EPE at the joints of RAFT's own flow, on the pairs that the finetuning does not train on.
+
+    RAFT gets neither the pose nor the zoom. Cycle 0 is the network before the finetuning.
+    """
+    errors = np.full(case.true_joints[1:].shape[:2], np.nan)
+    for t, flow in (case.network_flows or {}).items():
+        errors[t] = end_point_errors([flow], case.true_joints[t : t + 2]).values[0]
+    return errors
+
+
+@FLOW_METRICS.define(
+    "network_epe_person_px", "Network's own EPE on the person", "px", digits=3, span=None
+)
+def _network_epe_on_person(case: FlowCase) -> np.ndarray:
+    """The same on the person, where the true flow is known."""
+    return _summarise_network_errors(case)["person"]
+
+
+@FLOW_METRICS.define(
+    "network_epe_background_px", "Network's own EPE off the person", "px", digits=3, span=None
+)
+def _network_epe_in_background(case: FlowCase) -> np.ndarray:
+    """The same outside the person."""
+    return _summarise_network_errors(case)["background"]
+
+
+@FLOW_METRICS.define(
+    "network_photometric_error", "Network's own photometric error", "grey levels", digits=2, span=2
+)
+def _network_photometric_error(case: FlowCase) -> np.ndarray:
+    """The photometric error of that flow."""
+    errors = np.full(len(case.flows), np.nan)
+    for t, flow in (case.network_flows or {}).items():
+        errors[t] = case.compute_photometric_error(t, flow)
+    return errors
+
+
+@FLOW_METRICS.define("epe_reference", "EPE, reference's count", "px", digits=3, span=2)
+def _paper_epe(case: FlowCase) -> np.ndarray:
+    """The end-point error as in the authors' code: the flow is read at the nearest pixel, joints on
+    the same pixel count once, and the sum is divided by 32 joints.
+    """
+    return paper_end_point_errors(case.flows, case.true_joints, case.as_paper).values
+
+
+@FLOW_METRICS.define("pose_flow_px", "Pose from flow", "px", digits=3, span=2)
+def _distance_from_pose(case: FlowCase) -> np.ndarray:
+    """Mean distance between the joints' motion and the flow there. It needs no ground truth."""
+    return case.joint_errors[0]
+
+
+@FLOW_METRICS.define(
+    "pose_flow_height_percent", "Pose from flow per person height", "%", digits=2, span=2
+)
+def _relative_distance_from_pose(case: FlowCase) -> np.ndarray:
+    """The same in percent of the person's size."""
+    return np.asarray(100 * _distance_from_pose(case) / person_height(case.pose_joints))
+
+
+def score_flow(
+    flows: Flows,
+    pose: Pose,
+    truth: GroundTruth,
+    frames: Frames,
+    first: FirstEstimate,
+    *,
+    true_flows: Stream[GroundTruthFlow] | None = None,
+    network_flows: Mapping[int, Flow] | None = None,
+    as_paper: bool = False,
 ) -> dict[str, MetricValues]:
-    """Compare the flow with the motion of the true joints, and with that of the estimated ones.
+    """Compute all FLOW_METRICS of a cycle.
 
     Args:
-        flows: T-1 flows, px.
-        true_joints: The ground truth in px, shape (T, J, 2); NaN where it is missing.
-        pose_joints: The projected pose in px, shape (T, 14, 2); NaN where it is missing.
+        flows: The T-1 flows to evaluate, px.
+        pose: The pose of the same cycle.
+        truth: The true joints.
+        frames: The T frames.
+        first: The first estimate, which says where the person is.
+        true_flows: The dense ground truth, if there is one.
+        network_flows: RAFT's own flow of the held-out pairs, if our method finetunes it.
         as_paper: See `paper_end_point_errors`.
 
     Returns:
         The values of the metrics, by name.
+
+    Raises:
+        InputError: The numbers of frames differ.
     """
-    # One call for both sets of joints, so that each flow is read only once.
-    errors = end_point_errors(flows, np.hstack([pose_joints, true_joints])).values
-    pose_errors, true_errors = np.hsplit(errors, [len(METRO_14.joints)])
-    return {
-        "epe_px": MetricValues(true_errors),
-        "epe_height_percent": MetricValues(100 * true_errors / person_height(true_joints)),
-        "epe_reference": paper_end_point_errors(flows, true_joints, as_paper),
-        "pose_flow_px": MetricValues(pose_errors),
-        "pose_flow_height_percent": MetricValues(100 * pose_errors / person_height(pose_joints)),
-    }
+    pose_joints = mask_points(pose.joints_2d, pose.estimated[:, None]).astype(float)
+    n_frames = len(truth.joints_2d)
+    expected = f"but the ground truth has {n_frames} frames"
+    for name, stream in (("flow", flows), ("true flow", true_flows)):
+        if stream is not None:
+            check(len(stream) == n_frames - 1, name, f"{len(stream)} flow fields, {expected}")
+    check(len(pose_joints) == n_frames, "pose", f"{len(pose_joints)} frames, {expected}")
+    persons = draw_person_masks(first.pose, first.keypoints, frames[0].shape[:2])
+    case = FlowCase(
+        flows, truth.joints_2d, pose_joints, frames, persons, true_flows, network_flows, as_paper
+    )
+    return {metric.name: MetricValues(metric.compute(case)) for metric in FLOW_METRICS}
+
+
+def write_flow_scores(
+    path: File, scores: Mapping[str, MetricValues], truth: GroundTruth, provenance: Provenance
+) -> None:
+    """Write flow_scores_k.h5.
+
+    Args:
+        path: The file to write.
+        scores: The result of `score_flow`.
+        truth: Has the names of the true joints.
+        provenance: Is stored in the new file.
+    """
+    with hdf5.create(path, provenance) as h5:
+        for metric in FLOW_METRICS:
+            joint_names = truth.names_2d if metric.at_true_joints else METRO_14.joints
+            row_axis = "pair" if metric.span else "sequence"
+            add_metric(h5, metric, scores[metric.name], joint_names, (row_axis, "joint"))
 
 
 def end_point_errors(flows: Flows, joints: Points2D) -> MetricValues:
@@ -199,68 +364,36 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, as_paper: bool = Fals
     return MetricValues(error_sums / PAPER_N_JOINTS)
 
 
-def compute_dense_metrics(
-    flows: Flows, truth: Stream[GroundTruthFlow] | None
-) -> dict[str, MetricValues]:
-    """Compare the flow with a dense ground truth, as the benchmarks MPI-Sintel and KITTI do.
+def summarise_pixel_errors(pairs: Iterable[tuple[Flow, GroundTruthFlow]]) -> dict[str, np.ndarray]:
+    """Compare flows with a dense ground truth, as the benchmarks MPI-Sintel and KITTI do.
 
     Args:
-        flows: T-1 flows, px.
-        truth: The true flow of each pair, with its masks; or None.
+        pairs: For each pair of frames, the flow in px, and the true flow with its masks.
 
     Returns:
-        DENSE_METRICS by name. Each has one value: the mean over the pixels of all pairs. It is NaN
-        if the ground truth, or a mask that the metric needs, is missing.
+        Means over the pixels of all pairs, each of shape (1,): the end-point error by region, and
+        the percentages `below_1`, `below_3`, `below_5` and `outliers`. A mean is NaN if there are
+        no pairs, or if a mask that it needs is missing.
     """
-    totals = {metric.name: np.zeros(2) for metric in DENSE_METRICS}  # sum and count
-    for t, true in enumerate(iter(truth or ())):
-        errors = norm(flows[t] - true.flow)
+    totals: dict[str, np.ndarray] = defaultdict(lambda: np.zeros(2))  # sum and count
+    for flow, true in pairs:
+        errors = norm(flow - true.flow)
         valid = is_finite(true.flow)
-        pixel_values = {
-            f"epe_{region}_px": errors[mask & valid] for region, mask in _region_masks(true).items()
-        }
+        values = {region: errors[mask & valid] for region, mask in _region_masks(true).items()}
         for threshold in _ACCURACY_THRESHOLDS_PX:
-            is_accurate = errors[valid] < threshold
-            pixel_values[f"epe_below_{threshold}_percent"] = np.where(is_accurate, 100, 0)
+            values[f"below_{threshold}"] = np.where(errors[valid] < threshold, 100, 0)
         is_outlier = (errors > _OUTLIER_PX) & (errors > _OUTLIER_FRACTION * norm(true.flow))
-        pixel_values["fl_percent"] = np.where(is_outlier[valid], 100, 0)
-        for name, values in pixel_values.items():
-            totals[name] += values.sum(dtype=float), values.size
-    return {
-        name: MetricValues(np.array([total / count if count else np.nan]))
-        for name, (total, count) in totals.items()
-    }
+        values["outliers"] = np.where(is_outlier[valid], 100, 0)
+        for name, pixels in values.items():
+            totals[name] += pixels.sum(dtype=float), pixels.size
+    means = {name: np.array([total / count]) for name, (total, count) in totals.items() if count}
+    return defaultdict(lambda: np.full(1, np.nan), means)
 
 
-def _photometric_errors(flows: Flows, frames: Frames, persons: Stream[Mask]) -> MetricValues:
-    """The mean photometric error on the person in each pair, grey levels; NaN without a person."""
-    errors = np.full(len(flows), np.nan)
-    for t in range(len(flows)):
-        person = persons[t]
-        if person.any():
-            errors[t] = photometric_error(frames[t], frames[t + 1], flows[t])[person].mean()
-    return MetricValues(errors)
-
-
-def _compute_network_metrics(
-    flows: Flows | None,
-    joints: Points2D,
-    true_flows: Stream[GroundTruthFlow] | None,
-    frames: Frames,
-    persons: Stream[Mask],
-) -> dict[str, MetricValues]:
-    """Evaluate a finetuned network's flows before the fusion; NaN if there are none."""
-    if flows is None:
-        return {
-            "network_epe_px": MetricValues(np.full(joints[1:].shape[:2], np.nan)),
-            "network_epe_person_px": MetricValues(np.full(1, np.nan)),
-            "network_photometric_error": MetricValues(np.full(len(persons), np.nan)),
-        }
-    return {
-        "network_epe_px": end_point_errors(flows, joints),
-        "network_epe_person_px": compute_dense_metrics(flows, true_flows)["epe_person_px"],
-        "network_photometric_error": _photometric_errors(flows, frames, persons),
-    }
+def _summarise_network_errors(case: FlowCase) -> dict[str, np.ndarray]:
+    """Compare RAFT's own flow of the held-out pairs with the dense ground truth."""
+    flows, true_flows = case.network_flows or {}, case.true_flows
+    return summarise_pixel_errors((flow, true_flows[t]) for t, flow in flows.items() if true_flows)
 
 
 def _region_masks(true: GroundTruthFlow) -> dict[str, Mask]:

@@ -1,8 +1,8 @@
 """The description of a metric, its values, and their storage in HDF5."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
 
 import h5py
 import numpy as np
@@ -14,12 +14,13 @@ from flowpose.io import hdf5
 
 @dataclass(frozen=True)
 class Metric:
-    """The description of a metric for tables and figures.
+    """A metric: how it is computed, and how tables and figures show it.
 
     Attributes:
         name: Its column in CSV files, and its dataset in HDF5 files.
         title: Its name for readers.
         unit: The unit of its values.
+        compute: Computes its values; see `MetricValues`. Its docstring is the definition.
         digits: The number of decimals to show.
         span: The number of consecutive frames that one value needs. None means all frames.
         better: Whether lower or higher values are better.
@@ -30,6 +31,7 @@ class Metric:
     name: str
     title: str
     unit: str
+    compute: Callable[[Any], np.ndarray]
     digits: int = 1
     span: int | None = 1
     better: Literal["lower", "higher"] = "lower"
@@ -39,6 +41,34 @@ class Metric:
     def heading(self) -> str:
         """Title and unit, as the heading of a column."""
         return f"{self.title} ({self.unit})"
+
+    @property
+    def definition(self) -> list[str]:
+        """Its paragraphs. table.md has the first, and docs/results.md all."""
+        return [" ".join(text.split()) for text in (self.compute.__doc__ or "").split("\n\n")]
+
+
+class MetricList(list[Metric]):
+    """Metrics in the order of their definitions, which is that of the table's columns."""
+
+    def define(self, name: str, title: str, unit: str, **options: Any) -> Callable[[Any], Any]:
+        """Make a function a metric.
+
+        Args:
+            name: Its column in CSV files, and its dataset in HDF5 files.
+            title: Its name for readers.
+            unit: The unit of its values.
+            **options: The other fields of `Metric`.
+
+        Returns:
+            A decorator that adds its function to this list.
+        """
+
+        def add(compute: Callable[[Any], np.ndarray]) -> Callable[[Any], np.ndarray]:
+            self.append(Metric(name, title, unit, compute, **options))
+            return compute
+
+        return add
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
-"""Metrics of a pose, with and without ground truth. docs/results.md defines each."""
+"""Metrics of a pose, with and without ground truth. Each is a function of a `PoseCase`."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
@@ -19,37 +20,18 @@ from flowpose.geometry.vectors import (
     subtract_mean,
 )
 from flowpose.io import hdf5
-from flowpose.io.pose_file import read_repairs
 from flowpose.io.provenance import Provenance
 from flowpose.kinematics.joint_angles import angle_differences, joint_angles
-from flowpose.metrics.metric import Metric, MetricValues, add_metric
+from flowpose.metrics.metric import MetricList, MetricValues, add_metric
 from flowpose.types.ground_truth import GroundTruth
-from flowpose.types.pose import Pose
+from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 
-# In the order of the table's columns.
-POSE_METRICS = (
-    Metric("mpjpe_mm", "MPJPE", "mm"),
-    Metric("pa_mpjpe_mm", "PA-MPJPE", "mm"),
-    Metric("n_mpjpe_mm", "N-MPJPE", "mm"),
-    Metric("accel_mm", "Acceleration error", "mm/frame²", span=3),
-    Metric("accel_m_s2", "Acceleration error", "m/s²", digits=2, span=3),
-    Metric("path_mm", "Path error", "mm"),
-    Metric("pck_150_percent", "PCK at 150 mm", "%", better="higher"),
-    Metric("auc_150_percent", "AUC to 150 mm", "%", better="higher"),
-    Metric("flexion_deg", "Flexion error", "degrees"),
-    Metric("motion_px", "Motion error", "px", digits=3, span=2),
-    Metric("error_2d_px", "2D error", "px", digits=2),
-    Metric("pck_2d_percent", "2D PCK", "%", better="higher"),
-    Metric("pose_detections_px", "Pose from detections", "px", digits=2),
-    Metric("bone_sd_mm", "Bone variation", "mm", span=None),
-    Metric("pose_accel_m_s2", "Acceleration", "m/s²", digits=2, span=3),
-    Metric("pose_jerk_m_s3", "Jerk", "m/s³", span=4),
-)
+POSE_METRICS = MetricList()
 # The repairs that the refinement makes to its input: their datasets in pose_scores.h5, and what
 # each of them flags.
 REPAIR_FLAGS = {
-    "repaired": "frames in which left and right were corrected",
-    "masked": "frames in which a 2D keypoint was ignored",
+    "repaired": "Frames in which left and right were corrected.",
+    "masked": "Frames in which a 2D keypoint was ignored.",
 }
 
 _MM_PER_M = 1000.0
@@ -172,157 +154,255 @@ def derivative_magnitude(joints: Points3D, time: Times, order: int) -> Float[np.
     return norm(derivative)
 
 
-def compute_3d_metrics(predicted: Points3D, true: Points3D, time: Times) -> dict[str, MetricValues]:
-    """Compute the metrics that need a 3D ground truth.
+@dataclass(frozen=True)
+class PoseCase:
+    """A pose, and all that it can be compared with. Missing joints are NaN.
 
-    Args:
-        predicted: Joints in camera coordinates, m, shape (T, 14, 3); NaN where missing.
-        true: The ground truth, in the same form.
+    Attributes:
+        joints_3d: The pose in camera coordinates, m, shape (T, 14, 3).
+        true_3d: Its ground truth.
+        joints_2d: The projected pose in px of the frames, shape (T, 14, 2).
+        true_2d: Its ground truth.
+        keypoints: The detected keypoints.
         time: The time of each frame, s.
-
-    Returns:
-        The values of the metrics, by name.
     """
-    errors = mpjpe(predicted, true)
-    residuals = predicted.astype(float) - true
-    # A constant offset of the root trajectory is no error, because the distance from the camera
-    # is ambiguous without the person's size.
-    root_residuals = subtract_mean(residuals[:, HIPS].mean(1, keepdims=True), 0)
-    root_errors = np.where(np.isnan(errors), np.nan, _MM_PER_M * norm(root_residuals))
-    time_in_frames = time * frame_rate(time)
-    flexion_errors = angle_differences(
-        joint_angles(predicted)["flexion"], joint_angles(true)["flexion"]
-    )
-    return {
-        "mpjpe_mm": MetricValues(errors),
-        "pa_mpjpe_mm": MetricValues(pa_mpjpe(predicted, true)),
-        "n_mpjpe_mm": MetricValues(n_mpjpe(predicted, true)),
-        "accel_mm": MetricValues(_MM_PER_M * derivative_magnitude(residuals, time_in_frames, 2)),
-        "accel_m_s2": MetricValues(derivative_magnitude(residuals, time, 2)),
-        "path_mm": MetricValues(root_errors),
-        "pck_150_percent": _percent_correct(errors, _PCK_MM),
-        "auc_150_percent": _percent_correct(errors, *range(0, _PCK_MM + 1, _AUC_STEP_MM)),
-        "flexion_deg": MetricValues(flexion_errors),
-    }
+
+    joints_3d: Points3D
+    true_3d: Points3D
+    joints_2d: Points2D
+    true_2d: Points2D
+    keypoints: Points2D
+    time: Times
+
+    @property
+    def residuals_3d(self) -> Points3D:
+        """The pose minus its ground truth, m."""
+        return self.joints_3d.astype(float) - self.true_3d
+
+    @property
+    def residuals_2d(self) -> Points2D:
+        """The projected pose minus its ground truth, px."""
+        return self.joints_2d.astype(float) - self.true_2d
 
 
-def compute_2d_metrics(
-    predicted: Points2D, true: Points2D, keypoints: Points2D
-) -> dict[str, MetricValues]:
-    """Compare the projected pose with the 2D ground truth and with the detected keypoints.
+@POSE_METRICS.define("mpjpe_mm", "MPJPE", "mm")
+def _mpjpe(case: PoseCase) -> np.ndarray:
+    """Mean distance of the joints from the ground truth, relative to the hips.
 
-    Args:
-        predicted: The projected joints in px, shape (T, 14, 2); NaN where missing.
-        true: The ground truth, in the same form.
-        keypoints: The detected keypoints, in the same form.
-
-    Returns:
-        The values of the metrics, by name.
+    (Ionescu et al., PAMI 2014)
     """
-    residuals = predicted.astype(float) - true
-    errors = norm(residuals)
-    return {
-        "motion_px": MetricValues(norm(np.diff(residuals, axis=0))),
-        "error_2d_px": MetricValues(errors),
-        "pck_2d_percent": _percent_correct(errors, _PCK_2D_FRACTION * person_height(true)),
-        "pose_detections_px": MetricValues(norm(predicted.astype(float) - keypoints)),
-    }
+    return mpjpe(case.joints_3d, case.true_3d)
 
 
-def compute_plausibility_metrics(joints: Points3D, time: Times) -> dict[str, MetricValues]:
-    """Measure how constant the bones are and how smooth the motion is, without ground truth.
+@POSE_METRICS.define("pa_mpjpe_mm", "PA-MPJPE", "mm")
+def _pa_mpjpe(case: PoseCase) -> np.ndarray:
+    """MPJPE after the least-squares rotation, translation and scale of each frame.
 
-    Args:
-        joints: Positions in m, shape (T, 14, 3); NaN where missing.
-        time: The time of each frame, s.
-
-    Returns:
-        The values of the metrics, by name.
+    (Umeyama, PAMI 1991)
     """
-    lengths_mm = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(joints.astype(float)))
-    deviations_mm = np.where(lengths_mm.count(0) > 1, lengths_mm.std(0), np.nan)
-    return {
-        "bone_sd_mm": MetricValues(deviations_mm[None]),
-        "pose_accel_m_s2": MetricValues(derivative_magnitude(joints, time, 2)),
-        "pose_jerk_m_s3": MetricValues(derivative_magnitude(joints, time, 3)),
-    }
+    return pa_mpjpe(case.joints_3d, case.true_3d)
 
 
-def read_repair_flags(path: File, n_frames: int) -> dict[str, FrameMask]:
-    """Read in which frames the refinement has repaired its input.
+@POSE_METRICS.define("n_mpjpe_mm", "N-MPJPE", "mm")
+def _n_mpjpe(case: PoseCase) -> np.ndarray:
+    """MPJPE after the least-squares scale of each frame.
 
-    Args:
-        path: A pose_k.h5.
-        n_frames: Its number of frames.
-
-    Returns:
-        A mask of the frames for each of REPAIR_FLAGS; all false if the pose was not refined.
+    (Rhodin et al., CVPR 2018)
     """
-    if repairs := read_repairs(path):
-        return {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
-    return dict.fromkeys(REPAIR_FLAGS, np.zeros(n_frames, bool))
+    return n_mpjpe(case.joints_3d, case.true_3d)
 
 
-def write_pose_metrics(
-    path: File,
-    poses: Sequence[Pose],
-    repair_flags: Sequence[Mapping[str, FrameMask]],
-    truth: GroundTruth,
-    keypoints: Points2D,
-    provenance: Provenance,
-) -> None:
-    """Compute all POSE_METRICS of every cycle, and write them to pose_scores.h5.
+@POSE_METRICS.define("accel_mm", "Acceleration error", "mm/frame²", span=3)
+def _acceleration_error_per_frame(case: PoseCase) -> np.ndarray:
+    """Mean error of the joints' acceleration.
+
+    (Kanazawa et al., CVPR 2019)
+    """
+    time_in_frames = case.time * frame_rate(case.time)
+    return _MM_PER_M * derivative_magnitude(case.residuals_3d, time_in_frames, 2)
+
+
+@POSE_METRICS.define("accel_m_s2", "Acceleration error", "m/s²", digits=2, span=3)
+def _acceleration_error(case: PoseCase) -> np.ndarray:
+    """The same in m/s², to compare videos with different frame rates."""
+    return derivative_magnitude(case.residuals_3d, case.time, 2)
+
+
+@POSE_METRICS.define("path_mm", "Path error", "mm")
+def _path_error(case: PoseCase) -> np.ndarray:
+    """Mean distance of the hips from their true path, if both paths have the same mean."""
+    # A constant offset is no error, because the distance from the camera is ambiguous without the
+    # person's size.
+    root_residuals = subtract_mean(case.residuals_3d[:, HIPS].mean(1, keepdims=True), 0)
+    return np.where(np.isnan(_mpjpe(case)), np.nan, _MM_PER_M * norm(root_residuals))
+
+
+@POSE_METRICS.define("pck_150_percent", "PCK at 150 mm", "%", better="higher")
+def _pck(case: PoseCase) -> np.ndarray:
+    """Percentage of the joints within 150 mm of the truth, relative to the hips.
+
+    (Mehta et al., 3DV 2017)
+    """
+    return _percent_correct(_mpjpe(case), _PCK_MM)
+
+
+@POSE_METRICS.define("auc_150_percent", "AUC to 150 mm", "%", better="higher")
+def _auc(case: PoseCase) -> np.ndarray:
+    """Mean of PCK at 0, 5, ..., 150 mm."""
+    return _percent_correct(_mpjpe(case), *range(0, _PCK_MM + 1, _AUC_STEP_MM))
+
+
+@POSE_METRICS.define("flexion_deg", "Flexion error", "degrees")
+def _flexion_error(case: PoseCase) -> np.ndarray:
+    """Mean absolute error of the flexion of hips, knees and elbows."""
+    angles, true_angles = joint_angles(case.joints_3d), joint_angles(case.true_3d)
+    return angle_differences(angles["flexion"], true_angles["flexion"])
+
+
+@POSE_METRICS.define("motion_px", "Motion error", "px", digits=3, span=2)
+def _motion_error(case: PoseCase) -> np.ndarray:
+    """Mean error of the joints' motion in the image, from frame to frame."""
+    return norm(np.diff(case.residuals_2d, axis=0))
+
+
+@POSE_METRICS.define("error_2d_px", "2D error", "px", digits=2)
+def _error_2d(case: PoseCase) -> np.ndarray:
+    """Mean distance of the joints from the ground truth in the image."""
+    return norm(case.residuals_2d)
+
+
+@POSE_METRICS.define("pck_2d_percent", "2D PCK", "%", better="higher")
+def _pck_2d(case: PoseCase) -> np.ndarray:
+    """Percentage of the joints with a 2D error of up to 10 % of the person's size.
+
+    (After Yang and Ramanan, PAMI 2013)
+    """
+    return _percent_correct(_error_2d(case), _PCK_2D_FRACTION * person_height(case.true_2d))
+
+
+@POSE_METRICS.define("pose_detections_px", "Pose from detections", "px", digits=2)
+def _distance_from_keypoints(case: PoseCase) -> np.ndarray:
+    """Mean distance of the joints from the repaired 2D keypoints. It needs no ground truth."""
+    return norm(case.joints_2d.astype(float) - case.keypoints)
+
+
+@POSE_METRICS.define("bone_sd_mm", "Bone variation", "mm", span=None)
+def _bone_variation(case: PoseCase) -> np.ndarray:
+    """Mean standard deviation of a bone's length over time. It needs no ground truth."""
+    lengths = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(case.joints_3d.astype(float)))
+    return np.where(lengths.count(0) > 1, lengths.std(0), np.nan)[None]
+
+
+@POSE_METRICS.define("pose_accel_m_s2", "Acceleration", "m/s²", digits=2, span=3)
+def _acceleration(case: PoseCase) -> np.ndarray:
+    """Mean acceleration of the joints, relative to the hips. It needs no ground truth."""
+    return derivative_magnitude(case.joints_3d, case.time, 2)
+
+
+@POSE_METRICS.define("pose_jerk_m_s3", "Jerk", "m/s³", span=4)
+def _jerk(case: PoseCase) -> np.ndarray:
+    """Mean jerk of the joints: how much the pose trembles. It needs no ground truth.
+
+    (Flash and Hogan, J. Neurosci. 1985)
+    """
+    return derivative_magnitude(case.joints_3d, case.time, 3)
+
+
+@dataclass(frozen=True)
+class PoseScores:
+    """The metrics of the poses of all cycles.
+
+    Attributes:
+        has_person: False if nobody was detected.
+        scored: The frames that have both a 3D estimate and a 3D ground truth.
+        metrics: For each pose, POSE_METRICS by name.
+        repair_flags: For each pose, the frames that have each of REPAIR_FLAGS.
+    """
+
+    has_person: bool
+    scored: FrameMask
+    metrics: Sequence[Mapping[str, MetricValues]]
+    repair_flags: Sequence[Mapping[str, FrameMask]]
+
+
+def score_poses(
+    poses: Sequence[RefinedPose], truth: GroundTruth, keypoints: Keypoints
+) -> PoseScores:
+    """Compute all POSE_METRICS of every cycle.
 
     Only the joints that the first estimate has are evaluated, so that the cycles are comparable.
 
     Args:
-        path: The file to write.
         poses: The first estimate, and the pose after each refinement.
-        repair_flags: The result of `read_repair_flags` for each pose.
         truth: The true joints.
-        keypoints: The detected keypoints in px, shape (T, 14, 2); NaN where missing.
-        provenance: Is stored in the new file.
+        keypoints: The detected keypoints. All poses are compared with them after the last repair.
+
+    Returns:
+        The values for each frame and joint.
 
     Raises:
         InputError: A later pose lacks joints of the first estimate. Or the ground truth has another
             number of frames, or is for images of another size.
     """
-    has_estimate = poses[0].estimated[:, None]
-    estimated_3d = is_finite(poses[0].joints_3d) & has_estimate
-    estimated_2d = is_finite(poses[0].joints_2d) & has_estimate
-    for k, pose in enumerate(poses):
-        name = f"the pose of cycle {k}"
+    first = poses[0].pose
+    estimated_3d = is_finite(first.joints_3d) & first.estimated[:, None]
+    estimated_2d = is_finite(first.joints_2d) & first.estimated[:, None]
+    for k, refined in enumerate(poses):
+        pose, where = refined.pose, f"the pose of cycle {k}"
         shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
-        problem = f"{name} has the shape {shape}, but the ground truth has {true_shape}"
-        check(shape == true_shape, path, problem)
+        check(shape == true_shape, where, f"its shape is {shape}, but the truth's {true_shape}")
         is_complete = is_finite(pose.joints_2d[estimated_2d]).all()
         is_complete &= is_finite(pose.joints_camera[estimated_3d]).all()
-        check(is_complete, path, f"{name} lacks joints that the first estimate has")
+        check(is_complete, where, "it lacks joints that the first estimate has")
     true_2d = truth.metro_joints_2d()
-    _check_person_size(true_2d, keypoints)
+    detected = keypoints.apply_repairs(poses[-1].repairs).detected_joints()
+    _check_person_size(true_2d, detected)
 
-    evaluated = is_finite(truth.joints_3d) & estimated_3d
+    def score(pose: Pose) -> dict[str, MetricValues]:
+        joints_3d = mask_points(pose.joints_camera, estimated_3d)
+        joints_2d = mask_points(pose.joints_2d, estimated_2d)
+        case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
+        return {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}
+
+    return PoseScores(
+        has_person=bool(first.estimated.any()),
+        scored=np.all((is_finite(truth.joints_3d) & estimated_3d)[:, HIPS], axis=1),
+        metrics=[score(refined.pose) for refined in poses],
+        repair_flags=[_flag_repairs(refined.repairs, len(truth.time)) for refined in poses],
+    )
+
+
+def write_pose_scores(path: File, scores: PoseScores, provenance: Provenance) -> None:
+    """Write pose_scores.h5.
+
+    Args:
+        path: The file to write.
+        scores: The result of `score_poses`.
+        provenance: Is stored in the new file.
+    """
     with hdf5.create(path, provenance) as h5:
-        h5.attrs["has_person"] = has_estimate.any()
-        hdf5.add(h5, "scored", np.all(evaluated[:, HIPS], axis=1), axes="frame")
-        for k, pose in enumerate(poses):
+        h5.attrs["has_person"] = scores.has_person
+        hdf5.add(h5, "scored", scores.scored, axes="frame")
+        for k, results in enumerate(scores.metrics):
             group = h5.create_group(f"pose_{k}")
-            for flag, frames in repair_flags[k].items():
+            for flag, frames in scores.repair_flags[k].items():
                 hdf5.add(group, flag, frames, axes="frame")
-            joints_3d = mask_points(pose.joints_camera, estimated_3d)
-            joints_2d = mask_points(pose.joints_2d, estimated_2d)
-            results = compute_3d_metrics(joints_3d, truth.joints_3d, truth.time)
-            results |= compute_2d_metrics(joints_2d, true_2d, keypoints)
-            results |= compute_plausibility_metrics(joints_3d, truth.time)
             for metric in POSE_METRICS:
                 columns = METRO_14.joints if metric.span else _BONE_NAMES
                 axes = ("frame", "joint") if metric.span else ("sequence", "bone")
                 add_metric(group, metric, results[metric.name], columns, axes)
 
 
-def _percent_correct(errors: Errors, *thresholds: float) -> MetricValues:
+def _flag_repairs(repairs: Repairs | None, n_frames: int) -> dict[str, FrameMask]:
+    """Find the frames that have each of REPAIR_FLAGS; none if the pose was not repaired."""
+    if repairs is None:
+        return dict.fromkeys(REPAIR_FLAGS, np.zeros(n_frames, bool))
+    return {"repaired": repairs.repaired, "masked": np.any(repairs.outliers, axis=1)}
+
+
+def _percent_correct(errors: Errors, *thresholds: float) -> Errors:
     """For each error, the percentage of the thresholds that it does not exceed; NaN stays NaN."""
-    return MetricValues(100 * np.heaviside(np.array(thresholds) - errors[..., None], 1).mean(-1))
+    return np.asarray(100 * np.heaviside(np.array(thresholds) - errors[..., None], 1).mean(-1))
 
 
 def _check_person_size(true: Points2D, keypoints: Points2D) -> None:

@@ -14,46 +14,6 @@ from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
 # In the order of the table's columns.
 METRICS = (*POSE_METRICS, *FLOW_METRICS)
 METRICS_BY_NAME = {metric.name: metric for metric in METRICS}
-# These texts are kept apart from the metrics, so that editing them recomputes no values.
-DESCRIPTIONS = {
-    "mpjpe_mm": "mean distance of the joints from the ground truth, relative to the hips",
-    "pa_mpjpe_mm": "MPJPE after the best rotation, translation and scale of each frame",
-    "n_mpjpe_mm": "MPJPE after the best scale of each frame",
-    "accel_mm": "mean error of the joints' acceleration",
-    "accel_m_s2": "the same in m/s², to compare videos with different frame rates",
-    "path_mm": "mean distance of the hips from their true path, if both paths have the same mean",
-    "pck_150_percent": "percentage of joints within 150 mm of the truth, relative to the hips",
-    "auc_150_percent": "mean of PCK at 0, 5, ..., 150 mm",
-    "flexion_deg": "mean error of the flexion of hips, knees and elbows",
-    "motion_px": "mean error of the joints' motion in the image, from frame to frame",
-    "error_2d_px": "mean distance of the joints from the ground truth in the image",
-    "pck_2d_percent": "percentage of the joints with a 2D error up to 10 % of the person's height",
-    "pose_detections_px": "mean distance of the joints from the 2D keypoints in the image",
-    "bone_sd_mm": "how much the lengths of bones vary over time: mean standard deviation",
-    "pose_accel_m_s2": "mean acceleration of the joints, relative to the hips",
-    "pose_jerk_m_s3": "mean jerk of the joints: how much the pose trembles",
-    "epe_px": "mean end-point error of the flow at the joints of the ground truth",
-    "epe_height_percent": "the same in percent of the person's height",
-    "epe_person_px": "mean end-point error on the person, where the true flow is known",
-    "epe_border_px": "the same near the outline of the person, on both sides",
-    "epe_background_px": "the same outside the person",
-    "epe_everywhere_px": "the same for all pixels",
-    "epe_matched_px": "the same for the pixels that the next frame shows, too",
-    "epe_unmatched_px": "the same for the pixels that are hidden in the next frame, or outside it",
-    "epe_below_1_percent": "percentage of all pixels with an end-point error below 1 px",
-    "epe_below_3_percent": "percentage of all pixels with an end-point error below 3 px",
-    "epe_below_5_percent": "percentage of all pixels with an end-point error below 5 px",
-    "fl_percent": "percentage of all pixels with an error above 3 px and 5 % of their motion",
-    "photometric_error": "mean difference on the person between a frame and the next one, warped "
-    "back by the flow. The adaptation itself looks at this error, so a lower one is no proof",
-    "network_epe_px": "EPE at the joints of the finetuned network's own flow, before it is fused",
-    "network_epe_person_px": "the same on the person",
-    "network_photometric_error": "the photometric error of that flow",
-    "epe_reference": "the end-point error as in the authors' code: the flow is read at the nearest "
-    "pixel, joints on the same pixel count once, and the sum is divided by 32 joints",
-    "pose_flow_px": "mean distance between the joints' motion in the image and the flow there",
-    "pose_flow_height_percent": "the same in percent of the person's height",
-}
 # Tables show each of these metrics only if some sequence lacks the one that it substitutes for.
 SUBSTITUTE_FOR = {
     "error_2d_px": "mpjpe_mm",

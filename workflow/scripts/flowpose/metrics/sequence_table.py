@@ -11,7 +11,6 @@ from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import format_markdown_table, write_csv
 from flowpose.metrics.pose import REPAIR_FLAGS
 from flowpose.metrics.sequence import (
-    DESCRIPTIONS,
     METRICS,
     MetricFiles,
     read_sequence_metrics,
@@ -20,14 +19,14 @@ from flowpose.metrics.sequence import (
 
 # The columns that count frames, and what they count. Counts of repairs are left out if all are 0.
 _REPAIR_COUNTS = {f"n_{flag}": description for flag, description in REPAIR_FLAGS.items()}
-_COUNTS = {
-    "n_frames": "frames that are used",
-    "n_scored": "frames with a score for the 3D pose; the others lack ground truth or an estimate",
+COUNTS = {
+    "n_frames": "Frames that are used.",
+    "n_scored": "Frames with a score for the 3D pose; the others lack ground truth or an estimate.",
     **_REPAIR_COUNTS,
 }
-_DIRECTION_NOTES = {"lower": "", "higher": "; higher is better"}
-_COLUMN_DESCRIPTIONS = _COUNTS | {
-    metric.name: DESCRIPTIONS[metric.name] + _DIRECTION_NOTES[metric.better] for metric in METRICS
+_DIRECTION_NOTES = {"lower": "", "higher": " Higher is better."}
+_COLUMN_DESCRIPTIONS = COUNTS | {
+    metric.name: metric.definition[0] + _DIRECTION_NOTES[metric.better] for metric in METRICS
 }
 _HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
@@ -68,7 +67,7 @@ def build_table(
     shown = select_table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})
     hidden_columns = [metric.name for metric in METRICS if metric not in shown]
 
-    aggregations = dict.fromkeys(_COUNTS, "sum") | {metric.name: "mean" for metric in METRICS}
+    aggregations = dict.fromkeys(COUNTS, "sum") | {metric.name: "mean" for metric in METRICS}
     means = table.groupby("cycle", as_index=False).agg(aggregations).assign(sequence="mean")
     missing = pd.DataFrame(
         {"sequence": name, "missing": reason} for name, reason in left_out.items()
@@ -152,7 +151,7 @@ def _read_rows(sequence: str, files: MetricFiles) -> list[dict[str, object]]:
 
 def _tidy(table: pd.DataFrame) -> pd.DataFrame:
     """Put the columns in order, and make the counts integers."""
-    table = table.astype({name: "Int64" for name in ("cycle", *_COUNTS) if name in table})
+    table = table.astype({name: "Int64" for name in ("cycle", *COUNTS) if name in table})
     return table[[name for name in _COLUMNS if name in table]]
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain, product
+from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -132,6 +133,49 @@ class Variant:
     compared_with: str | None
     cycle: int
     files: Mapping[str, MetricFiles]
+
+
+def list_cycles(files: Mapping[str, MetricFiles]) -> list[Variant]:
+    """Make each cycle a row of a table, to compare it with cycle 0.
+
+    Args:
+        files: The files of each sequence, by its name.
+
+    Returns:
+        The rows for `build_ablation_table`.
+    """
+    return [
+        Variant(
+            name=f"cycle {k}",
+            compared_with="cycle 0" if k else None,
+            cycle=k,
+            files={name: MetricFiles(item.poses, [item.flows[k]]) for name, item in files.items()},
+        )
+        for k in range(len(next(iter(files.values())).flows))
+    ]
+
+
+def list_variants(
+    rows: Sequence[Mapping[str, Any]],
+    sequences: Sequence[str],
+    poses: Sequence[File],
+    flows: Sequence[File],
+) -> list[Variant]:
+    """Group the flat lists of a rule's input files by row and sequence.
+
+    Args:
+        rows: The `name`, `compared_with` and `cycle` of each row.
+        sequences: The names of the sequences.
+        poses: The pose_scores.h5 of all sequences of a row, then those of the next one. The first
+            two rows share theirs, which are listed once.
+        flows: The flow_scores_k.h5 in the same order, for all rows.
+
+    Returns:
+        The rows for `build_ablation_table`.
+    """
+    all_poses = [*poses[: len(sequences)], *poses]
+    files = iter([MetricFiles(pose, [flow]) for pose, flow in zip(all_poses, flows, strict=True)])
+    return [Variant(**row, files={name: next(files) for name in sequences}) for row in rows]
 
 
 def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:

@@ -1,6 +1,6 @@
 """Finetuning RAFT toward the motion of a skeleton (docs/paper.md, 7 and 8)."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import numpy as np
 import torch
@@ -10,12 +10,11 @@ from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import Flow, Frames, Pixels
-from flowpose.flow.raft.finetuning import FinetuneConfig, cache_on_disk, train
+from flowpose.flow.raft.finetuning import TrainingOptions, train
 from flowpose.flow.raft.padding import as_images, pad_image, unpad, upload
 from flowpose.flow.raft.training import predict_flow, should_recompute
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.geometry.vectors import mask_points
-from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.types.pose import Pose
 
 # The authors' settings.
@@ -35,52 +34,40 @@ _BONES_2D = METRO_AND_NOSE.bones(
 _MIN_CONFIDENCE = 0.6
 
 
-def adapt(
-    model: RAFT, frames: Frames, pose: Pose, config: FinetuneConfig, *, updates: int
-) -> tuple[Float[np.ndarray, "epochs pairs"], Iterator[Flow]]:
-    """Finetune all of RAFT toward its own flow with a skeleton's motion drawn over it.
-
-    That flow is estimated with BatchNorm in training mode (docs/paper.md, B9).
+def draw_target(flow: Flow, pose: Pose, t: int) -> Flow:
+    """Draw the motion of a pose over the flow of a pair of frames.
 
     Args:
-        model: RAFT, which is changed in place. It must have the weights from before the first
-            epoch, even if the run is resumed.
-        frames: The T frames of the sequence.
-        pose: The pose in these frames.
-        config: The number of epochs, the checkpoints and the memory.
-        updates: Number of recurrent updates.
+        flow: The estimated flow of the pair, px. It is not changed.
+        pose: The pose in all frames. If it comes from 2D keypoints alone, these are drawn.
+        t: The number of the pair.
 
     Returns:
-        The loss before each step, px, and the T-1 flows of the finetuned network, px.
+        The target of the finetuning, px.
     """
-    estimated = estimate_flow(model.train(), frames, updates=updates)
-    flows = cache_on_disk(({"flow": flow} for flow in estimated), len(frames) - 1, config)["flow"]
-
-    def draw_target(t: int) -> Flow:
-        keypoints = pose.keypoints_with_confidence
-        if keypoints is not None:
-            return _draw_keypoint_target(flows[t], keypoints[t], keypoints[t + 1])
-        return draw_skeleton_target(flows[t], pose.joints_2d[t], pose.joints_2d[t + 1])
-
-    losses = finetune_toward(model, frames, draw_target, config, updates=updates)
-    return losses, estimate_flow(model, frames, updates=updates)
+    keypoints = pose.keypoints_with_confidence
+    if keypoints is not None:
+        return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1])
+    return draw_skeleton_target(flow, pose.joints_2d[t], pose.joints_2d[t + 1])
 
 
 def finetune_toward(
     model: RAFT,
     frames: Frames,
     target: Callable[[int], Flow],
-    config: FinetuneConfig,
+    options: TrainingOptions,
     *,
+    epochs: int,
     updates: int,
-) -> Float[np.ndarray, "{config.epochs} {len(frames)-1}"]:
+) -> Float[np.ndarray, "{epochs} {len(frames)-1}"]:
     """Train all of RAFT with the smooth L1 loss, and with BatchNorm in training mode.
 
     Args:
         model: RAFT, which is changed in place.
         frames: The T frames of the sequence.
         target: Returns the flow that pair t should have, px.
-        config: The number of epochs, the checkpoints and the memory.
+        options: The checkpoints and the memory.
+        epochs: Number of passes over all pairs, in order. A checkpoint follows each.
         updates: Number of recurrent updates.
 
     Returns:
@@ -88,7 +75,7 @@ def finetune_toward(
     """
     device = next(model.parameters()).device
     image_shape = frames[0].shape[:2]
-    recompute = should_recompute(device, image_shape, updates=updates, memory_mb=config.memory_mb)
+    recompute = should_recompute(device, image_shape, updates=updates, memory_mb=options.memory_mb)
 
     def load_pair(t: int) -> tuple[Tensor, Tensor, Tensor]:
         return (
@@ -107,10 +94,16 @@ def finetune_toward(
     adam = torch.optim.Adam(model.parameters(), _LEARNING_RATE, fused=False)
     n_pairs = len(frames) - 1
     losses = train(
-        model.train(), adam, config, n_pairs, load_pair=load_pair, compute_loss=compute_loss
+        model.train(),
+        adam,
+        options,
+        n_steps=epochs * n_pairs,
+        checkpoint_interval=n_pairs,
+        load_example=lambda step: load_pair(step % n_pairs),
+        compute_loss=compute_loss,
     )
     model.eval()
-    return losses
+    return losses.reshape(epochs, n_pairs)
 
 
 def draw_skeleton_target(

@@ -1,7 +1,5 @@
 """The paper's energy of a pose, as a loss for PyTorch (docs/paper.md, 4, 5 and 12)."""
 
-from dataclasses import dataclass
-
 import numpy as np
 import torch
 from jaxtyping import Bool, Float
@@ -12,6 +10,7 @@ from flowpose.arrays import Flows, Joints3D, Points2D
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop
 from flowpose.paper.sampling import FlowSampler
+from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints
 
 _BONE_STARTS, _BONE_ENDS = torch.tensor(LENGTH_BONES).T
@@ -19,27 +18,6 @@ _BONE_STARTS, _BONE_ENDS = torch.tensor(LENGTH_BONES).T
 JointsTensor = Float[Tensor, "T 14 3"]  # m
 CameraTensor = Float[Tensor, "T 3"]  # scale s and shift (tx, ty) of a weak-perspective camera
 Scalar = Float[Tensor, ""]
-
-
-@dataclass(frozen=True)
-class PoseWeights:
-    """Weights of the terms of the energy. The defaults are the paper's.
-
-    Attributes:
-        prior: Keeps the joints near the first estimate.
-        temporal: Penalises the motion of the joints between frames.
-        bones: Keeps the lengths of the bones constant.
-        camera: Penalises changes of the camera between frames.
-        keypoints: Pulls the projected joints to the detected keypoints.
-        flow: Makes the projected joints move with the optical flow.
-    """
-
-    prior: float = 400.0
-    temporal: float = 300.0
-    bones: float = 10000.0
-    camera: float = 0.1
-    keypoints: float = 0.01
-    flow: float = 0.01
 
 
 class PaperEnergy:
@@ -62,7 +40,7 @@ class PaperEnergy:
         crop: Crop,
         keypoints: Keypoints,
         flows: Flows,
-        weights: PoseWeights,
+        weights: PaperWeights,
     ) -> None:
         self._initial_joints = torch.tensor(initial_joints, dtype=torch.float32)
         self._keypoints = torch.tensor(np.nan_to_num(keypoints.joints_2d), dtype=torch.float64)
@@ -97,7 +75,7 @@ class PaperEnergy:
             camera: The parameters s, tx, ty of each frame.
 
         Returns:
-            The residuals, by the names of `PoseWeights`. They have a row for each frame, or for
+            The residuals, by the names of `PaperWeights`. They have a row for each frame, or for
             each pair of frames if they are differences over time.
         """
         joints_2d = self._project(joints, camera)
@@ -137,7 +115,7 @@ class PaperEnergy2D:
         keypoints: Points2D,
         has_person: Bool[np.ndarray, "T"],
         flows: Flows,
-        weights: PoseWeights,
+        weights: PaperWeights,
     ) -> None:
         self._keypoints = torch.tensor(keypoints, dtype=torch.float64)
         self._pair_has_person = torch.tensor(has_person[:-1] & has_person[1:])[:, None]

@@ -5,15 +5,12 @@ from collections.abc import Iterator
 import torch
 from torchvision.models.optical_flow import RAFT
 
-from flowpose._utils.devices import Precision
 from flowpose.arrays import Flow, Frames
 from flowpose.flow.raft.padding import as_array, as_images, pad_image, unpad
 from flowpose.flow.raft.training import predict_flow
 
 
-def estimate_flow(
-    model: RAFT, frames: Frames, *, updates: int, precision: Precision = "exact"
-) -> Iterator[Flow]:
+def estimate_flow(model: RAFT, frames: Frames, *, updates: int) -> Iterator[Flow]:
     """Estimate the flow from each frame to the next, without forward-backward errors.
 
     Args:
@@ -21,12 +18,10 @@ def estimate_flow(
             before a finetuning (docs/paper.md, B9).
         frames: The T frames of the sequence, RGB.
         updates: Number of recurrent updates.
-        precision: Must be "exact", which is float32.
 
     Yields:
         The T-1 flows, px.
     """
-    assert precision == "exact"
     device = next(model.parameters()).device
     image_shape = frames[0].shape[:2]
     for t in range(len(frames) - 1):

@@ -1,75 +1,45 @@
 """Refining a pose by minimising the paper's energy with Adam (docs/paper.md, 5 and 12)."""
 
 import math
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from typing import Any
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 import numpy as np
 import torch
 from jaxtyping import Float
 from torch import Tensor
 
-from flowpose._utils.streams import Stream
-from flowpose.arrays import FbErrorMap, Flows, Points2D, Points3D, Progress, Times
+from flowpose.arrays import Flows, Points2D, Points3D, Progress
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera, solve_translation
-from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
-from flowpose.paper.energy import PaperEnergy, PaperEnergy2D, PoseWeights
-from flowpose.types.flow import BackgroundFlow
+from flowpose.paper.energy import PaperEnergy, PaperEnergy2D
+from flowpose.settings import PaperSettings
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
-
-@dataclass(frozen=True)
-class AdamOptions:
-    """Options of the minimisation. The defaults are the paper's.
-
-    Attributes:
-        steps: Maximum number of steps.
-        learning_rate: Adam's learning rate.
-        stop_decimals: The loss counts as unchanged if it is equal to this many decimals.
-        stop_patience: Stop when the loss has not changed for this many steps. 0 never stops early.
-    """
-
-    steps: int = 1500
-    learning_rate: float = 1e-3
-    stop_decimals: int = 4
-    stop_patience: int = 10
+# Adam stops when the loss has been equal to this many decimals for this many steps.
+_STOP_DECIMALS = 4
+_STOP_PATIENCE = 10
 
 
-def refine_pose(
+def refine_joints_3d(
     estimate: Pose,
     keypoints: Keypoints,
     flows: Flows,
     camera: PinholeCamera,
-    time: Times,
-    *,
-    weights: Mapping[str, float],
-    fb_errors: Stream[FbErrorMap] | None = None,
-    background: BackgroundFlow | None = None,
-    header: FramesHeader | None = None,
+    settings: PaperSettings,
     progress: Progress = iter,
-    **options: Any,
 ) -> RefinedPose:
-    """Refine a pose and its weak-perspective camera against the flow, as the authors' code does.
-
-    If the estimate comes from 2D keypoints alone, these are refined instead. The signature is that
-    of the default method's `refine_pose`, so that the workflow can call either.
+    """Refine a pose and its weak-perspective camera against the flow.
 
     Args:
         estimate: The first estimate of the pose in T frames.
         keypoints: The detections in these frames, px.
         flows: The T-1 flows, px.
         camera: Used only afterwards, to find the root translation of the refined pose.
-        time: Not used.
-        weights: The fields of `PoseWeights` that differ from the paper's.
-        fb_errors: Not used.
-        background: Not used.
-        header: Not used.
+        settings: The weights of the energy, and Adam's steps.
         progress: Shows the progress of the steps.
-        **options: The fields of `AdamOptions` that differ from the paper's.
 
     Returns:
         The refined pose, and the loss before each step.
@@ -78,18 +48,13 @@ def refine_pose(
         InputError: The loss is not finite, or a joint is where the authors' code cannot read the
             flow.
     """
-    adam_options = AdamOptions(**options)
-    pose_weights = PoseWeights(**weights)
-    if estimate.keypoints_with_confidence is not None:
-        return _refine_joints_2d(estimate, flows, pose_weights, adam_options, progress)
-
     weak_camera = estimate.weak_camera
     if weak_camera is None:
         weak_camera = fit_weak_perspective(estimate.joints_3d, estimate.joints_2d)
     initial_joints = estimate.joints_3d.astype(np.float32)
-    energy = PaperEnergy(initial_joints, weak_camera.crop, keypoints, flows, pose_weights)
+    energy = PaperEnergy(initial_joints, weak_camera.crop, keypoints, flows, settings.weights)
     initial = [initial_joints, weak_camera.parameters.astype(np.float32)]
-    (joints_3d, parameters), losses = _minimize(energy, initial, adam_options, progress)
+    (joints_3d, parameters), losses = _minimize(energy, initial, settings, progress)
 
     weak_camera = replace(weak_camera, parameters=parameters)
     joints_2d = weak_camera.project(joints_3d)
@@ -124,16 +89,29 @@ def fit_weak_perspective(joints_3d: Points3D, joints_2d: Points2D) -> WeakCamera
     return WeakCamera(np.column_stack([scale, shift]).astype(np.float32), crop)
 
 
-def _refine_joints_2d(
-    estimate: Pose, flows: Flows, weights: PoseWeights, options: AdamOptions, progress: Progress
+def refine_joints_2d(
+    estimate: Pose, flows: Flows, settings: PaperSettings, progress: Progress = iter
 ) -> RefinedPose:
-    """Refine 2D joints, so that they move with the flow and stay near their detections."""
+    """Refine 2D joints, so that they move with the flow and stay near their detections.
+
+    Args:
+        estimate: A pose that comes from 2D keypoints alone.
+        flows: The T-1 flows, px.
+        settings: The weights of the energy, and Adam's steps.
+        progress: Shows the progress of the steps.
+
+    Returns:
+        The pose with the refined 2D joints, and the loss before each step.
+
+    Raises:
+        InputError: The loss is not finite.
+    """
     assert estimate.keypoints_with_confidence is not None
     detections = estimate.keypoints_with_confidence.astype(np.float64)
     keypoints, confidence = detections[..., :2], detections[..., 2:]
     is_detected = confidence > 0
-    energy = PaperEnergy2D(keypoints, np.any(is_detected, axis=(1, 2)), flows, weights)
-    (refined,), losses = _minimize(energy, [keypoints], options, progress)
+    energy = PaperEnergy2D(keypoints, np.any(is_detected, axis=(1, 2)), flows, settings.weights)
+    (refined,), losses = _minimize(energy, [keypoints], settings, progress)
 
     correction = np.where(is_detected, refined - keypoints, 0)
     pose = replace(
@@ -147,29 +125,28 @@ def _refine_joints_2d(
 def _minimize(
     energy: Callable[..., Tensor],
     initial: Sequence[np.ndarray],
-    options: AdamOptions,
+    settings: PaperSettings,
     progress: Progress = iter,
 ) -> tuple[list[np.ndarray], Float[np.ndarray, "steps"]]:
     """Minimise `energy(*variables)`. Return the final variables, and the loss before each step."""
     variables = [torch.tensor(values, requires_grad=True) for values in initial]
-    optimizer = torch.optim.Adam(variables, lr=options.learning_rate)
+    optimizer = torch.optim.Adam(variables, lr=settings.learning_rate)
     remedy = "lower paper.learning_rate or paper.weights"
     losses: list[float] = []
-    for step in progress(range(1, options.steps + 1)):
+    for step in progress(range(1, settings.steps + 1)):
         optimizer.zero_grad()
         loss = energy(*variables)
         losses.append(loss.item())
         check(math.isfinite(losses[-1]), "pose", f"the energy is not finite at step {step}", remedy)
         loss.backward()
         optimizer.step()
-        if _has_converged(losses, options):
+        if _has_converged(losses):
             break
     return [variable.detach().numpy() for variable in variables], np.array(losses)
 
 
-def _has_converged(losses: list[float], options: AdamOptions) -> bool:
+def _has_converged(losses: list[float]) -> bool:
     """Apply the authors' stopping rule: the rounded loss has not changed in the last steps."""
-    if options.stop_patience == 0 or len(losses) <= options.stop_patience:
+    if len(losses) <= _STOP_PATIENCE:
         return False
-    recent = losses[-(options.stop_patience + 1) :]
-    return len({f"{loss:.{options.stop_decimals}f}" for loss in recent}) == 1
+    return len({f"{loss:.{_STOP_DECIMALS}f}" for loss in losses[-(_STOP_PATIENCE + 1) :]}) == 1

@@ -40,7 +40,6 @@ from flowpose.geometry.skeletons import (
 from flowpose.geometry.vectors import is_finite, mask_points, norm, root_relative
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.pose.feet import add_feet
-from flowpose.pose.lifting import lift_pose
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.types.estimates import (
     FRAME_COUNT_TOLERANCE,
@@ -72,7 +71,7 @@ _MAX_DISTANCE_FRACTION = 0.2
 _log = logging.getLogger(__name__)
 
 
-def assemble_estimates(
+def assemble_pose(
     joints: Joints | None, detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     """Make the first estimate of the pose, and the keypoints, for the frames that are used.
@@ -205,6 +204,9 @@ def _assemble_from_2d(
     detections: Detections, header: FramesHeader, camera: PinholeCamera
 ) -> tuple[Pose, Keypoints]:
     """Lift keypoints to a pose. Gaps are interpolated; joints that are never detected are NaN."""
+    # Only here, so that the estimates of other tools do not depend on our network.
+    from flowpose.pose.lifting import lift_pose
+
     # PoseTrack's neck, head and hips are not quite METRO's, but there is nothing better here.
     names = tuple(name.removesuffix("_posetrack") for name in detections.skeleton.joints)
     detections = replace(detections, skeleton=replace(detections.skeleton, joints=names))

@@ -5,6 +5,7 @@ each ankle, and rotated until its projection fits the keypoints. It has two angl
 and the rotation about the shank. For a lifted pose, a network corrects them (foot_network.py).
 """
 
+from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
@@ -23,7 +24,6 @@ from flowpose.geometry.vectors import (
     norm,
     normalize,
 )
-from flowpose.pose.foot_network import estimate_foot_directions
 from flowpose.types.pose import Keypoints, Pose
 
 # Ankle, heel and toe: forward and up from the ankle, in lengths of the shank. These are MediaPipe's
@@ -47,9 +47,17 @@ _SMOOTHING_SIGMA_S = 0.04
 # The foot of a runner rolls faster than that.
 _CROSSOVER_SIGMA_S = 0.15
 
+# `foot_network.estimate_foot_directions`. The first estimate does without it.
+FootNetwork = Callable[..., np.ndarray]
+
 
 def add_feet(
-    pose: Pose, keypoints: Keypoints, camera: PinholeCamera, time: Times, *, network: bool = False
+    pose: Pose,
+    keypoints: Keypoints,
+    camera: PinholeCamera,
+    time: Times,
+    *,
+    network: FootNetwork | None = None,
 ) -> Pose:
     """Add feet to a pose, and give it the confidence of its keypoints.
 
@@ -58,7 +66,7 @@ def add_feet(
         keypoints: Its keypoints in px of the frames, with or without feet.
         camera: The camera of the frames.
         time: The time of each frame, s, shape (T,).
-        network: Whether the network corrects the feet. It expects the errors of a lifted pose, and
+        network: The network that corrects the feet. It expects the errors of a lifted pose, and
             makes exact feet worse. It guesses an undetected foot, which else is at a right angle.
 
     Returns:
@@ -78,12 +86,14 @@ def _estimate_feet(
     keypoints: Float[np.ndarray, "T 18 3"],
     camera: PinholeCamera,
     time: Times,
-    network: bool,
+    network: FootNetwork | None,
 ) -> Float[np.ndarray, "T 4 3"]:
     """Estimate heels and toes, m from their ankles, from x, y and confidence of the keypoints."""
     pixels = mask_points(keypoints[:, _FOOT_JOINTS, :2], keypoints[:, _FOOT_JOINTS, 2] > 0)
     confidence = np.where(is_finite(pixels), keypoints[:, _FOOT_JOINTS, 2], 0).min(2).clip(0, 1)
-    directions = _run_network(joints, pixels, confidence, camera, time) if network else None
+    directions = (
+        _run_network(network, joints, pixels, confidence, camera, time) if network else None
+    )
     feet = []
     for side, ankle in enumerate(ANKLES):
         shank_axes = _compute_shank_axes(joints, side)
@@ -109,6 +119,7 @@ def _compute_shank_axes(joints: Joints3D, side: int) -> Float[np.ndarray, "T 3 3
 
 
 def _run_network(
+    network: FootNetwork,
     joints: Joints3D,
     pixels: Float[np.ndarray, "T 2 3 2"],
     confidence: Float[np.ndarray, "T 2"],
@@ -119,7 +130,7 @@ def _run_network(
     rays = camera.unproject(pixels.reshape(len(time), -1, 2))
     rays = normalize(np.pad(rays, ((0, 0), (0, 0), (0, 1)), constant_values=1)).reshape(-1, 2, 3, 3)
     landmarks = (rays[:, :, 1:] - rays[:, :, :1]) * norm(joints[:, ANKLES])[..., None, None]
-    return estimate_foot_directions(joints, landmarks, confidence, time)
+    return network(joints, landmarks, confidence, time)
 
 
 def _compute_angles(

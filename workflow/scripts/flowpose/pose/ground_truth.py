@@ -31,6 +31,8 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
     Raises:
         InputError: The labels are of another video, or the person has an impossible size.
     """
+    for remark in labels.remarks:
+        _log.info(remark)
     if labels.time is None:
         n_labels = len(labels.joints_3d)
         n_frames = header.video.n_frames

@@ -6,6 +6,7 @@ from typing import NamedTuple
 import numpy as np
 from jaxtyping import Float
 
+from flowpose._utils.rounding import choose_flow_unit
 from flowpose.arrays import FbErrorMap, Flow, Joints2D
 from flowpose.geometry.frames import FramesHeader
 
@@ -22,12 +23,22 @@ class FlowResult(NamedTuple):
     Attributes:
         flow: The flow from the first frame to the second in px, shape (H, W, 2).
         fb_error: Its forward-backward error in px, on a coarser grid. None if not computed.
-        network_flow: The finetuned network's own flow, before fusion. None without finetuning.
     """
 
     flow: Flow
     fb_error: FbErrorMap | None = None
-    network_flow: Flow | None = None
+
+    def round(self) -> "FlowResult":
+        """Round the flow and its error to the precision of flow_k.h5.
+
+        Returns:
+            The flow in multiples of 1/128 px, and the error with 11 significant bits.
+        """
+        unit = choose_flow_unit(self.flow)
+        flow = (np.rint(self.flow / unit) * unit).astype(np.float32)
+        if self.fb_error is None:
+            return FlowResult(flow)
+        return FlowResult(flow, self.fb_error.astype(np.float16).astype(np.float32))
 
 
 @dataclass(frozen=True)

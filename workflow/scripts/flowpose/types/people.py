@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import Indices, Joints2D
+from flowpose.arrays import Indices, Joints2D, Person
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
@@ -84,3 +84,18 @@ class People:
         rows = np.searchsorted(self.frames, header.index).clip(max=len(self.frames) - 1)
         flow = JointFlow.from_video_px(self.flow[rows], self.fb_error[rows], keypoints, header)
         return SparseFlow(flow, self.background.select_frames(frames))
+
+
+@dataclass(frozen=True)
+class Tracks:
+    """The people of a video as a source of estimates.
+
+    Attributes:
+        people: Everybody in the video.
+        source: Where they come from, for messages.
+        person: The one to use. None leaves the choice to the key `person`.
+    """
+
+    people: People
+    source: str
+    person: Person | None = None

@@ -1,10 +1,12 @@
 """The 3D pose and the 2D keypoints of one person in a sequence."""
 
 from dataclasses import dataclass, replace
+from typing import Any
 
 import numpy as np
 from jaxtyping import Bool, Float
 
+from flowpose._utils.rounding import round_joints
 from flowpose.arrays import FrameMask, Joints2D, Joints3D, Transform, Values, Vectors, Weights
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLE_OF, LIMB_GROUPS, METRO_14, swap_permutations
@@ -42,6 +44,8 @@ class Pose:
         camera_estimate: How the camera moves, and its estimated focal length. The 3D joints are in
             the axes of the first frame's camera, and the 2D joints in the moving frames. A first
             estimate has none, and is in the axes of each frame's camera.
+        height: The person's height to which the pose was scaled, m. None if the pose has the size
+            that its estimator has guessed.
     """
 
     joints_3d: Joints3D
@@ -57,6 +61,7 @@ class Pose:
     confidence: Float[np.ndarray, "T J"] | None = None
     camera_to_world: Transform | None = None
     camera_estimate: CameraEstimate | None = None
+    height: float | None = None
 
     @property
     def joints_camera(self) -> Joints3D:
@@ -89,6 +94,26 @@ class Pose:
         centred_m = subtract_mean(self.in_moving_camera().joints_3d[..., :2], axis=1)
         centred_px = subtract_mean(self.joints_2d, axis=1)
         return np.nansum(centred_m * centred_px, axis=(1, 2)) / np.nansum(centred_m**2, axis=(1, 2))
+
+    def round(self) -> "Pose":
+        """Round the joints far below their errors, to save disk and memory.
+
+        Returns:
+            A copy in multiples of 0.015 mm and 0.008 px, in single precision.
+        """
+        units = {
+            "joints_3d": "m",
+            "feet": "m",
+            "joints_2d": "px",
+            "fused_2d": "px",
+            "confidence": "",
+        }
+        rounded: dict[str, Any] = {
+            name: round_joints(values, unit)
+            for name, unit in units.items()
+            if (values := getattr(self, name)) is not None
+        }
+        return replace(self, **rounded)
 
     def move(self, camera: CameraEstimate) -> "Pose":
         """Apply the rotation and the position of a camera to the 3D joints and the feet.

@@ -7,13 +7,13 @@ from pathlib import Path
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File
+from flowpose.arrays import File, Points2D
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.io.images_file import ImageReader
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.pose import derivative_magnitude
-from flowpose.metrics.sequence import DESCRIPTIONS, METRICS_BY_NAME, SequenceMetrics
+from flowpose.metrics.sequence import METRICS_BY_NAME, SequenceMetrics
 from flowpose.viz.page import to_json_list, write_page
 from flowpose.viz.palette import COLOURS, LINE_WIDTHS, ORANGE, format_joint, format_series
 from flowpose.viz.scene import Scene
@@ -29,10 +29,14 @@ _CHART_METRICS = (
     "pose_detections_px",
     "pose_accel_m_s2",
 )
-_MOTION = Metric("motion", "Motion", "px/frame", digits=2)
-_DESCRIPTIONS = DESCRIPTIONS | {
-    "motion": "distance that the projected joints move to the next frame"
-}
+
+
+def _compute_motion(displacements: Points2D) -> np.ndarray:
+    """Distance that the projected joints move to the next frame."""
+    return norm(displacements)
+
+
+_MOTION = Metric("motion", "Motion", "px/frame", _compute_motion, digits=2)
 
 # The values of METRO_14's joints in each frame. The last column has their mean.
 JointCurves = Float[np.ndarray, "T 15"]
@@ -75,7 +79,7 @@ def write_comparison_page(
     charts = [
         {
             "title": metric.heading,
-            "summary": _DESCRIPTIONS[metric.name],
+            "summary": metric.definition[0],
             "digits": metric.digits,
             "values": {
                 COLOURS[series]: to_json_list(values.T, metric.digits)
@@ -124,7 +128,7 @@ def _compute_curves(
     is_estimated_pair = scene.estimated[1:] & scene.estimated[:-1]
     for series in scene.joints_2d:
         displacements = (scene.compute_displacements(series, t) for t in range(n_frames - 1))
-        distances = np.array([norm(displacement) for displacement in displacements])
+        distances = _MOTION.compute(np.array([*displacements]))
         if series != "truth":
             distances = mask_points(distances, is_estimated_pair)
         curves[series] = _to_curves(MetricValues(distances), n_frames, METRO_14.joints)

@@ -76,7 +76,8 @@ def draw_figure(
         *paths: The files to write, in the formats of their suffixes.
         title: The beginning of the title.
     """
-    image = preview.image
+    image, t, index = preview.image, preview.pair, scene.header.index
+    title += f": {scene.header.time[t]:.2f} s, frames {index[t]} to {index[t + 1]}"
     poses = {series: joints[preview.pair] for series, joints in scene.joints_2d.items()}
     # The flows are compared with the motion of the true joints, or else with that of the last pose.
     has_truth = "truth" in poses and is_finite(poses["truth"]).any()

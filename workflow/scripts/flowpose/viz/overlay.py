@@ -9,7 +9,8 @@ from flowpose.arrays import File, Pixels, RgbImage
 from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
-from flowpose.io.video.encoding import VideoSource, compute_slowdown, create_video
+from flowpose.io.video.encoding import compute_slowdown, create_video
+from flowpose.io.video.source import VideoSource
 from flowpose.kinematics.comparison import PoseComparison
 from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines
 

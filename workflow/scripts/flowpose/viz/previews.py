@@ -75,19 +75,20 @@ def choose_preview_pair(before: File, after: File, true_flow: File | None = None
 
 
 def extract_preview(
-    pair: int, frames: File, flows: Sequence[File], true_flow: File | None
+    frames: File, flows: Sequence[File], scores: Sequence[File], true_flow: File | None
 ) -> PreviewPair:
-    """Read one pair from the files of a sequence.
+    """Read the pair of `choose_preview_pair` from the files of a sequence.
 
     Args:
-        pair: The number of the pair.
         frames: frames.h5.
         flows: The flow_k.h5 of the cycles. The first and the last are read.
+        scores: Their flow_scores_k.h5.
         true_flow: true_flow.h5, if there is one.
 
     Returns:
         The pair's first frame and its flows.
     """
+    pair = choose_preview_pair(scores[0], scores[-1], true_flow)
     view = read_header(frames).view
     with (
         open_flows(flows[0]) as first_flows,
@@ -135,7 +136,7 @@ def read_preview(path: File) -> PreviewPair:
         return hdf5.read_fields(h5, PreviewPair, pair=int(h5.attrs["pair"]))
 
 
-def write_small_frames(
+def shrink_frames(
     path: File, frames: File, provenance: Provenance, progress: Progress = iter
 ) -> None:
     """Write small_frames.h5, for an `ImageReader`. The more frames there are, the smaller they get.

@@ -19,7 +19,7 @@ from flowpose.types.flow import FlowWithError
 BACKWARD_UPDATES = 2
 
 
-def estimate_flow(
+def estimate_raft_flow(
     model: RAFT, frames: Frames, *, updates: int, precision: Precision = "exact"
 ) -> Iterator[FlowWithError]:
     """Estimate the flow from each frame to the next with RAFT (Teed and Deng, ECCV 2020).

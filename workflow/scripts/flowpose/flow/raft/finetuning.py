@@ -4,8 +4,9 @@ import json
 import logging
 import tempfile
 import zipfile
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
@@ -20,19 +21,20 @@ from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, check
 from flowpose.flow.raft.weights import load_tensors
 from flowpose.io.atomic import atomic_write, wrap_disk_full
+from flowpose.io.provenance import Provenance
 
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """The state of a finetuning after an epoch. Training uses no random numbers."""
+    """The state of a finetuning between two steps. `losses` has a value for each step so far."""
 
     weights: Mapping[str, Tensor]
     optimizer: dict[str, Any]
-    losses: Float[Tensor, "epochs n_pairs"]
+    losses: Float[Tensor, "steps"]
 
 
 class CheckpointFile:
-    """The checkpoint of an unfinished finetuning, rewritten after every epoch.
+    """The checkpoint of an unfinished finetuning.
 
     It lies beside the job's output. It is not an output itself, which Snakemake would delete.
 
@@ -65,30 +67,28 @@ class CheckpointFile:
         """Replace the checkpoint. A failure is logged, and does not stop the finetuning.
 
         Args:
-            checkpoint: The state after the latest epoch.
+            checkpoint: The state after the latest step.
         """
         try:
             with atomic_write(self.path) as temporary:
                 torch.save({**vars(checkpoint), "fingerprint": self._fingerprint}, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
-            logging.warning("an interruption would lose the epochs so far: %s", error)
+            logging.warning("an interruption would lose the steps so far: %s", error)
 
 
 @dataclass(frozen=True)
-class FinetuneConfig:
-    """How a finetuning runs.
+class TrainingOptions:
+    """How a finetuning runs. None of this changes its result.
 
     Attributes:
-        epochs: Number of passes over all pairs of frames.
         resume_from: The checkpoint of an interrupted run. On a CPU, the result is identical to
             that of an uninterrupted run.
-        save: Called after every epoch. It must not keep the checkpoint's tensors.
+        save: Called with each checkpoint. It must not keep the checkpoint's tensors.
         progress: Shows the progress of the steps.
         output: Temporary files are written beside this file. None is the system's folder.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
     """
 
-    epochs: int
     resume_from: Checkpoint | None = None
     save: Callable[[Checkpoint], None] | None = None
     progress: Progress = iter
@@ -96,65 +96,93 @@ class FinetuneConfig:
     memory_mb: float | None = None
 
 
+@contextmanager
+def resumable_training(
+    output: File,
+    provenance: Provenance,
+    hardware: str,
+    progress: Progress = iter,
+    memory_mb: float | None = None,
+) -> Iterator[TrainingOptions]:
+    """Resume a finetuning if it was interrupted. Its checkpoint is deleted at the end.
+
+    Args:
+        output: The file that the finetuning will write.
+        provenance: A checkpoint is only used if it has the same one.
+        hardware: The device and the precision, which must be the same, too.
+        progress: Shows the progress of the steps.
+        memory_mb: The memory that the process may use on a CPU.
+
+    Yields:
+        The options for the finetuning, which make it save checkpoints.
+    """
+    file = CheckpointFile(output, asdict(provenance) | {"hardware": hardware})
+    if checkpoint := file.read():
+        logging.warning("continues after step %d, where it was interrupted", len(checkpoint.losses))
+    yield TrainingOptions(checkpoint, file.write, progress, output, memory_mb)
+    file.path.unlink(missing_ok=True)
+
+
 def train(
     model: RAFT,
     optimizer: torch.optim.Optimizer,
-    config: FinetuneConfig,
-    n_pairs: int,
+    options: TrainingOptions,
     *,
-    load_pair: Callable[[int], tuple[Tensor, ...]],
+    n_steps: int,
+    checkpoint_interval: int,
+    load_example: Callable[[int], tuple[Tensor, ...]],
     compute_loss: Callable[..., Tensor],
-    linear_decay: bool = False,
-) -> Float[np.ndarray, "{config.epochs} {n_pairs}"]:
-    """Take one step of the optimizer for each pair of frames, in order, in every epoch.
+    before_update: Callable[[int], None] | None = None,
+) -> Float[np.ndarray, "{n_steps}"]:
+    """Take steps of an optimizer.
 
     Args:
         model: RAFT, which is changed in place.
-        optimizer: Has the parameters to train, in one group.
-        config: The number of epochs, and the checkpoints.
-        n_pairs: Number of pairs of frames.
-        load_pair: Returns the arguments of `compute_loss` for a pair. It runs during the previous
-            step, and should not compute with PyTorch, which would start too many threads.
-        compute_loss: Returns the loss of a pair.
-        linear_decay: Whether the learning rate falls linearly to nearly 0.
+        optimizer: Has the parameters to train.
+        options: The checkpoints and the progress.
+        n_steps: The number of steps.
+        checkpoint_interval: The number of steps from one checkpoint to the next.
+        load_example: Returns the arguments of `compute_loss` for a step. They must depend only on
+            its number, so that a run can be resumed. It runs during the previous step, and should
+            not compute with PyTorch, which would start too many threads.
+        compute_loss: Returns the loss of an example.
+        before_update: Called with the number of the step, once its gradients are computed.
 
     Returns:
         The loss before each step.
     """
     device = next(model.parameters()).device
     # On the device, so that no step waits for a GPU.
-    losses = torch.zeros(config.epochs, n_pairs, dtype=torch.float64, device=device)
-    first_epoch = 0
-    if checkpoint := config.resume_from:
+    losses = torch.zeros(n_steps, dtype=torch.float64, device=device)
+    steps = range(n_steps)
+    if checkpoint := options.resume_from:
         model.load_state_dict(checkpoint.weights)
         optimizer.load_state_dict(checkpoint.optimizer)
-        first_epoch = len(checkpoint.losses)
-        losses[:first_epoch] = checkpoint.losses.to(device)
-    steps = range(first_epoch * n_pairs, config.epochs * n_pairs)
-    batches = prefetch_map(load_pair, (step % n_pairs for step in steps), threads=1)
-    for step, batch in zip(config.progress(steps), batches, strict=True):
-        if linear_decay:
-            optimizer.param_groups[0]["lr"] = optimizer.defaults["lr"] * (1 - step / steps.stop)
+        steps = steps[len(checkpoint.losses) :]
+        losses[: len(checkpoint.losses)] = checkpoint.losses.to(device)
+    examples = prefetch_map(load_example, steps, threads=1)
+    for step, example in zip(options.progress(steps), examples, strict=True):
         optimizer.zero_grad()
-        loss = compute_loss(*batch)
+        loss = compute_loss(*example)
         loss.backward()
+        if before_update is not None:
+            before_update(step)
         optimizer.step()
-        epoch, t = divmod(step, n_pairs)
-        losses[epoch, t] = loss.detach()
-        if config.save is not None and t == n_pairs - 1:
-            config.save(Checkpoint(model.state_dict(), optimizer.state_dict(), losses[: epoch + 1]))
+        losses[step] = loss.detach()
+        if options.save is not None and (step + 1) % checkpoint_interval == 0:
+            options.save(Checkpoint(model.state_dict(), optimizer.state_dict(), losses[: step + 1]))
     return losses.cpu().numpy()
 
 
 def cache_on_disk(
-    records: Iterable[Mapping[str, np.ndarray]], n_pairs: int, config: FinetuneConfig
+    records: Iterable[Mapping[str, np.ndarray]], n_pairs: int, options: TrainingOptions
 ) -> np.memmap:
     """Keep arrays for each pair of frames, which may take gigabytes, in a temporary file.
 
     Args:
         records: The named arrays of each pair. All pairs have the same names and shapes.
         n_pairs: Their number.
-        config: Says where the file is, and shows the progress.
+        options: Says where the file is, and shows the progress.
 
     Returns:
         A structured array in float32, so that `array[t][name]` is an array of pair t.
@@ -162,10 +190,10 @@ def cache_on_disk(
     Raises:
         FlowposeError: The disk is full.
     """
-    path = Path(config.output or Path(tempfile.gettempdir(), "arrays"))
+    path = Path(options.output or Path(tempfile.gettempdir(), "arrays"))
     with wrap_disk_full(path), tempfile.TemporaryFile(dir=path.parent) as file:
         # Not written through the memory map: with a full disk, that would kill the process.
-        for record, _ in zip(records, config.progress(range(n_pairs)), strict=True):
+        for record, _ in zip(records, options.progress(range(n_pairs)), strict=True):
             for array in record.values():
                 file.write(np.ascontiguousarray(array, np.float32).data)
         file.flush()

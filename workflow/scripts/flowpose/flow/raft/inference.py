@@ -89,7 +89,7 @@ def run_updates(
     """Run RAFT's recurrent updates, up to the flow head of the last one.
 
     This is the loop of torchvision's `RAFT.forward`, with a warm start and a faster GRU.
-    `apply_heads` completes it, so that the heads can be finetuned without running it again.
+    `apply_heads` completes it.
 
     Args:
         model: RAFT in evaluation mode.

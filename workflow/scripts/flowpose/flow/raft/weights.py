@@ -4,10 +4,11 @@ import re
 import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from copy import deepcopy
 from typing import Any, Literal, NamedTuple
 
 import torch
-from torch import Tensor, nn
+from torch import Tensor
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
 from flowpose._utils.devices import (
@@ -23,7 +24,6 @@ from flowpose.io.atomic import atomic_write, wrap_read_errors
 
 Model = Literal["raft_large", "raft_small"]
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
-_HEADS = ("update_block.flow_head.", "mask_predictor.")
 _REMEDY = "set flow.weights to a checkpoint of RAFT"
 
 # Names in princeton-vl's checkpoints -> names in torchvision's.
@@ -45,12 +45,12 @@ _RENAMES = [
 ]
 
 
-def load_raft(path: File, size: Model = "raft_large") -> RAFT:
+def load_raft(path: File, model: Model = "raft_large") -> RAFT:
     """Load RAFT from a checkpoint of princeton-vl, torchvision or flowpose.
 
     Args:
         path: The checkpoint. No code in it is run.
-        size: The architecture, "raft_large" or "raft_small".
+        model: The architecture, "raft_large" or "raft_small".
 
     Returns:
         RAFT on the CPU, in evaluation mode.
@@ -58,15 +58,15 @@ def load_raft(path: File, size: Model = "raft_large") -> RAFT:
     Raises:
         InputError: The file is missing or damaged, or has the weights of another network.
     """
-    check(size in _BUILDERS, f"size: {size}", f"must be {' or '.join(_BUILDERS)}")
+    check(model in _BUILDERS, f"model: {model}", f"must be {' or '.join(_BUILDERS)}")
     state = _read_state_dict(path)
-    model = _BUILDERS[size]()
-    _check_shapes(state, model, size, path)
+    raft = _BUILDERS[model]()
+    _check_shapes(state, raft, model, path)
     is_finite = all(value.isfinite().all() for value in state.values())
     remedy = "the file is damaged or from a training that diverged"
     check(is_finite, path, "weights that are not finite", remedy)
-    model.load_state_dict(state)
-    return model.eval()
+    raft.load_state_dict(state)
+    return raft.eval()
 
 
 def load_tensors(path: File) -> Any:
@@ -103,28 +103,14 @@ def move_raft(model: RAFT, device: torch.device, *, precision: Precision) -> RAF
     return model.to(device, memory_format=layout)
 
 
-def select_heads(model: RAFT) -> dict[str, nn.Parameter]:
-    """Select the layers that turn RAFT's hidden state into flow.
-
-    Args:
-        model: RAFT.
-
-    Returns:
-        The parameters of the flow head and of the upsampling mask, by name.
-    """
-    return {name: value for name, value in model.named_parameters() if name.startswith(_HEADS)}
-
-
-def save_raft(model: RAFT, path: File, *, only_heads: bool = False) -> None:
+def save_raft(model: RAFT, path: File) -> None:
     """Write RAFT's weights, with torchvision's names.
 
     Args:
         model: RAFT, on any device.
         path: The file to write.
-        only_heads: Write only those of `select_heads`. `load_raft` refuses such a file.
     """
-    weights = select_heads(model) if only_heads else model.state_dict()
-    state = {name: value.detach().cpu().contiguous() for name, value in weights.items()}
+    state = {name: value.detach().cpu().contiguous() for name, value in model.state_dict().items()}
     with atomic_write(path) as temporary:
         torch.save(state, temporary)
 
@@ -145,13 +131,17 @@ class LoadedRaft(NamedTuple):
 
 @contextmanager
 def open_raft(
-    weights: File, size: Model, device: Device, precision: Precision | Literal["auto"], threads: int
+    weights: File | RAFT,
+    model: Model,
+    device: Device,
+    precision: Precision | Literal["auto"],
+    threads: int,
 ) -> Iterator[LoadedRaft]:
     """Load RAFT onto a device, which is reserved within a `with`.
 
     Args:
-        weights: The checkpoint.
-        size: The architecture, "raft_large" or "raft_small".
+        weights: The checkpoint, or a network, which is copied.
+        model: The architecture, "raft_large" or "raft_small".
         device: The kind of device.
         precision: "exact" is float32, "fast" is bfloat16, and "auto" depends on the device.
         threads: Number of CPU threads for PyTorch.
@@ -165,10 +155,11 @@ def open_raft(
     with compute_device(device) as torch_device:
         resolved_precision = resolve_precision(torch_device, precision)
         configure_torch(threads, fast=resolved_precision == "fast")
-        model = move_raft(load_raft(weights, size), torch_device, precision=resolved_precision)
+        raft = deepcopy(weights).eval() if isinstance(weights, RAFT) else load_raft(weights, model)
+        raft = move_raft(raft, torch_device, precision=resolved_precision)
         is_gpu = torch_device.type == "cuda"
         name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-        yield LoadedRaft(model, resolved_precision, name)
+        yield LoadedRaft(raft, resolved_precision, name)
 
 
 def _read_state_dict(path: File) -> dict[str, Tensor]:
@@ -200,10 +191,6 @@ def _check_shapes(state: dict[str, Tensor], model: RAFT, size: Model, path: File
     expected = {name: value.shape for name, value in model.state_dict().items()}
     if shapes == expected:
         return
-    if shapes and all(name.startswith(_HEADS) for name in shapes):
-        problem = "only RAFT's finetuned heads, which are valid for a single warm-started update"
-        remedy = "for a checkpoint that can be flow.weights, set flow.adaptation to finetune_all"
-        raise InputError(f"{path}: {problem} ({remedy})")
     (other,) = _BUILDERS.keys() - {size}
     if shapes.keys() == _BUILDERS[other]().state_dict().keys():
         remedy = f"set flow.model to {other}, or flow.weights to another file"

@@ -38,7 +38,7 @@ def _encode_kitti(flow: Flow) -> bytes:
 _FORMATS = {"flo": (".flo", _encode_flo), "kitti": (".png", _encode_kitti)}
 
 
-def write_flow_folder(
+def export_flow(
     path: File, flows: FlowReader, header: FramesHeader, file_format: str, progress: Progress = iter
 ) -> None:
     """Write one flow file per pair of frames, such as `000003_000009.flo`, in px of the frames.

@@ -1,5 +1,4 @@
 """Readers of the 3D poses and 2D keypoints that other tools estimate (docs/own-estimates.md).
 
-`planning/formats.py` maps each `format` of the config to a reader. The reader's parameters are the
-other keys of the config.
+`@reader` gives each the name of its `format`. Its parameters are the other keys of the config.
 """

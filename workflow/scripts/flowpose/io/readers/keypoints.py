@@ -10,8 +10,9 @@ import h5py
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File, Indices
+from flowpose.arrays import File, Folder, Indices
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.formats import reader
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.hdf5 import open_unlocked
@@ -42,8 +43,11 @@ _YOLO_MAX_COLUMNS = _YOLO_KEYPOINTS_END + 2
 _FramePeople = list[Float[np.ndarray, "K 3"]]
 
 
+@reader("keypoints", "coco")
 def read_coco(file: File) -> Detections:
-    """Read keypoints in COCO's JSON format (https://cocodataset.org/#format-data).
+    """Read COCO's results or annotations.
+
+    https://cocodataset.org/#format-data describes the JSON format.
 
     Args:
         file: Either results, `[{"image_id": 0, "keypoints": [x, y, confidence, ...]}]`, whose image
@@ -87,8 +91,9 @@ def read_coco(file: File) -> Detections:
     )
 
 
+@reader("keypoints", "mmpose")
 def read_mmpose(file: File) -> Detections:
-    """Read MMPose's predictions for a video.
+    """Read MMPose's JSON for a video.
 
     Args:
         file: The JSON of `MMPoseInferencer(...)(video, pred_out_dir=...)` or of a demo script.
@@ -129,8 +134,11 @@ def read_mmpose(file: File) -> Detections:
     return replace(detections, n_frames=len(frames))
 
 
+@reader("keypoints", "movement")
 def read_movement(file: File) -> Detections:
-    """Read a 2D poses dataset of movement (https://movement.neuroinformatics.dev).
+    """Read the netCDF file into which movement converts DeepLabCut, SLEAP or Lightning Pose.
+
+    https://movement.neuroinformatics.dev describes its datasets of 2D poses.
 
     That library converts the output of DeepLabCut, SLEAP and Lightning Pose.
 
@@ -158,8 +166,9 @@ def read_movement(file: File) -> Detections:
     return _make_detections(file, frames.repeat(n_people), skeleton, keypoints)
 
 
-def read_openpose(folder: File) -> Detections:
-    """Read a folder in OpenPose's JSON format, with one file per frame.
+@reader("keypoints", "openpose")
+def read_openpose(folder: Folder) -> Detections:
+    """Read OpenPose's `--write_json` (BODY_25, COCO), or that of Pose2Sim (HALPE_26).
 
     Args:
         folder: Has OpenPose's `<video>_000000000012_keypoints.json`, or Pose2Sim's
@@ -184,8 +193,9 @@ def read_openpose(folder: File) -> Detections:
     return replace(detections, files=names)
 
 
-def read_ultralytics(folder: File) -> Detections:
-    """Read the output of an Ultralytics YOLO pose model, with one file per frame.
+@reader("keypoints", "ultralytics")
+def read_ultralytics(folder: Folder) -> Detections:
+    """Read YOLO's `save_txt=True` or `to_json()`, written without `vid_stride`.
 
     Args:
         folder: Has the `.txt` files of `save_txt=True`, or `.json` files with the text of

@@ -15,6 +15,7 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
+from flowpose.formats import reader
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.npz import read_pickled
@@ -43,8 +44,11 @@ class _MetroRecord(NamedTuple):
     crop_size: int  # px
 
 
+@reader("keypoints", "dcpose")
 def read_dcpose(file: File) -> Detections:
-    """Read the keypoints of DCPose (Liu et al., CVPR 2021; docs/paper.md, 3 and B5).
+    """Read DCPose's JSON, which has only the frames that are used.
+
+    DCPose is by Liu et al. (CVPR 2021); see docs/paper.md, 3 and B5.
 
     Args:
         file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
@@ -72,8 +76,11 @@ def read_dcpose(file: File) -> Detections:
     )
 
 
+@reader("pose", "metro", needs_torch=True)
 def read_metro(file: File) -> Joints:
-    """Read the poses of METRO (Lin et al., CVPR 2021; docs/paper.md, 2).
+    """Read METRO's poses from the npz of the paper's authors, for the frames that are used.
+
+    METRO is by Lin et al. (CVPR 2021); see docs/paper.md, 2.
 
     Args:
         file: An npz whose pickled entry `results` has a record for each frame and person.

@@ -12,6 +12,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File, Indices
 from flowpose.errors import check, wrap_parse_errors
+from flowpose.formats import reader
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, find_skeleton
 from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_joblib, read_npz
 from flowpose.types.estimates import Detections, Joints, is_detected, joints_from_detections
@@ -26,12 +27,14 @@ _M_PER_TRC_UNIT = {"m": 1.0, "mm": 1e-3}
 _log = logging.getLogger(__name__)
 
 
+@reader("pose", "none")
 def read_no_pose() -> None:
-    """Read nothing: with `format: none`, the pose is lifted from the 2D keypoints."""
+    """Read no pose, so that our network lifts it from the keypoints of one person."""
 
 
+@reader("keypoints", "npz")
 def read_npz_detections(file: File) -> Detections:
-    """Read the 2D keypoints of one person in flowpose's generic format.
+    """Read the keypoints of any tool from an npz file.
 
     Args:
         file: An npz with the names `joints` (J,), `joints_2d` (F, J, 2) in px of the video, and
@@ -66,8 +69,9 @@ def read_npz_detections(file: File) -> Detections:
     )
 
 
+@reader("pose", "npz")
 def read_npz_joints(file: File) -> Joints:
-    """Read the 3D joints of one person in flowpose's generic format.
+    """Read the 3D joints of any tool from an npz file.
 
     Args:
         file: An npz as for `read_npz_detections` that also has `joints_3d` (F, J, 3), in m with any
@@ -84,8 +88,9 @@ def read_npz_joints(file: File) -> Joints:
     return joints_from_detections(detections, points.astype(float), f"{file}: joints_3d")
 
 
+@reader("keypoints", "mediapipe")
 def read_mediapipe_detections(file: File, camera: str) -> Detections:
-    """Read MediaPipe's 2D landmarks for one of several cameras.
+    """Read MediaPipe's 2D landmarks from an npz file like the demo's.
 
     Args:
         file: An npz like that of the demo (resources/demo/README.md).
@@ -111,8 +116,9 @@ def read_mediapipe_detections(file: File, camera: str) -> Detections:
     )
 
 
+@reader("pose", "mediapipe")
 def read_mediapipe_joints(file: File, camera: str) -> Joints:
-    """Read MediaPipe's 3D world landmarks for one of several cameras.
+    """Read MediaPipe's 3D landmarks from an npz file like the demo's.
 
     Args:
         file: An npz like that of the demo (resources/demo/README.md).
@@ -130,8 +136,11 @@ def read_mediapipe_joints(file: File, camera: str) -> Joints:
     return joints_from_detections(detections, points, f"{file}: world_m", mediapipe=True)
 
 
+@reader("keypoints", "phalp", needs_torch=True)
 def read_phalp_detections(file: File) -> Detections:
-    """Read the 2D joints of PHALP, the tracker of 4D-Humans (Goel et al., ICCV 2023).
+    """Read the projected joints in 4D-Humans' `demo_<video>.pkl`. Real keypoints are better.
+
+    The file is that of PHALP, the tracker of 4D-Humans (Goel et al., ICCV 2023).
 
     Args:
         file: Its `demo_<video>.pkl`.
@@ -147,8 +156,9 @@ def read_phalp_detections(file: File) -> Detections:
     return detections
 
 
+@reader("pose", "phalp", needs_torch=True)
 def read_phalp_joints(file: File) -> Joints:
-    """Read the 3D joints of the longest track of PHALP, the tracker of 4D-Humans.
+    """Read the longest track in 4D-Humans' `demo_<video>.pkl`.
 
     Args:
         file: Its `demo_<video>.pkl`.
@@ -171,8 +181,9 @@ def read_phalp_joints(file: File) -> Joints:
     return replace(joints, in_crop_camera=True)
 
 
+@reader("pose", "trc")
 def read_trc(file: File) -> Joints:
-    """Read markers in OpenSim's TRC format, as OpenCap and Pose2Sim write it.
+    """Read the markers of OpenCap, Pose2Sim or OpenSim from a TRC file.
 
     Args:
         file: Has markers with names such as `LHip`, in m or mm, in any coordinate system.

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from fractions import Fraction
 
 import av
@@ -11,11 +10,8 @@ import numpy as np
 from av.codec.context import Flags
 from av.video.reformatter import ColorPrimaries, ColorRange, Colorspace, ColorTrc
 
-from flowpose.arrays import File, Frame, Progress, RgbImage, Size
-from flowpose.errors import check
-from flowpose.geometry.frames import VideoInfo
+from flowpose.arrays import File, Frame, Size
 from flowpose.io.atomic import atomic_write
-from flowpose.io.video.decoding import open_video
 
 # Frame times are multiples of this at 24, 25, 30, 50 and 60 Hz, and 1000/1001 of these.
 _TIME_BASE_S = Fraction(1, 240_000)
@@ -96,44 +92,3 @@ def create_video(
         yield add_frame
         # Flush the encoder.
         container.mux(stream.encode())
-
-
-@dataclass(frozen=True)
-class VideoSource:
-    """A video to draw on, with the settings for decoding it.
-
-    Attributes:
-        file: The video, or a folder of images.
-        threads: Number of decoder threads.
-        fps: The frame rate of the recording, Hz; see `open_video`.
-        progress: Wraps the loop over the frames, like tqdm.
-    """
-
-    file: File
-    threads: int = 1
-    fps: float | None = None
-    progress: Progress = iter
-
-    def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
-        """Decode frames, and check that this is the expected video.
-
-        Args:
-            info: The properties of the video in which the pose was estimated.
-            frames: The indices of the frames to decode.
-            size: Width and height to scale them to, px.
-
-        Yields:
-            The RGB images, contiguous and writable so that OpenCV can draw on them.
-
-        Raises:
-            InputError: The video is damaged, too short, or has another size than `info`.
-        """
-        remedy = "is it another video than the pose is of?"
-        with open_video(self.file, self.threads, self.fps) as source:
-            problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
-            check(source.size == info.size, self.file, problem, remedy)
-            decoded = (image for _, image in source.read_images(frames, size))
-            for _ in self.progress(frames):
-                image = next(decoded, None)
-                check(image is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
-                yield np.require(image, requirements=["C", "W"])

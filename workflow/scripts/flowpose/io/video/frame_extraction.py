@@ -1,72 +1,83 @@
 """Decoding the frames of a video that a sequence uses, cropped and scaled."""
 
 import io
+from collections.abc import Iterator
+from dataclasses import dataclass
 
 import numpy as np
 from PIL import Image
 
-from flowpose.arrays import Box, File, Frame, Progress
+from flowpose.arrays import File, Frame, Progress
 from flowpose.geometry.frames import FramesHeader, TrackingCrop, frame_rate
 from flowpose.io import hdf5
 from flowpose.io.frames_file import add_header
 from flowpose.io.provenance import Provenance
-from flowpose.io.video.decoding import open_video, probe_video
+from flowpose.io.video.decoding import open_video
 from flowpose.io.video.frame_selection import (
-    CropFinder,
-    FrameSettings,
     check_frame_count,
-    select_frames,
 )
 
 # Pillow's default, with which the authors' code saves its frames.
 _PAPER_JPEG_QUALITY = 75
 
 
-def extract_frames(
-    path: File,
-    video: File,
-    provenance: Provenance,
-    settings: FrameSettings,
-    *,
-    crop: Box | CropFinder | None = None,
-    fps: float | None = None,
-    jpeg: bool = False,
-    progress: Progress = iter,
-) -> None:
-    """Decode, crop and scale the selected frames of a video, and write them to frames.h5.
+@dataclass
+class FrameExtraction:
+    """The selected frames of a video. Iterating decodes, crops and scales them, one at a time.
 
-    Args:
-        path: The file to write.
+    Attributes:
         video: The video, or a folder of images.
-        provenance: How the file is made. It also sets the number of decoder threads.
-        settings: Which frames to use, and their size.
-        crop: x, y, width and height in px of the video, or a function that finds the crop. None is
-            the whole image.
+        header: The frames and their crop. After an iteration, it has the frames that were really
+            decoded: probing may count a last frame that cannot be.
         fps: The frame rate of the recording, Hz; see `open_video`.
         jpeg: Compress the frames as JPEG, as the authors' code does (docs/paper.md, B8). Ignored
             for a folder of images.
+        threads: Number of decoder threads.
         progress: Wraps the loop over the frames, like tqdm.
+    """
+
+    video: File
+    header: FramesHeader
+    fps: float | None = None
+    jpeg: bool = False
+    threads: int = 1
+    progress: Progress = iter
+
+    def __iter__(self) -> Iterator[Frame]:
+        indices, view, n_frames = self.header.frame_range, self.header.view, 0
+        with open_video(self.video, self.threads, self.fps) as source:
+            for _, image in self.progress(source.read_images(indices)):
+                frame = view.at(n_frames).apply(image)
+                yield (
+                    jpeg_round_trip(frame)
+                    if self.jpeg and not self.header.video.filenames
+                    else frame
+                )
+                n_frames += 1
+
+            indices = indices[:n_frames]
+            check_frame_count(self.video, source.info.n_frames, indices)
+            if isinstance(view, TrackingCrop):
+                view = TrackingCrop(view.crops[:n_frames], view.size)
+            self.header = FramesHeader(np.array(indices), source.times[indices], source.info, view)
+
+
+def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
+    """Write frames.h5 or crops.h5.
+
+    Args:
+        path: The file to write.
+        frames: The frames, which are decoded now.
+        provenance: How the file is made.
 
     Raises:
-        InputError: The video is damaged, too short or too small, or the crop does not fit.
+        InputError: The video is damaged or too short.
     """
-    header = select_frames(video, probe_video(video, provenance.threads, fps), settings, crop)
-    indices, view = header.frame_range, header.view
-    with hdf5.create(path, provenance) as h5, open_video(video, provenance.threads, fps) as source:
-        for t, (_, image) in enumerate(progress(source.read_images(indices))):
-            frame = view.at(t).apply(image)
-            if jpeg and not header.video.filenames:
-                frame = jpeg_round_trip(frame)
+    with hdf5.create(path, provenance) as h5:
+        for frame in frames:
             hdf5.append(h5, "frames", frame, "frame row column rgb")
-
-        # Probing may have counted a last frame that cannot be decoded.
-        indices = indices[: len(h5.get("frames", ()))]
-        check_frame_count(video, source.info.n_frames, indices)
-        if isinstance(view, TrackingCrop):
-            view = TrackingCrop(view.crops[: len(indices)], view.size)
-        times = source.times[indices]
-        add_header(h5, FramesHeader(np.array(indices), times, source.info, view))
-        h5.attrs["fps"] = round(frame_rate(times), 9)
+        add_header(h5, frames.header)
+        h5.attrs["fps"] = round(frame_rate(frames.header.time), 9)
 
 
 def jpeg_round_trip(frame: Frame) -> Frame:

@@ -3,13 +3,13 @@
 import logging
 from bisect import bisect_left
 from collections.abc import Callable
-from dataclasses import dataclass
 
 import numpy as np
 
 from flowpose.arrays import Box, File, Size, VideoTimes
 from flowpose.errors import check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, frame_rate
+from flowpose.settings import FrameSettings
 
 # Finds a crop, from the indices of the selected frames and the header of all frames.
 CropFinder = Callable[[range, FramesHeader], Box | TrackingCrop]
@@ -23,58 +23,40 @@ _MIN_RATE_FRACTION = 0.8
 _log = logging.getLogger(__name__)
 
 
-@dataclass(frozen=True)
-class FrameSettings:
-    """Which frames of a video are used, and their size: `frames` in a config. None is no limit.
+def select_indices(
+    settings: FrameSettings, times: VideoTimes, frame_range: range | None = None
+) -> range:
+    """Select the frames to use.
 
-    Attributes:
-        first: The number of frames to skip after `start`.
-        step: Use every n-th frame. Ignored if `rate` is set.
-        rate: The approximate number of frames to use per second.
-        start: Use frames from this time on, s.
-        end: Use frames before this time, s.
+    Args:
+        settings: Which frames to use. Without a step and a rate, none is skipped.
+        times: The times of all frames of the video, shape (F,), s.
         frame_range: Use only frames with these indices, such as those that show the person.
-        count: The maximum number of frames.
-        width: Scale the frames to this width, px.
-        max_side: Scale the frames down to this longer side, px. Ignored if `width` is set.
+
+    Returns:
+        The indices of the selected frames. There may be none.
     """
-
-    first: int = 0
-    step: int | None = None
-    rate: float | None = None
-    start: float | None = None
-    end: float | None = None
-    frame_range: range | None = None
-    count: int | None = None
-    width: int | None = None
-    max_side: int | None = None
-
-    def select(self, times: VideoTimes) -> range:
-        """Select the frames to use.
-
-        Args:
-            times: The times of all frames of the video, shape (F,), s.
-
-        Returns:
-            The indices of the selected frames. There may be none.
-        """
-        limits_s = (self.start or 0, np.inf if self.end is None else self.end)
-        begin, stop = np.searchsorted(times, limits_s).tolist()
-        step = self.step or 1
-        if self.rate is not None:
-            video_fps = frame_rate(times[begin:stop])
-            step = max(1, round(video_fps / self.rate))
-            # Prefer too many frames to too few: for 10 Hz out of 15 Hz, use 15 and not 7.5.
-            if step > 1 and video_fps / step < _MIN_RATE_FRACTION * self.rate:
-                step -= 1
-        indices = range(begin + self.first, stop, step)
-        allowed = self.frame_range or range(stop)
-        indices = indices[bisect_left(indices, allowed.start) : bisect_left(indices, allowed.stop)]
-        return indices[: self.count]
+    limits_s = (settings.start or 0, np.inf if settings.end is None else settings.end)
+    begin, stop = np.searchsorted(times, limits_s).tolist()
+    step = settings.step or 1
+    if settings.rate is not None:
+        video_fps = frame_rate(times[begin:stop])
+        step = max(1, round(video_fps / settings.rate))
+        # Prefer too many frames to too few: for 10 Hz out of 15 Hz, use 15 and not 7.5.
+        if step > 1 and video_fps / step < _MIN_RATE_FRACTION * settings.rate:
+            step -= 1
+    indices = range(begin + settings.first, stop, step)
+    allowed = frame_range or range(stop)
+    indices = indices[bisect_left(indices, allowed.start) : bisect_left(indices, allowed.stop)]
+    return indices[: settings.count]
 
 
 def select_frames(
-    video: File, whole: FramesHeader, settings: FrameSettings, crop: Box | CropFinder | None
+    video: File,
+    whole: FramesHeader,
+    settings: FrameSettings,
+    crop: Box | CropFinder | None,
+    frame_range: range | None = None,
 ) -> FramesHeader:
     """Select the frames of a sequence, and their crop.
 
@@ -84,6 +66,7 @@ def select_frames(
         settings: Which frames to use, and their size.
         crop: x, y, width and height in px of the video, or a function that finds the crop. None is
             the whole image.
+        frame_range: Use only frames with these indices.
 
     Returns:
         The header of the selected frames.
@@ -92,7 +75,7 @@ def select_frames(
         InputError: The video is too short or too small, or the crop does not fit.
     """
     info = whole.video
-    indices = settings.select(whole.time)
+    indices = select_indices(settings, whole.time, frame_range)
     check_frame_count(video, info.n_frames, indices)
 
     region = crop(indices, whole) if callable(crop) else crop

@@ -7,9 +7,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from flowpose.arrays import Box, File
+from flowpose.arrays import File
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
 from flowpose.io.atomic import atomic_write
+from flowpose.settings import VideoSettings
 from flowpose.types.people import People
 
 # The layout of people.png.
@@ -19,7 +20,7 @@ _COLOURS = ((0, 114, 178), (213, 94, 0), (0, 158, 115), (204, 121, 167), (230, 1
 
 
 def write_people_table(
-    path: File, people: People, file: str, *, video: str, crop: Box | None, fps: float | None
+    path: File, people: People, file: str, video: str, settings: VideoSettings
 ) -> None:
     """Write people.tsv, a table of sequences for the config, with a row for each person.
 
@@ -30,9 +31,9 @@ def write_people_table(
         people: The result of `find_people`.
         file: The people.h5 from which the sequences read their estimates.
         video: The path of the video.
-        crop: The `crop` that `find_people` was given.
-        fps: The `fps` that `find_people` was given.
+        settings: The settings that `find_people` was given.
     """
+    crop, fps = None if settings.crop == "person" else settings.crop, settings.fps
     columns = ["sequence", "video", "estimates.format", "estimates.file", "person"]
     columns += ["frames.first", "frames.step", "frames.start", "frames.end", "crop", "fps"]
     step = people.searched.step

@@ -10,10 +10,11 @@ from flowpose.errors import check
 from flowpose.flow.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
 from flowpose.io.video.decoding import open_video, probe_video
-from flowpose.io.video.frame_selection import FrameSettings, check_crop, check_frame_count
+from flowpose.io.video.frame_selection import check_crop, check_frame_count, select_indices
 from flowpose.pose.estimation.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.recorder import Recorder
+from flowpose.settings import FrameSettings
 from flowpose.types.people import People
 
 # At a lower frame rate, the tracker would lose people who move fast.
@@ -24,7 +25,7 @@ _PREFETCH_FRAMES = 6
 _log = logging.getLogger(__name__)
 
 
-def find_people(
+def track_people(
     video: File,
     networks: MediaPipe,
     *,
@@ -56,7 +57,7 @@ def find_people(
     """
     header = probe_video(video, fps=fps)
     info = header.video
-    used = frames.select(header.time)
+    used = select_indices(frames, header.time)
     check_frame_count(video, info.n_frames, used)
     view = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
     check_crop(video, info.size, view)

@@ -28,7 +28,7 @@ The energy is the sum of huber(e) over every component e of these residuals:
     rotation      rotation_vector(R) / sigma_rotation                        R is small
 
 huber(e) is e² / 2 for |e| <= 1, and |e| - 1/2 beyond, so large errors count only linearly.
-The sigmas come from `EnergyConfig`. Three of them adapt to the motion: see
+The sigmas come from `EnergySettings`. Three of them adapt to the motion: see
 `_compute_flow_sigma`, `_compute_contact_sigma` and `_compute_acceleration_sigma`. Weights, sigmas
 and the expected acceleration are computed once from what is given, and do not change with the pose.
 
@@ -48,11 +48,11 @@ from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
-from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import is_finite, norm
+from flowpose.settings import EnergySettings
 
 # The unit of time in all velocities and accelerations: one frame at 10 Hz.
 TIME_UNIT_S = 0.1
@@ -219,7 +219,7 @@ class PoseEnergy:
         observations: Observations,
         camera: PinholeCamera,
         prior_weights: Weights,
-        config: EnergyConfig,
+        config: EnergySettings,
     ) -> None:
         self.initial_variables = np.concatenate([joints.reshape(-1, 3 * _N_JOINTS), root], axis=1)
         self._prior_joints = joints
@@ -386,7 +386,7 @@ def _compute_flow_sigma(
     observations: Observations,
     m_per_px: Float[np.ndarray, "T 1 2"],
     inv_dt: Float[np.ndarray, "T-1 1"],
-    config: EnergyConfig,
+    config: EnergySettings,
 ) -> Float[np.ndarray, "T-1 14"]:
     """Compute sigma_flow = sigma_flow_m + sigma_flow_per_speed * speed in the image."""
     # A flow that has lost a fast limb shows no motion there. So the speed is the larger one of
@@ -397,7 +397,7 @@ def _compute_flow_sigma(
 
 
 def _compute_contact_sigma(
-    observations: Observations, config: EnergyConfig
+    observations: Observations, config: EnergySettings
 ) -> Float[np.ndarray, "pairs 2"]:
     """Compute sigma_contact, which falls from sigma_contact_m to sigma_stance_m if a foot stays."""
     radius = round(_STANCE_WINDOW_S / 2 / _compute_frame_interval(observations.time))
@@ -406,7 +406,7 @@ def _compute_contact_sigma(
 
 
 def _compute_acceleration_sigma(
-    joints: Joints3D, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergyConfig
+    joints: Joints3D, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergySettings
 ) -> _Accelerations:
     """Compute sigma_acceleration for each variable, from the motion of the first estimate.
 

@@ -7,7 +7,6 @@ from scipy.linalg import LinAlgError, solveh_banded
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
-from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.pose.refinement.energy import (
     N_VARIABLES,
@@ -17,6 +16,7 @@ from flowpose.pose.refinement.energy import (
     Variables,
     split_variables,
 )
+from flowpose.settings import EnergySettings
 
 # Long sequences are solved in windows, so that memory does not grow with their length.
 _WINDOW_FRAMES = 600
@@ -50,7 +50,7 @@ def minimise_energy(
     camera: PinholeCamera,
     *,
     prior_weights: Weights,
-    config: EnergyConfig,
+    config: EnergySettings,
     progress: Progress = iter,
 ) -> tuple[Joints3D, Vectors, Values]:
     """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.

@@ -12,10 +12,10 @@ import numpy as np
 from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
-from flowpose.config import EnergyConfig
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.solver import minimise_energy
+from flowpose.settings import EnergySettings
 from flowpose.types.camera import Rotations
 
 # A segment ends when the camera has turned this far. Then the person is no farther from the virtual
@@ -37,7 +37,7 @@ def minimise_stabilised_energy(
     rotation: Rotations | None,
     *,
     prior_weights: Weights,
-    config: EnergyConfig,
+    config: EnergySettings,
     progress: Progress = iter,
 ) -> tuple[Joints3D, Vectors, Values]:
     """Do what `minimise_energy` does, for a camera that may turn.

@@ -1,0 +1,20 @@
+"""Write tables into the marked parts of Markdown pages."""
+
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+ROOT = Path(__file__).parents[1]
+_END = "<!-- end -->"
+
+
+def make_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    """Write a table in Markdown."""
+    lines = [f"| {' | '.join(cells)} |" for cells in (heading, *rows)]
+    return "\n".join([lines[0], "|---" * len(heading) + "|", *lines[1:]])
+
+
+def replace_part(page: str, name: str, text: str) -> str:
+    """Replace what a page has between the comments `<!-- name -->` and `<!-- end -->`."""
+    start = f"<!-- {name} -->"
+    before, rest = page.split(start)
+    return "\n\n".join([before + start, text, _END + rest.split(_END, 1)[1]])

@@ -1,0 +1,149 @@
+"""Write the results of an experiment into the documents: `make results-demo`, and so on.
+
+python docs/result_tables.py demo|paper|clips|scenes
+"""
+
+import sys
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+import pandas as pd
+from pages import ROOT, make_table, replace_part
+
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.pose_file import read_pose
+from flowpose.io.truth_file import read_truth
+from flowpose.kinematics.joint_angles import angle_differences, joint_angles
+from flowpose.metrics.sequence import METRICS_BY_NAME
+
+# The page, the name of the part in it, and its table.
+Part = tuple[str, str, str]
+
+_MAIN_METRICS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
+_CLIPS_WITH_MARKERS = ("walk", "stool")
+
+
+def read_table(dataset: str) -> pd.DataFrame:
+    """Read table.csv, with the sequence and the cycle as its index."""
+    return pd.read_csv(ROOT / "results" / dataset / "table.csv", index_col=["sequence", "cycle"])
+
+
+def format_metrics(row: pd.Series, names: Sequence[str]) -> list[str]:
+    """Write some metrics of a row with their usual digits."""
+    return [f"{row[name]:.{METRICS_BY_NAME[name].digits}f}" for name in names]
+
+
+def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
+    """Make a table with a column for each metric."""
+    heading = ["", *(METRICS_BY_NAME[name].heading for name in names)]
+    return make_table(
+        heading, ([title, *format_metrics(row, names)] for title, row in rows.items())
+    )
+
+
+def describe_demo() -> Iterator[Part]:
+    """Our method on the demo."""
+    means = read_table("demo").loc["mean"]
+    rows = {"before (cycle 0)": means.loc[0], "after (cycle 1)": means.loc[1]}
+    yield "README.md", "errors", tabulate_metrics(rows, _MAIN_METRICS)
+
+
+def describe_paper() -> Iterator[Part]:
+    """Both methods on a part of the demo."""
+    paper, ours = (read_table(name).loc["mean"] for name in ("demo-paper", "demo-ours"))
+    rows = {"first estimate": paper.iloc[0], "the paper's method": paper.iloc[-1]}
+    rows |= {"our first estimate": ours.iloc[0], "our method": ours.iloc[-1]}
+    yield "README.md", "errors", tabulate_metrics(rows, [*_MAIN_METRICS, "photometric_error"])
+
+
+def describe_scenes() -> Iterator[Part]:
+    """The flow in the rendered scenes."""
+    table = read_table("scenes")
+    columns = {
+        "on the person": "epe_person_px",
+        "background": "epe_background_px",
+        "RAFT alone, on the person": "network_epe_person_px",
+        "RAFT alone, background": "network_epe_background_px",
+    }
+    rows = (
+        [scene, *(" → ".join(f"{x:.3f}" for x in cycles[name]) for name in columns.values())]
+        for scene, cycles in table.groupby("sequence", sort=False)
+    )
+    yield "docs/method.md", "flow", make_table(["scene", *columns], rows)
+
+
+def describe_clips() -> Iterator[Part]:
+    """The pose in the real clips, with the settings for own videos."""
+    table, names = read_table("evidence"), ("mpjpe_mm", "pa_mpjpe_mm")
+    clips = list(table.index.unique("sequence"))
+    rows = (
+        [title, *(" / ".join(format_metrics(table.loc[clip, cycle], names)) for clip in clips)]
+        for cycle, title in enumerate(("as estimated", "refined"))
+    )
+    yield "docs/method.md", "clips", make_table(["", *clips], rows)
+
+    ablation = pd.read_csv(ROOT / "results/evidence/ablation.csv", index_col="variant")
+    variants = {str(name): row for name, row in ablation.iterrows()}
+    yield "docs/method.md", "ablation", tabulate_metrics(variants, [*names, "accel_mm"])
+
+    angles = {clip: read_angles(clip) for clip in clips if clip != "mean"}
+    yield "docs/exports.md", "angles", tabulate_angle_errors(list(angles.values()))
+    yield "docs/motion.md", "ranges", tabulate_ranges(angles)
+
+
+def read_angles(clip: str) -> list[dict[str, np.ndarray]]:
+    """Compute the true, the estimated and the refined joint angles of a clip, in degrees."""
+    folder = ROOT / "results/evidence" / clip / "cache"
+    poses = [read_truth(folder / "truth.h5"), *(read_pose(folder / f"pose_{k}.h5") for k in (0, 1))]
+    is_known = np.isfinite(poses[0].joints_3d).any((1, 2))
+    return [joint_angles(pose.joints_3d[is_known]) for pose in poses]
+
+
+def tabulate_angle_errors(clips: list[list[dict[str, np.ndarray]]]) -> str:
+    """Make the table of the mean absolute error of some angles, over all clips and both sides."""
+    columns = [("hip", "flexion"), ("hip", "adduction"), ("knee", "flexion")]
+    columns += [("elbow", "flexion"), ("shoulder", "elevation")]
+
+    def average_error(k: int, joint: str, angle: str) -> float:
+        sides = [METRO_14.index[f"{side}_{joint}"] for side in "rl"]
+        errors = (angle_differences(clip[k][angle], clip[0][angle])[:, sides] for clip in clips)
+        return float(np.mean([np.nanmean(error) for error in errors]))
+
+    rows = (
+        [title, *(f"{average_error(k, *column):.1f}" for column in columns)]
+        for k, title in ((1, "as estimated"), (2, "refined"))
+    )
+    return make_table(["", *map(" ".join, columns)], rows)
+
+
+def tabulate_ranges(angles: dict[str, list[dict[str, np.ndarray]]]) -> str:
+    """Make the table of the range of flexion on the right and the left side, in degrees."""
+    rows = []
+    for clip in _CLIPS_WITH_MARKERS:
+        for joint in ("knee", "hip"):
+            sides = [METRO_14.index[f"{side}_{joint}"] for side in "rl"]
+            ranges = (np.ptp(pose["flexion"][:, sides], axis=0) for pose in angles[clip])
+            rows.append([f"{clip}, {joint}s", *(f"{a:.0f}, {b:.0f}" for a, b in ranges)])
+    return make_table(["", "markers", "as estimated", "refined"], rows)
+
+
+EXPERIMENTS = {
+    "demo": describe_demo,
+    "paper": describe_paper,
+    "clips": describe_clips,
+    "scenes": describe_scenes,
+}
+
+
+def main(experiment: str) -> None:
+    """Write the tables of an experiment that has run."""
+    command = f"make results-{experiment}"
+    for name, part, table in EXPERIMENTS[experiment]():
+        text = f"{table}\n\n`{command}` writes this table."
+        (ROOT / name).write_text(
+            replace_part((ROOT / name).read_text(), f"{command}: {part}", text)
+        )
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -1,0 +1,46 @@
+"""Calls the two stages that refine a pose, with any camera in place of the header of a video."""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import FramesHeader, VideoInfo
+from flowpose.settings import PaperSettings, PoseSettings
+from flowpose.stages import refine_pose as stage
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.flow import JointFlow
+
+
+@dataclass(frozen=True, kw_only=True)
+class _WithCamera(FirstEstimate):
+    known_camera: PinholeCamera
+
+    @property
+    def camera(self):
+        return self.known_camera
+
+
+def _make_estimate(pose, keypoints, camera, time, joint_flow=None) -> FirstEstimate:
+    # With a focal length, the stage estimates none.
+    video = VideoInfo((1000, 1000), 10.0, len(time), focal_length="1000 px")
+    header = FramesHeader.for_all_frames(video, np.asarray(time, float))
+    return _WithCamera(header, pose, keypoints, joint_flow, known_camera=camera)
+
+
+def refine_pose(
+    pose, keypoints, flow, camera, time, *, fb_errors=None, height=None, progress=iter, **settings
+):
+    """Our refinement against a dense flow, or against a `JointFlow`."""
+    sparse, dense = (flow, None) if isinstance(flow, JointFlow) else (None, flow)
+    first = _make_estimate(pose, keypoints, camera, time, sparse)
+    options = {"height": height, "flows": dense, "fb_errors": fb_errors, "progress": progress}
+    return stage.refine_pose(first, PoseSettings.parse(settings), **options)
+
+
+def refine_as_authors(pose, keypoints, flow, camera, time, **settings):
+    """The paper's refinement."""
+    from flowpose.stages.paper_refine_pose import paper_refine_pose
+
+    first = _make_estimate(pose, keypoints, camera, time)
+    return paper_refine_pose(first, flow, PaperSettings.parse(settings))

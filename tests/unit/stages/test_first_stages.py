@@ -1,0 +1,148 @@
+"""The stages from a video and its estimates to the frames and the first estimate."""
+
+import json
+
+import cv2
+import numpy as np
+import pytest
+from fake_mediapipe import FakeMediaPipe
+from video_files import write_video
+
+from flowpose.errors import InputError
+from flowpose.io.readers.keypoints import read_coco
+from flowpose.pose.sources import Sources
+from flowpose.settings import VideoSettings
+from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.extract_frames import extract_frames
+from flowpose.stages.find_people import find_people
+from flowpose.types.people import Tracks
+
+
+def settings(**values):
+    return VideoSettings.parse({"frames": {"first": 0, "step": 2}, "crop": "person"} | values)
+
+
+@pytest.fixture(scope="module")
+def video(tmp_path_factory):
+    """One person is in all 60 frames, another one in frames 10 to 39."""
+    # The flow needs a texture. It is too dark to be taken for a person.
+    texture = np.random.default_rng(0).integers(0, 90, (60, 80, 3), np.uint8)
+    pictures = np.tile(cv2.resize(texture, (320, 240)), (60, 1, 1, 1))
+    pictures[:, 100:112, 80:92] = 255
+    pictures[10:40, 110:120, 240:250] = 255
+    path = tmp_path_factory.mktemp("two") / "two.mkv"
+    write_video(path, pictures, "ffv1", fps=30)
+    return path
+
+
+@pytest.fixture(scope="module")
+def tracks(video):
+    return Tracks(find_people(video, FakeMediaPipe(), settings()), "people.h5")
+
+
+# While somebody is tracked, the detector runs at every fourth keyframe: in frames 0, 12, ...
+@pytest.mark.parametrize(("person", "used"), [(1, range(0, 60, 2)), (2, range(12, 40, 2))])
+def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, person, used):
+    sources, chosen = Sources(tracks, tracks), settings(person=person)
+    first = assemble_estimates(sources, chosen)
+    frames = extract_frames(video, sources, chosen, only_with_person=True)
+    assert len(list(frames)) == len(first.pose.joints_3d) == len(used)
+    assert first.header.frame_range == frames.header.frame_range == used
+    assert first.header.view == frames.header.view
+
+
+def test_the_count_of_frames_begins_where_the_person_enters(video):
+    chosen = settings(person=2, frames={"first": 0, "step": 2, "count": 4})
+    tracks = Tracks(find_people(video, FakeMediaPipe(), chosen), "people.h5")
+    assert assemble_estimates(Sources(tracks, tracks), chosen).header.index.tolist() == [
+        12,
+        14,
+        16,
+        18,
+    ]
+
+
+def test_another_tools_pose_keeps_all_frames(video, tracks):
+    """METRO's poses are of the frames used, wherever MediaPipe sees the person."""
+    frames = extract_frames(video, Sources(None, tracks), settings(person=2))
+    assert frames.header.frame_range == range(0, 60, 2)
+
+
+def test_in_a_crowd_the_crop_is_around_the_one_whose_pose_is_used(video, tracks, tmp_path):
+    joints = np.array([[[80, 100], [92, 112]] * 8, [[240, 110], [250, 120]] * 8])
+    keypoints = [
+        {"image_id": frame, "keypoints": np.insert(points, 2, 1, axis=1).ravel().tolist()}
+        for frame in range(60)
+        for points in np.pad(joints, ((0, 0), (0, 1), (0, 0)), mode="edge")
+    ]
+    (tmp_path / "coco.json").write_text(json.dumps(keypoints))
+    sources = Sources(tracks, read_coco(tmp_path / "coco.json"))
+    x, _, width, _ = extract_frames(video, sources, settings(person=2)).header.view.crop
+    assert 100 < x < 240 and x + width > 250
+
+
+def test_tracks_of_other_frames_get_their_flow_from_the_video(video, tracks):
+    chosen = settings(frames={"first": 0, "step": 4})
+    first = assemble_estimates(Sources(tracks, tracks), chosen, video=video)
+    # The person stands still.
+    moved = first.joint_flow.tracks[0] - first.keypoints.joints_2d
+    assert moved.shape == (15, 14, 2) and np.nanmax(np.abs(moved)) < 0.5
+    assert len(first.background.centre) == 15
+
+
+def test_the_papers_method_gets_neither_a_sparse_flow_nor_rounded_joints(tracks):
+    ours, paper = (
+        assemble_estimates(Sources(tracks, tracks), settings(), as_paper=flag)
+        for flag in (False, True)
+    )
+    assert paper.joint_flow is None and ours.joint_flow is not None
+    assert 0 < np.abs(ours.pose.joints_2d - paper.pose.joints_2d).max() <= 2**-8
+
+
+def test_intrinsics_are_used_only_for_a_video_of_their_size(tracks, caplog):
+    chosen = settings(intrinsics=[300, 300, 160, 120], focal_length="26 mm")
+    for size, expected in (((320, 240), (300, 300, 160, 120)), ((640, 480), None)):
+        video = assemble_estimates(
+            Sources(tracks, tracks), chosen, calibrated_size=size
+        ).header.video
+        assert (video.intrinsics, video.focal_length) == (expected, "26 mm")
+    assert "intrinsics are not used: they are for (640, 480) px" in caplog.text
+
+
+def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_path):
+    write_video(tmp_path / "empty.mkv", np.zeros((6, 64, 64, 3), np.uint8), "ffv1", fps=30)
+    search = tmp_path / "empty.mkv", FakeMediaPipe(), settings(crop=None)
+    with pytest.raises(InputError, match="MediaPipe finds nobody"):
+        find_people(*search)
+    tracks = Tracks(find_people(*search, allow_nobody=True), "people.h5")
+    first = assemble_estimates(Sources(tracks, tracks), settings(crop=None))
+    assert first.pose.missing == (0, 1, 2)
+    with pytest.raises(InputError, match=r"people.h5: nobody was found"):
+        assemble_estimates(Sources(tracks, tracks), settings())
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"person": 3}, r"person: 3: people.h5 has 2"),
+        ({"crop": [300, 0, 100, 100]}, r"the crop reaches to \(400, 100\)"),
+        ({"frames": {"start": 5}}, "60 frames, of which 0 are used"),
+    ],
+)
+def test_settings_that_do_not_fit_the_video_are_refused(tracks, change, message):
+    with pytest.raises(InputError, match=message):
+        assemble_estimates(Sources(tracks, tracks), settings(**change))
+
+
+def test_tracks_of_another_video_are_refused(tracks, tmp_path):
+    write_video(tmp_path / "other.mkv", np.zeros((60, 480, 480, 3), np.uint8), "ffv1", fps=30)
+    with pytest.raises(InputError, match=r"people\.h5"):
+        assemble_estimates(
+            Sources(tracks, tracks), settings(crop=None), video=tmp_path / "other.mkv"
+        )
+
+
+def test_a_file_that_is_no_video_is_refused(tmp_path):
+    (tmp_path / "a.avi").write_text("This is not a video.")
+    with pytest.raises(InputError, match=r"a.avi: not a video that can be opened"):
+        extract_frames(tmp_path / "a.avi", Sources(), settings(crop=None))

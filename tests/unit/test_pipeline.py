@@ -1,0 +1,60 @@
+"""Which result each step of a method is made from."""
+
+import pytest
+
+from flowpose.pipeline import make_plan
+from flowpose.settings import Settings
+
+
+def plan(**values):
+    return make_plan(Settings.parse(values))
+
+
+def inputs(**values):
+    return {name: [*step.inputs.values()] for name, step in plan(**values).steps.items()}
+
+
+def test_the_next_cycle_takes_the_adapted_flow_and_the_finetuned_network():
+    found = inputs(cycles=2)
+    assert found["pose_2"] == ["flow_1"] and found["flow_2"] == ["flow_1", "pose_2", "raft_1"]
+    # The adapted flow does not wait for the finetuning of its own cycle.
+    assert found["flow_1"] == ["flow_0", "pose_1", "raft_0"]
+    assert plan(cycles=2).network_flows == ["flow_0", "network_flow_1", "network_flow_2"]
+
+
+def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
+    assert inputs(mode="paper") == {
+        "flow_0": ["raft_0"],
+        "raft_1": ["raft_0", "pose_0"],
+        "flow_1": ["raft_1"],
+        "pose_1": ["flow_1"],
+        "raft_2": ["raft_1", "pose_1"],
+        "flow_2": ["raft_2"],
+    }
+    assert plan(mode="paper").poses == ["pose_0", "pose_1", "pose_1"]
+
+
+def test_a_sparse_first_cycle_needs_no_dense_flow_and_dis_no_weights():
+    found = inputs(preset="video", cycles=2)
+    assert (found["flow_0"], found["pose_1"], found["pose_2"]) == ([], [], ["flow_1"])
+
+
+def test_without_adaptation_all_cycles_have_the_first_flow():
+    found = plan(cycles=2, flow={"adaptation": "none"})
+    assert found.flows == ["flow_0"] * 3 and set(found.steps) == {"flow_0", "pose_1", "pose_2"}
+
+
+@pytest.mark.parametrize(
+    ("method", "change", "steps"),
+    [
+        ({}, {"pose": {"energy": {"sigma_bone_m": 1}}}, {"pose_1"}),
+        ({}, {"finetuning": {"steps": 9}}, {"raft_1"}),
+        ({}, {"flow": {"updates": 9}}, {"flow_0", "flow_1", "raft_1", "network_flow_1"}),
+        ({}, {"flow": {"adaptation": "fuse"}, "device": "cpu"}, set()),
+        ({"mode": "paper"}, {"paper": {"weights": {"flow": 1}}}, {"pose_1"}),
+        ({"mode": "paper"}, {"paper": {"epochs": 1}}, {"raft_1", "raft_2"}),
+    ],
+)
+def test_a_key_belongs_only_to_the_steps_that_use_it(method, change, steps):
+    before, after = plan(**method).steps, plan(**method | change).steps
+    assert {name for name, step in after.items() if step != before[name]} == steps

@@ -1,0 +1,212 @@
+"""The settings of the method, as the API and the workflow share them."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+from pydantic import ValidationError
+
+from flowpose.errors import InputError
+from flowpose.settings import EnergySettings, Settings, merge
+
+RECORDING = {"file": "recording.npz", "camera": "cam01"}
+MEDIAPIPE = RECORDING | {"format": "mediapipe"}
+METRO, DCPOSE = {"format": "metro", "file": "m.npz"}, {"format": "dcpose", "file": "d.json"}
+
+
+def problems(**values):
+    with pytest.raises(InputError) as error:
+        Settings.parse(values)
+    return str(error.value).splitlines()
+
+
+def nested(name, value):
+    """The key `a.b` as `{a: {b: value}}`."""
+    first, _, rest = name.partition(".")
+    return {first: nested(rest, value) if rest else value}
+
+
+def test_paper_mode_has_the_papers_settings():
+    settings = Settings.parse({"mode": "paper", "paper": {"weights": {"flow": 3}}})
+    weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "keypoints": 0.01}
+    assert settings.paper.weights.model_dump() == weights | {"flow": 3}
+    assert (settings.cycles, settings.paper.epochs, settings.flow.updates) == (2, 8, 20)
+    assert (settings.frames.first, settings.frames.step, settings.flow.precision) == (1, 5, "exact")
+
+
+def test_the_preset_gives_defaults_that_any_key_replaces():
+    video = Settings.parse({"preset": "video"})
+    assert (video.crop, video.frames.rate, video.frames.step) == ("person", 30, None)
+    assert (video.flow.model, video.flow.adaptation, video.pose.flow) == ("dis", "fuse", "sparse")
+    changed = Settings.parse({"preset": "video", "crop": None, "frames": {"step": 2, "width": 99}})
+    frames = changed.frames
+    assert (changed.crop, frames.step, frames.rate, frames.max_side) == (None, 2, None, None)
+    # The paper's method gets only the frames of the preset.
+    paper = Settings.parse({"preset": "video", "mode": "paper"})
+    assert (paper.frames, paper.flow.model) == (video.frames, "raft_large")
+
+
+@pytest.mark.parametrize(
+    ("method", "name", "value", "line"),
+    [
+        ({"mode": "paper"}, "height", 1.7, "height: no effect in mode: paper"),
+        ({"mode": "paper"}, "pose.repair", True, "pose: no effect in mode: paper"),
+        ({"mode": "paper"}, "flow.adaptation", "none", "flow.adaptation: no effect in mode: paper"),
+        ({"mode": "paper"}, "flow.precision", "fast", "flow.precision: no effect in mode: paper"),
+        ({"mode": "paper"}, "finetuning.steps", 9, "finetuning: no effect in mode: paper"),
+        ({"mode": "paper"}, "flow.model", "dis", "flow.model: must be RAFT's with mode: paper"),
+        ({}, "paper.epochs", 9, "paper: no effect without mode: paper"),
+        ({"flow": {"adaptation": "fuse"}}, "finetuning.steps", 9, "finetuning: no effect without"),
+        ({"flow": {"model": "dis"}}, "finetuning.steps", 9, "finetuning: no effect without"),
+        ({"flow": {"model": "dis"}}, "flow.weights", "a.pth", "flow.weights: no effect with flow"),
+        ({"flow": {"model": "dis"}}, "flow.adaptation", "finetune", "flow.adaptation: only RAFT"),
+        ({"pose": {"smooth": "gaussian"}}, "pose.repair", False, "pose.repair: no effect with"),
+        (
+            {"pose": {"follow_flow": False}},
+            "pose.energy.sigma_flow_m",
+            1,
+            "pose.energy.sigma_flow_m",
+        ),
+        ({}, "flow.model", "raft_small", "flow.weights: must be set for raft_small"),
+    ],
+)
+def test_a_key_without_effect_in_the_chosen_method_is_refused(method, name, value, line):
+    Settings.parse(method)
+    (found,) = problems(**merge(method, nested(name, value)))
+    assert found.startswith(line)
+
+
+def test_keys_that_are_true_of_the_papers_method_are_accepted():
+    Settings.parse({"mode": "paper", "height": None, "pose": {}, "flow": {"precision": "exact"}})
+
+
+def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
+    raft = {"flow": {"weights": "raft.pth", "updates": 3}, "finetuning": {"steps": 9}}
+    assert Settings.parse_changed(raft, {"flow": {"model": "dis"}}).flow.adaptation == "fuse"
+    with pytest.raises(InputError, match=r"^flow.updates: no effect with flow.model: dis$"):
+        Settings.parse_changed(raft, {"flow": {"model": "dis", "updates": 4}})
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "new"),
+    [
+        ("flow.passes", 3, "paper.epochs"),
+        ("flow.passes", 3, "finetuning.steps"),
+        ("flow.adaptation", "finetune_all", "replaced by finetune,"),
+        ("pose_first", False, "pose.flow: sparse"),
+        ("onnx_model", "a.onnx", "estimates"),
+        ("reference.steps", 9, "paper"),
+        ("rate", 10, "frames.rate"),
+    ],
+)
+def test_a_key_of_an_earlier_version_is_refused_with_the_new_one(name, value, new):
+    (line,) = problems(**nested(name, value))
+    assert name.startswith(line.partition(":")[0]) and new in line
+
+
+@pytest.mark.parametrize(
+    ("name", "values", "allowed"),
+    [
+        ("frames.step", [0, 6.0, "three", True], "a whole number from 1"),
+        ("flow.model", ["raft"], "'raft_large', 'raft_small' or 'dis'"),
+        ("pose.energy.sigma_bone_m", [0, np.inf, np.nan, True], "a number above 0"),
+        ("pose.network", [3], "true, false, or the path of weights"),
+        ("height", [0.3, 172, "1.7 m", True], "a height in m, from 0.4 to 2.6"),
+        (
+            "crop",
+            [[1, 2, 3], [1, 2, 0, 4], "people"],
+            "[x, y, width, height] in whole px, or person",
+        ),
+        ("person", ["smallest", 0], "largest, or a number from 1"),
+        ("intrinsics", [[1500, 960, 540], [0, 1, 2, 3], "1500 px"], "[fx, fy, cx, cy] in px"),
+        (
+            "focal_length",
+            ["26 cm", "-3 mm", "0.0 mm", "1e3 px", "px"],
+            "a length with its unit, such as 1500 px or 26 mm",
+        ),
+        ("frames", [None], "keys with values"),
+    ],
+)
+def test_a_value_that_is_not_allowed_is_named_with_what_is(name, values, allowed):
+    for value in values:
+        assert problems(**nested(name, value)) == [f"{name}: expected {allowed}, found {value!r}"]
+
+
+@pytest.mark.parametrize(
+    ("name", "given", "expected"),
+    [
+        # As the command line and tables give them.
+        ("crop", ["0", "0", "10", "20"], (0, 0, 10, 20)),
+        ("crop", "[0, 0, 10, 20]", (0, 0, 10, 20)),
+        ("crop", "null", None),
+        ("finetuning.learning_rate", "1e-4", 1e-4),
+        ("pose.network", "false", False),
+        ("person", "3", 3),
+        ("focal_length", "0.5mm", "0.5mm"),
+        ("flow.weights", "007", "007"),
+        ("flow.weights", "~/raft.pth", str(Path.home() / "raft.pth")),
+        # As Python gives them.
+        ("crop", np.array([0, 0, 10, 20]), (0, 0, 10, 20)),
+        ("height", np.float64(1.7), 1.7),
+        ("flow.weights", Path("raft.pth"), "raft.pth"),
+    ],
+)
+def test_texts_and_python_values_are_converted(name, given, expected):
+    value = Settings.parse(nested(name, given))
+    for part in name.split("."):
+        value = getattr(value, part)
+    assert value == expected and type(value) is type(expected)
+
+
+def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
+    assert problems(cycles="0", finetuning={"stpes": 1}) == [
+        "cycles: expected a whole number from 1, found 0",
+        "finetuning.stpes: unknown key; allowed: steps, learning_rate",
+    ]
+
+
+@pytest.mark.parametrize("frames", [{"step": 3, "rate": 10}, {"width": 224, "max_side": 320}])
+def test_two_keys_that_say_the_same_otherwise_are_refused(frames):
+    one, other = frames
+    both = f"{{{one}: {frames[one]}, {other}: null}}"
+    expected = f"frames.{one}: {other} is set, too; set one of them to null: frames={both}"
+    assert problems(frames=frames) == [expected]
+
+
+@pytest.mark.parametrize(
+    ("short", "pose", "keypoints"),
+    [
+        (RECORDING, MEDIAPIPE, MEDIAPIPE),
+        (METRO | {"keypoints": "d.json"}, METRO, DCPOSE),
+        ({"pose": MEDIAPIPE, "keypoints": DCPOSE}, MEDIAPIPE, DCPOSE),
+        ({"keypoints": DCPOSE}, None, DCPOSE),
+    ],
+)
+def test_estimates_are_of_a_pose_and_of_keypoints(short, pose, keypoints):
+    estimates = Settings.parse({"estimates": short}).estimates
+    assert (estimates.pose, estimates.keypoints, estimates.are_tracked) == (pose, keypoints, False)
+
+
+@pytest.mark.parametrize(
+    ("estimates", "lines"),
+    [
+        (METRO, ["keypoints.file: this key must be set"]),
+        (
+            {"pose": {"file": "m.npz"}, "keypoints": {"format": "openpose", "file": "a.json"}},
+            [
+                "keypoints.file: unknown key; allowed: format, folder",
+                "keypoints.folder: this key must be set",
+                "pose.format: expected one of mediapipe, metro, none, ",
+            ],
+        ),
+        ({"pose": DCPOSE}, ["pose.format: expected one of mediapipe, metro, none, "]),
+    ],
+)
+def test_a_format_wants_its_own_keys_and_no_others(estimates, lines):
+    for line, expected in zip(problems(estimates=estimates), lines, strict=True):
+        assert line.startswith(f"estimates.{expected}")
+
+
+def test_settings_cannot_be_changed():
+    with pytest.raises(ValidationError, match="frozen"):
+        EnergySettings().sigma_flow_m = 1.0

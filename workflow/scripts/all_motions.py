@@ -1,0 +1,11 @@
+"""Join the motion of all videos that have been run in one table."""
+
+from pathlib import Path
+
+from jobs import job
+from flowpose.io.exports.motion_report import write_motion_overview
+
+with job(snakemake):
+    params, output = snakemake.params, snakemake.output
+    files = {Path(path).parent.name: path for path in sorted(snakemake.input)}
+    write_motion_overview(output.csv, output.md, files, params.dataset)

@@ -1,0 +1,23 @@
+"""Draw the figures of a sequence, before and after the method."""
+
+from jobs import job
+from flowpose.io.pose_comparison import read_pose_comparison
+from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
+from flowpose.viz.figures import draw_angle_curves, draw_figure
+from flowpose.viz.previews import read_preview
+from flowpose.viz.scene import read_scene
+
+with job(snakemake):
+    inputs, output, title = snakemake.input, snakemake.output, snakemake.wildcards.sequence
+    metrics = read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores))
+    scene = read_scene(inputs.poses, inputs.truth)
+    preview = read_preview(inputs.preview)
+    draw_figure(preview, scene, metrics, output.figure, output.figure_pdf, title=title)
+    draw_angle_curves(
+        read_pose_comparison(inputs.poses[0], inputs.poses[-1]),
+        scene.truth.joints_3d,
+        output.angles,
+        output.angles_pdf,
+        title=title,
+        cycles=len(metrics.flows) - 1,
+    )

@@ -1,0 +1,9 @@
+"""Write the refined pose as a motion of OpenSim, with its scaled model."""
+
+from jobs import job
+from flowpose.io.exports.pose_opensim import write_mot
+from flowpose.io.pose_comparison import read_pose_comparison
+
+with job(snakemake):
+    pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)
+    write_mot(snakemake.output.motion, pose)

@@ -1,0 +1,120 @@
+"""The order of the method's stages: which result is made from which.
+
+The rules of the workflow and the Python API both follow this plan, so it is their only wiring.
+Results have the names of their files, such as `pose_1`. Two are given: `pose_0` is the first
+estimate, and `raft_0` is `flow.weights`. Stages also read the frames and the first estimate, which
+are the same in every cycle.
+"""
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from flowpose.settings import Settings
+
+
+@dataclass(frozen=True)
+class Step:
+    """One call of a stage.
+
+    Attributes:
+        stage: The name of its function in `flowpose.stages`, and of its rule.
+        inputs: The results that it reads, by their role.
+        settings: The values of the keys on which its result depends.
+    """
+
+    stage: str
+    inputs: dict[str, str]
+    settings: dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Plan:
+    """All steps of a method.
+
+    Attributes:
+        steps: The step that makes each result.
+        poses: The pose of each cycle, from cycle 0.
+        flows: The flow of each cycle.
+        network_flows: RAFT's own flow in each cycle, if our method finetunes it.
+    """
+
+    steps: dict[str, Step]
+    poses: list[str] = field(default_factory=lambda: ["pose_0"])
+    flows: list[str] = field(default_factory=lambda: ["flow_0"])
+    network_flows: list[str] = field(default_factory=list)
+
+
+def make_plan(settings: Settings) -> Plan:
+    """Plan the cycles of the method that the settings choose.
+
+    Args:
+        settings: The settings of a video.
+
+    Returns:
+        The steps. Only those run whose results somebody asks for.
+
+    Examples:
+        >>> for result, step in make_plan(Settings.parse({})).steps.items():
+        ...     print(result, "=", step.stage, list(step.inputs.values()))
+        flow_0 = estimate_flow ['raft_0']
+        pose_1 = refine_pose ['flow_0']
+        flow_1 = adapt_flow ['flow_0', 'pose_1', 'raft_0']
+        raft_1 = finetune_raft ['raft_0', 'flow_0', 'flow_1']
+        network_flow_1 = estimate_flow ['raft_1']
+    """
+    return _plan_paper(settings) if settings.mode == "paper" else _plan_default(settings)
+
+
+def _plan_default(settings: Settings) -> Plan:
+    """Our method. A cycle begins with the pose, because the refined pose is the better guide."""
+    is_raft = settings.flow.model != "dis"
+    weights = {"weights": "raft_0"} if is_raft else {}
+    estimator = {"flow": _select_estimator_keys(settings) if is_raft else {"model": "dis"}}
+    refinement = settings.model_dump(include={"pose", "height"})
+    finetuning = estimator | settings.model_dump(include={"finetuning"})
+    plan = Plan({"flow_0": Step("estimate_flow", weights, estimator)})
+    if settings.flow.adaptation == "finetune":
+        plan.network_flows.append("flow_0")
+
+    for k in range(1, settings.cycles + 1):
+        pose, flow, raft = f"pose_{k}", plan.flows[-1], f"raft_{k}"
+        is_dense = not settings.pose.smooth and (k > 1 or settings.pose.flow == "dense")
+        plan.steps[pose] = Step("refine_pose", {"flow": flow} if is_dense else {}, refinement)
+        if settings.flow.adaptation != "none":
+            guide = {"flow": flow, "pose": pose}
+            flow = f"flow_{k}"
+            plan.steps[flow] = Step("adapt_flow", guide | weights, estimator)
+        if settings.flow.adaptation == "finetune":
+            examples = {"first_flow": "flow_0", "teacher": flow}
+            plan.steps[raft] = Step("finetune_raft", weights | examples, finetuning)
+            weights = {"weights": raft}
+            plan.steps[f"network_flow_{k}"] = Step("estimate_flow", weights, estimator)
+            plan.network_flows.append(f"network_flow_{k}")
+        plan.poses.append(pose)
+        plan.flows.append(flow)
+    return plan
+
+
+def _plan_paper(settings: Settings) -> Plan:
+    """The paper's method. A cycle begins with the finetuning, and the last one refines no pose."""
+    estimator = {"flow": _select_estimator_keys(settings)}
+    finetuning = estimator | {"epochs": settings.paper.epochs}
+    refinement = {"paper": settings.paper.model_dump(exclude={"epochs"})}
+    plan = Plan({"flow_0": Step("paper_estimate_flow", {"weights": "raft_0"}, estimator)})
+
+    for k in range(1, settings.cycles + 1):
+        pose, flow, raft = plan.poses[-1], f"flow_{k}", f"raft_{k}"
+        inputs = {"weights": f"raft_{k - 1}", "pose": pose}
+        plan.steps[raft] = Step("paper_finetune_raft", inputs, finetuning)
+        plan.steps[flow] = Step("paper_estimate_flow", {"weights": raft}, estimator)
+        if k < settings.cycles:
+            pose = f"pose_{k}"
+            plan.steps[pose] = Step("paper_refine_pose", {"flow": flow}, refinement)
+        plan.poses.append(pose)
+        plan.flows.append(flow)
+    return plan
+
+
+def _select_estimator_keys(settings: Settings) -> dict[str, Any]:
+    """Select the keys on which RAFT's flow depends. `adaptation` only decides the steps."""
+    return settings.flow.model_dump(exclude={"adaptation"})

@@ -1,0 +1,149 @@
+"""The pose at which the solver starts: lifted, rotated into the camera's axes, and scaled."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from flowpose.arrays import (
+    File,
+    FrameMask,
+    Joints3D,
+    Vectors,
+)
+from flowpose.errors import check
+from flowpose.geometry.camera import PinholeCamera, rotate_from_crop_camera, solve_translation
+from flowpose.geometry.skeletons import LIMBS, SHOULDERS
+from flowpose.geometry.vectors import norm, root_relative
+from flowpose.pose.joint_regressor import regress_joint_centres
+from flowpose.pose.lifting import WEIGHTS_FILE, lift_pose
+from flowpose.pose.refinement.energy import Observations
+from flowpose.types.pose import Pose
+
+# Thigh, shin and trunk (from the middle of the hips to the neck) as a fraction of the body height.
+# This is the mean of men and women (de Leva, J. Biomech. 1996).
+_LEG_AND_TRUNK_PER_HEIGHT = 0.768
+# Avoids a division by 0 for bones without length.
+_MIN_BONE_LENGTH_M = 1e-9
+
+
+def initialise_pose(
+    estimate: Pose,
+    observations: Observations,
+    camera: PinholeCamera,
+    *,
+    height: float | None,
+    network: bool | File,
+) -> tuple[Joints3D, Vectors]:
+    """Compute the pose at which the solver starts.
+
+    The estimate is corrected if it is MediaPipe's, rotated into the camera's axes if its estimator
+    has seen only a crop, and scaled to the person's height.
+
+    Args:
+        estimate: The repaired estimate, with its root in the middle of the hips.
+        observations: The repaired keypoints, and the times of the frames.
+        camera: The camera of the frames.
+        height: The height of the person, m. If None, the estimate keeps its size.
+        network: Whether the lifting network corrects the depth, or a file with other weights.
+
+    Returns:
+        The joints relative to the root, and the root translation, m.
+
+    Raises:
+        InputError: The file `network` does not have the network's weights.
+    """
+    keypoints, confidence, time = observations.keypoints, observations.confidence, observations.time
+    joints = estimate.joints_3d
+    root = estimate.root_translation
+    is_2d_only = estimate.keypoints_with_confidence is not None
+
+    def fit_root(joints: Joints3D, fallback: Vectors) -> Vectors:
+        translation = solve_translation(joints, keypoints, confidence, camera)
+        return np.where(np.isfinite(translation), translation, fallback)
+
+    # From keypoints alone, there is no 3D pose without the network.
+    if estimate.needs_lifting and (network or is_2d_only):
+        weights_file = WEIGHTS_FILE if isinstance(network, bool) else network
+        rough_joints = None if is_2d_only else joints
+        joints = lift_pose(keypoints, confidence, camera, time, rough_joints, weights_file)
+    if estimate.in_crop_camera:
+        root = fit_root(joints, fallback=root)
+        joints = rotate_from_crop_camera(joints, root).astype(joints.dtype)
+    if estimate.needs_lifting and not is_2d_only:
+        joints = regress_joint_centres(joints)
+    # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
+    if estimate.needs_lifting:
+        joints = _equalise_bone_lengths(joints, estimate.estimated)
+    if height is not None:
+        joints = joints * compute_height_scale(joints[estimate.estimated], height)
+    return joints, fit_root(joints, fallback=root)
+
+
+def scale_pose(pose: Pose, height: float) -> Pose:
+    """Scale a pose to a body height. Its distance is scaled too, so its projection stays.
+
+    Args:
+        pose: The pose.
+        height: The height of the person, m.
+
+    Returns:
+        The scaled pose.
+
+    Raises:
+        InputError: A joint of the legs or of the trunk was never detected.
+    """
+    scale = compute_height_scale(pose.joints_3d[pose.estimated], height)
+    check(
+        np.isfinite(scale),
+        "height",
+        "the pose cannot be scaled, because a joint of the legs or the trunk was never detected",
+        "leave out either height or smooth",
+    )
+    return replace(
+        pose,
+        joints_3d=scale * pose.joints_3d,
+        root_translation=scale * pose.root_translation,
+        feet=None if pose.feet is None else scale * pose.feet,
+        height=height,
+    )
+
+
+def compute_height_scale(joints: Joints3D, height: float) -> float:
+    """Compute the factor that gives a pose the size of a person.
+
+    The size of the pose is the median length of thigh, shin and trunk together. Unlike the
+    distance from head to foot, it does not depend on the posture.
+
+    Args:
+        joints: The pose, m, shape (T, 14, 3).
+        height: The height of the person, m.
+
+    Returns:
+        The factor for the joints. It is NaN if a joint of the legs or of the trunk is.
+    """
+    legs = joints[:, LIMBS[0]]  # frame; hip, knee and ankle; right and left; xyz
+    leg_length = norm(np.diff(legs, axis=1)).sum(1).mean(1)
+    trunk_length = norm(root_relative(joints)[:, SHOULDERS].mean(1))
+    return _LEG_AND_TRUNK_PER_HEIGHT * height / float(np.median(leg_length + trunk_length))
+
+
+def _equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
+    """Give the limbs constant lengths, and the hips and the shoulders constant widths.
+
+    Estimators make people smaller when they sit, which would look like a change of distance.
+
+    Returns:
+        The joints. Each bone has its old direction, and its median length over both sides in the
+        frames that are `estimated`.
+    """
+    equalised = joints.copy()
+    for limb in LIMBS:
+        # Go outward from the middle of the hips or shoulders, on both sides at once.
+        old_parents = new_parents = joints[:, limb[0]].mean(1, keepdims=True)
+        for right_and_left in limb:
+            bones = joints[:, right_and_left] - old_parents
+            lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), _MIN_BONE_LENGTH_M)
+            old_parents = joints[:, right_and_left]
+            new_parents = new_parents + bones * np.median(lengths[estimated]) / lengths
+            equalised[:, right_and_left] = new_parents
+    return equalised

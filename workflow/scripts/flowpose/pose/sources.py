@@ -1,0 +1,159 @@
+"""The sources of the first estimate: another tool's results, or one person of our own tracks."""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from flowpose.arrays import Person
+from flowpose.errors import check
+from flowpose.formats import Source, read_source
+from flowpose.geometry.skeletons import METRO_14, convert_joints
+from flowpose.geometry.vectors import mask_points, norm
+from flowpose.types.estimates import Detections, Joints, joints_from_detections
+from flowpose.types.people import People, Tracks
+
+# People are numbered from 1, by their size in the image and the length of their track.
+_LARGEST_PERSON = 1
+
+
+@dataclass(frozen=True)
+class Sources:
+    """The estimates of a video, as their readers return them.
+
+    Attributes:
+        pose: The 3D joints. None if there are none, or if the stage does not need them.
+        keypoints: The 2D keypoints. None if the stage does not need them.
+    """
+
+    pose: Joints | Tracks | None = None
+    keypoints: Detections | Tracks | None = None
+
+    @property
+    def has_nobody(self) -> bool:
+        """Whether the keypoints come from a search that has found nobody."""
+        return isinstance(self.keypoints, Tracks) and not len(self.keypoints.people.frames)
+
+
+def read_sources(pose: Source | None, keypoints: Source | None) -> Sources:
+    """Read the estimates of a video.
+
+    Args:
+        pose: The format and the files of the pose. None reads nothing.
+        keypoints: The same for the keypoints.
+
+    Returns:
+        What the readers return.
+
+    Raises:
+        InputError: A file is missing, or is not of its format.
+    """
+    detections = read_source("keypoints", keypoints) if keypoints else None
+    if isinstance(detections, Tracks) and pose == keypoints:
+        # The tracks of an hour take 100 MB.
+        return Sources(detections, detections)
+    return Sources(read_source("pose", pose) if pose else None, detections)
+
+
+def select_track(tracks: Tracks, person: Person) -> People:
+    """Select the rows of one person.
+
+    Args:
+        tracks: Everybody in a video.
+        person: The person's number or `largest`, unless the tracks name their own.
+
+    Returns:
+        Their joints, and the flow.
+
+    Raises:
+        InputError: There is no such person.
+    """
+    person = tracks.person or person
+    numbers = np.unique(tracks.people.numbers).tolist()
+    number = _LARGEST_PERSON if person == "largest" else int(person)
+    check(numbers, tracks.source, "nobody was found in the video")
+    remedy = "people.png shows their numbers"
+    check(number in numbers, f"person: {person}", f"{tracks.source} has {len(numbers)}", remedy)
+    return tracks.people.select_person(number)
+
+
+def select_detections(source: Detections | Tracks, person: Person) -> Detections:
+    """Get the keypoints of a source.
+
+    Args:
+        source: Another tool's keypoints, which are returned as they are, or our tracks.
+        person: Selects one of the tracks.
+
+    Returns:
+        The keypoints in px of the video.
+
+    Raises:
+        InputError: There is no such person.
+    """
+    if isinstance(source, Detections):
+        return source
+    track = select_track(source, person)
+    return Detections(
+        source=f"{source.source}: joints_2d",
+        frames=track.frames,
+        skeleton=track.skeleton,
+        points=track.joints_2d,
+        confidence=track.confidence,
+        frame_range=range(track.frames[0], track.frames[-1] + 1),
+        n_frames=track.header.video.n_frames,
+        image_size=track.header.video.size,
+        is_external=False,
+    )
+
+
+def select_joints(tracks: Tracks, person: Person) -> Joints:
+    """Get the 3D joints of one of our tracks.
+
+    Args:
+        tracks: Everybody in a video.
+        person: Selects one of them.
+
+    Returns:
+        The joints in m, for the frames in which the person was detected.
+
+    Raises:
+        InputError: There is no such person.
+    """
+    track = select_track(tracks, person)
+    detections = select_detections(tracks, person)
+    source = f"{tracks.source}: joints_3d"
+    return joints_from_detections(detections, track.joints_3d, source, mediapipe=True)
+
+
+def match_person(tracks: Tracks, detections: Detections) -> int:
+    """Find the track that belongs to another tool's keypoints.
+
+    Each frame votes for the track with the smallest mean distance to the keypoints.
+
+    Args:
+        tracks: Everybody in a video.
+        detections: Keypoints in px of the video, with its frame numbers.
+
+    Returns:
+        The number of the person with the most votes. If the keypoints are of several people, the
+        number of the largest person.
+
+    Raises:
+        InputError: There is nobody in the frames of the keypoints.
+    """
+    if len(detections.crowded_frames) > 0:
+        return _LARGEST_PERSON
+    people = tracks.people
+    has_keypoints = detections.detected.any(1)
+    keypoints = mask_points(detections.points, detections.detected)[has_keypoints]
+    keypoints = convert_joints(keypoints, detections.skeleton, METRO_14)
+    track_keypoints = convert_joints(people.joints_2d, people.skeleton, METRO_14)
+
+    votes = [0] * (int(people.numbers.max(initial=0)) + 1)
+    for frame, frame_keypoints in zip(detections.frames[has_keypoints], keypoints, strict=True):
+        rows = np.flatnonzero(people.frames == frame)
+        distances = norm(track_keypoints[rows] - frame_keypoints)  # (people, 14)
+        if np.isfinite(distances).any():
+            nearest_row = rows[np.nanmean(distances, axis=1).argmin()]
+            votes[people.numbers[nearest_row]] += 1
+    check(max(votes) > 0, detections.source, f"{tracks.source} has nobody in these frames")
+    return int(np.argmax(votes))

@@ -1,0 +1,55 @@
+"""The stage that improves the flow on the person, with the pose as a guide (docs/method.md)."""
+
+from collections.abc import Iterator
+
+from flowpose._utils.streams import Stream
+from flowpose.arrays import Frames
+from flowpose.flow.estimator import Estimator
+from flowpose.flow.guidance import PoseGuide
+from flowpose.geometry.frames import FramesHeader, TrackingCrop
+from flowpose.types.flow import FlowResult
+from flowpose.types.pose import Pose
+
+
+def adapt_flow(
+    flows: Stream[FlowResult],
+    pose: Pose,
+    header: FramesHeader,
+    crops: Frames,
+    crop_header: FramesHeader,
+    estimator: Estimator,
+    pairs: range,
+) -> Iterator[FlowResult]:
+    """Estimate the flow again on zoomed crops, starting from the motion of the pose.
+
+    Nothing is trained. The result is the method's flow, and the teacher of the finetuning.
+
+    Args:
+        flows: The T-1 flows to improve, in px of the frames.
+        pose: The refined pose.
+        header: Where the T frames are in the video.
+        crops: The T crops of the person.
+        crop_header: Where these are in the video.
+        estimator: The estimator for the crops. It need not be that of `flows`.
+        pairs: The consecutive pairs to compute; see `select_pairs`.
+
+    Yields:
+        For each pair, the flow (H, W, 2) and its forward-backward error, in px of the frames.
+    """
+    assert isinstance(crop_header.view, TrackingCrop)
+    if pairs:
+        guide = PoseGuide(flows, pose, header.view, crops, crop_header.view, pairs)
+        yield from (result.round() for result in _adapt(guide, estimator))
+
+
+def _adapt(guide: PoseGuide, estimator: Estimator) -> Iterator[FlowResult]:
+    """Run the estimator with the guide. The code of the other one is not imported."""
+    if estimator.raft is None:
+        from flowpose.flow.dis_adaptation import adapt_dis_flow
+
+        return adapt_dis_flow(guide, estimator.threads)
+    from flowpose.flow.raft.adaptation import adapt_raft_flow
+
+    return adapt_raft_flow(
+        estimator.raft, guide, updates=estimator.updates, precision=estimator.precision
+    )

@@ -1,0 +1,153 @@
+"""The stage that makes the first estimate from any tool's results, or from our own tracks."""
+
+import logging
+from dataclasses import replace
+
+from flowpose._utils.rounding import round_joints
+from flowpose.arrays import File, Joints2D, Progress, Size
+from flowpose.geometry.camera import PinholeCamera, set_intrinsics
+from flowpose.geometry.frames import FramesHeader
+from flowpose.pose.assembly import assemble_pose, convert_detections_to_video, make_empty_estimates
+from flowpose.pose.frame_choice import choose_frames
+from flowpose.pose.sources import (
+    Sources,
+    match_person,
+    select_detections,
+    select_joints,
+    select_track,
+)
+from flowpose.settings import VideoSettings
+from flowpose.types.estimates import Detections, Joints
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.flow import SparseFlow
+from flowpose.types.people import Tracks
+
+_log = logging.getLogger(__name__)
+
+
+def assemble_estimates(
+    sources: Sources,
+    settings: VideoSettings,
+    *,
+    video: File | None = None,
+    header: FramesHeader | None = None,
+    fixed_crop: bool = False,
+    as_paper: bool = False,
+    calibrated_size: Size | None = None,
+    progress: Progress = iter,
+) -> FirstEstimate:
+    """Select the person and the frames from the estimates, and place the pose before the camera.
+
+    Args:
+        sources: The pose and the keypoints. Without a pose, it is lifted from the keypoints.
+        settings: All its keys are used, except for `height` and `estimates`.
+        video: The video. None if the sources are the tracks that were just found in it, which have
+            all that is needed.
+        header: The frames that were extracted. None if all sources are tracks: then the frames are
+            chosen here, and none is decoded.
+        fixed_crop: Whether a crop around the person must not move.
+        as_paper: Whether the result is for the paper's method, which needs no sparse flow.
+        calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
+        progress: Wraps the loop over the frames, if the video is read for the sparse flow.
+
+    Returns:
+        The pose in m and the keypoints in px of the frames, with the flow at these. If nobody was
+        found, no frame has an estimate.
+
+    Raises:
+        InputError: The estimates are of another video or person, or are not plausible.
+    """
+    assert sources.keypoints is not None
+    header = header or _choose_tracked_frames(video, sources, settings, fixed_crop)
+    header = _add_intrinsics(header, settings, calibrated_size)
+    if sources.has_nobody and not as_paper:
+        _log.warning("nobody was found, so this sequence keeps its first flow")
+        return FirstEstimate(header, *make_empty_estimates(len(header.index)))
+
+    detections = select_detections(sources.keypoints, settings.person)
+    joints = _select_joints(sources, detections, header, settings)
+    pose, keypoints = assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
+    if as_paper:
+        return FirstEstimate(header, pose, keypoints)
+    flow = _find_sparse_flow(
+        video, sources, keypoints.detected_joints(), header, settings, progress
+    )
+    return _round(FirstEstimate(header, pose, keypoints, *flow))
+
+
+def _choose_tracked_frames(
+    video: File | None, sources: Sources, settings: VideoSettings, fixed_crop: bool
+) -> FramesHeader:
+    """Choose the frames as `extract_frames` does, from the first to the last with the person."""
+    tracks = sources.keypoints
+    assert isinstance(tracks, Tracks)
+    whole = tracks.people.header
+    if video is not None:
+        # The tracks of an earlier run may be of another video, or of another `fps`.
+        from flowpose.io.video.decoding import probe_video
+
+        whole = probe_video(video, fps=settings.fps)
+    name = video or tracks.source
+    return choose_frames(
+        name, whole, sources, settings, only_with_person=True, fixed_crop=fixed_crop
+    )
+
+
+def _add_intrinsics(
+    header: FramesHeader, settings: VideoSettings, calibrated_size: Size | None
+) -> FramesHeader:
+    """Give the video the focal length or the intrinsics of the settings."""
+    video = header.video
+    if settings.focal_length is not None:
+        video = replace(video, focal_length=settings.focal_length)
+    if calibrated_size not in (None, video.size):
+        sizes = f"{calibrated_size} px, but the video has {video.size}"
+        _log.warning("the camera's intrinsics are not used: they are for %s", sizes)
+    elif settings.intrinsics is not None:
+        video = set_intrinsics(video, settings.intrinsics)
+    return replace(header, video=video)
+
+
+def _select_joints(
+    sources: Sources, detections: Detections, header: FramesHeader, settings: VideoSettings
+) -> Joints | None:
+    """Get the 3D joints. Among tracks, another tool's keypoints select the person."""
+    if not isinstance(sources.pose, Tracks):
+        return sources.pose
+    tracks = sources.pose
+    if (tracks.person or settings.person) == "largest" and detections.is_external:
+        number = match_person(tracks, convert_detections_to_video(detections, header))
+        tracks = replace(tracks, person=number)
+    return select_joints(tracks, settings.person)
+
+
+def _find_sparse_flow(
+    video: File | None,
+    sources: Sources,
+    keypoints: Joints2D,
+    header: FramesHeader,
+    settings: VideoSettings,
+    progress: Progress,
+) -> SparseFlow:
+    """Take the flow at the keypoints from their track, or else measure it in the video."""
+    if isinstance(sources.keypoints, Tracks) and not isinstance(sources.pose, Joints):
+        track = select_track(sources.keypoints, settings.person)
+        if flow := track.select_flow(keypoints, header):
+            return flow
+    # This import takes longer than all the rest for our own tracks.
+    from flowpose.pose.sparse_flow import track_sparse_flow
+
+    assert video is not None
+    return track_sparse_flow(video, keypoints, header, fps=settings.fps, progress=progress)
+
+
+def _round(estimate: FirstEstimate) -> FirstEstimate:
+    """Round all positions far below their errors, to save disk and memory."""
+    keypoints, flow = estimate.keypoints, estimate.joint_flow
+    assert flow is not None
+    return replace(
+        estimate,
+        pose=estimate.pose.round(),
+        keypoints=replace(keypoints, joints_2d=round_joints(keypoints.joints_2d, "px")),
+        joint_flow=replace(flow, tracks=round_joints(flow.tracks, "px")),
+    )

@@ -1,0 +1,33 @@
+"""The stage that cuts zoomed crops of the person out of the video."""
+
+from dataclasses import replace
+
+from flowpose.arrays import File, Progress
+from flowpose.flow.crops import follow_person
+from flowpose.geometry.frames import FramesHeader
+from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.types.pose import Pose
+
+
+def extract_crops(
+    video: File,
+    pose: Pose,
+    header: FramesHeader,
+    *,
+    fps: float | None = None,
+    progress: Progress = iter,
+) -> FrameExtraction:
+    """Cut a crop around the person from the video's own pixels, for each frame that is used.
+
+    Args:
+        video: A video file, or a folder of images.
+        pose: The first estimate of the pose.
+        header: Its T frames.
+        fps: A frame rate, Hz, that replaces that of the video.
+        progress: Wraps the loop over the frames, like tqdm.
+
+    Returns:
+        The T crops, which are decoded while they are read. Its header says where they are.
+    """
+    crop_header = replace(header, view=follow_person(pose, header))
+    return FrameExtraction(video, crop_header, fps, progress=progress)

@@ -1,0 +1,44 @@
+"""The stage that decodes the frames that are used."""
+
+from flowpose.arrays import File, Progress
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.pose.frame_choice import choose_frames
+from flowpose.pose.sources import Sources
+from flowpose.settings import VideoSettings
+
+
+def extract_frames(
+    video: File,
+    sources: Sources,
+    settings: VideoSettings,
+    *,
+    only_with_person: bool = False,
+    fixed_crop: bool = False,
+    as_paper: bool = False,
+    threads: int = 1,
+    progress: Progress = iter,
+) -> FrameExtraction:
+    """Choose the frames of a video, and crop and scale them.
+
+    Args:
+        video: A video file, or a folder of images.
+        sources: The estimates, if the choice needs them; see `choose_frames`.
+        settings: Its keys `fps`, `frames`, `crop` and `person` are used.
+        only_with_person: Whether to use only the part of the video that has the person.
+        fixed_crop: Whether a crop around the person must not move.
+        as_paper: Whether to compress the frames as JPEG, as the authors' code does.
+        threads: Number of decoder threads.
+        progress: Wraps the loop over the frames, like tqdm.
+
+    Returns:
+        The RGB frames. They are decoded while they are read.
+
+    Raises:
+        InputError: The video is damaged, too short or too small, or the crop does not fit.
+    """
+    whole = probe_video(video, threads, settings.fps)
+    header = choose_frames(
+        video, whole, sources, settings, only_with_person=only_with_person, fixed_crop=fixed_crop
+    )
+    return FrameExtraction(video, header, settings.fps, as_paper, threads, progress)

@@ -1,0 +1,138 @@
+"""The stage that refines the pose against the keypoints and the flow (docs/method.md)."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from flowpose._utils.streams import Stream
+from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
+from flowpose.errors import check
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.kinematics.ground import add_world_frame
+from flowpose.pose.camera.fit import CameraFit
+from flowpose.pose.feet import add_feet
+from flowpose.pose.foot_network import estimate_foot_directions
+from flowpose.pose.refinement.flow_weights import sample_joint_flow
+from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
+from flowpose.pose.refinement.preparation import (
+    add_foot_contact,
+    compute_prior_weights,
+    repair_estimate,
+)
+from flowpose.pose.refinement.smoothing import smooth_pose
+from flowpose.pose.refinement.stabilisation import minimise_stabilised_energy
+from flowpose.settings import PoseSettings
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.flow import JointFlow
+from flowpose.types.pose import Pose, RefinedPose
+
+
+def refine_pose(
+    first: FirstEstimate,
+    settings: PoseSettings,
+    *,
+    height: float | None = None,
+    flows: Flows | None = None,
+    fb_errors: Stream[FbErrorMap] | None = None,
+    progress: Progress = iter,
+) -> RefinedPose:
+    """Repair an estimated 3D pose, and refine it against the keypoints and the optical flow.
+
+    Args:
+        first: The first estimate of the pose in T frames, with its keypoints.
+        settings: The parts of the refinement to use, and the weights of its energy.
+        height: The height of the person, m. It scales the joints and the root trajectory. If None,
+            the estimate keeps its size.
+        flows: The T-1 dense flows, px, each of shape (H, W, 2). None uses the sparse flow.
+        fb_errors: T-1 maps of their forward-backward error, px, at any resolution. The flow counts
+            less where it is large. If None, it has its full weight everywhere.
+        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
+
+    Returns:
+        The refined pose in m, in the axes of the first frame's camera, with its world frame, the
+        repairs and the energy after each iteration. If no frame has an estimate, the pose is
+        returned as it is.
+
+    Raises:
+        InputError: The times do not increase, the numbers of frames do not match, or the file
+            `pose.network` does not have the network's weights.
+    """
+    estimate, time = first.pose, first.header.time
+    check((np.diff(time) > 0).all(), "frames", "their times are not known, or do not increase")
+    if not estimate.estimated.any():
+        return RefinedPose(estimate)
+    if settings.smooth is not None:
+        scaled = estimate if height is None else scale_pose(estimate, height)
+        return RefinedPose(smooth_pose(scaled, time, first.camera, settings.smooth).round())
+
+    # 1. The background shows how the camera turns. Until step 7, the pose is in its moving axes.
+    fit = CameraFit(first.camera, time, first.background, first.header)
+
+    # 2. The flow shows where the estimator has swapped left and right.
+    flow = _get_joint_flow(first, flows, fb_errors)
+    repaired, observations, repairs = repair_estimate(
+        estimate, first.keypoints, flow, fit.camera, time, repair=settings.repair
+    )
+
+    # 3. Lift the pose, and give it the person's size.
+    def initialise(camera: PinholeCamera) -> tuple[Joints3D, Vectors]:
+        return initialise_pose(
+            repaired, observations, camera, height=height, network=settings.network
+        )
+
+    joints, root = initialise(fit.camera)
+
+    # 4. Feet that rest show the focal length. With a new one, lift again.
+    observations = add_foot_contact(observations, joints, root, fit.camera, fit.estimate.rotation)
+    if fit.use_feet(joints, root, observations.foot_contact):
+        joints, root = initialise(fit.camera)
+
+    # 5. Minimise the energy.
+    if not settings.follow_flow:
+        observations = replace(observations, flow_weights=np.zeros_like(observations.flow_weights))
+    joints, root, energy_history = minimise_stabilised_energy(
+        joints,
+        root,
+        observations,
+        fit.camera,
+        fit.estimate.rotation,
+        prior_weights=compute_prior_weights(estimate, repairs),
+        config=settings.energy,
+        progress=progress,
+    )
+    pose = _replace_joints(estimate, joints, root, fit.camera, height)
+
+    # 6. Fit the feet. Our network knows the errors of a lifted pose, and corrects only those.
+    keypoints = first.keypoints.apply_repairs(repairs)
+    network = estimate_foot_directions if estimate.needs_lifting and settings.network else None
+    pose = add_feet(pose, keypoints, fit.camera, time, network=network)
+    pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
+
+    # 7. Take the camera's motion out of the pose, and find the ground.
+    pose = add_world_frame(fit.to_fixed_camera(pose))
+    return RefinedPose(pose.round(), repairs, energy_history)
+
+
+def _get_joint_flow(
+    first: FirstEstimate, flows: Flows | None, fb_errors: Stream[FbErrorMap] | None
+) -> JointFlow:
+    """Sample the dense flow at the keypoints, or else take the sparse flow."""
+    if flows is None:
+        assert first.joint_flow is not None, "the estimates are those of mode: paper"
+        return first.joint_flow
+    n_pairs = len(first.header.time) - 1
+    for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
+        if stream is not None:
+            check(len(stream) == n_pairs, name, f"there are {len(stream)}, for {n_pairs} pairs")
+    return sample_joint_flow(flows, first.keypoints.detected_joints(), fb_errors)
+
+
+def _replace_joints(
+    estimate: Pose, joints: Joints3D, root: Vectors, camera: PinholeCamera, height: float | None
+) -> Pose:
+    """Put the solver's result into the estimate. Its single precision halves the memory."""
+    pose = estimate.with_joints(joints.astype(estimate.joints_3d.dtype), root.copy(), camera)
+    joints_2d = pose.joints_2d.astype(estimate.joints_2d.dtype)
+    return replace(
+        pose, joints_2d=joints_2d, in_crop_camera=False, needs_lifting=False, height=height
+    )

@@ -1,0 +1,32 @@
+"""What is known of one person before the method begins."""
+
+from dataclasses import dataclass
+
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import FramesHeader
+from flowpose.types.flow import BackgroundFlow, JointFlow
+from flowpose.types.pose import Keypoints, Pose
+
+
+@dataclass(frozen=True)
+class FirstEstimate:
+    """The estimates of one person in the T frames that are used.
+
+    Attributes:
+        header: The numbers and times of these frames, and where they are in the video.
+        pose: The estimated 3D pose.
+        keypoints: The detected 2D joints, in px of the frames.
+        joint_flow: The optical flow at the keypoints. `mode: paper` has none.
+        background: The flow of the background. If None, the camera is taken to be at rest.
+    """
+
+    header: FramesHeader
+    pose: Pose
+    keypoints: Keypoints
+    joint_flow: JointFlow | None = None
+    background: BackgroundFlow | None = None
+
+    @property
+    def camera(self) -> PinholeCamera:
+        """The camera of each frame, in its px."""
+        return PinholeCamera.from_header(self.header)

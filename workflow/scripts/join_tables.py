@@ -1,7 +1,0 @@
-"""Rules current_table and all_runs: the tables of one or more data sets in one."""
-
-from jobs import job
-from flowpose.metrics.sequence_table import join_tables, write_table
-
-with job(snakemake):
-    write_table(join_tables(snakemake.input), snakemake.output.csv, snakemake.output.md)
