@@ -40,8 +40,8 @@ flow: {adaptation: none}
 
 ablation:
   only smoothed: {pose: {smooth: gaussian}, compared_with: as estimated}
-  no network: {pose: {network: false}}
-  no flow at all: {pose: {repair: false, follow_flow: false}}
+  without the network: {pose: {network: false}}
+  without any flow: {pose: {repair: false, follow_flow: false}}
   flow only for the repair: {pose: {follow_flow: false}}
 
 downloads:

@@ -55,6 +55,21 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
         ({"mode": "paper"}, "flow.precision", "fast", "flow.precision: no effect in mode: paper"),
         ({"mode": "paper"}, "finetuning.steps", 9, "finetuning: no effect in mode: paper"),
         ({"mode": "paper"}, "flow.model", "dis", "flow.model: must be RAFT's with mode: paper"),
+        ({"mode": "paper", "cycles": 1}, "paper.steps", 9, "paper.steps: no effect with cycles: 1"),
+        (
+            {"mode": "paper", "estimates": {"pose": {"format": "none"}}},
+            "paper.weights.bones",
+            1,
+            "paper.weights.bones: no effect without a 3D pose",
+        ),
+        ({"estimates": {"format": "npz", "file": "a.npz"}}, "person", 2, "person: no effect with"),
+        (
+            {"estimates": {"format": "people", "file": "a.h5"}},
+            "mediapipe_model",
+            "a",
+            "mediapipe_m",
+        ),
+        ({}, "mode", "reference", "mode: reference was replaced by paper"),
         ({}, "paper.epochs", 9, "paper: no effect without mode: paper"),
         ({"flow": {"adaptation": "fuse"}}, "finetuning.steps", 9, "finetuning: no effect without"),
         ({"flow": {"model": "dis"}}, "finetuning.steps", 9, "finetuning: no effect without"),
@@ -210,3 +225,14 @@ def test_a_format_wants_its_own_keys_and_no_others(estimates, lines):
 def test_settings_cannot_be_changed():
     with pytest.raises(ValidationError, match="frozen"):
         EnergySettings().sigma_flow_m = 1.0
+
+
+@pytest.mark.parametrize("null", [None, "null"], ids=["in a file", "on the command line"])
+def test_null_takes_back_only_its_own_key(null):
+    def frames(preset, name):
+        chosen = Settings.parse({"preset": preset, "frames": {name: null}}).frames
+        return chosen.step, chosen.rate, chosen.max_side
+
+    assert frames("video", "width") == frames("video", "step") == (None, 30, 320)
+    assert frames("video", "rate") == (5, None, 320)
+    assert frames("none", "step") == frames("none", "rate") == (5, None, None)

@@ -1045,8 +1045,6 @@ $defs:
         default: null
         description: label for the table
         title: Action
-    required:
-    - video
     title: SequenceEntry
     type: object
   Variant:

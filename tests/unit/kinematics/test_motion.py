@@ -108,6 +108,6 @@ def test_a_walk_asks_only_for_the_settings_that_are_missing(height, keys):
     pose = replace(
         pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
     )
-    assert f"Without {keys}, lengths" in " ".join(
+    assert f"flowpose guessed {keys}." in " ".join(
         describe_motion(measure_motion(replace(pose, height=height)))
     )

@@ -55,7 +55,17 @@ def test_the_modules_of_a_stage_with_raft(rule):
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
     modules = list_modules("extract_frames", mode="paper") | list_modules("paper_refine_pose")
     modules |= list_modules("assemble_estimates", "pose", "keypoints", mode="paper")
-    ours = ("kinematics.", "viz.", "metrics.", "flow.", "io.exports.", "io.video.encoding")
+    in_2d = {"walk": {"video": "walk.mp4", "estimates": {"pose": {"format": "none"}}}}
+    modules |= list_modules("assemble_estimates", "pose", mode="paper", sequences=in_2d)
+    ours = (
+        "pose.feet",
+        "kinematics.",
+        "viz.",
+        "metrics.",
+        "flow.",
+        "io.exports.",
+        "io.video.encoding",
+    )
     ours += ("pose.estimation.", "pose.refinement.", "pose.camera.", "pose.lifting")
     ours += ("pose.foot_network", "pose.joint_regressor", "pose.perceptron", "pose.sparse_flow")
     assert "io.readers.paper" in modules and not [m for m in modules if m.startswith(ours)]

@@ -196,3 +196,19 @@ def test_only_one_thing_says_what_to_work_on(config, others):
     del config["sequences"]
     (line,) = problems(config)
     assert line.startswith(f"config: one of {sources} must be set")
+
+
+def test_a_person_is_refused_where_no_sequence_has_numbered_people(config):
+    with pytest.raises(InputError, match=r"^person: no effect"):
+        parse_config(config | {"person": 2})
+    config["sequences"]["own"] = {"video": "own.mp4"}
+    assert parse_config(config | {"person": 2}).person == 2
+    config["sequences"]["walk"]["person"] = 2
+    with pytest.raises(InputError, match=r"^sequences.walk.person: no effect"):
+        parse_config(config)
+
+
+def test_the_ablation_can_be_added_to_the_clips():
+    values = load("evidence.yaml")
+    update_config(values, yaml.safe_load((ROOT / "config/ablation.yaml").read_text()))
+    assert "ablation/mode-paper" in Dataset(values).variants

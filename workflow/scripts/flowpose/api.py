@@ -232,7 +232,7 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
     estimates, as_paper = config.estimates, config.mode == "paper"
 
     sources = read_sources(estimates.pose, estimates.keypoints)
-    if not (estimates.pose and estimates.keypoints):
+    if estimates.run_tracker:
         networks = MediaPipe(_locate(DETECTOR), _locate(config.mediapipe_model), _count_threads())
         people = find_people(video, networks, config, progress=_progress("find_people"))
         tracks = Tracks(people, str(video))

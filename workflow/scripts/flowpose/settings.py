@@ -153,6 +153,16 @@ class EstimateSettings(Model):
         return {"anyOf": [handler(schema), {"type": "object", "required": ["file"]}]}
 
     @property
+    def run_tracker(self) -> bool:
+        """Whether MediaPipe has to run, because a part is left out."""
+        return not (self.pose and self.keypoints)
+
+    @property
+    def have_tracks(self) -> bool:
+        """Whether any part comes from flowpose's own tracker, which numbers the people."""
+        return any(not part or part["format"] == "people" for part in (self.pose, self.keypoints))
+
+    @property
     def are_tracked(self) -> bool:
         """Whether all estimates come from flowpose's own tracker, in this run or an earlier one."""
         sources = filter(None, (self.pose, self.keypoints))
@@ -417,7 +427,7 @@ class Settings(VideoSettings):
         Raises:
             InputError: Keys are unknown, or values are not allowed.
         """
-        return super().parse(merge(cls.choose_defaults(values), values))
+        return super().parse(fill_in_step(merge(cls.choose_defaults(values), values)))
 
     @classmethod
     def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
@@ -429,8 +439,7 @@ class Settings(VideoSettings):
         Returns:
             The defaults that replace those of the fields.
         """
-        # The paper uses every fifth frame.
-        defaults: dict[str, Any] = {"frames": {"step": 5}}
+        defaults: dict[str, Any] = {}
         is_video = values.get("preset") == "video"
         if is_video:
             # Steps and jumps are short, so they need a high rate.
@@ -450,10 +459,38 @@ class Settings(VideoSettings):
         Returns:
             The reason for each, by its name, such as `flow.adaptation`.
         """
-        if self.mode == "paper":
-            names = ["height", "pose", "finetuning", "flow.adaptation"]
-            names += ["flow.precision"] if self.flow.precision != "exact" else []
-            return dict.fromkeys(names, "no effect in mode: paper")
+        unused = (
+            self._find_unused_in_paper() if self.mode == "paper" else self._find_unused_in_ours()
+        )
+        estimates = self.list_estimates()
+        if not any(item.run_tracker for item in estimates):
+            unused["mediapipe_model"] = "no effect if estimates has both pose and keypoints"
+        if self.person != "largest" and not any(item.have_tracks for item in estimates):
+            unused["person"] = "no effect with the estimates of other tools"
+        return unused
+
+    def list_estimates(self) -> list[EstimateSettings]:
+        """List the estimates of all videos to which these settings apply."""
+        return [self.estimates]
+
+    def _find_unused_in_paper(self) -> dict[str, str]:
+        """List the keys that the paper's method does not use, with the reasons."""
+        names = ["height", "pose", "finetuning", "flow.adaptation"]
+        names += ["flow.precision"] if self.flow.precision != "exact" else []
+        unused = dict.fromkeys(names, "no effect in mode: paper")
+        poses = [item.pose for item in self.list_estimates()]
+        if self.cycles == 1:
+            names = ["paper.steps", "paper.learning_rate", "paper.weights"]
+            unused |= dict.fromkeys(names, "no effect with cycles: 1, as no pose is refined")
+        elif poses and all(pose == {"format": "none"} for pose in poses):
+            names = [
+                f"paper.weights.{name}" for name in ("temporal", "bones", "camera", "keypoints")
+            ]
+            unused |= dict.fromkeys(names, "no effect without a 3D pose")
+        return unused
+
+    def _find_unused_in_ours(self) -> dict[str, str]:
+        """List the keys that our method does not use, with the reasons."""
         unused = {"paper": "no effect without mode: paper"}
         if self.flow.model == "dis":
             names = ["flow.weights", "flow.updates", "flow.precision"]
@@ -507,12 +544,27 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
     """
     merged = dict(base)
     for pair in _ALTERNATIVES:
-        if any(changes.get(name) is not None for name in pair):
+        if any(_get(changes, name) is not None for name in pair):
             merged = {name: value for name, value in merged.items() if name not in pair}
     for name, value in changes.items():
         are_sections = isinstance(value, Mapping) and isinstance(merged.get(name), Mapping)
         merged[name] = merge(merged[name], value) if are_sections and name != "estimates" else value
     return merged
+
+
+def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Use every fifth frame, as the paper does, if settings have neither a step nor a rate.
+
+    Args:
+        values: Keys as a user writes them. They are not changed.
+
+    Returns:
+        The keys, with `frames.step` or `frames.rate`.
+    """
+    is_chosen = any(_get(values, f"frames.{name}") is not None for name in ("step", "rate"))
+    # A `frames` that is no section stays, to be refused.
+    is_section = isinstance(values.get("frames", {}), Mapping)
+    return merge(values, {"frames": {"step": 5}} if is_section and not is_chosen else {})
 
 
 def without(values: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
@@ -541,6 +593,8 @@ def _find_replaced_keys(values: Mapping[str, Any]) -> dict[str, str]:
     }
     if _get(values, "flow.adaptation") == "finetune_all":
         problems["flow.adaptation"] = "finetune_all was replaced by finetune, with finetuning.steps"
+    if values.get("mode") == "reference":
+        problems["mode"] = "reference was replaced by paper"
     return problems
 
 

@@ -11,12 +11,14 @@ from flowpose.errors import InputError, check
 from flowpose.settings import (
     DEFAULT_DOWNLOADS,
     Count,
+    EstimateSettings,
     File,
     Folder,
     Settings,
     SourceOf,
     Text,
     VideoSettings,
+    fill_in_step,
     key,
     merge,
 )
@@ -202,6 +204,13 @@ class Config(Settings):
             unused["windows"] = "no effect in mode: paper"
         return unused
 
+    def list_estimates(self) -> list[EstimateSettings]:
+        """List the estimates of the sequences. Those of Human3.6M are not among them."""
+        return [
+            entry.estimates if "estimates" in entry.model_fields_set else self.estimates
+            for entry in self.sequences.values()
+        ]
+
     def settings_for(self, entry: Mapping[str, Any]) -> Settings:
         """Combine the config with the keys of a sequence.
 
@@ -210,7 +219,7 @@ class Config(Settings):
         """
         shared = self.model_dump(include=set(Settings.model_fields))
         own = {name: value for name, value in entry.items() if name in VideoSettings.model_fields}
-        return Settings.model_validate(merge(shared, own))
+        return Settings.model_validate(fill_in_step(merge(shared, own)))
 
     def list_downloads(self) -> dict[str, dict[str, str]]:
         """The keys of each download, also of those that every config has."""
@@ -243,12 +252,15 @@ def parse_config(values: Mapping[str, Any]) -> Config:
     config = Config.parse(spell_out(values))
     problem = f"one of {', '.join(SOURCES)} must be set"
     check(config.sequences or config.human36m, "config", problem, "such as --config video=my.mp4")
-    unused = config.find_unused_keys()
-    problems = [
-        f"sequences.{name}.{field}: {unused[field]}"
-        for name, entry in config.sequences.items()
-        for field in entry.model_dump(exclude_unset=True, exclude_none=True).keys() & unused.keys()
-    ]
+    problems = []
+    for name, entry in config.sequences.items():
+        own = entry.model_dump(exclude_unset=True)
+        unused = config.settings_for(own).find_unused_keys()
+        problems += [
+            f"sequences.{name}.{field}: {unused[field]}"
+            for field, value in own.items()
+            if field in unused and value is not None
+        ]
     if problems:
         raise InputError("\n".join(problems))
     return config

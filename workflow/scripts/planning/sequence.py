@@ -187,15 +187,18 @@ class Sequence:
     # --- The code ---
 
     def unused_modules(self, script: str) -> tuple[str, ...]:
-        """List the modules that a script imports only on demand, and that this sequence skips.
+        """List the modules that a script imports on demand, and that this sequence does not need.
 
         Args:
             script: The name of a file in workflow/scripts.
         """
         if script in ("extract_frames.py", "assemble_estimates.py"):
+            # The paper's method only shows a lifted pose and feet. That is not worth a finetuning.
+            is_lifted = self.sources("pose")["pose"]["format"] == "none"
             is_used = {
                 "flowpose.pose.person_crop": self.crops_to_person,
-                "flowpose.pose.lifting": self.sources("pose")["pose"]["format"] == "none",
+                "flowpose.pose.lifting": is_lifted and not self.is_paper,
+                "flowpose.pose.feet": not self.is_paper,
                 "flowpose.pose.sparse_flow": not self.is_paper,
             }
             return tuple(module for module, used in is_used.items() if not used)

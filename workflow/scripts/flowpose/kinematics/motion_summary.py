@@ -66,7 +66,7 @@ def describe_motion(motion: Motion) -> list[str]:
         )
     if motion.walks and motion.guessed_settings:
         keys = " and ".join(motion.guessed_settings)
-        sentences.append(f"Without {keys}, lengths and speed may be wrong by 10 to 20 %.")
+        sentences.append(f"Lengths and speed may be wrong by 10 to 20 %: flowpose guessed {keys}.")
     return sentences + _describe_visibility(motion)
 
 

@@ -39,7 +39,6 @@ from flowpose.geometry.skeletons import (
 )
 from flowpose.geometry.vectors import is_finite, mask_points, norm, root_relative
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.feet import add_feet
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
 from flowpose.types.estimates import (
     FRAME_COUNT_TOLERANCE,
@@ -99,6 +98,11 @@ def assemble_pose(
     else:
         pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
     check_one_person(keypoints.detected_joints(), header, detections)
+    if keypoints.feet is None:
+        return replace(pose, confidence=keypoints.pose_confidence()), keypoints
+    # Only here, so that the paper's method does not depend on our model of the feet.
+    from flowpose.pose.feet import add_feet
+
     return add_feet(pose, keypoints, camera, header.time), keypoints
 
 

@@ -72,13 +72,12 @@ def add_feet(
     Returns:
         A copy of the pose with `confidence` and `feet`. `feet` is None if the keypoints have none.
     """
-    rows = np.dstack([keypoints.joints_2d, keypoints.confidence])  # x, y and confidence
     feet = None
     if keypoints.feet is not None:
+        rows = np.dstack([keypoints.joints_2d, keypoints.confidence])  # x, y and confidence
         rows = np.concatenate([rows, keypoints.feet], axis=1)
         feet = _estimate_feet(np.asarray(pose.joints_camera, float), rows, camera, time, network)
-    has_joint = np.isfinite(rows[..., 0]).any(0)
-    return replace(pose, feet=feet, confidence=np.where(has_joint, rows[..., 2].clip(0, 1), np.nan))
+    return replace(pose, feet=feet, confidence=keypoints.pose_confidence())
 
 
 def _estimate_feet(

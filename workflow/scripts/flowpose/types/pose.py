@@ -246,6 +246,17 @@ class Keypoints:
         """
         return is_finite(self.detected_joints()).astype(np.float64)
 
+    def pose_confidence(self) -> Float[np.ndarray, "T J"]:
+        """Give the confidence as a `Pose` has it.
+
+        Returns:
+            From 0 to 1, with the feet last. It is NaN for joints that the detector does not have.
+        """
+        rows = np.dstack([self.joints_2d, self.confidence])
+        if self.feet is not None:
+            rows = np.concatenate([rows, self.feet], axis=1)
+        return np.where(np.isfinite(rows[..., 0]).any(0), rows[..., 2].clip(0, 1), np.nan)
+
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
         """Undo left/right swaps, and remove outliers.
 

@@ -326,6 +326,6 @@ def _draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> No
 
 def _format_angle(angle: str, joint: str) -> str:
     """Name an angle for the title of its panel, such as "left knee: flexion"."""
-    body_part = "trunk (if the camera is level)" if joint == "neck" else palette.format_joint(joint)
+    body_part = "trunk" if joint == "neck" else palette.format_joint(joint)
     name = "dorsiflexion" if "ankle" in joint else angle.replace("_", " ")
     return f"{body_part}: {name}"
