@@ -34,7 +34,7 @@ pose: .venv/pose
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
 
-# Whole runs with the large RAFT or the oldest Snakemake, a training of our network, and more fuzzing.
+# The large RAFT, the oldest Snakemake, random kills, a training of our network, and other long runs.
 test-slow: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m slow
 
@@ -76,7 +76,7 @@ golden: .venv/workflow
 	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
 	$(BIN)/python tests/helpers/golden_check.py tests/golden --weights .venv/raft-random.pth
 
-# Interrupt twenty runs at random moments, and finish them. `make test` does this with two.
+# Interrupt twenty runs at random moments, and finish them. `make test-slow` does this with two.
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 

@@ -1,10 +1,11 @@
 """Settings and fixtures for all tests."""
 
+import gc
 import os
 from pathlib import Path
 
 # Jobs have the same setting. With more threads than cores, threads would wait for each other.
-os.environ["OPENBLAS_NUM_THREADS"] = "1"
+os.environ["OPENBLAS_NUM_THREADS"] = os.environ["OMP_NUM_THREADS"] = "1"
 # Waiting threads should not keep a core busy.
 os.environ["OMP_WAIT_POLICY"] = "PASSIVE"
 # Otherwise, each of a thousand jobs would compile the library again.
@@ -12,7 +13,6 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
 import numpy as np
 import pytest
-import torch
 import yaml
 from filelock import FileLock
 from hypothesis import settings
@@ -27,7 +27,6 @@ from flowpose.io.manifest import unpack_download, write_manifest  # noqa: E402
 from flowpose.io.provenance import Provenance  # noqa: E402
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS  # noqa: E402
 
-torch.set_num_threads(1)
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.
 settings.register_profile("flowpose", derandomize=True, deadline=None, max_examples=50)
 settings.load_profile("flowpose")
@@ -65,6 +64,8 @@ def pytest_collection_modifyitems(items):
         return rank, item.path.parent.name != "workflow"
 
     items.sort(key=place)
+    # The modules are no garbage. Searching them again and again takes long.
+    gc.freeze()
 
 
 @pytest.fixture(scope="session")

@@ -24,7 +24,7 @@ _FORKS = multiprocessing.get_context("forkserver")
 _PRELOADED = """
 snakemake.cli snakemake.report.html_reporter snakemake.script snakemake_executor_plugin_slurm
 snakemake_storage_plugin_fs smart_open av cv2 filelock h5py jaxtyping
-matplotlib.backends.backend_agg matplotlib.backends.backend_pdf matplotlib.figure pandas
+matplotlib.backends.backend_agg matplotlib.backends.backend_pdf matplotlib.figure pandas pooch
 pydantic.main pydantic.types scipy.interpolate scipy.io scipy.ndimage scipy.optimize scipy.signal
 scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm yaml
 """
@@ -58,6 +58,8 @@ def _run(
     environment: dict[str, str],
     fork_jobs: bool,
 ) -> None:
+    # A search for garbage would make the fork copy all the memory of the preloaded modules.
+    gc.freeze()
     for number, path in enumerate(printed, 1):
         with path.open("wb") as file:
             os.dup2(file.fileno(), number)

@@ -38,8 +38,6 @@ def demo(tmp_path_factory, downloads, shared_folder):
     torch.save(raft_small().state_dict(), folder / "raft.pth")
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
-        # As many as the jobs of the tests have.
-        patch.setenv("OMP_NUM_THREADS", "1")
         clip = flowpose.estimate_pose(video, frames=FRAMES)
         flows = flowpose.estimate_flow(clip)
         names = {"flowpose": flowpose, "video": video, "weights": folder / "raft.pth"}
@@ -72,7 +70,6 @@ def test_the_workflow_finds_the_same_with_own_estimates_images_a_crop_and_raft(
     project, monkeypatch
 ):
     monkeypatch.chdir(project.folder)
-    monkeypatch.setenv("OMP_NUM_THREADS", "1")
     Path("images").mkdir()
     with open_video("inputs/right.avi") as video:
         for n, image in video.read_images(range(N_FRAMES)):

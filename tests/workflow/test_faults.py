@@ -87,6 +87,7 @@ def broken(finished, tmp_path_factory):
 
 
 @pytest.mark.parametrize("number", range(ROUNDS))
+@pytest.mark.slow
 def test_kill(broken, number):
     """After kill -9 of Snakemake or of a job at a random moment, the same command completes it."""
     rng = random.Random(number)

@@ -17,12 +17,13 @@ RESULTS = f"results/toy/{SEQUENCE}"
 
 @pytest.fixture(scope="module")
 def paper(tmp_path_factory):
-    """The toy's sequence of METRO and DCPose. Each job runs in a Python of its own."""
+    """The toy's sequence of METRO and DCPose. The jobs of its first cycle are real processes."""
     project = new_project(tmp_path_factory.mktemp("paper") / "project", PAPER_CONFIG)
     write_inputs(project.folder / "inputs")
     project.keep_only(SEQUENCE)
-    run = project.snakemake(fork_jobs=False)
-    assert run.ok, run.text
+    for target, fork_jobs in ((f"{RESULTS}/pose_1.h5", False), (TABLE, True)):
+        run = project.snakemake(target=target, fork_jobs=fork_jobs)
+        assert run.ok, run.text
     return project
 
 
@@ -38,7 +39,6 @@ def test_each_cycle_trains_raft_and_only_the_first_refines_the_pose(paper):
 
 def test_the_api_finds_the_same_pose_and_flow(paper, monkeypatch):
     monkeypatch.chdir(paper.folder)
-    monkeypatch.setenv("OMP_NUM_THREADS", "1")
     config = paper.config
     sequence = config.pop("sequences")[SEQUENCE]
     del config["dataset"]
@@ -62,7 +62,13 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
         "pose/lifting*",
         "pose/foot_network*",
     ]
-    patterns += ["flow/guidance.py", "flow/dis.py", "stages/adapt_flow.py", "api.py"]
+    patterns += [
+        "pose/feet.py",
+        "flow/guidance.py",
+        "flow/dis.py",
+        "stages/adapt_flow.py",
+        "api.py",
+    ]
     for pattern in patterns:
         files = list(library.glob(pattern))
         assert files, pattern
@@ -71,5 +77,5 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
                 stream.write(b"\nEDITED = True\n")
     planned = project.planned()
     assert "score_poses" in planned and not planned.keys() & {*RAFT_RULES, "paper_refine_pose"}
-    project.edit(f"{LIBRARY}/flow/limbs.py", "POINTS_PER_LIMB = 22", "POINTS_PER_LIMB = 23")
+    project.edit(f"{LIBRARY}/paper/adapt.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23")
     assert project.planned()["paper_finetune_raft"] == 2

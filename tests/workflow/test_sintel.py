@@ -100,6 +100,7 @@ def test_2d_joints_alone_give_a_pose_in_space(project):
     assert table.loc[0, "pose_detections_px"] < 1e-3 < table.loc[1, "pose_detections_px"]
 
 
+@pytest.mark.slow
 def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     """MediaPipe runs, and finds nobody in noise. Only the second pair has a true flow."""
     project = project.copy(tmp_path / "project")
@@ -124,6 +125,7 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     np.testing.assert_allclose(table["epe_everywhere_px"], expected, rtol=1e-4)
 
 
+@pytest.mark.slow
 def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     paper = yaml.safe_load((project.folder / "config" / "sintel_paper.yaml").read_text())
     config = project.config | {key: paper[key] for key in ("dataset", "mode", "paper")}

@@ -27,6 +27,9 @@ from flowpose.stages.finetune_raft import finetune_raft
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 from planning.memory import FINETUNING_MB
 
+# These use the large RAFT.
+pytestmark = pytest.mark.slow
+
 PAPER_SHAPE = 1002, 1000
 
 
@@ -97,7 +100,7 @@ def test_adaptation(model, scene):
     assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
 
-@pytest.mark.parametrize("updates", [2, pytest.param(20, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("updates", [2, 20])
 def test_the_papers_finetuning_fits_into_5_gb_if_memory_is_short(model, scene, updates):
     with Audit() as audit:
         losses = finetune("paper", model, scene, TrainingOptions(memory_mb=8000), updates=updates)
@@ -113,7 +116,6 @@ def test_our_finetuning_needs_little_memory_even_for_large_frames(model, scene):
     assert 50 < audit.peak_mb < FINETUNING_MB - PROCESS_MB
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*copying from a non-meta parameter")
 @pytest.mark.parametrize("method", ["paper", "ours"])
 def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, monkeypatch, method):
@@ -130,7 +132,6 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, monkeypatch, 
     assert checkpoint.losses.is_meta and checkpoint.losses.shape == (2,)
 
 
-@pytest.mark.slow
 def test_storing_all_activations_takes_13_6_gb_as_estimated(model):
     with Audit() as audit:
         images = torch.empty(2, 3, 1008, 1000, device="meta")

@@ -16,6 +16,7 @@ from flowpose.flow.raft.weights import _convert_key, load_raft, save_raft
 from flowpose.paper.estimate_flow import estimate_flow as estimate_paper_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
+MODELS = [pytest.param("raft_large", marks=pytest.mark.slow), "raft_small"]
 
 # One entry of every kind in princeton-vl's raft-things.pth and raft-small.pth. tests/test_golden.py
 # loads a whole checkpoint with these names.
@@ -164,7 +165,7 @@ def random_images(height, width, device, seed=0):
     return torch.rand(2, 3, height, width, generator=generator).to(device) * 2 - 1
 
 
-@pytest.mark.parametrize("size", BUILDERS)
+@pytest.mark.parametrize("size", MODELS)
 def test_flow_is_that_of_torchvision(device, size):
     model = random_model(size, device)
     images = random_images(128, 136, device)
@@ -196,7 +197,7 @@ def assert_same_gradients(flow, other, parameters):
         assert (gradient - expected_gradient).norm() <= 1e-10 * expected_gradient.norm() + noise
 
 
-@pytest.mark.parametrize("size", BUILDERS)
+@pytest.mark.parametrize("size", MODELS)
 def test_gradient_is_that_of_torchvision(in_float64, device, size):
     model = random_model(size, device).double()
     images = random_images(128, 136, device).double()
@@ -205,6 +206,7 @@ def test_gradient_is_that_of_torchvision(in_float64, device, size):
     assert_same_gradients(flow, expected, list(model.parameters()))
 
 
+@pytest.mark.slow
 def test_fast_precision_is_near_exact(device):
     model = random_model("raft_large", device)
     images = random_images(128, 136, device)

@@ -175,11 +175,11 @@ def test_a_download_that_cannot_be_fetched_is_refused(config, downloads, line):
 )
 def test_what_a_sequence_says_comes_first(config, common, own, changes):
     defaults = parse_config(config).frames.model_dump()
-    config |= {"frames": common, "height": 1.6, "person": 3}
+    config |= {"frames": common, "height": 1.6, "fps": 3}
     config["sequences"]["walk"] |= {"frames": own, "height": 1.8}
     settings = Dataset(config).settings("walk")
     assert settings.frames.model_dump() == defaults | changes
-    assert (settings.height, settings.person) == (1.8, 3)
+    assert (settings.height, settings.fps) == (1.8, 3)
 
 
 @pytest.mark.parametrize("name", ["a/b", "table.csv"])
