@@ -268,8 +268,8 @@ def test_a_missing_joint_is_ignored(walk, where):
             metric.name in ("pose_accel_m_s2", "pose_jerk_m_s3") and where == "truth"
         ):
             continue
-        # The head has no flexion, and is not needed for that of others.
-        if metric.name == "flexion_deg":
+        # Some metrics, such as the flexion, have no value for the head at all.
+        if not results[metric.name].valid[:, 13].any():
             continue
         result, span = results[metric.name], metric.span
         expected = np.ones((6 - span + 1, 14), bool)

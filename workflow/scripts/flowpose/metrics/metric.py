@@ -124,6 +124,8 @@ def add_metric(
     ndim = values.values.ndim
     axis_names = " ".join(axes[:ndim])
     columns = joints if ndim > 1 else ()
+    problem = f"{metric.name} must have a column for each {axes[1]}"
+    assert ndim == 1 or values.values.shape[1] == len(columns), problem
     hdf5.add(group, metric.name, values.values, axes=axis_names, unit=metric.unit, joints=columns)
     hdf5.add(group, f"valid_{metric.name}", values.valid, axes=axis_names, joints=columns)
 
