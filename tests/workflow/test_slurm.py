@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from toy import CONFIG, ONE_THREAD, ROOT, TABLE, Project, Run, new_project, write_inputs
+from toy import CONFIG, ONE_THREAD, RAFT_RULES, ROOT, TABLE, Project, Run, new_project, write_inputs
 
 SLURM = ROOT / "tests" / "slurm"
 PROFILE = ROOT / "profiles" / "slurm"
@@ -159,8 +159,9 @@ def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
 
 def test_log_names_the_gpu(pipeline):
     project, _, _ = pipeline
-    logs = [path.read_text() for path in project.folder.glob("results/toy/*/logs/*_flow.*.log")]
-    assert len(logs) == 3
+    folder = project.folder / "results/toy/right/logs"
+    logs = [path.read_text() for rule in RAFT_RULES for path in folder.glob(f"{rule}.*.log")]
+    assert len(logs) == 4
     assert all(re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE) for log in logs)
 
 
