@@ -1,4 +1,4 @@
-"""How many faults the repair finds in 200 sequences, and that it does nothing without any."""
+"""How many faults the repair finds in 400 sequences, and that it does nothing without any."""
 
 from collections import Counter
 
@@ -10,7 +10,7 @@ from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
-SEEDS = range(100)
+SEEDS = range(200)
 FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, missing=0.03)
 NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
 
@@ -63,13 +63,13 @@ def test_sequences_without_faults_are_never_repaired(counted):
 
 @pytest.mark.parametrize("name", NOISES)
 @pytest.mark.parametrize(
-    ("kind", "recall"), [("keypoints", 0.95), ("pose", 0.95), ("outliers", 0.6)]
+    ("kind", "recall"), [("keypoints", 0.98), ("pose", 0.98), ("outliers", 0.7)]
 )
 def test_the_repair_is_as_good_as_the_documents_say(counted, name, kind, recall):
     """A wrong repair harms a good estimate, so the precision matters most (docs/method.md)."""
     true, reported, correct = (
         counted[0][name, kind, key] for key in ("true", "reported", "correct")
     )
-    assert true > 200
+    assert true > 400
     assert correct >= recall * true
-    assert correct >= 0.95 * reported
+    assert correct >= 0.98 * reported
