@@ -79,7 +79,9 @@ def test_a_text_that_is_read_as_something_else_says_how_to_write_it(config):
     assert ": expected a " in line and "in quotes" in line
 
 
-def test_errors_name_the_key_that_was_typed():
+def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
+    # After the README, the repository may have a my.mp4.
+    monkeypatch.chdir(tmp_path)
     expected = "video: expected a path without braces, found '{take}.mp4'"
     assert expected in problems(REST | {"video": "{take}.mp4"})
     for config, key in (
