@@ -80,11 +80,13 @@ golden: .venv/workflow
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
-# Compare speeds with the authors' code. BASELINE=<commit> compares the demo, or VIDEO=<file>, with that commit.
-# Each number is the median of REPEATS runs, by default 3.
-bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow)
+# Compare speeds with the authors' code. BASELINE=<commit> compares the demo, VIDEO=<file> or SCENES="walk run" with
+# that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
+BASELINE_PRECISION ?= auto
+bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES),data/scenes)
 ifdef BASELINE
-	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)"
+	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
+	  --baseline-precision $(BASELINE_PRECISION)
 else
 	$(BIN)/python benchmarks/bench.py --device $(DEVICE)
 endif
@@ -116,7 +118,9 @@ results-clips: .venv/pose
 	$(WRITE_TABLES) clips
 
 results-scenes: data/scenes
-	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml
+	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml --config "finetuning={steps: 200}"
+	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml \
+	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
 
 data/scenes:

@@ -1,8 +1,14 @@
-"""Compare the working tree with another commit: `make bench BASELINE=<commit> [VIDEO=my.mp4]`.
+"""Compare the working tree with another commit: `make bench BASELINE=<commit>`.
 
-Both run in turns on two cores, with the same downloads; results/bench.csv has the medians. They
-compute your video with the default settings, or else a few frames of the demo. The working tree
-includes uncommitted changes, but not untracked files.
+Both run in turns on two cores, with the same downloads; results/bench.csv has the medians. The
+working tree includes uncommitted changes, but not untracked files. They compute one of these:
+
+* By default, the demo's table, as `make table` does.
+* With VIDEO=my.mp4, your video with the default settings.
+* With SCENES="walk run", the flow on the person in these scenes of `make scenes`.
+
+BASELINE_PRECISION=exact keeps the baseline's RAFT in float32. Before int8, RAFT ran in bfloat16 on
+the CPUs that have it, and on some of them that is slower.
 """
 
 import argparse
@@ -15,23 +21,26 @@ import sys
 import tarfile
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping
-from functools import partial
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from statistics import median
+from statistics import mean, median
 
 import av
+import h5py
 from measure import REPEATS, ROOT, make_row, write_rows
 
-# Without the instructions for bfloat16, oneDNN computes in float32, as on most laptops.
-WITHOUT_BFLOAT16 = {"ONEDNN_MAX_CPU_ISA": "AVX512_CORE"}
 # The time for a further minute comes from the whole video and this part of it.
 PART_FRACTION = 0.25
+# The time for a further pair comes from the whole scene and its first frames.
+SCENE_FRAMES, PART_FRAMES = 12, 3
 UNITS = {
     "until pose.csv": "s",
     "whole run": "s",
     "each further minute until pose.csv": "s",
     "CPU time of all processes": "s",
+    "CPU time for each further pair": "s",
+    "EPE on the person": "px",
+    "EPE off the person": "px",
     "disk": "MB",
     "peak memory of a process": "MB",
     "terminal": "lines",
@@ -57,47 +66,77 @@ def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
     yield from compare_in_turns(folders, measure)
 
 
-def compare_on_demo(folders: list[Path]) -> Iterator[Row]:
-    """Yield the rows for the demo, in each precision of RAFT that this machine has."""
-    # Only here: a video needs no PyTorch. In a process of its own, because the peak memory of a
-    # child process counts that of its parent.
-    code = (
-        "import torch; from flowpose._utils.devices import resolve_precision; "
-        "print(resolve_precision(torch.device('cpu'), 'auto'))"
-    )
-    fastest = subprocess.check_output(
-        [sys.executable, "-c", code], cwd=ROOT / "workflow" / "scripts", text=True
-    )
+def compare_on_demo(folders: list[Path], flow_keys: dict[Path, dict]) -> Iterator[Row]:
+    """Yield the rows for `make table`. `flow_keys` has the keys of `flow` for each folder."""
+
+    def measure(folder: Path) -> Measurement:
+        return measure_run(folder, ["results/table.csv", "--config", f"flow={flow_keys[folder]}"])
+
     for folder in folders:
         measure_run(folder, ["fetch"])
-    for precision in sorted({"exact", fastest.strip()}):
-        config = ["frames={count: 9}", "exports=[pose.csv]", f"flow={{precision: {precision}}}"]
-        variables = WITHOUT_BFLOAT16 if precision == "exact" else {}
-        measure = partial(measure_run, arguments=["--config", *config], variables=variables)
-        yield from compare_in_turns(folders, measure, f"{precision}: ")
+    yield from compare_in_turns(folders, measure)
 
 
-def compare_in_turns(
-    folders: list[Path], measure: Callable[[Path], Measurement], prefix: str = ""
+def compare_on_scenes(
+    folders: list[Path], flow_keys: dict[Path, dict], scenes: list[str]
 ) -> Iterator[Row]:
+    """Yield the rows for the first flow, the pose and the adapted flow, without a finetuning."""
+
+    def list_files(*names: str) -> list[str]:
+        return [f"results/scenes/{scene}/{name}.h5" for scene in scenes for name in names]
+
+    def measure(folder: Path) -> Measurement:
+        flow = flow_keys[folder] | {"adaptation": "fuse"}
+        # A version that can, runs RAFT only on the person.
+        if "crop_model" in (folder / "config" / "README.md").read_text():
+            flow |= {"model": "dis", "crop_model": "raft_large"}
+        runs = []
+        for n_frames in (PART_FRAMES, SCENE_FRAMES):
+            config = ["--configfile", "config/scenes.yaml", "--config", f"flow={flow}"]
+            config += [f"frames={{count: {n_frames}}}"]
+            measure_run(folder, [*list_files("frames", "crops"), *config])
+            runs.append(measure_run(folder, [*list_files("flow_1"), *config], keep_results=True))
+        measure_run(folder, [*list_files("flow_scores_1"), *config], keep_results=True)
+        part_s, whole_s = (run["CPU time of all processes"] for run in runs)
+        n_pairs = len(scenes) * (SCENE_FRAMES - PART_FRAMES)
+        scores = [folder / name for name in list_files("flow_scores_1")]
+        return runs[1] | {
+            "CPU time for each further pair": (whole_s - part_s) / n_pairs,
+            "EPE on the person": read_mean(scores, "epe_person_px"),
+            "EPE off the person": read_mean(scores, "epe_background_px"),
+        }
+
+    for folder in folders:
+        (folder / "data").symlink_to(ROOT / "data")
+    yield from compare_in_turns(folders, measure)
+
+
+def read_mean(paths: list[Path], metric: str) -> float:
+    """Average a metric over some files of scores."""
+    values = []
+    for path in paths:
+        with h5py.File(path) as h5:
+            values.append(float(h5[metric][0]))
+    return mean(values)
+
+
+def compare_in_turns(folders: list[Path], measure: Callable[[Path], Measurement]) -> Iterator[Row]:
     """Measure the baseline and the working tree in turns, and yield a row for each quantity."""
     turns = [[measure(folder) for folder in folders] for _ in range(REPEATS)]
     for name in filter(turns[0][0].__contains__, UNITS):
         baseline, value = (median(run[name] for run in runs) for runs in zip(*turns, strict=True))
-        yield make_row(prefix + name, value, UNITS[name], baseline)
+        yield make_row(name, value, UNITS[name], baseline)
 
 
-def measure_run(
-    folder: Path, arguments: list[str], variables: Mapping[str, str] | None = None
-) -> Measurement:
-    """Run Snakemake without earlier results, and with these environment variables."""
+def measure_run(folder: Path, arguments: list[str], *, keep_results: bool = False) -> Measurement:
+    """Run Snakemake, by default without earlier results."""
     results = folder / "results"
-    shutil.rmtree(results, ignore_errors=True)
+    if not keep_results:
+        shutil.rmtree(results, ignore_errors=True)
     command = [sys.executable, "-m", "snakemake", "--cores", "2", *arguments]
-    environment = {**os.environ, **(variables or {})}
     start = time.time()
     with subprocess.Popen(
-        command, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
     ) as process:
         terminal = process.stdout.read() if process.stdout else b""
         # Unlike `process.wait`, this tells what the process and its children have used.
@@ -108,8 +147,8 @@ def measure_run(
     print(f"{folder.name}: {' '.join(arguments)}: {seconds:.1f} s", flush=True)
     files = [(path.name, path.lstat()) for path in results.rglob("*") if path.is_file()]
     pose_times = [info.st_mtime for name, info in files if name == "pose.csv"]
-    return {
-        "until pose.csv": max(pose_times, default=float("nan")) - start,
+    until_pose = {"until pose.csv": max(pose_times) - start} if pose_times else {}
+    return until_pose | {
         "whole run": seconds,
         "CPU time of all processes": usage.ru_utime + usage.ru_stime,
         "disk": sum(info.st_size for _, info in files) / 1e6,
@@ -160,15 +199,25 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("baseline", help="the commit to compare with")
     parser.add_argument("--video", default="", help="an own video, instead of the demo")
+    parser.add_argument("--scenes", nargs="*", help="rendered scenes, instead of the demo")
+    parser.add_argument("--baseline-precision", default="auto", help="its flow.precision")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folders = [Path(name, "baseline"), Path(name, "current")]
         unpack(arguments.baseline, folders[0])
         unpack(git("stash", "create").decode().strip() or "HEAD", folders[1])
+        flow_keys = {
+            folder: {"precision": precision}
+            for folder, precision in zip(
+                folders, (arguments.baseline_precision, "auto"), strict=True
+            )
+        }
         if arguments.video:
             write_rows(compare_on_video(folders, Path(arguments.video).resolve()))
+        elif arguments.scenes:
+            write_rows(compare_on_scenes(folders, flow_keys, arguments.scenes))
         else:
-            write_rows(compare_on_demo(folders))
+            write_rows(compare_on_demo(folders, flow_keys))
 
 
 if __name__ == "__main__":

@@ -12,10 +12,13 @@ from reference_flow import UPDATES, estimate_pair_by_pair, finetune_step_by_step
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
-from flowpose.flow.raft.estimation import estimate_raft_flow
 from flowpose.flow.raft.finetuning import TrainingOptions
-from flowpose.flow.raft.weights import move_raft
+from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
+from flowpose.flow.raft.torch_estimator import TorchEstimator
+from flowpose.flow.raft.weights import LoadedRaft, move_raft
 from flowpose.paper.adapt import finetune_toward
+from flowpose.stages.compile_raft import compile_raft
+from flowpose.stages.estimate_flow import estimate_flow
 
 N_PAIRS = 4
 
@@ -31,6 +34,15 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
         )
         yield make_row(
             f"flow of a pair, {side}x{side}, {precision}", flow_s / N_PAIRS, "s", authors_flow_s
+        )
+    if device.type == "cpu" and (parts := compile_raft(authors_model, "raft_large").parts):
+        int8 = OpenVinoEstimator(parts, UPDATES, torch.get_num_threads())
+        flow_s, authors_flow_s = time_alternately(
+            lambda: list(estimate_flow(frames, int8, range(N_PAIRS))),
+            partial(call_with_torch_defaults, estimate_pair_by_pair, authors_model, frames[:2]),
+        )
+        yield make_row(
+            f"flow of a pair, {side}x{side}, int8", flow_s / N_PAIRS, "s", authors_flow_s
         )
     model = make_model("exact", device)
     stored_s, recomputed_s, authors_step_s = time_alternately(
@@ -53,7 +65,8 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     """Estimate the flows as the default method does, px."""
     configure_torch(torch.get_num_threads(), fast=precision == "fast")
-    flows = estimate_raft_flow(model, frames, updates=UPDATES, precision=precision)
+    estimator = TorchEstimator(LoadedRaft(model, UPDATES, precision), torch.get_num_threads())
+    flows = estimate_flow(frames, estimator, range(len(frames) - 1))
     return np.stack([flow for flow, _ in flows])
 
 

@@ -28,8 +28,8 @@ from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
 
 from flowpose._utils.devices import configure_torch  # noqa: E402
-from flowpose.flow.estimator import Estimator  # noqa: E402
 from flowpose.flow.raft.finetuning import TrainingOptions  # noqa: E402
+from flowpose.flow.raft.weights import LoadedRaft  # noqa: E402
 from flowpose.settings import FinetuningSettings  # noqa: E402
 from flowpose.stages.finetune_raft import finetune_raft  # noqa: E402
 
@@ -72,7 +72,7 @@ def finetune(precision: str, side: int, device: torch.device) -> np.ndarray:
     configure_torch(torch.get_num_threads(), fast=precision == "fast")
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     flows, settings = scene.true_flows, FinetuningSettings(steps=2)
-    finetune_raft(scene.frames, 0 * flows, flows, Estimator(model, 6), settings, TrainingOptions())
+    finetune_raft(scene.frames, 0 * flows, flows, LoadedRaft(model, 6), settings, TrainingOptions())
     return run_inference(model, scene.frames, precision)
 
 
@@ -103,7 +103,7 @@ def workflow(device: torch.device) -> Iterator[Check]:
     """The toy project of the tests has the same errors as on a CPU."""
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
     for cycle, difference in percent.iterrows():
-        # Finetuning amplifies rounding.
+        # Finetuning amplifies rounding, and takes larger batches on a GPU.
         yield at_most(
             f"EPE of cycle {cycle}, difference in %", difference["epe_px"], 1 if cycle else 0.05
         )
@@ -112,7 +112,7 @@ def workflow(device: torch.device) -> Iterator[Check]:
 
 def toy_errors(device: str) -> pd.DataFrame:
     """Run the toy project on a device, and return its mean EPE and MPJPE in each cycle."""
-    config = CONFIG | {"device": device, "flow": CONFIG["flow"] | {"precision": "exact"}}
+    config = CONFIG | {"device": device}
     with tempfile.TemporaryDirectory() as folder:
         project = new_project(Path(folder), config)
         write_inputs(project.folder / "inputs")

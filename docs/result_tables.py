@@ -58,18 +58,19 @@ def describe_paper() -> Iterator[Part]:
 
 def describe_scenes() -> Iterator[Part]:
     """The flow in the rendered scenes."""
-    table = read_table("scenes")
-    columns = {
-        "on the person": "epe_person_px",
-        "background": "epe_background_px",
-        "RAFT alone, on the person": "network_epe_person_px",
-        "RAFT alone, background": "network_epe_background_px",
-    }
-    rows = (
-        [scene, *(" → ".join(f"{x:.3f}" for x in cycles[name]) for name in columns.values())]
-        for scene, cycles in table.groupby("sequence", sort=False)
-    )
-    yield "docs/method.md", "flow", make_table(["scene", *columns], rows)
+    table, crops = read_table("scenes"), read_table("scenes-crops")
+    regions = {"on the person": "person", "background": "background"}
+
+    def list_changes(scene: str, table: pd.DataFrame, prefix: str = "") -> list[str]:
+        errors = (table.loc[scene][f"{prefix}epe_{region}_px"] for region in regions.values())
+        return [" → ".join(f"{x:.3f}" for x in cycles) for cycles in errors]
+
+    scenes = table.index.unique("sequence")
+    heading = ["scene", *(f"{first}, {region}" for first in ("RAFT", "DIS") for region in regions)]
+    rows = ([s, *list_changes(s, table), *list_changes(s, crops)] for s in scenes)
+    yield "docs/method.md", "flow", make_table(heading, rows)
+    rows = ([scene, *list_changes(scene, table, "network_")] for scene in scenes)
+    yield "docs/method.md", "network", make_table(["scene", *regions], rows)
 
 
 def describe_clips() -> Iterator[Part]:

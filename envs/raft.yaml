@@ -7,6 +7,7 @@ dependencies:
   - pip:
       - torch==2.14.1
       - torchvision==0.29.1
+      - openvino==2026.5.1
       - numpy==2.5.5
       - scipy==1.18.1
       - opencv-python-headless==5.1.0.95

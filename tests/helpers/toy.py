@@ -42,7 +42,13 @@ CONFIG = {
         }
         for (name, video), camera in zip(VIDEOS.items(), CAMERAS, strict=True)
     },
-    "flow": {"model": "raft_small", "weights": "inputs/raft.pth", "updates": 2},
+    # Compiling each checkpoint to int8 would double the time. test_int8_run.py does that.
+    "flow": {
+        "model": "raft_small",
+        "weights": "inputs/raft.pth",
+        "updates": 2,
+        "precision": "exact",
+    },
     "finetuning": {"steps": 2},
 }
 

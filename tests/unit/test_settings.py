@@ -7,6 +7,7 @@ import pytest
 from pydantic import ValidationError
 
 from flowpose.errors import InputError
+from flowpose.pipeline import make_plan
 from flowpose.settings import EnergySettings, Settings, merge
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
@@ -83,6 +84,10 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
             "pose.energy.sigma_flow_m",
         ),
         ({}, "flow.model", "raft_small", "flow.weights: must be set for raft_small"),
+        ({"preset": "video"}, "flow.crop_model", "raft_small", "flow.weights: must be set for"),
+        ({}, "flow.crop_model", "raft_small", "flow.crop_model: must be dis or flow.model"),
+        ({"mode": "paper"}, "flow.crop_model", "dis", "flow.crop_model: no effect in mode: paper"),
+        ({"flow": {"adaptation": "none"}}, "flow.crop_model", "dis", "flow.crop_model: no effect"),
     ],
 )
 def test_a_key_without_effect_in_the_chosen_method_is_refused(method, name, value, line):
@@ -93,6 +98,16 @@ def test_a_key_without_effect_in_the_chosen_method_is_refused(method, name, valu
 
 def test_keys_that_are_true_of_the_papers_method_are_accepted():
     Settings.parse({"mode": "paper", "height": None, "pose": {}, "flow": {"precision": "exact"}})
+
+
+def test_one_key_gives_raft_on_the_person_of_an_own_video_and_keeps_the_first_flow():
+    plain, mixed = (
+        make_plan(Settings.parse({"preset": "video", "flow": flow})).steps
+        for flow in ({}, {"crop_model": "raft_large", "updates": 3})
+    )
+    assert [name for name in mixed if mixed[name] != plain.get(name)] == ["flow_1"]
+    assert mixed["flow_1"].inputs["weights"] == "raft_0"
+    assert mixed["flow_1"].settings["flow"]["model"] == "raft_large"
 
 
 def test_a_variant_drops_the_keys_that_have_no_effect_in_it():

@@ -36,7 +36,12 @@ def project(tmp_path_factory) -> Project:
         "estimates": {"pose": {"format": "none"}, "keypoints": keypoints}
     }
     config["frames"]["width"] = 1024 // SCALE
-    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2}
+    config["flow"] = {
+        "model": "raft_small",
+        "weights": "raft.pth",
+        "updates": 2,
+        "precision": "exact",
+    }
     config["finetuning"] = {"steps": 1}
     project = new_project(tmp_path_factory.mktemp("sintel") / "project", config)
     mini_sintel.write_scenes(project.folder / mini_sintel.FOLDER, N_FRAMES, [SCENE])

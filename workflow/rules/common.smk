@@ -5,6 +5,7 @@ import json
 import shutil
 from functools import cache
 
+from flowpose._utils.memory import PROCESS_MB
 from flowpose.settings import DETECTOR, DOWNLOADS
 from planning.code_digest import code_digest
 from planning.dataset import Dataset, any_of, exit_on_input_error
@@ -246,22 +247,52 @@ def raw_positions(w):
 # --- The cycles ---
 
 
-def uses_raft(w):
-    return sequence(w).settings.flow.model != "dis"
+def uses_raft(name):
+    """A function that says whether the step of this result runs RAFT."""
+    return lambda w: "weights" in step_inputs(name)(w)
 
 
-def flow_environment(w):
-    return TORCH_ENVIRONMENT if uses_raft(w) else ENVIRONMENT
+def flow_environment(name):
+    return lambda w: TORCH_ENVIRONMENT if uses_raft(name)(w) else ENVIRONMENT
 
 
-def flow_gpus(w):
-    return GPUS if uses_raft(w) else 0
+def flow_gpus(name):
+    return lambda w: GPUS if uses_raft(name)(w) else 0
 
 
 def flow_mem_mb(w, input, attempt):
     """The memory for estimating a flow. It grows with each attempt."""
     images = input.get("crops") or input.frames
-    return attempt * (flow_job_mb(images, gpu=GPUS > 0) if uses_raft(w) else 1000)
+    return attempt * (flow_job_mb(images, gpu=GPUS > 0) if input.get("weights") else 1000)
+
+
+def int8_weights(name):
+    """An input function for the compiled weights of a step, unless its precision is exact.
+
+    A GPU does not use them. They are an input anyway, so that another device repeats nothing.
+    """
+
+    def locate(w):
+        s = sequence(w)
+        weights = s.step(name.format(**w)).inputs.get("weights")
+        is_fast = s.settings.flow.precision != "exact"
+        return s.int8_file(weights) if weights and is_fast else []
+
+    return locate
+
+
+def checkpoint_to_compile(w):
+    """A sequence that uses the checkpoint of a job of `compile_raft`, and its name in the plan."""
+    if w.folder:
+        return get_sequence(w.folder.removesuffix(dataset.cache).lstrip("/")), w.checkpoint
+    variants = (get_sequence(f"{name}/{SEQUENCES[0]}".lstrip("/")) for name in dataset.variants)
+    path = f"{TABLES}/{w.checkpoint}.int8.h5"
+    return next(s for s in variants if s.int8_file("raft_0") == path), "raft_0"
+
+
+def weights_to_compile(w):
+    s, name = checkpoint_to_compile(w)
+    return s.file(name)
 
 
 def network_weights(w):

@@ -72,3 +72,25 @@ rule export_flow:
         code=code_digest("export_flow.py"),
     script:
         "../scripts/export_flow.py"
+
+
+rule export_whole_flow:
+    """The same for the whole image of the video, also if the frames are a crop of it."""
+    input:
+        video=video,
+        estimate=result("pose_0"),
+        flow=lambda w: flows(w)[-1],
+    output:
+        directory(f"{RESULTS}/whole_flow/{{format}}"),
+    log:
+        f"{LOGS}/export_whole_flow.{{format}}.log",
+    wildcard_constraints:
+        format="flo|kitti",
+    conda:
+        ENVIRONMENT
+    params:
+        fps=fps,
+        content=content(video),
+        code=code_digest("export_whole_flow.py"),
+    script:
+        "../scripts/export_whole_flow.py"

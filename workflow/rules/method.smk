@@ -7,10 +7,34 @@ WINDOWS = [f".{n + 1}_of_{config['windows']}" for n in range(config["windows"])]
 WINDOW = "{window}" if len(WINDOWS) > 1 else ""
 
 
+rule compile_raft:
+    """A checkpoint of RAFT in int8: `flow.weights` for all sequences, or one's finetuned weights."""
+    input:
+        weights=weights_to_compile,
+    output:
+        f"{TABLES}{{folder}}/{{checkpoint}}.int8.h5",
+    log:
+        f"{FOLDER}/logs/{DATASET}{{folder}}/compile_raft.{{checkpoint}}.log",
+    wildcard_constraints:
+        folder="(/.+)?",
+        checkpoint=r"raft_\d+(\.[0-9a-f]+)?",
+    conda:
+        TORCH_ENVIRONMENT
+    resources:
+        mem_mb=lambda w, attempt: attempt * PROCESS_MB,
+    params:
+        model=lambda w: checkpoint_to_compile(w)[0].settings.flow.raft_model,
+        content=content(weights_to_compile),
+        code=code_digest("compile_raft.py"),
+    script:
+        "../scripts/compile_raft.py"
+
+
 rule estimate_flow:
     """The first flow; or a finetuned RAFT's own flow, on pairs that it was not trained on."""
     input:
         unpack(step_inputs("{flow}")),
+        int8=int8_weights("{flow}"),
         frames=result("frames"),
     output:
         kept("flows", f"{CACHE}/{{flow}}{WINDOW}.h5"),
@@ -22,10 +46,10 @@ rule estimate_flow:
         sequence=OURS,
         flow=r"flow_0|network_flow_\d+",
     conda:
-        flow_environment
+        flow_environment("{flow}")
     threads: 4
     resources:
-        gpu=flow_gpus,
+        gpu=flow_gpus("{flow}"),
         mem_mb=flow_mem_mb,
     params:
         settings=step_settings("{flow}"),
@@ -68,6 +92,7 @@ rule adapt_flow:
     """The flow, estimated again on the crops with the pose as a guide."""
     input:
         unpack(step_inputs("flow_{cycle}")),
+        int8=int8_weights("flow_{cycle}"),
         estimate=result("pose_0"),
         crops=result("crops"),
     output:
@@ -79,10 +104,10 @@ rule adapt_flow:
     wildcard_constraints:
         sequence=OURS,
     conda:
-        flow_environment
+        flow_environment("flow_{cycle}")
     threads: 4
     resources:
-        gpu=flow_gpus,
+        gpu=flow_gpus("flow_{cycle}"),
         mem_mb=flow_mem_mb,
     params:
         settings=step_settings("flow_{cycle}"),
@@ -108,7 +133,8 @@ rule finetune_raft:
         sequence=OURS,
     conda:
         TORCH_ENVIRONMENT
-    threads: 4
+    # A patch is too small to share: more threads would mostly wait for each other.
+    threads: 1
     resources:
         gpu=GPUS,
         mem_mb=lambda w, attempt: attempt * FINETUNING_MB,

@@ -441,14 +441,15 @@ $defs:
     description: How our method finetunes RAFT.
     properties:
       steps:
-        default: 50
-        description: training steps of [our finetuning](../docs/method.md#finetuning)
+        default: 20
+        description: 'training steps of [our finetuning](../docs/method.md#finetuning). Each takes one
+          patch on a CPU, and eight on a GPU. The default is short: use 200 if you want the network itself'
         minimum: 1
         title: Steps
         type: integer
       learning_rate:
-        default: 5.0e-05
-        description: Adam's learning rate, which falls from this to 0
+        default: 0.0002
+        description: Adam's highest learning rate, which then falls to 0
         exclusiveMinimum: 0
         title: Learning Rate
         type: number
@@ -456,18 +457,30 @@ $defs:
     type: object
   FlowSettings:
     additionalProperties: false
-    description: The estimator of the dense optical flow.
+    description: The estimators of the dense optical flow.
     properties:
       model:
         default: raft_large
-        description: '`raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster
-          and serves the pose nearly as well. The next three keys are RAFT''s'
+        description: 'the estimator for the frames: `raft_large`, `raft_small`, or `dis` (dense inverse
+          search), which is much faster and serves the pose nearly as well'
         enum:
         - raft_large
         - raft_small
         - dis
         title: Model
         type: string
+      crop_model:
+        anyOf:
+        - enum:
+          - raft_large
+          - raft_small
+          - dis
+          type: string
+        - type: 'null'
+        default: null
+        description: the estimator for the zoomed crops of the person, if it is not `model`. After `dis`,
+          `raft_large` gives RAFT's flow on the person in half the time. The next three keys are RAFT's
+        title: Crop Model
       weights:
         default: resources/downloads/raft-sintel/raft-sintel.pth
         description: a checkpoint of RAFT, from its authors, from torchvision or from a finetuning
@@ -482,8 +495,9 @@ $defs:
         type: integer
       precision:
         default: auto
-        description: '`exact` is float32, `fast` is bfloat16, and `auto` is `fast` where the hardware
-          supports it. `mode: paper` is always exact'
+        description: '`exact` is float32. `fast` is bfloat16 on a GPU. On a CPU, it is [int8](../docs/method.md#raft-in-int8)
+          if that is faster and accurate. `auto` is `fast`, except on a GPU without bfloat16. `mode: paper`
+          is always exact'
         enum:
         - auto
         - exact
@@ -494,7 +508,7 @@ $defs:
         default: finetune
         description: '`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow).
           `finetune` then also trains RAFT toward the result. `none` keeps the first flow. The default
-          for `dis` is `fuse`'
+          with `model: dis` is `fuse`'
         enum:
         - finetune
         - fuse
@@ -1263,6 +1277,8 @@ properties:
       - openpose
       - flow/flo
       - flow/kitti
+      - whole_flow/flo
+      - whole_flow/kitti
       - motion.csv
       - page.html
       - overlay.mp4

@@ -1,10 +1,11 @@
 """Estimate the flow again on the crops, with the pose as a guide."""
 
 from jobs import get_device, job, progress
-from flowpose.flow.estimator import open_estimator
+from flowpose.flow.opening import open_estimator
 from flowpose.flow.pairs import select_pairs
 from flowpose.io.flow_file import open_flows, write_flows
 from flowpose.io.frames_file import open_frames, read_header
+from flowpose.io.int8_file import read_int8_raft
 from flowpose.io.pose_file import read_pose
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
@@ -14,7 +15,13 @@ flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
 
 with (
     job(snakemake) as provenance,
-    open_estimator(flow, inputs.get("weights"), device, snakemake.threads) as estimator,
+    open_estimator(
+        flow,
+        inputs.get("weights"),
+        read_int8_raft(inputs.int8) if inputs.int8 else None,
+        device,
+        snakemake.threads,
+    ) as estimator,
     open_flows(inputs.flow) as flows,
     open_frames(inputs.crops) as crops,
 ):

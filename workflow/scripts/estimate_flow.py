@@ -1,10 +1,11 @@
 """Estimate the dense flow: the first one, or that of a finetuned RAFT."""
 
 from jobs import get_device, job, progress
-from flowpose.flow.estimator import open_estimator
+from flowpose.flow.opening import open_estimator
 from flowpose.flow.pairs import select_pairs
 from flowpose.io.flow_file import write_flows
 from flowpose.io.frames_file import open_frames
+from flowpose.io.int8_file import read_int8_raft
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 
@@ -13,7 +14,13 @@ flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
 
 with (
     job(snakemake) as provenance,
-    open_estimator(flow, inputs.get("weights"), device, snakemake.threads) as estimator,
+    open_estimator(
+        flow,
+        inputs.get("weights"),
+        read_int8_raft(inputs.int8) if inputs.int8 else None,
+        device,
+        snakemake.threads,
+    ) as estimator,
     open_frames(inputs.frames) as frames,
 ):
     window = snakemake.wildcards.get("window")

@@ -6,10 +6,6 @@ from flowpose.io.flow_file import open_flows
 from flowpose.io.frames_file import read_header
 
 with job(snakemake), open_flows(snakemake.input.flow) as flows:
-    export_flow(
-        snakemake.output[0],
-        flows,
-        read_header(snakemake.input.estimate),
-        snakemake.wildcards.format,
-        progress=progress(snakemake, "pair"),
-    )
+    header = read_header(snakemake.input.estimate)
+    fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))
+    export_flow(snakemake.output[0], fields, header, snakemake.wildcards.format)

@@ -1,9 +1,8 @@
 """Teach RAFT the adapted flow."""
 
 from jobs import get_device, job, progress
-from flowpose.flow.estimator import open_estimator
 from flowpose.flow.raft.finetuning import resumable_training
-from flowpose.flow.raft.weights import save_raft
+from flowpose.flow.raft.weights import open_raft, save_raft
 from flowpose.io.flow_file import open_flows
 from flowpose.io.frames_file import open_frames
 from flowpose.io.loss_file import write_loss
@@ -15,11 +14,11 @@ flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
 
 with (
     job(snakemake) as provenance,
-    open_estimator(flow, inputs.weights, device, snakemake.threads) as estimator,
+    open_raft(flow, inputs.weights, device, snakemake.threads) as raft,
     resumable_training(
         output.weights,
         provenance,
-        estimator.hardware,
+        raft.hardware,
         progress(snakemake, "step"),
         snakemake.resources.mem_mb,
     ) as options,
@@ -28,6 +27,6 @@ with (
     open_flows(inputs.teacher) as teacher,
 ):
     finetuning = FinetuningSettings(**settings["finetuning"])
-    loss = finetune_raft(frames, first_flows, teacher, estimator, finetuning, options)
-    save_raft(estimator.raft, output.weights)
+    loss = finetune_raft(frames, first_flows, teacher, raft, finetuning, options)
+    save_raft(raft.model, output.weights)
     write_loss(output.loss, loss, provenance)

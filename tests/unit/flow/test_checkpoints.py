@@ -9,7 +9,6 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.flow.estimator import Estimator
 from flowpose.flow.raft import finetuning
 from flowpose.flow.raft.finetuning import (
     Checkpoint,
@@ -17,6 +16,7 @@ from flowpose.flow.raft.finetuning import (
     TrainingOptions,
     resumable_training,
 )
+from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.settings import FinetuningSettings
 from flowpose.stages import finetune_raft as ours
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
@@ -32,11 +32,11 @@ class InterruptionError(Exception):
 
 def finetune(method, model, options):
     """Take six steps, with a checkpoint after every second one. Returns the losses."""
-    estimator, flows = Estimator(model, 1), SCENE.true_flows
+    raft, flows = LoadedRaft(model, 1), SCENE.true_flows
     if method == "paper":
-        return paper_finetune_raft(SCENE.frames, SCENE.pose, estimator, 3, options)
+        return paper_finetune_raft(SCENE.frames, SCENE.pose, raft, 3, options)
     settings = FinetuningSettings(steps=6)
-    return ours.finetune_raft(SCENE.frames, 0 * flows, flows, estimator, settings, options)
+    return ours.finetune_raft(SCENE.frames, 0 * flows, flows, raft, settings, options)
 
 
 class Steps:

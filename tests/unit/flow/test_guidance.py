@@ -1,14 +1,14 @@
 """The pose proposes a flow, and the images decide. The true flow of the scene is known."""
 
 from dataclasses import replace
+from itertools import pairwise
 
 import cv2
 import numpy as np
 import pytest
 from guided_scene import make_pose, make_scene
 
-from flowpose.flow.dis import estimate_dis_flow
-from flowpose.flow.dis_adaptation import adapt_dis_flow
+from flowpose.flow.dis import DenseInverseSearch, search_flow
 from flowpose.flow.guidance import GuidedPair
 from flowpose.flow.limbs import RenderedLimbs
 from flowpose.geometry.frames import CropTransform
@@ -31,11 +31,11 @@ def errors(scene, flows):
 
 
 def adapted(guide):
-    return [result.flow for result in adapt_dis_flow(guide)]
+    return [result.flow for result in guide.adapt(DenseInverseSearch())]
 
 
 def test_the_pose_finds_limbs_that_the_estimator_has_lost(scene):
-    first = np.stack([flow for flow, _ in estimate_dis_flow(scene.frames)])
+    first = np.stack([search_flow(*pair) for pair in pairwise(scene.frames)])
     before, after = errors(scene, first), errors(scene, adapted(scene.make_guide(first)))
     assert before[0] > 10
     assert after[0] < 0.3 * before[0]
@@ -51,7 +51,7 @@ def test_a_wrong_pose_is_overruled_by_the_images():
 
 def test_the_flow_far_from_the_person_is_unchanged(scene, rng):
     old = rng.normal(0, 1, scene.true_flows.shape).astype(np.float32)
-    for t, result in enumerate(adapt_dis_flow(scene.make_guide(old))):
+    for t, result in enumerate(scene.make_guide(old).adapt(DenseInverseSearch())):
         distance = cv2.distanceTransform((~scene.masks[t]).astype(np.uint8), cv2.DIST_L2, 5)
         far = distance > 0.25 * scene.pose.px_per_m[t]
         np.testing.assert_array_equal(result.flow[far], old[t][far])

@@ -15,14 +15,13 @@ from torch.utils._pytree import tree_leaves
 from torchvision.models.optical_flow import raft_large
 
 from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
-from flowpose.flow.estimator import Estimator
-from flowpose.flow.raft import inference
-from flowpose.flow.raft.adaptation import adapt_raft_flow
-from flowpose.flow.raft.estimation import estimate_raft_flow
 from flowpose.flow.raft.finetuning import Checkpoint, TrainingOptions
-from flowpose.flow.raft.padding import upload
+from flowpose.flow.raft.tensors import upload
+from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.training import predict_flow, should_recompute
+from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.settings import FinetuningSettings
+from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.finetune_raft import finetune_raft
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 from planning.memory import FINETUNING_MB
@@ -64,11 +63,10 @@ class Audit(TorchDispatchMode):
 
 @pytest.fixture
 def model(monkeypatch):
-    """RAFT on the meta device, which has no values to copy back, no autocast and no fused Adam."""
+    """RAFT on the meta device, which has no values to copy back, and no fused Adam."""
     adam = torch.optim.Adam
     monkeypatch.setattr(torch.Tensor, "cpu", lambda self: torch.zeros(self.shape, dtype=self.dtype))
-    monkeypatch.setattr(inference, "_autocast", lambda *_: torch.autocast("cpu", enabled=False))
-    monkeypatch.setattr(torch.optim, "Adam", lambda weights, lr, fused: adam(weights, lr))
+    monkeypatch.setattr(torch.optim, "Adam", lambda *arguments, fused: adam(*arguments))
     return raft_large().eval().to("meta")
 
 
@@ -78,24 +76,24 @@ def scene():
 
 
 def finetune(method, model, scene, options, *, steps=1, updates=1):
-    estimator = Estimator(model, updates)
+    raft = LoadedRaft(model, updates)
     if method == "paper":
-        return paper_finetune_raft(scene.frames, scene.pose, estimator, steps, options)
+        return paper_finetune_raft(scene.frames, scene.pose, raft, steps, options)
     # The only pair is given twice, because one is held out.
     frames, flows = scene.frames[[0, 1, 1]], scene.true_flows[[0, 0]]
-    return finetune_raft(frames, flows, flows, estimator, FinetuningSettings(steps=steps), options)
+    return finetune_raft(frames, flows, flows, raft, FinetuningSettings(steps=steps), options)
 
 
 def test_inference(model, scene):
     with Audit() as audit:
-        ((flow, _),) = estimate_raft_flow(model, scene.frames, updates=2)
+        ((flow, _),) = estimate_flow(scene.frames, TorchEstimator(LoadedRaft(model, 2)), range(1))
     assert flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
     assert 1000 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
 
 def test_adaptation(model, scene):
     with Audit() as audit:
-        (result,) = adapt_raft_flow(model, scene.make_guide(), updates=1)
+        (result,) = scene.make_guide().adapt(TorchEstimator(LoadedRaft(model, 1)))
     assert result.flow.shape == (*PAPER_SHAPE, 2) and not audit.mixed
     assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
@@ -109,10 +107,13 @@ def test_the_papers_finetuning_fits_into_5_gb_if_memory_is_short(model, scene, u
     assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, updates=updates, recompute=True)
 
 
-def test_our_finetuning_needs_little_memory_even_for_large_frames(model, scene):
+def test_our_finetuning_takes_batches_and_needs_little_memory_even_for_large_frames(model, scene):
+    shapes = set()
+    model.context_encoder.register_forward_pre_hook(lambda _, inputs: shapes.add(inputs[0].shape))
     with Audit() as audit:
         losses = finetune("ours", model, scene, TrainingOptions(), updates=6)
     assert losses.shape == (1,) and not audit.mixed
+    assert shapes == {(8, 3, 128, 128)}
     assert 50 < audit.peak_mb < FINETUNING_MB - PROCESS_MB
 
 

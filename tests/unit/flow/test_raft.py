@@ -7,12 +7,13 @@ from torchvision.models.optical_flow import raft as torchvision_raft
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.errors import InputError
-from flowpose.flow.raft import inference, training
-from flowpose.flow.raft.estimation import estimate_raft_flow
-from flowpose.flow.raft.inference import Encoded, apply_heads, run_updates
-from flowpose.flow.raft.padding import as_images
+from flowpose.flow.consistency import add_fb_error
+from flowpose.flow.raft import training
+from flowpose.flow.raft.parts import split_raft
+from flowpose.flow.raft.tensors import as_images
+from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.training import predict_flow
-from flowpose.flow.raft.weights import _convert_key, load_raft, save_raft
+from flowpose.flow.raft.weights import LoadedRaft, _convert_key, load_raft, save_raft
 from flowpose.paper.estimate_flow import estimate_flow as estimate_paper_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
@@ -140,19 +141,15 @@ def test_weights_that_are_not_finite_are_named(saved):
         load_raft(saved(state), "raft_small")
 
 
-def flow_of_pair(model, images, updates, precision="exact", initial_flow=None):
-    with torch.no_grad():
-        with inference._autocast(precision, images.device):
-            pair = [
-                Encoded(model.feature_encoder(image), model.context_encoder(image))
-                for image in images.split(1)
-            ]
-        state = run_updates(model, *pair, updates, precision, initial_flow)
-    return apply_heads(model, *state, precision)
+def flow_of_pair(model, frames, updates, precision="exact", initial_flow=None):
+    estimator = TorchEstimator(LoadedRaft(model, updates, precision))
+    return estimator.run(*map(estimator.encode, frames), updates, initial_flow)
 
 
-def estimate_with_errors(model, frames, updates):
-    flows, fb_errors = zip(*estimate_raft_flow(model, frames, updates=updates), strict=True)
+def estimate_with_errors(model, frames, updates, threads=1):
+    estimator = TorchEstimator(LoadedRaft(model, updates), threads)
+    both_ways = estimator.map_pairs(lambda _, *pair: estimator.estimate(*pair), frames)
+    flows, fb_errors = zip(*(add_fb_error(*both) for both in both_ways), strict=True)
     return list(flows), fb_errors
 
 
@@ -166,15 +163,14 @@ def random_images(height, width, device, seed=0):
 
 
 @pytest.mark.parametrize("size", MODELS)
-def test_flow_is_that_of_torchvision(device, size):
+def test_flow_is_that_of_torchvision(rng, device, size):
     model = random_model(size, device)
-    images = random_images(128, 136, device)
+    frames = rng.integers(0, 255, (2, 128, 136, 3), np.uint8)
+    images = as_images(torch.as_tensor(frames).permute(0, 3, 1, 2)).to(device)
     with torch.no_grad():
-        flow = flow_of_pair(model, images, updates=3)
-        expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
-    assert flow.shape == (1, 2, 128, 136)
+        expected = model(images[:1], images[1:], num_flow_updates=3)[-1][0].permute(1, 2, 0).cpu()
     assert expected.abs().max() > 0.1
-    torch.testing.assert_close(flow, expected, rtol=0, atol=1e-4)
+    np.testing.assert_allclose(flow_of_pair(model, frames, updates=3), expected, rtol=0, atol=1e-4)
 
 
 @pytest.fixture
@@ -207,12 +203,11 @@ def test_gradient_is_that_of_torchvision(in_float64, device, size):
 
 
 @pytest.mark.slow
-def test_fast_precision_is_near_exact(device):
+def test_bfloat16_is_near_exact(frames, device):
     model = random_model("raft_large", device)
-    images = random_images(128, 136, device)
-    exact, fast = (flow_of_pair(model, images, 2, precision) for precision in ("exact", "fast"))
-    assert fast.dtype == torch.float32
-    assert 0 < (fast - exact).abs().mean() < 0.02 * exact.abs().mean()
+    exact, fast = (flow_of_pair(model, frames[:2], 2, precision) for precision in ("exact", "fast"))
+    assert fast.dtype == np.float32
+    assert 0 < np.abs(fast - exact).mean() < 0.02 * np.abs(exact).mean()
 
 
 @pytest.mark.parametrize(
@@ -275,12 +270,16 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
     monkeypatch.setattr(torch.cuda.amp.common, "amp_definitely_not_available", lambda: False)
     monkeypatch.setattr(torch.cuda, "is_bf16_supported", lambda: True)
     # Nor has cuDNN's way to sample a grid a fake.
-    with FakeTensorMode(), torch.backends.cudnn.flags(enabled=False):
+    with FakeTensorMode(), torch.backends.cudnn.flags(enabled=False), torch.no_grad():
         with torch.device("cuda"):
-            model, images = raft_large().eval(), torch.empty(2, 3, 128, 136)
-        flow = flow_of_pair(model, images, updates=2, precision=precision)
-    assert flow.device.type == "cuda"
-    assert flow.shape == (1, 2, 128, 136)
+            model, frame = raft_large().eval(), torch.empty(1, 128, 136, 3, dtype=torch.uint8)
+            flow = torch.zeros(1, 2, 16, 17)
+        parts = split_raft(model)
+        with torch.autocast("cuda", torch.bfloat16, enabled=precision == "fast"):
+            features, hidden_state, *terms = parts.encode(frame)
+            pyramid = [level.float() for level in parts.correlate(features, features)]
+            (flow,) = parts.upsample(*parts.update(hidden_state, flow, flow, *pyramid, *terms))
+    assert (flow.device.type, flow.dtype, flow.shape) == ("cuda", torch.float32, (1, 128, 136, 2))
 
 
 def test_the_flow_comes_with_its_forward_backward_error(frames, device):
@@ -288,15 +287,7 @@ def test_the_flow_comes_with_its_forward_backward_error(frames, device):
     model = random_model("raft_small", device)
     (flow, _), fb_errors = estimate_with_errors(model, frames, updates=2)
     assert np.shape(fb_errors) == (2, 16, 16)
-    images = as_images(torch.as_tensor(frames[[1, 0]]).permute(0, 3, 1, 2)).to(device)
-    initial_flow = torch.as_tensor(-flow).permute(2, 0, 1)[None].to(device)
-    backward = (
-        flow_of_pair(model, images, updates=2, initial_flow=initial_flow)[0]
-        .detach()
-        .cpu()
-        .permute(1, 2, 0)
-        .numpy()
-    )
+    backward = flow_of_pair(model, frames[[1, 0]], updates=2, initial_flow=-flow)
     y, x = np.mgrid[:128, :128].astype(np.float32)
     ends = x + flow[..., 0], y + flow[..., 1]
     backward = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
@@ -306,13 +297,9 @@ def test_the_flow_comes_with_its_forward_backward_error(frames, device):
 
 
 @pytest.mark.usefixtures("two_threads")
-def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(frames, monkeypatch):
-    """Above a total area of the frames in all threads, pairs are computed one by one."""
+def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(frames):
     model = random_model("raft_large", "cpu")
-    monkeypatch.setattr(inference, "_MAX_PARALLEL_AREA_PX", 0)
-    expected = estimate_with_errors(model, frames, updates=4)
-    monkeypatch.setattr(inference, "_MAX_PARALLEL_AREA_PX", 2 * 128 * 128)
-    actual = estimate_with_errors(model, frames, updates=4)
+    expected, actual = (estimate_with_errors(model, frames, 4, threads) for threads in (1, 2))
     for fields, others in zip(actual, expected, strict=True):
         for field, other in zip(fields, others, strict=True):
             np.testing.assert_allclose(field, other, atol=1e-4)
@@ -322,7 +309,8 @@ def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(fr
 @pytest.mark.parametrize(("side", "is_parallel"), [(128, True), (1000, False)])
 def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, is_parallel):
     """Large ones would need too much memory. Afterwards, the number of threads is as before."""
-    with inference._parallel_map(torch.device("cpu"), side**2) as parallel_map:
-        assert (parallel_map is not map) == is_parallel
+    estimator = TorchEstimator(LoadedRaft(random_model("raft_small"), 1), threads=2)
+    with estimator._share_threads(side**2) as n_pairs:
+        assert n_pairs == (2 if is_parallel else 1)
         assert torch.get_num_threads() == (1 if is_parallel else 2)
     assert torch.get_num_threads() == 2

@@ -6,7 +6,7 @@ from guided_scene import make_scene
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from flowpose.flow.estimator import Estimator
+from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.pairs import select_held_out, select_pairs
 from flowpose.io.flow_file import join_flow, open_flows, write_flows
 from flowpose.stages.estimate_flow import estimate_flow
@@ -33,15 +33,19 @@ def test_windows_give_the_flow_of_one_job_even_if_some_are_empty(tmp_path, prove
     paths = [tmp_path / f"{n}.h5" for n in range(count)]
     for n, path in enumerate(paths):
         pairs = select_pairs(4, f".{n + 1}_of_{count}")
-        write_flows(path, estimate_flow(frames, Estimator(), pairs), provenance, pairs=pairs)
+        write_flows(
+            path, estimate_flow(frames, DenseInverseSearch(), pairs), provenance, pairs=pairs
+        )
     join_flow(tmp_path / "flow.h5", paths, provenance)
     with open_flows(tmp_path / "flow.h5") as joined:
         assert joined.pairs == [0, 1, 2, 3]
-        expected = list(estimate_flow(frames, Estimator(), range(4)))
+        expected = list(estimate_flow(frames, DenseInverseSearch(), range(4)))
         np.testing.assert_equal(list(joined.results), expected)
 
 
 def test_pairs_that_do_not_follow_each_other_have_their_own_flows():
     frames = make_scene(5).frames
-    whole = list(estimate_flow(frames, Estimator(), range(4)))
-    np.testing.assert_equal(list(estimate_flow(frames, Estimator(), range(1, 4, 2))), whole[1::2])
+    whole = list(estimate_flow(frames, DenseInverseSearch(), range(4)))
+    np.testing.assert_equal(
+        list(estimate_flow(frames, DenseInverseSearch(), range(1, 4, 2))), whole[1::2]
+    )

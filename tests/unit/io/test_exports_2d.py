@@ -149,9 +149,9 @@ def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, file_format):
     folder = tmp_path / "flow"
     folder.mkdir()
     (folder / "of_another_run.flo").touch()
-    export_flow(folder, reader, HEADER, file_format)
+    export_flow(folder, list(reader), HEADER, file_format)
     names = [f"000003_000009{_FORMATS[file_format][0]}", f"000009_000015{_FORMATS[file_format][0]}"]
-    assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == names
+    assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == [*names, "pixels.csv"]
     for name, field in zip(names, fields, strict=True):
         np.testing.assert_array_equal(READERS[file_format](folder / name), field)
     reloaded = [flow for flow, *_ in read_true_flow(folder).iter_pairs(HEADER)]
@@ -198,5 +198,5 @@ def test_a_failed_export_leaves_the_old_folder(tmp_path, flows, monkeypatch):
 
     monkeypatch.setitem(_FORMATS, "flo", (".flo", encode))
     with pytest.raises(OSError, match="no"):
-        export_flow(tmp_path / "flow", reader, HEADER, "flo")
+        export_flow(tmp_path / "flow", list(reader), HEADER, "flo")
     assert [path.name for path in tmp_path.glob("*flow*/*")] == ["old.flo"]

@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.flow.estimator import Estimator
 from flowpose.flow.raft.finetuning import TrainingOptions
-from flowpose.flow.raft.padding import as_images
+from flowpose.flow.raft.tensors import as_images
+from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
 from flowpose.paper.adapt import draw_skeleton_target, finetune_toward
 from flowpose.paper.estimate_flow import estimate_flow
@@ -149,7 +149,7 @@ def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
     joints = np.stack([joints, joints + np.float32([2, 1])])
     pose = Pose(np.zeros((2, 14, 3)), np.zeros((2, 3)), joints)
     other = copy.deepcopy(model).train()
-    losses = paper_finetune_raft(frames[:2], pose, Estimator(model, 1), 2, TrainingOptions())
+    losses = paper_finetune_raft(frames[:2], pose, LoadedRaft(model, 1), 2, TrainingOptions())
     (flow,) = estimate_flow(other, frames[:2], updates=1)
     distance = np.abs(draw_skeleton_target(flow, *joints) - flow)
     expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()

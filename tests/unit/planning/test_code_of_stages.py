@@ -21,17 +21,21 @@ FLOW_FILE = f"{HDF5} io.flow_file types.flow"
 POSE_FILE = f"""{HDF5} _utils.batches geometry.camera geometry.skeletons geometry.vectors
     geometry.weak_perspective io.background_flow io.pose_file types.camera types.first_estimate
     types.flow types.pose"""
-RAFT = "_utils.devices flow.estimator flow.raft.padding flow.raft.weights"
+RAFT = "_utils.devices flow.raft.padding flow.raft.tensors flow.raft.weights"
 FORWARD_PASS = f"{RAFT} _utils.memory flow.raft.training"
-INFERENCE = f"{RAFT} flow.consistency flow.raft.estimation flow.raft.inference geometry.warping"
-TRAINING = f"{FORWARD_PASS} flow.raft.finetuning io.loss_file"
+INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
+    flow.raft.openvino_estimator flow.raft.torch_estimator io.int8_file types.int8_raft"""
+FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening flow.pairs geometry.warping"
+TRAINING = f"{RAFT} flow.raft.finetuning io.loss_file"
 MODULES = {
-    "paper_finetune_raft": f"{POSE_FILE} {TRAINING} paper.adapt paper.estimate_flow",
+    "paper_finetune_raft": f"""{POSE_FILE} {FORWARD_PASS} {TRAINING} paper.adapt
+        paper.estimate_flow""",
     "paper_estimate_flow": f"{FLOW_FILE} {FORWARD_PASS} paper.estimate_flow",
-    "estimate_flow": f"{FLOW_FILE} {INFERENCE} flow.pairs",
-    "adapt_flow": f"""{FLOW_FILE} {POSE_FILE} {INFERENCE} flow.pairs flow.crops flow.guidance
-        flow.limbs flow.raft.adaptation geometry.interpolation""",
-    "finetune_raft": f"{FLOW_FILE} {TRAINING} flow.pairs geometry.warping",
+    "compile_raft": f"{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization io.hdf5",
+    "estimate_flow": f"{FLOW} flow.consistency",
+    "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
+        geometry.interpolation""",
+    "finetune_raft": f"{FLOW_FILE} {TRAINING} flow.pairs flow.raft.correlation flow.raft.patches",
 }
 
 
@@ -80,7 +84,10 @@ def test_gait_pictures_and_exports_do_not_reach_our_adaptation_through_the_pose(
 
 def test_code_that_is_imported_on_demand_counts_where_it_runs():
     dis = list_modules("adapt_flow", flow={"model": "dis"})
-    assert {"flow.dis", "flow.dis_adaptation"} <= dis and not [m for m in dis if ".raft" in m]
+    assert "flow.dis" in dis and not [m for m in dis if ".raft" in m]
+    mixed = {"flow": {"model": "dis", "crop_model": "raft_large"}}
+    assert list_modules("adapt_flow", **mixed) == list_modules("adapt_flow")
+    assert not [m for m in list_modules("estimate_flow", **mixed) if ".raft" in m]
     assert "pose.person_crop" in list_modules("extract_frames", crop="person")
     assert "pose.sparse_flow" in list_modules("assemble_estimates")
     lifted = {"walk": {"video": "walk.mp4", "estimates": {"pose": {"format": "none"}}}}
@@ -97,6 +104,10 @@ def test_what_a_digest_leaves_out_is_imported_only_on_demand():
         for module in Sequence(Dataset(CONFIG | config), "walk").unused_modules(f"{name}.py")
     }
     assert all(SCRIPTS.joinpath(*name.split(".")).with_suffix(".py").exists() for name in optional)
+    # The adaptation always imports dense inverse search, and its digest always has it.
+    optional.remove("flowpose.flow.dis")
     imports = ", ".join(f"flowpose.stages.{name}" for name in stages)
-    code = f"import sys, {imports}; print({optional} & set(sys.modules))"
+    code = "import sys, flowpose.flow.opening, flowpose.stages.estimate_flow; "
+    code += "assert 'flowpose.flow.dis' not in sys.modules; "
+    code += f"import {imports}; print({optional} & set(sys.modules))"
     assert subprocess.check_output([sys.executable, "-c", code], cwd=SCRIPTS) == b"set()\n"

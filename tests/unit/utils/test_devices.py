@@ -108,23 +108,17 @@ def test_tf32_is_allowed_only_in_fast_mode():
         assert torch.backends.cudnn.allow_tf32 == fast
 
 
-@pytest.mark.parametrize(
-    ("device", "capability", "expected"),
-    [
-        ("cpu", {"avx512_bf16": True, "amx_bf16": False}, "fast"),
-        ("cpu", {"avx512_bf16": False, "amx_bf16": False}, "exact"),
-        # What PyTorch says of other makes of CPU.
-        ("cpu", {"architecture": "aarch64"}, "exact"),
-        ("cuda", (7, 5), "exact"),
-        ("cuda", (8, 0), "fast"),
-    ],
-)
-def test_auto_precision_is_fast_on_devices_with_bfloat16(monkeypatch, device, capability, expected):
+@pytest.mark.parametrize(("capability", "expected"), [((7, 5), "exact"), ((8, 0), "fast")])
+def test_auto_precision_is_fast_on_gpus_with_bfloat16(monkeypatch, capability, expected):
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
-    monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: capability)
-    assert resolve_precision(torch.device(device), "auto") == expected
+    assert resolve_precision(torch.device("cuda"), "auto") == expected
     for requested in ("exact", "fast"):
-        assert resolve_precision(torch.device(device), requested) == requested
+        assert resolve_precision(torch.device("cuda"), requested) == requested
+
+
+@pytest.mark.parametrize("requested", ["auto", "exact", "fast"])
+def test_pytorch_computes_in_float32_on_a_cpu(requested):
+    assert resolve_precision(torch.device("cpu"), requested) == "exact"
 
 
 def choose_device(configured, reserved):

@@ -6,6 +6,7 @@ for long videos. In the examples, `video` is the path of the demo's clip, and `w
 checkpoint of the small RAFT.
 """
 
+import hashlib
 import os
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -13,7 +14,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import pandas as pd
 import pooch
@@ -22,7 +23,8 @@ from tqdm import tqdm
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import File, Frames, Progress, Times
 from flowpose.errors import check
-from flowpose.flow.estimator import Estimator, Raft, open_estimator
+from flowpose.flow.estimator import Estimator
+from flowpose.flow.opening import Raft, open_estimator, uses_gpu
 from flowpose.io.download import fetch
 from flowpose.io.exports.by_suffix import export_pose
 from flowpose.io.manifest import extract_member, write_manifest
@@ -33,7 +35,14 @@ from flowpose.kinematics.motion_tables import compute_totals
 from flowpose.pipeline import make_plan
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.sources import Sources, read_sources
-from flowpose.settings import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS, Settings, VideoSettings
+from flowpose.settings import (
+    DEFAULT_DOWNLOADS,
+    DETECTOR,
+    DOWNLOADS,
+    FlowSettings,
+    Settings,
+    VideoSettings,
+)
 from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
@@ -43,11 +52,14 @@ from flowpose.stages.find_people import find_people
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
+from flowpose.types.int8_raft import Int8Raft
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4
+# RAFT in int8, by the digest of its weights. Compiling takes some seconds.
+_last_compiled: dict[bytes, Int8Raft] = {}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -277,11 +289,12 @@ def estimate_flow(clip: Clip, raft: Raft | None = None) -> list[FlowResult]:
         >>> len(flows) == len(clip.frames) - 1
         True
     """
-    with _open_estimator(clip, raft) as estimator:
-        if clip.settings.mode == "paper":
-            from flowpose.stages.paper_estimate_flow import paper_estimate_flow
+    if clip.settings.mode == "paper":
+        from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
-            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, estimator)]
+        with _open_raft(clip, raft) as loaded:
+            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded)]
+    with _open_estimator(clip, clip.settings.flow, raft) as estimator:
         return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
 
 
@@ -327,6 +340,8 @@ def adapt_flow(
 ) -> list[FlowResult]:
     """Improve the flow on the person, with the pose as a guide (docs/method.md).
 
+    The estimator is the clip's `flow.crop_model`, or else its `flow.model`.
+
     Args:
         clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
         flows: The result of `estimate_flow`, or the flows of any other estimator.
@@ -348,7 +363,7 @@ def adapt_flow(
     check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
     extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
     crops, pairs = [crop.copy() for crop in extraction], range(len(flows))
-    with _open_estimator(clip, raft) as estimator:
+    with _open_estimator(clip, clip.settings.flow.for_crops, raft) as estimator:
         return list(
             adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator, pairs)
         )
@@ -389,11 +404,9 @@ def finetune_raft(
 
     first, teacher = ([result.flow for result in results] for results in (flows, adapted))
     options = TrainingOptions(progress=_progress("finetune_raft"))
-    with _open_estimator(clip, raft) as estimator:
-        finetune_raft_stage(
-            clip.frames, first, teacher, estimator, clip.settings.finetuning, options
-        )
-        return estimator.raft
+    with _open_raft(clip, raft) as loaded:
+        finetune_raft_stage(clip.frames, first, teacher, loaded, clip.settings.finetuning, options)
+        return loaded.model
 
 
 def measure_motion(clip: Clip, pose: Pose) -> Result:
@@ -423,19 +436,47 @@ def _finetune_as_paper(clip: Clip, pose: Pose, raft: Raft | None) -> Raft:
     from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
     options = TrainingOptions(progress=_progress("paper_finetune_raft"))
-    with _open_estimator(clip, raft) as estimator:
-        paper_finetune_raft(clip.frames, pose, estimator, clip.settings.paper.epochs, options)
-        return estimator.raft
+    with _open_raft(clip, raft) as loaded:
+        paper_finetune_raft(clip.frames, pose, loaded, clip.settings.paper.epochs, options)
+        return loaded.model
 
 
-def _open_estimator(clip: Clip, raft: Raft | None) -> AbstractContextManager[Estimator]:
-    """Load the estimator of a clip's settings, or a copy of this network."""
+def _open_raft(clip: Clip, raft: Raft | None) -> AbstractContextManager[Any]:
+    """Load the RAFT of a clip's settings in PyTorch, or a copy of this network."""
+    from flowpose.flow.raft.weights import open_raft
+
     flow = clip.settings.flow
-    is_dis = flow.model == "dis"
-    remedy = 'first call clip.with_settings(flow={"model": "raft_large"})'
-    check(raft is None or not is_dis, "flow.model", "it is dis, but RAFT was given", remedy)
-    weights = _locate(flow.weights) if raft is None and not is_dis else raft
-    return open_estimator(flow, weights, clip.settings.device, _count_threads())
+    weights = _locate(flow.weights) if raft is None else raft
+    return open_raft(flow, weights, clip.settings.device, _count_threads())
+
+
+def _open_estimator(
+    clip: Clip, flow: FlowSettings, raft: Raft | None
+) -> AbstractContextManager[Estimator]:
+    """Load the estimator `flow.model`, with the weights of the settings or of this network."""
+    device, weights, int8 = clip.settings.device, None, None
+    if flow.model == "dis":
+        remedy = 'first call clip.with_settings(flow={"model": "raft_large"})'
+        check(raft is None, "flow.model", "it is dis, but RAFT was given", remedy)
+    else:
+        weights = _locate(flow.weights) if raft is None else raft
+        if flow.precision != "exact" and not uses_gpu(device):
+            int8 = _compile_raft(weights, flow.model)
+    return open_estimator(flow, weights, int8, device, _count_threads())
+
+
+def _compile_raft(weights: File | Raft, model: Literal["raft_large", "raft_small"]) -> Int8Raft:
+    """Compile RAFT to int8, unless these weights were the last to be compiled."""
+    from flowpose.flow.raft.weights import load_raft
+    from flowpose.stages.compile_raft import compile_raft
+
+    raft = load_raft(weights, model) if isinstance(weights, str | Path) else weights
+    values = (tensor.cpu().numpy().tobytes() for tensor in raft.state_dict().values())
+    digest = hashlib.sha256(b"".join(values)).digest()
+    if (int8 := _last_compiled.get(digest)) is None:
+        _last_compiled.clear()
+        int8 = _last_compiled[digest] = compile_raft(raft, model)
+    return int8
 
 
 def _locate(path: str) -> File:

@@ -9,7 +9,7 @@ are the same in every cycle.
 from dataclasses import dataclass, field
 from typing import Any
 
-from flowpose.settings import Settings
+from flowpose.settings import FlowSettings, Settings
 
 
 @dataclass(frozen=True)
@@ -67,12 +67,12 @@ def make_plan(settings: Settings) -> Plan:
 
 def _plan_default(settings: Settings) -> Plan:
     """Our method. A cycle begins with the pose, because the refined pose is the better guide."""
-    is_raft = settings.flow.model != "dis"
-    weights = {"weights": "raft_0"} if is_raft else {}
-    estimator = {"flow": _select_estimator_keys(settings) if is_raft else {"model": "dis"}}
+    estimator, crop_estimator = map(_select_estimator, (settings.flow, settings.flow.for_crops))
     refinement = settings.model_dump(include={"pose", "height"})
     finetuning = estimator | settings.model_dump(include={"finetuning"})
-    plan = Plan({"flow_0": Step("estimate_flow", weights, estimator)})
+    weights = {"weights": "raft_0"}
+    inputs = {} if settings.flow.model == "dis" else weights
+    plan = Plan({"flow_0": Step("estimate_flow", inputs, estimator)})
     if settings.flow.adaptation == "finetune":
         plan.network_flows.append("flow_0")
 
@@ -81,9 +81,10 @@ def _plan_default(settings: Settings) -> Plan:
         is_dense = not settings.pose.smooth and (k > 1 or settings.pose.flow == "dense")
         plan.steps[pose] = Step("refine_pose", {"flow": flow} if is_dense else {}, refinement)
         if settings.flow.adaptation != "none":
-            guide = {"flow": flow, "pose": pose}
+            inputs = {"flow": flow, "pose": pose}
+            inputs |= {} if settings.flow.for_crops.model == "dis" else weights
             flow = f"flow_{k}"
-            plan.steps[flow] = Step("adapt_flow", guide | weights, estimator)
+            plan.steps[flow] = Step("adapt_flow", inputs, crop_estimator)
         if settings.flow.adaptation == "finetune":
             examples = {"first_flow": "flow_0", "teacher": flow}
             plan.steps[raft] = Step("finetune_raft", weights | examples, finetuning)
@@ -97,7 +98,7 @@ def _plan_default(settings: Settings) -> Plan:
 
 def _plan_paper(settings: Settings) -> Plan:
     """The paper's method. A cycle begins with the finetuning, and the last one refines no pose."""
-    estimator = {"flow": _select_estimator_keys(settings)}
+    estimator = _select_estimator(settings.flow)
     finetuning = estimator | {"epochs": settings.paper.epochs}
     refinement = {"paper": settings.paper.model_dump(exclude={"epochs"})}
     plan = Plan({"flow_0": Step("paper_estimate_flow", {"weights": "raft_0"}, estimator)})
@@ -115,6 +116,7 @@ def _plan_paper(settings: Settings) -> Plan:
     return plan
 
 
-def _select_estimator_keys(settings: Settings) -> dict[str, Any]:
-    """Select the keys on which RAFT's flow depends. `adaptation` only decides the steps."""
-    return settings.flow.model_dump(exclude={"adaptation"})
+def _select_estimator(flow: FlowSettings) -> dict[str, Any]:
+    """Select the keys on which the flow of `flow.model` depends. The others decide the steps."""
+    keys = {"model"} if flow.model == "dis" else {"model", "weights", "updates", "precision"}
+    return {"flow": flow.model_dump(include=keys)}

@@ -58,6 +58,7 @@ File = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without braces
 Folder = Annotated[
     str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder, without braces and a final slash")
 ]
+FlowModel = Literal["raft_large", "raft_small", "dis"]
 Person = Annotated[Count | Literal["largest"], expects("largest, or a number from 1")]
 Side = Annotated[int, Field(ge=16), expects("a whole number from 16")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
@@ -194,12 +195,18 @@ class FrameSettings(Model):
 
 
 class FlowSettings(Model):
-    """The estimator of the dense optical flow."""
+    """The estimators of the dense optical flow."""
 
-    model: Literal["raft_large", "raft_small", "dis"] = key(
+    model: FlowModel = key(
         "raft_large",
-        "`raft_large`, `raft_small`, or `dis` (dense inverse search), which is much faster and "
-        "serves the pose nearly as well. The next three keys are RAFT's",
+        "the estimator for the frames: `raft_large`, `raft_small`, or `dis` (dense inverse "
+        "search), which is much faster and serves the pose nearly as well",
+    )
+    crop_model: FlowModel | None = key(
+        None,
+        "the estimator for the zoomed crops of the person, if it is not `model`. After `dis`, "
+        "`raft_large` gives RAFT's flow on the person in half the time. The next three keys are "
+        "RAFT's",
     )
     weights: File = key(
         f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
@@ -208,22 +215,40 @@ class FlowSettings(Model):
     updates: Count = key(6, "RAFT's updates for each pair of frames; 20 with `mode: paper`")
     precision: Literal["auto", "exact", "fast"] = key(
         "auto",
-        "`exact` is float32, `fast` is bfloat16, and `auto` is `fast` where the hardware supports "
-        "it. `mode: paper` is always exact",
+        "`exact` is float32. `fast` is bfloat16 on a GPU. On a CPU, it is "
+        "[int8](../docs/method.md#raft-in-int8) if that is faster and accurate. `auto` is `fast`, "
+        "except on a GPU without bfloat16. `mode: paper` is always exact",
     )
     adaptation: Literal["finetune", "fuse", "none"] = key(
         "finetune",
         "`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow)"
         ". `finetune` then also trains RAFT toward the result. `none` keeps the first flow. The "
-        "default for `dis` is `fuse`",
+        "default with `model: dis` is `fuse`",
     )
+
+    @property
+    def for_crops(self) -> Self:
+        """The settings whose `model` is the estimator for the crops."""
+        return self.model_copy(update={"model": self.crop_model or self.model})
+
+    @property
+    def raft_model(self) -> Literal["raft_large", "raft_small"] | None:
+        """The architecture of `weights`. None if no RAFT runs."""
+        for model in (self.model, None if self.adaptation == "none" else self.crop_model):
+            if model and model != "dis":
+                return model
+        return None
 
 
 class FinetuningSettings(Model):
     """How our method finetunes RAFT."""
 
-    steps: Count = key(50, "training steps of [our finetuning](../docs/method.md#finetuning)")
-    learning_rate: Positive = key(5e-5, "Adam's learning rate, which falls from this to 0")
+    steps: Count = key(
+        20,
+        "training steps of [our finetuning](../docs/method.md#finetuning). Each takes one patch on "
+        "a CPU, and eight on a GPU. The default is short: use 200 if you want the network itself",
+    )
+    learning_rate: Positive = key(2e-4, "Adam's highest learning rate, which then falls to 0")
 
 
 class EnergySettings(Model):
@@ -475,7 +500,7 @@ class Settings(VideoSettings):
 
     def _find_unused_in_paper(self) -> dict[str, str]:
         """List the keys that the paper's method does not use, with the reasons."""
-        names = ["height", "pose", "finetuning", "flow.adaptation"]
+        names = ["height", "pose", "finetuning", "flow.adaptation", "flow.crop_model"]
         names += ["flow.precision"] if self.flow.precision != "exact" else []
         unused = dict.fromkeys(names, "no effect in mode: paper")
         poses = [item.pose for item in self.list_estimates()]
@@ -492,9 +517,11 @@ class Settings(VideoSettings):
     def _find_unused_in_ours(self) -> dict[str, str]:
         """List the keys that our method does not use, with the reasons."""
         unused = {"paper": "no effect without mode: paper"}
-        if self.flow.model == "dis":
+        if self.flow.raft_model is None:
             names = ["flow.weights", "flow.updates", "flow.precision"]
             unused |= dict.fromkeys(names, "no effect with flow.model: dis")
+        if self.flow.adaptation == "none":
+            unused["flow.crop_model"] = "no effect with flow.adaptation: none"
         if self.flow.adaptation != "finetune":
             unused["finetuning"] = "no effect without flow.adaptation: finetune"
         if self.pose.smooth:
@@ -510,8 +537,11 @@ class Settings(VideoSettings):
         if self.flow.model == "dis" and self.mode == "paper":
             return {"flow.model": "must be RAFT's with mode: paper"}
         if self.flow.model == "dis" and self.flow.adaptation == "finetune":
-            return {"flow.adaptation": "only RAFT can be finetuned; set it to fuse or none"}
-        if self.flow.model == "raft_small" and "weights" not in self.flow.model_fields_set:
+            problem = "only RAFT can be finetuned; set it to fuse or none, or flow.model to RAFT"
+            return {"flow.adaptation": problem}
+        if {self.flow.model, self.flow.crop_model} == {"raft_large", "raft_small"}:
+            return {"flow.crop_model": "must be dis or flow.model, as there is one flow.weights"}
+        if self.flow.raft_model == "raft_small" and "weights" not in self.flow.model_fields_set:
             return {"flow.weights": "must be set for raft_small: the default is for raft_large"}
         return {}
 

@@ -57,6 +57,8 @@ Export = Literal[
     "openpose",
     "flow/flo",
     "flow/kitti",
+    "whole_flow/flo",
+    "whole_flow/kitti",
     "motion.csv",
     "page.html",
     "overlay.mp4",

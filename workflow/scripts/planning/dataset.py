@@ -164,7 +164,7 @@ class Dataset:
     def raft_weights(self) -> list[str]:
         """List the file of weights of each variant that uses RAFT."""
         flows = (config.flow for config in self.variants.values())
-        return [flow.weights for flow in flows if flow.model != "dis"]
+        return [flow.weights for flow in flows if flow.raft_model]
 
     def downloads(self) -> list[str]:
         """List the downloaded files that the config uses."""

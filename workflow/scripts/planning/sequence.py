@@ -1,5 +1,6 @@
 """The files, the settings and the code of one sequence: what the rules ask while they plan."""
 
+import hashlib
 from functools import cached_property
 from typing import Any
 
@@ -88,6 +89,18 @@ class Sequence:
             result: The name of the result that the step makes.
         """
         return {role: self.file(name) for role, name in self.step(result).inputs.items()}
+
+    def int8_file(self, checkpoint: str) -> str:
+        """Locate the result of `compile_raft`. All sequences share that of `flow.weights`.
+
+        Args:
+            checkpoint: Its name in the plan, such as `raft_1`.
+        """
+        if checkpoint != "raft_0":
+            return self.file(checkpoint).removesuffix(".pt") + ".int8.h5"
+        # The variants of an ablation may have other weights.
+        digest = hashlib.sha256(self.settings.flow.weights.encode()).hexdigest()[:8]
+        return f"{self.dataset.folder}/raft_0.{digest}.int8.h5"
 
     @cached_property
     def _base(self) -> "Sequence":
@@ -202,11 +215,12 @@ class Sequence:
                 "flowpose.pose.sparse_flow": not self.is_paper,
             }
             return tuple(module for module, used in is_used.items() if not used)
-        if self.settings.flow.model == "dis":
-            return tuple(
-                f"flowpose.flow.raft.{name}" for name in ("weights", "estimation", "adaptation")
-            )
-        return "flowpose.flow.dis", "flowpose.flow.dis_adaptation"
+        flow = self.settings.flow.for_crops if script == "adapt_flow.py" else self.settings.flow
+        if flow.model == "dis":
+            names = "openvino_estimator", "torch_estimator", "weights"
+            return tuple(f"flowpose.flow.raft.{name}" for name in names)
+        # The adaptation also uses it for the backward flow.
+        return ("flowpose.flow.dis",) if script == "estimate_flow.py" else ()
 
     def code(self, script: str, *kinds: str) -> str:
         """Hash the code that a script runs for this sequence.

@@ -16,7 +16,7 @@ import torch
 from flowpose.errors import FlowposeError
 
 Device = Literal["auto", "cpu", "cuda"]
-# RAFT computes in float32 (exact), or its networks in bfloat16 (fast).
+# In PyTorch, RAFT computes in float32 (exact), or on a GPU in bfloat16 (fast).
 Precision = Literal["exact", "fast"]
 
 _OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
@@ -139,21 +139,19 @@ def configure_torch(threads: int, *, fast: bool = False) -> None:
 
 
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
-    """Choose the precision for a device.
+    """Choose the precision in which PyTorch runs RAFT on a device.
 
     Args:
         device: Where RAFT runs.
         requested: A precision, or `auto`.
 
     Returns:
-        The requested precision. For `auto`, `fast` if the hardware supports bfloat16, else `exact`.
+        On a GPU the requested precision, and for `auto`, `fast` if it supports bfloat16. On a CPU
+        always `exact`, because there `fast` is int8, which OpenVINO runs.
     """
+    if device.type != "cuda":
+        return "exact"
     if requested != "auto":
         return requested
-    if device.type == "cuda":
-        # NVIDIA GPUs support it since Ampere.
-        has_bfloat16 = torch.cuda.get_device_capability(device) >= (8, 0)
-    else:
-        features = torch.cpu.get_capabilities()
-        has_bfloat16 = features.get("avx512_bf16", False) or features.get("amx_bf16", False)
-    return "fast" if has_bfloat16 else "exact"
+    # NVIDIA GPUs support bfloat16 since Ampere.
+    return "fast" if torch.cuda.get_device_capability(device) >= (8, 0) else "exact"

@@ -3,47 +3,43 @@
 The method is dense inverse search (Kroeger et al., ECCV 2016), in OpenCV's implementation.
 """
 
-from collections.abc import Iterator
-from itertools import pairwise
-
 import cv2
 import numpy as np
 
-from flowpose._utils.streams import prefetch_map
-from flowpose.arrays import Flow, Frame, Frames
-from flowpose.flow.consistency import add_fb_error
-from flowpose.types.flow import FlowWithError
+from flowpose.arrays import Flow, Frame
+from flowpose.flow.estimator import Estimator
 
 
-def estimate_dis_flow(frames: Frames, threads: int = 1) -> Iterator[FlowWithError]:
-    """Estimate the flow from each frame to the next by dense inverse search (DIS).
+class DenseInverseSearch(Estimator):
+    """Dense inverse search (DIS) as an `Estimator`.
 
     Args:
-        frames: The T frames of the sequence, RGB.
-        threads: Number of pairs of frames that are computed at the same time.
-
-    Returns:
-        For each of the T-1 pairs, the flow and its forward-backward error, px. The error has 1/8 of
-        the resolution. They are computed while they are read.
+        threads: Number of pairs of images that are computed at the same time.
     """
 
-    def estimate(pair: tuple[Frame, Frame]) -> FlowWithError:
-        frame, next_frame = pair
-        zero_flow = np.zeros((*frame.shape[:2], 2), np.float32)
-        forward = search_flow(frame, next_frame, zero_flow)
-        backward = search_flow(next_frame, frame, zero_flow)
-        return add_fb_error(forward, backward)
+    def __init__(self, threads: int = 1) -> None:
+        self.threads = threads
 
-    return prefetch_map(estimate, pairwise(frames[t] for t in range(len(frames))), threads)
+    def encode(self, image: Frame) -> Frame:
+        """Keep the image as it is."""
+        return image
+
+    def estimate(self, image: Frame, next_image: Frame) -> tuple[Flow, Flow]:
+        """Search in both directions."""
+        return search_flow(image, next_image), search_flow(next_image, image)
+
+    def refine(self, image: Frame, next_image: Frame, initial_flow: Flow) -> Flow:
+        """Search near the initial flow."""
+        return search_flow(image, next_image, initial_flow)
 
 
-def search_flow(image: Frame, next_image: Frame, initial_flow: Flow) -> Flow:
+def search_flow(image: Frame, next_image: Frame, initial_flow: Flow | None = None) -> Flow:
     """Estimate the flow between two images by dense inverse search.
 
     Args:
         image: The first image, RGB.
         next_image: The second one.
-        initial_flow: Where the search starts, px.
+        initial_flow: Where the search starts, px. None is zero flow.
 
     Returns:
         The flow from the first image to the second, px.
@@ -54,4 +50,5 @@ def search_flow(image: Frame, next_image: Frame, initial_flow: Flow) -> Flow:
     search.setGradientDescentIterations(12)
     search.setVariationalRefinementIterations(2)
     first, second = (cv2.cvtColor(rgb, cv2.COLOR_RGB2GRAY) for rgb in (image, next_image))
-    return search.calc(first, second, initial_flow.copy())
+    flow = np.zeros((*first.shape, 2), np.float32) if initial_flow is None else initial_flow.copy()
+    return search.calc(first, second, flow)

@@ -1,65 +1,67 @@
-"""The estimator of the dense flow: RAFT on its device, or dense inverse search."""
+"""What the stages need of an estimator of the dense flow."""
 
-from collections.abc import Iterator
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Literal, NamedTuple
+from functools import partial
+from itertools import pairwise
+from typing import Any, Literal
 
-from flowpose.arrays import File
-from flowpose.settings import FlowSettings
+from flowpose._utils.streams import Result, prefetch_map
+from flowpose.arrays import Flow, Frame, Frames
 
-# torchvision's RAFT. Naming its class would import PyTorch, which only this model needs.
-Raft = Any
+# An image in the form that an estimator needs. Each image is encoded once, for both of its pairs.
+Encoded = Any
 
 
-class Estimator(NamedTuple):
-    """An estimator that is ready to run. The defaults are dense inverse search.
+class Estimator(ABC):
+    """An estimator that is ready to run. Its flows are in px, and have the size of the images.
 
     Attributes:
-        raft: RAFT on its device, or None.
-        updates: Its number of recurrent updates.
-        precision: "exact" is float32, and "fast" is bfloat16.
-        device: The name of the GPU, or "cpu".
         threads: Number of CPU threads.
+        precision: "exact" is float32. "fast" is int8 on a CPU, and bfloat16 on a GPU.
+        device: The name of the GPU, or "cpu".
     """
 
-    raft: Raft | None = None
-    updates: int = 0
+    threads: int = 1
     precision: Literal["exact", "fast"] = "exact"
     device: str = "cpu"
-    threads: int = 1
 
-    @property
-    def hardware(self) -> str:
-        """The device and the precision, on which the last digits of results depend."""
-        return f"{self.device}, {self.precision}"
+    @abstractmethod
+    def encode(self, image: Frame) -> Encoded:
+        """Prepare an RGB image for the other methods."""
 
+    @abstractmethod
+    def estimate(self, image: Encoded, next_image: Encoded) -> tuple[Flow, Flow]:
+        """Estimate the flow from an image to the next, and the flow back."""
 
-@contextmanager
-def open_estimator(
-    settings: FlowSettings,
-    weights: File | Raft | None,
-    device: Literal["auto", "cpu", "cuda"],
-    threads: int,
-) -> Iterator[Estimator]:
-    """Load the estimator. A GPU is reserved within the `with`.
+    @abstractmethod
+    def refine(self, image: Encoded, next_image: Encoded, initial_flow: Flow) -> Flow:
+        """Estimate the flow from an image to the next, starting from a flow that is near it."""
 
-    Args:
-        settings: The model, its updates and its precision.
-        weights: A checkpoint of RAFT, or a network, which is copied. None for `dis`.
-        device: The kind of device for RAFT.
-        threads: Number of CPU threads.
+    def map_pairs(
+        self, function: Callable[[int, Encoded, Encoded], Result], images: Frames
+    ) -> Iterator[Result]:
+        """Call a function on each pair of consecutive images.
 
-    Yields:
-        The estimator, with the precision and the device that were chosen.
+        Each thread gets its own pair. That is faster than sharing the work of one pair, because
+        threads do not wait for each other.
 
-    Raises:
-        FlowposeError: The checkpoint cannot be loaded, or the device cannot be used.
-    """
-    if settings.model == "dis":
-        yield Estimator(threads=threads)
-        return
-    from flowpose.flow.raft.weights import open_raft
+        Args:
+            function: Takes the number t of a pair, and its two encoded images.
+            images: The T images, RGB.
 
-    assert weights is not None
-    with open_raft(weights, settings.model, device, settings.precision, threads) as raft:
-        yield Estimator(raft.model, settings.updates, raft.precision, raft.device, threads)
+        Yields:
+            The T-1 results, in order.
+        """
+        height, width = images[0].shape[:2]
+        with self._share_threads(height * width) as n_pairs:
+            parallel_map: Any = partial(prefetch_map, threads=n_pairs) if n_pairs > 1 else map
+            loaded = prefetch_map(images.__getitem__, range(len(images)), threads=1)
+            pairs = enumerate(pairwise(parallel_map(self.encode, loaded)))
+            yield from parallel_map(lambda item: function(item[0], *item[1]), pairs)
+
+    @contextmanager
+    def _share_threads(self, area_px: int) -> Iterator[int]:
+        """Yield how many pairs of images with this area are computed at the same time."""
+        yield self.threads

@@ -3,6 +3,7 @@
 crops.py explains the px of the video, the frames and the crops.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -11,9 +12,11 @@ import cv2
 import numpy as np
 from jaxtyping import Float
 
-from flowpose._utils.streams import Stream, slice_stream
+from flowpose._utils.streams import Stream, prefetch_map, slice_stream
 from flowpose.arrays import FbErrorMap, Flow, Frame, Frames, Mask
 from flowpose.flow.crops import ViewPair, convert_flow, convert_image
+from flowpose.flow.dis import search_flow
+from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.flow.limbs import Body, RenderedLimbs
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 from flowpose.geometry.warping import ErrorMap, forward_backward_error, photometric_error
@@ -94,6 +97,29 @@ class PoseGuide:
             crop_views=(self._crop_view.at(t), self._crop_view.at(t + 1)),
         )
 
+    def adapt(self, estimator: Estimator) -> Iterator[FlowResult]:
+        """Estimate the flow on the crops from the motion of the pose, and fuse it with that motion.
+
+        Args:
+            estimator: It estimates the forward flow.
+
+        Returns:
+            The adapted flow of each pair, in px of the frames. They are computed while read.
+        """
+
+        def estimate(n: int, crop: Encoded, next_crop: Encoded) -> tuple[GuidedPair, Flow]:
+            pair = self[n]
+            return pair, estimator.refine(crop, next_crop, pair.propose())
+
+        def fuse_and_paste(estimated: tuple[GuidedPair, Flow]) -> FlowResult:
+            pair, forward = estimated
+            # It only checks the forward flow. RAFT would take longer, and the result is no better.
+            backward = search_flow(*pair.images[::-1], pair.invert(forward))
+            return pair.paste_result(pair.fuse(forward, backward))
+
+        estimates = estimator.map_pairs(estimate, self.crops)
+        return prefetch_map(fuse_and_paste, estimates, estimator.threads)
+
 
 class GuidedPair:
     """What the pose says about one pair of crops.
@@ -173,7 +199,7 @@ class GuidedPair:
 
         Args:
             forward: The estimator's flow, px.
-            backward: Its flow from the second crop to the first, px.
+            backward: A flow from the second crop to the first, px.
 
         Returns:
             The fused flow, and the estimator's forward-backward error.

@@ -15,6 +15,7 @@ from flowpose.io.atomic import sha256, write_text
 _PACKAGES = (
     "torch",
     "torchvision",
+    "openvino",
     "numpy",
     "scipy",
     "av",

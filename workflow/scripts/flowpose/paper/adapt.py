@@ -11,7 +11,7 @@ from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import Flow, Frames, Pixels
 from flowpose.flow.raft.finetuning import TrainingOptions, train
-from flowpose.flow.raft.padding import as_images, pad_image, unpad, upload
+from flowpose.flow.raft.tensors import as_images, pad_image, unpad, upload
 from flowpose.flow.raft.training import predict_flow, should_recompute
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.geometry.vectors import mask_points

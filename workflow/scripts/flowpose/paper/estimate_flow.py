@@ -6,7 +6,7 @@ import torch
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import Flow, Frames
-from flowpose.flow.raft.padding import as_array, as_images, pad_image, unpad
+from flowpose.flow.raft.tensors import as_array, as_images, pad_image, unpad
 from flowpose.flow.raft.training import predict_flow
 
 

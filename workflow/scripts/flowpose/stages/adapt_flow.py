@@ -39,17 +39,4 @@ def adapt_flow(
     assert isinstance(crop_header.view, TrackingCrop)
     if pairs:
         guide = PoseGuide(flows, pose, header.view, crops, crop_header.view, pairs)
-        yield from (result.round() for result in _adapt(guide, estimator))
-
-
-def _adapt(guide: PoseGuide, estimator: Estimator) -> Iterator[FlowResult]:
-    """Run the estimator with the guide. The code of the other one is not imported."""
-    if estimator.raft is None:
-        from flowpose.flow.dis_adaptation import adapt_dis_flow
-
-        return adapt_dis_flow(guide, estimator.threads)
-    from flowpose.flow.raft.adaptation import adapt_raft_flow
-
-    return adapt_raft_flow(
-        estimator.raft, guide, updates=estimator.updates, precision=estimator.precision
-    )
+        yield from (result.round() for result in guide.adapt(estimator))

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 
-from flowpose._utils.streams import slice_stream
-from flowpose.arrays import Frames
-from flowpose.flow.estimator import Estimator
-from flowpose.types.flow import FlowResult, FlowWithError
+from flowpose._utils.streams import prefetch_map, slice_stream
+from flowpose.arrays import Flow, Frames
+from flowpose.flow.consistency import add_fb_error
+from flowpose.flow.estimator import Encoded, Estimator
+from flowpose.types.flow import FlowResult
 
 
 def estimate_flow(frames: Frames, estimator: Estimator, pairs: range) -> Iterator[FlowResult]:
@@ -19,21 +20,16 @@ def estimate_flow(frames: Frames, estimator: Estimator, pairs: range) -> Iterato
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px.
     """
-    # Consecutive pairs share a frame, which RAFT encodes only once.
+
+    def estimate_pair(_: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, Flow]:
+        return estimator.estimate(frame, next_frame)
+
+    def check_and_round(flows: tuple[Flow, Flow]) -> FlowResult:
+        return FlowResult(*add_fb_error(*flows)).round()
+
+    # Consecutive pairs share a frame, which is encoded only once.
     runs = [pairs] if pairs.step == 1 else [range(t, t + 1) for t in pairs]
     for run in filter(None, runs):
-        for result in _estimate(slice_stream(frames, range(run.start, run.stop + 1)), estimator):
-            yield FlowResult(*result).round()
-
-
-def _estimate(frames: Frames, estimator: Estimator) -> Iterator[FlowWithError]:
-    """Run the estimator on consecutive frames. The code of the other one is not imported."""
-    if estimator.raft is None:
-        from flowpose.flow.dis import estimate_dis_flow
-
-        return estimate_dis_flow(frames, estimator.threads)
-    from flowpose.flow.raft.estimation import estimate_raft_flow
-
-    return estimate_raft_flow(
-        estimator.raft, frames, updates=estimator.updates, precision=estimator.precision
-    )
+        images = slice_stream(frames, range(run.start, run.stop + 1))
+        # Another thread finishes each pair, so that a GPU need not wait for that.
+        yield from prefetch_map(check_and_round, estimator.map_pairs(estimate_pair, images), 1)

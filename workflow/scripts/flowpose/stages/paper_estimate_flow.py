@@ -3,19 +3,19 @@
 from collections.abc import Iterator
 
 from flowpose.arrays import Flow, Frames
-from flowpose.flow.estimator import Estimator
+from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.paper.estimate_flow import estimate_flow
 
 
-def paper_estimate_flow(frames: Frames, estimator: Estimator) -> Iterator[Flow]:
+def paper_estimate_flow(frames: Frames, raft: LoadedRaft) -> Iterator[Flow]:
     """Estimate the flow from each frame to the next, rounding as the authors' code does.
 
     Args:
         frames: The T frames of the sequence, RGB.
-        estimator: RAFT in float32, before or after a finetuning.
+        raft: RAFT in float32, before or after a finetuning.
 
     Returns:
         The T-1 flows, px, without forward-backward errors. They are computed while they are read.
     """
-    assert estimator.raft is not None and estimator.precision == "exact"
-    return estimate_flow(estimator.raft, frames, updates=estimator.updates)
+    assert raft.precision == "exact"
+    return estimate_flow(raft.model, frames, updates=raft.updates)

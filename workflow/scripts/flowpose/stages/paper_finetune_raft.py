@@ -1,15 +1,15 @@
 """The paper's stage that finetunes RAFT toward the motion of a pose (docs/paper.md, 7 and 8)."""
 
 from flowpose.arrays import Frames, Values
-from flowpose.flow.estimator import Estimator
 from flowpose.flow.raft.finetuning import TrainingOptions, cache_on_disk
+from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.paper.adapt import draw_target, finetune_toward
 from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.types.pose import Pose
 
 
 def paper_finetune_raft(
-    frames: Frames, pose: Pose, estimator: Estimator, epochs: int, options: TrainingOptions
+    frames: Frames, pose: Pose, raft: LoadedRaft, epochs: int, options: TrainingOptions
 ) -> Values:
     """Finetune all of RAFT toward its own flow with a skeleton's motion drawn over it.
 
@@ -18,7 +18,7 @@ def paper_finetune_raft(
     Args:
         frames: The T frames of the sequence, RGB.
         pose: The pose in these frames.
-        estimator: RAFT, which is changed in place. It must have the weights from before the first
+        raft: RAFT, which is changed in place. It must have the weights from before the first
             epoch, even if the run is resumed.
         epochs: Number of passes over all pairs of frames.
         options: The checkpoints, the progress and the memory.
@@ -26,8 +26,7 @@ def paper_finetune_raft(
     Returns:
         The loss before each step, px.
     """
-    assert estimator.raft is not None
-    model, updates = estimator.raft, estimator.updates
+    model, updates = raft.model, raft.updates
     estimated = estimate_flow(model.train(), frames, updates=updates)
     flows = cache_on_disk(({"flow": flow} for flow in estimated), len(frames) - 1, options)["flow"]
     losses = finetune_toward(

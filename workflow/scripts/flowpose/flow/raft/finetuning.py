@@ -130,7 +130,7 @@ def train(
     *,
     n_steps: int,
     checkpoint_interval: int,
-    load_example: Callable[[int], tuple[Tensor, ...]],
+    load_example: Callable[[int], tuple[Any, ...]],
     compute_loss: Callable[..., Tensor],
     before_update: Callable[[int], None] | None = None,
 ) -> Float[np.ndarray, "{n_steps}"]:

@@ -1,87 +1,38 @@
-"""Copying frames to RAFT's device, padded and with channels first."""
+"""Padding images to a size that RAFT accepts."""
 
 import numpy as np
-import torch
-from jaxtyping import Float, Shaped, UInt8
-from torch import Tensor
+from jaxtyping import Shaped
 
 # RAFT works at 1/8 of the resolution. A pixel of that resolution is called a cell.
 CELL_PX = 8
-# The correlation pyramid needs 16 x 16 cells.
+# The correlation pyramid needs 16 x 16 cells. With fewer, the flow is wrong without an error.
 _MIN_SIDE_PX = 128
 
 
-def pad_image(image: Shaped[np.ndarray, "H W c"], device: torch.device) -> Shaped[Tensor, "c h w"]:
-    """Pad an image to a size that RAFT accepts, by repeating its border, and copy it to a device.
+def pad(image: Shaped[np.ndarray, "H W c"]) -> Shaped[np.ndarray, "h w c"]:
+    """Pad an image on all sides, by repeating its border.
 
     Args:
         image: A frame or a flow.
-        device: Where RAFT runs.
 
     Returns:
-        The image with channels first. Its sides are multiples of 8 px, and at least 128 px.
+        An image whose sides are multiples of 8 px, and at least 128 px.
     """
     padding = _compute_padding(image.shape[0]), _compute_padding(image.shape[1]), (0, 0)
-    return upload(np.pad(image, padding, mode="edge"), device).permute(2, 0, 1)
+    return np.pad(image, padding, mode="edge")
 
 
-def unpad(flow: Float[Tensor, "b c h w"], image_shape: tuple[int, int]) -> Float[Tensor, "b c H W"]:
-    """Remove the padding of `pad_image`.
-
-    Args:
-        flow: A batch of padded flows or images.
-        image_shape: Height and width before the padding, px.
-
-    Returns:
-        A view of that height and width.
-    """
-    height, width = image_shape
-    top, _ = _compute_padding(height)
-    left, _ = _compute_padding(width)
-    return flow[..., top : top + height, left : left + width]
-
-
-def upload(array: Shaped[np.ndarray, "*n"], device: torch.device) -> Shaped[Tensor, "*n"]:
-    """Copy an array to a device, without waiting for a GPU.
+def locate_image(shape: tuple[int, int]) -> tuple[slice, slice]:
+    """Find an image within its padding.
 
     Args:
-        array: Any array.
-        device: Its destination.
+        shape: Height and width before the padding, px.
 
     Returns:
-        The tensor. On the CPU, it shares the array's memory.
+        Its rows and columns in the result of `pad`.
     """
-    tensor = torch.as_tensor(array)
-    if device.type == "cuda":
-        pinned = torch.empty(tensor.shape, dtype=tensor.dtype, pin_memory=True)
-        # NumPy copies, because PyTorch would start more threads if this runs in the background.
-        np.copyto(pinned.numpy(), array)
-        tensor = pinned
-    return tensor.to(device, non_blocking=True)
-
-
-def as_images(frames: UInt8[Tensor, "b 3 h w"]) -> Float[Tensor, "b 3 h w"]:
-    """Normalise frames for RAFT.
-
-    Args:
-        frames: RGB values from 0 to 255.
-
-    Returns:
-        Values from -1 to 1, in float32.
-    """
-    return 2 * (frames.float() / 255.0) - 1.0
-
-
-def as_array(flow: Float[Tensor, "1 c H W"]) -> Float[np.ndarray, "H W c"]:
-    """Convert a result of RAFT to NumPy. This waits for a GPU.
-
-    Args:
-        flow: A batch of one flow, on any device.
-
-    Returns:
-        The flow with channels last.
-    """
-    return flow[0].permute(1, 2, 0).cpu().numpy()
+    (top, _), (left, _) = map(_compute_padding, shape)
+    return slice(top, top + shape[0]), slice(left, left + shape[1])
 
 
 def _compute_padding(side: int) -> tuple[int, int]:

@@ -21,6 +21,7 @@ from flowpose._utils.devices import (
 from flowpose.arrays import File
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.io.atomic import atomic_write, wrap_read_errors
+from flowpose.settings import FlowSettings
 
 Model = Literal["raft_large", "raft_small"]
 _BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
@@ -116,34 +117,36 @@ def save_raft(model: RAFT, path: File) -> None:
 
 
 class LoadedRaft(NamedTuple):
-    """RAFT, ready to run.
+    """RAFT in PyTorch, ready to run or to be trained.
 
     Attributes:
         model: RAFT on its device.
-        precision: The precision in which it should compute.
+        updates: Its number of recurrent updates.
+        precision: The precision of its inference.
         device: The name of the GPU, or "cpu".
     """
 
     model: RAFT
-    precision: Precision
-    device: str
+    updates: int
+    precision: Precision = "exact"
+    device: str = "cpu"
+
+    @property
+    def hardware(self) -> str:
+        """The device and the precision, on which the last digits of results depend."""
+        return f"{self.device}, {self.precision}"
 
 
 @contextmanager
 def open_raft(
-    weights: File | RAFT,
-    model: Model,
-    device: Device,
-    precision: Precision | Literal["auto"],
-    threads: int,
+    settings: FlowSettings, weights: File | RAFT, device: Device, threads: int
 ) -> Iterator[LoadedRaft]:
     """Load RAFT onto a device, which is reserved within a `with`.
 
     Args:
+        settings: The architecture, its updates and its precision.
         weights: The checkpoint, or a network, which is copied.
-        model: The architecture, "raft_large" or "raft_small".
         device: The kind of device.
-        precision: "exact" is float32, "fast" is bfloat16, and "auto" depends on the device.
         threads: Number of CPU threads for PyTorch.
 
     Yields:
@@ -152,14 +155,16 @@ def open_raft(
     Raises:
         FlowposeError: The checkpoint cannot be loaded, or the device cannot be used.
     """
+    assert settings.model != "dis"
     with compute_device(device) as torch_device:
-        resolved_precision = resolve_precision(torch_device, precision)
-        configure_torch(threads, fast=resolved_precision == "fast")
-        raft = deepcopy(weights).eval() if isinstance(weights, RAFT) else load_raft(weights, model)
-        raft = move_raft(raft, torch_device, precision=resolved_precision)
+        precision = resolve_precision(torch_device, settings.precision)
+        configure_torch(threads, fast=precision == "fast")
+        is_network = isinstance(weights, RAFT)
+        model = deepcopy(weights) if is_network else load_raft(weights, settings.model)
+        model = move_raft(model, torch_device, precision=precision).eval()
         is_gpu = torch_device.type == "cuda"
         name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-        yield LoadedRaft(raft, resolved_precision, name)
+        yield LoadedRaft(model, settings.updates, precision, name)
 
 
 def _read_state_dict(path: File) -> dict[str, Tensor]:
@@ -193,7 +198,7 @@ def _check_shapes(state: dict[str, Tensor], model: RAFT, size: Model, path: File
         return
     (other,) = _BUILDERS.keys() - {size}
     if shapes.keys() == _BUILDERS[other]().state_dict().keys():
-        remedy = f"set flow.model to {other}, or flow.weights to another file"
+        remedy = f"set flow.model or flow.crop_model to {other}, or flow.weights to another file"
         raise InputError(f"{path}: expected weights of {size}, found those of {other} ({remedy})")
     n_matching = len(shapes.items() & expected.items())
     problem = f"{n_matching} of the {len(expected)} tensors of {size} are there"

@@ -1,15 +1,15 @@
 """Writers of optical flow in the formats of Middlebury and KITTI (docs/exports.md)."""
 
 import struct
+from collections.abc import Iterable
 
 import cv2
 import numpy as np
 
-from flowpose.arrays import File, Flow, Progress
+from flowpose.arrays import File, Flow
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.io.atomic import atomic_write
-from flowpose.io.flow_file import FlowReader
 
 # A .flo file begins with these bytes, the float 202021.25.
 _FLO_MAGIC = b"PIEH"
@@ -38,24 +38,33 @@ def _encode_kitti(flow: Flow) -> bytes:
 _FORMATS = {"flo": (".flo", _encode_flo), "kitti": (".png", _encode_kitti)}
 
 
-def export_flow(
-    path: File, flows: FlowReader, header: FramesHeader, file_format: str, progress: Progress = iter
-) -> None:
-    """Write one flow file per pair of frames, such as `000003_000009.flo`, in px of the frames.
+def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_format: str) -> None:
+    """Write one flow file per pair of frames, such as `000003_000009.flo`, and `pixels.csv`.
 
-    If the frames are a crop that follows the person, the crop's own motion is compensated.
+    That table says how the pixels of each file map to those of the video. If the frames are a crop
+    that follows the person, the crop's own motion is removed from the flow.
 
     Args:
         path: The folder to create or replace.
-        flows: The T-1 flows.
+        flows: The T-1 flows, in px of the frames.
         header: Describes the T frames. Their numbers in the video make the file names.
         file_format: `flo` for Middlebury's format, or `kitti` for PNGs rounded to 1/64 px.
-        progress: Wraps the loop over the pairs, like tqdm.
     """
     suffix, encode = _FORMATS[file_format]
+    lines = ["file,time_s,next_time_s,x0,y0,dx,dy"]
     with atomic_write(path) as temporary:
         temporary.mkdir()
-        for t in progress(range(len(flows))):
-            flow = compensate_crop_motion(flows[t], header.view, t)
+        for t, flow in enumerate(flows):
+            view, next_view = header.view.at(t), header.view.at(t + 1)
+            # The compensated flow is in px of the next frame, whose zoom may differ.
+            zoom = np.divide(view.scale, next_view.scale, dtype=np.float32)
             name = f"{header.index[t]:06}_{header.index[t + 1]:06}{suffix}"
-            (temporary / name).write_bytes(encode(flow))
+            content = encode(zoom * compensate_crop_motion(flow, header.view, t))
+            (temporary / name).write_bytes(content)
+            numbers = (
+                *header.time[t : t + 2],
+                *view.to_video(np.zeros(2)),
+                *np.divide(1, view.scale),
+            )
+            lines.append(",".join([name, *(f"{number:.6f}" for number in numbers)]))
+        (temporary / "pixels.csv").write_text("\n".join(lines) + "\n")

@@ -1,0 +1,19 @@
+"""Write the flow after the method for the whole image of the video."""
+
+from jobs import job, progress
+from flowpose.flow.whole_image import extend_flow, show_whole_image
+from flowpose.io.exports.flow_formats import export_flow
+from flowpose.io.flow_file import open_flows
+from flowpose.io.frames_file import read_header
+from flowpose.io.video.frame_extraction import FrameExtraction
+
+inputs = snakemake.input
+
+with job(snakemake), open_flows(inputs.flow) as flows:
+    header = read_header(inputs.estimate)
+    whole = show_whole_image(header)
+    images = FrameExtraction(
+        inputs.video, whole, snakemake.params.fps, progress=progress(snakemake, "frame")
+    )
+    extended = extend_flow(flows, header, images)
+    export_flow(snakemake.output[0], extended, whole, snakemake.wildcards.format)

@@ -1,0 +1,118 @@
+"""RAFT's loop of updates (Teed and Deng, ECCV 2020), for any library that runs its networks."""
+
+import math
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Flow, Frame
+from flowpose.flow.estimator import Estimator
+from flowpose.flow.raft.padding import CELL_PX, locate_image, pad
+
+# The backward flow starts from the negative forward flow. More updates do not improve poses.
+_BACKWARD_UPDATES = 2
+# A start near the result needs only this fraction of the updates.
+_REFINEMENT_FRACTION = 2 / 3
+# Each pair needs memory. Pairs run in parallel only if their images have at most this area in all.
+_MAX_PARALLEL_AREA_PX = 768_000
+
+# A network takes arrays, and its own or the other networks' results. These stay on its device.
+Network = Callable[..., Sequence[Any]]
+
+
+class RaftParts(NamedTuple):
+    """RAFT as four networks. parts.py defines them, and says what they take and return."""
+
+    encode: Network
+    correlate: Network
+    update: Network
+    upsample: Network
+
+
+class RaftEncoding(NamedTuple):
+    """The results of RAFT's encoders for an image.
+
+    Attributes:
+        shape: Height and width of the image before its padding, px.
+        features: What is correlated with the features of the other image.
+        hidden_state: The state before the first update.
+        context_terms: What the context adds to the gates in each update.
+    """
+
+    shape: tuple[int, int]
+    features: Any
+    hidden_state: Any
+    context_terms: Sequence[Any]
+
+
+class RaftEstimator(Estimator):
+    """RAFT as an `Estimator`.
+
+    Args:
+        parts: Its networks.
+        updates: The number of recurrent updates for a flow that starts from zero.
+        threads: Number of CPU threads.
+    """
+
+    def __init__(self, parts: RaftParts, updates: int, threads: int = 1) -> None:
+        self.parts, self.updates, self.threads = parts, updates, threads
+
+    def encode(self, image: Frame) -> RaftEncoding:
+        """Pad an image, and run the encoders."""
+        features, hidden_state, *context_terms = self.parts.encode(pad(image)[None])
+        return RaftEncoding((image.shape[0], image.shape[1]), features, hidden_state, context_terms)
+
+    def estimate(self, image: RaftEncoding, next_image: RaftEncoding) -> tuple[Flow, Flow]:
+        """Run all updates for the forward flow, and a few for the backward flow."""
+        forward = self.run(image, next_image, self.updates)
+        return forward, self.run(next_image, image, _BACKWARD_UPDATES, -forward)
+
+    def refine(self, image: RaftEncoding, next_image: RaftEncoding, initial_flow: Flow) -> Flow:
+        """Run two thirds of the updates."""
+        updates = math.ceil(_REFINEMENT_FRACTION * self.updates)
+        return self.run(image, next_image, updates, initial_flow)
+
+    def run(
+        self,
+        image: RaftEncoding,
+        next_image: RaftEncoding,
+        updates: int,
+        initial_flow: Flow | None = None,
+    ) -> Flow:
+        """Run the recurrent updates, and upsample their result.
+
+        Args:
+            image: The first image.
+            next_image: The second one.
+            updates: The number of updates.
+            initial_flow: The flow to start from, px. None is zero flow.
+
+        Returns:
+            The flow from the first image to the second, px.
+        """
+        rows, columns = image.features.shape[2:]
+        grid = np.indices((rows, columns), np.float32)[None, ::-1].copy()
+        flow = np.zeros_like(grid) if initial_flow is None else _to_cells(initial_flow)
+        pyramid = self.parts.correlate(image.features, next_image.features)
+        hidden_state = image.hidden_state
+        for _ in range(updates):
+            hidden_state, flow = self.parts.update(
+                hidden_state, flow, grid, *pyramid, *image.context_terms
+            )
+        (upsampled,) = self.parts.upsample(hidden_state, flow)
+        return np.array(upsampled[0, *locate_image(image.shape)])
+
+    def _count_parallel_pairs(self, area_px: int) -> int:
+        """Give each thread its own pair, unless the images are too large for that."""
+        return self.threads if self.threads * area_px <= _MAX_PARALLEL_AREA_PX else 1
+
+
+def _to_cells(flow: Flow) -> Float[np.ndarray, "1 2 rows columns"]:
+    """Pad a flow, and reduce it to RAFT's resolution. Its unit becomes a cell."""
+    means = cv2.resize(
+        pad(flow), None, fx=1 / CELL_PX, fy=1 / CELL_PX, interpolation=cv2.INTER_AREA
+    )
+    return np.ascontiguousarray(means.transpose(2, 0, 1)[None] / CELL_PX, np.float32)

@@ -1,0 +1,65 @@
+"""RAFT's inference in PyTorch: in float32, or on a GPU also in bfloat16."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from flowpose.flow.raft.estimator import Network, RaftEstimator, RaftParts
+from flowpose.flow.raft.parts import split_raft
+from flowpose.flow.raft.tensors import upload
+from flowpose.flow.raft.weights import LoadedRaft
+
+
+class TorchEstimator(RaftEstimator):
+    """RAFT in PyTorch.
+
+    Args:
+        raft: The model in evaluation mode, with its updates and its precision.
+        threads: Number of CPU threads.
+
+    Attributes:
+        modules: The networks that `parts` call.
+    """
+
+    def __init__(self, raft: LoadedRaft, threads: int = 1) -> None:
+        self.precision, self.device = raft.precision, raft.device
+        self.modules = modules = split_raft(raft.model)
+        self._device = next(raft.model.parameters()).device
+        is_fast = raft.precision == "fast"
+        upsample = self._wrap(modules.upsample, in_bfloat16=is_fast)
+        parts = RaftParts(
+            self._wrap(modules.encode, in_bfloat16=is_fast),
+            # bfloat16 is too coarse for the correlation.
+            self._wrap(modules.correlate, in_bfloat16=False),
+            self._wrap(modules.update, in_bfloat16=is_fast),
+            lambda *inputs: [flow.cpu().numpy() for flow in upsample(*inputs)],
+        )
+        super().__init__(parts, raft.updates, threads)
+
+    def _wrap(self, module: Network, *, in_bfloat16: bool) -> Network:
+        """Let a module take arrays, too, and run without gradients."""
+
+        @torch.no_grad()
+        def call(*inputs: np.ndarray | Tensor) -> Any:
+            tensors = [x if torch.is_tensor(x) else upload(x, self._device) for x in inputs]
+            if not in_bfloat16:
+                return module(*tensors)
+            with torch.autocast(self._device.type, torch.bfloat16):
+                return module(*tensors)
+
+        return call
+
+    @contextmanager
+    def _share_threads(self, area_px: int) -> Iterator[int]:
+        """PyTorch's number of threads is global, so only one of these can be open at a time."""
+        n_pairs = self._count_parallel_pairs(area_px) if self._device.type == "cpu" else 1
+        threads = torch.get_num_threads()
+        try:
+            torch.set_num_threads(1 if n_pairs > 1 else threads)
+            yield n_pairs
+        finally:
+            torch.set_num_threads(threads)

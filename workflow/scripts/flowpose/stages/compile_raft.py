@@ -1,0 +1,76 @@
+"""The stage that prepares a checkpoint of RAFT to run in int8 on a CPU (docs/method.md)."""
+
+import logging
+import time
+from importlib.util import find_spec
+
+import numpy as np
+import torch
+from torchvision.models.optical_flow import RAFT
+
+from flowpose.arrays import File, Flow, Frame
+from flowpose.flow.dead_leaves import draw_pair
+from flowpose.flow.raft.estimator import RaftEstimator
+from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
+from flowpose.flow.raft.quantization import quantize_raft
+from flowpose.flow.raft.torch_estimator import TorchEstimator
+from flowpose.flow.raft.weights import Model, open_raft
+from flowpose.settings import FlowSettings
+from flowpose.types.int8_raft import Int8Raft
+
+# The images are synthetic, so that the result serves all videos.
+_CALIBRATION_SEEDS = (0, 1)
+_TEST_SEED = 2
+_UPDATES = 4
+# The limit for the median distance from the flow in float32. Where pixels become occluded, any
+# rounding changes the flow much, so the mean would say little.
+_MAX_DEVIATION_PX = 0.5
+
+
+def compile_raft(weights: File | RAFT, model: Model) -> Int8Raft:
+    """Convert RAFT to int8, and compare it with float32 on one pair of images.
+
+    Args:
+        weights: A checkpoint of RAFT, or a network, which is not changed.
+        model: The architecture, "raft_large" or "raft_small".
+
+    Returns:
+        RAFT in int8. If that is inaccurate or slower on this CPU, it has only the reason.
+
+    Raises:
+        InputError: The checkpoint cannot be loaded.
+    """
+    if find_spec("openvino") is None:
+        return _refuse("the package openvino is not installed")
+    settings = FlowSettings(model=model, updates=_UPDATES, precision="exact")
+    threads, pair = torch.get_num_threads(), draw_pair(_TEST_SEED)
+    # With one thread, the result is the same for any number of cores.
+    with open_raft(settings, weights, "cpu", threads=1) as raft:
+        parts = quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS))
+        exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
+    torch.set_num_threads(threads)
+    estimator = OpenVinoEstimator(parts, _UPDATES)
+    # The first call also generates machine code.
+    _time_flow(estimator, pair)
+    flow, seconds = _time_flow(estimator, pair)
+
+    deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
+    logging.info("int8 is %.1f times as fast, and %.3f px off", exact_s / seconds, deviation_px)
+    if not deviation_px <= _MAX_DEVIATION_PX:
+        return _refuse(f"int8 is {deviation_px:.2f} px off with these weights on this CPU")
+    if seconds > exact_s:
+        return _refuse("int8 is slower on this CPU")
+    return Int8Raft(parts)
+
+
+def _time_flow(estimator: RaftEstimator, pair: tuple[Frame, Frame]) -> tuple[Flow, float]:
+    """Estimate a flow. Also return the processor time in s, which other programs hardly change."""
+    start = time.process_time()
+    flow = estimator.run(estimator.encode(pair[0]), estimator.encode(pair[1]), _UPDATES)
+    return flow, time.process_time() - start
+
+
+def _refuse(problem: str) -> Int8Raft:
+    """Say in the log why int8 is not used."""
+    logging.warning("on a CPU, RAFT will run in float32: %s", problem)
+    return Int8Raft(problem=problem)
