@@ -24,6 +24,15 @@ def test_each_checkpoint_is_compiled_once(project):
         assert project.planned(target="ablation")["compile_raft"] == n_jobs
 
 
+def test_a_variant_with_raft_compiles_it_also_if_the_config_has_none(project):
+    """The default of `flow.weights` is also that of the config, which has no model for it."""
+    variant = {"flow": {"crop_model": "raft_large"}}
+    config = {"flow": {"model": "dis"}, "finetuning": {}, "ablation": {"raft": variant}}
+    project.write_config(project.config | config)
+    run = project.snakemake("--dry-run", target="ablation")
+    assert run.ok and run.jobs()["compile_raft"] == 1, run.text
+
+
 def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypatch):
     monkeypatch.chdir(project.folder)
     settings = project.config | {"preset": "none", "cycles": 1, "crop": [8, 4, 112, 120]}

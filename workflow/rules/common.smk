@@ -263,7 +263,9 @@ def flow_gpus(name):
 def flow_mem_mb(w, input, attempt):
     """The memory for estimating a flow. It grows with each attempt."""
     images = input.get("crops") or input.frames
-    return attempt * (flow_job_mb(images, gpu=GPUS > 0) if input.get("weights") else 1000)
+    return attempt * (
+        flow_job_mb(images, gpu=GPUS > 0) if input.get("weights") else 1000
+    )
 
 
 def int8_weights(name):
@@ -284,15 +286,27 @@ def int8_weights(name):
 def checkpoint_to_compile(w):
     """A sequence that uses the checkpoint of a job of `compile_raft`, and its name in the plan."""
     if w.folder:
-        return get_sequence(w.folder.removesuffix(dataset.cache).lstrip("/")), w.checkpoint
-    variants = (get_sequence(f"{name}/{SEQUENCES[0]}".lstrip("/")) for name in dataset.variants)
+        return (
+            get_sequence(w.folder.removesuffix(dataset.cache).lstrip("/")),
+            w.checkpoint,
+        )
+    variants = (
+        get_sequence(f"{name}/{SEQUENCES[0]}".lstrip("/")) for name in dataset.variants
+    )
+    with_raft = (s for s in variants if s.settings.flow.raft_model)
     path = f"{TABLES}/{w.checkpoint}.int8.h5"
-    return next(s for s in variants if s.int8_file("raft_0") == path), "raft_0"
+    return next(s for s in with_raft if s.int8_file("raft_0") == path), "raft_0"
 
 
 def weights_to_compile(w):
     s, name = checkpoint_to_compile(w)
     return s.file(name)
+
+
+def model_to_compile(w):
+    model = checkpoint_to_compile(w)[0].settings.flow.raft_model
+    assert model is not None
+    return model
 
 
 def network_weights(w):

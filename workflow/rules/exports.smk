@@ -88,6 +88,8 @@ rule export_whole_flow:
         format="flo|kitti",
     conda:
         ENVIRONMENT
+    resources:
+        mem_mb=lambda w, attempt: attempt * 2000,
     params:
         fps=fps,
         content=content(video),

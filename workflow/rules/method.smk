@@ -23,7 +23,7 @@ rule compile_raft:
     resources:
         mem_mb=lambda w, attempt: attempt * PROCESS_MB,
     params:
-        model=lambda w: checkpoint_to_compile(w)[0].settings.flow.raft_model,
+        model=model_to_compile,
         content=content(weights_to_compile),
         code=code_digest("compile_raft.py"),
     script:

@@ -94,13 +94,14 @@ def test_an_int8_that_is_off_or_slower_is_not_used(
     assert "float32" in warning.message and problem in warning.message
     with caplog.at_level(logging.INFO):
         precision, _ = estimate(make_scene(2).frames, model, read_int8_raft(tmp_path / "int8.h5"))
-    assert precision == "exact" and problem in caplog.records[-1].message
+    assert precision == "exact" and problem in caplog.messages[-2]
+    assert caplog.messages[-1] == "RAFT runs in float32"
 
 
 def test_without_openvino_raft_runs_in_float32(model, monkeypatch):
-    monkeypatch.setattr(stage, "find_spec", lambda _: None)
+    monkeypatch.setitem(sys.modules, "openvino", None)
     int8 = stage.compile_raft(model, "raft_small")
-    assert not int8.parts and "openvino is not installed" in int8.problem
+    assert not int8.parts and "install the package openvino" in int8.problem
 
 
 def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_path):

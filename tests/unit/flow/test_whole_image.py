@@ -63,3 +63,9 @@ def test_frames_that_show_the_whole_image_keep_their_flow(rng):
     np.testing.assert_allclose(
         list(extend_flow(flows, scene.header, scene.frames)), flows, atol=1e-4
     )
+
+
+def test_a_small_person_in_a_large_video_does_not_make_huge_files(header):
+    video = replace(header.video, size=(3840, 2160))
+    width, height = show_whole_image(replace(header, video=video)).view.size
+    assert (width * height, width / height) == pytest.approx((16 * 63 * 84, 16 / 9), rel=0.01)

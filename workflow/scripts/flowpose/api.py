@@ -456,8 +456,9 @@ def _open_estimator(
     """Load the estimator `flow.model`, with the weights of the settings or of this network."""
     device, weights, int8 = clip.settings.device, None, None
     if flow.model == "dis":
-        remedy = 'first call clip.with_settings(flow={"model": "raft_large"})'
-        check(raft is None, "flow.model", "it is dis, but RAFT was given", remedy)
+        name = "model" if flow.model == clip.settings.flow.model else "crop_model"
+        remedy = f'first call clip.with_settings(flow={{"{name}": "raft_large"}})'
+        check(raft is None, f"flow.{name}", "it is dis, but RAFT was given", remedy)
     else:
         weights = _locate(flow.weights) if raft is None else raft
         if flow.precision != "exact" and not uses_gpu(device):

@@ -119,7 +119,7 @@ def configure_torch(threads: int, *, fast: bool = False) -> None:
     """Set PyTorch's threads and precision, and select deterministic algorithms.
 
     The same input then gives the same result on the same machine with the same number of threads.
-    The exception is the training of all of RAFT on a GPU, which sums some gradients in any order.
+    The exception is the training of RAFT on a GPU, which sums some gradients in any order.
 
     Args:
         threads: Number of CPU threads.

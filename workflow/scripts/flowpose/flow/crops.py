@@ -29,6 +29,8 @@ _MAX_AREA_PX = 200_000
 _MAX_ZOOM = 3.0
 # The sides of a crop are multiples of this, so that RAFT needs no padding.
 _SIDE_STEP_PX = 8
+# Dense inverse search needs at least this.
+_MIN_SIDE_PX = 16
 
 ViewPair = tuple[CropTransform, CropTransform]
 
@@ -64,7 +66,8 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
     # Even where the person is nearest, the crop must have the resolution of the frame.
     min_zoom = np.max(sides * frame_scale / size)
     zoom = max(min(np.sqrt(area / size.prod()), _MAX_ZOOM), min_zoom)
-    width, height = (_SIDE_STEP_PX * np.ceil(zoom * size / _SIDE_STEP_PX)).astype(int).tolist()
+    size = _SIDE_STEP_PX * np.ceil(zoom * size / _SIDE_STEP_PX)
+    width, height = np.maximum(size, _MIN_SIDE_PX).astype(int).tolist()
     return TrackingCrop(np.hstack([corners, sides]).astype(int), (width, height))
 
 

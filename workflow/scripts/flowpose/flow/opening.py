@@ -54,12 +54,13 @@ def open_estimator(
             logging.info("RAFT runs in int8")
             yield OpenVinoEstimator(int8.parts, settings.updates, threads)
             return
-        logging.info("RAFT runs in float32: %s", int8.problem)
+        logging.info("int8 is not used: %s", int8.problem)
     from flowpose.flow.raft.torch_estimator import TorchEstimator
     from flowpose.flow.raft.weights import open_raft
 
     assert weights is not None
     with open_raft(settings, weights, device, threads) as raft:
+        logging.info("RAFT runs in %s", "bfloat16" if raft.precision == "fast" else "float32")
         yield TorchEstimator(raft, threads)
 
 

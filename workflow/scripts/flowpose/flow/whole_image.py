@@ -14,6 +14,8 @@ from flowpose.geometry.frames import CropTransform, FramesHeader
 
 # The flow of the frames fades in over this distance, because what leaves a frame has no match.
 _FADE_PX = 8
+# The whole image has at most this many times the px of a frame, also if the person is far away.
+_MAX_AREA_RATIO = 16
 
 
 def show_whole_image(header: FramesHeader) -> FramesHeader:
@@ -23,11 +25,13 @@ def show_whole_image(header: FramesHeader) -> FramesHeader:
         header: Of the frames.
 
     Returns:
-        The header of the same frames without a crop. They have the median resolution of the frames.
+        The header of the same frames without a crop. They have the median resolution of the frames,
+        unless that would make them too large.
     """
     scales = [header.view.at(t).scale for t in range(len(header.index))]
-    size = np.array(header.video.size)
-    x_scale, y_scale = (np.rint(size * np.median(scales, axis=0)) / size).tolist()
+    size = np.median(scales, axis=0) * header.video.size
+    size *= min(1, np.sqrt(_MAX_AREA_RATIO * np.prod(header.view.size) / size.prod()))
+    x_scale, y_scale = (np.rint(size) / header.video.size).tolist()
     return replace(header, view=CropTransform((0, 0, *header.video.size), (x_scale, y_scale)))
 
 
@@ -40,7 +44,8 @@ def extend_flow(flows: Flows, header: FramesHeader, images: Iterable[Frame]) -> 
         images: The T images that `show_whole_image` describes, RGB.
 
     Yields:
-        The T-1 flows, in px of these images. Within the frames, they are the given ones.
+        The T-1 flows, in px of these images. Within the frames, they are the given ones,
+        resampled.
     """
     whole = show_whole_image(header).view.at(0)
     for t, pair in enumerate(pairwise(images)):

@@ -2,7 +2,6 @@
 
 import logging
 import time
-from importlib.util import find_spec
 
 import numpy as np
 import torch
@@ -35,24 +34,28 @@ def compile_raft(weights: File | RAFT, model: Model) -> Int8Raft:
         model: The architecture, "raft_large" or "raft_small".
 
     Returns:
-        RAFT in int8. If that is inaccurate or slower on this CPU, it has only the reason.
+        RAFT in int8; or only the reason, if that fails, is inaccurate or is slower on this CPU.
 
     Raises:
         InputError: The checkpoint cannot be loaded.
     """
-    if find_spec("openvino") is None:
-        return _refuse("the package openvino is not installed")
     settings = FlowSettings(model=model, updates=_UPDATES, precision="exact")
     threads, pair = torch.get_num_threads(), draw_pair(_TEST_SEED)
     # With one thread, the result is the same for any number of cores.
     with open_raft(settings, weights, "cpu", threads=1) as raft:
-        parts = quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS))
-        exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
-    torch.set_num_threads(threads)
-    estimator = OpenVinoEstimator(parts, _UPDATES)
-    # The first call also generates machine code.
-    _time_flow(estimator, pair)
-    flow, seconds = _time_flow(estimator, pair)
+        try:
+            exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
+            parts = quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS))
+            estimator = OpenVinoEstimator(parts, _UPDATES)
+            # The first call also generates machine code.
+            _time_flow(estimator, pair)
+            flow, seconds = _time_flow(estimator, pair)
+        except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
+            logging.info("the conversion has failed", exc_info=True)
+            remedy = "install the package openvino, and give Snakemake --forcerun compile_raft"
+            return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
+        finally:
+            torch.set_num_threads(threads)
 
     deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
     logging.info("int8 is %.1f times as fast, and %.3f px off", exact_s / seconds, deviation_px)

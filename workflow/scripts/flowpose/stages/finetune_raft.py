@@ -53,8 +53,8 @@ def finetune_raft(
         frames: The T frames of the sequence, RGB.
         first_flows: The T-1 flows before the adaptation, px.
         teacher: The T-1 adapted flows, px.
-        raft: RAFT, which is changed in place, in float32. It must have the weights from before the
-            first step, even if the run is resumed.
+        raft: RAFT, which is changed in place. It must have the weights from before the first
+            step, even if the run is resumed.
         settings: The number of steps, and the learning rate.
         options: The checkpoints and the progress.
 

@@ -3,6 +3,8 @@
 PyTorch runs them as they are, and OpenVINO in int8. estimator.py has the loop that calls them.
 """
 
+from copy import deepcopy
+
 import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
@@ -120,8 +122,8 @@ def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.C
     hidden, context, motion = weight.tensor_split((hidden_size, hidden_size + context_size), 1)
 
     def make_conv(weight: Tensor, bias: Tensor | None) -> nn.Conv2d:
-        n_outputs, n_inputs, height, width = weight.shape
-        conv = nn.Conv2d(n_inputs, n_outputs, (height, width), 1, convs[0].padding, device="meta")
+        conv = deepcopy(convs[0])
+        conv.out_channels, conv.in_channels = weight.shape[:2]
         conv.weight = nn.Parameter(weight.clone())
         conv.bias = None if bias is None else nn.Parameter(bias)
         return conv

@@ -58,8 +58,8 @@ def quantize_raft(
             hooks.enter_context(module.register_forward_pre_hook(examples.__setitem__))
             for conv in _find_convolutions(module).values():
                 hooks.enter_context(conv.register_forward_pre_hook(record_range))
-        for pair in pairs:
-            estimator.run(*map(estimator.encode, pair), raft.updates)
+        for image, next_image in pairs:
+            estimator.run(estimator.encode(image), estimator.encode(next_image), raft.updates)
 
     for module in modules.values():
         for name, conv in _find_convolutions(module).items():
