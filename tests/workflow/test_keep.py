@@ -39,7 +39,7 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
         "small_frames.h5",
         "comparison.html",
     }
-    flows = [f"{t:06}_{t + 2:06}.flo" for t in range(0, 8, 2)]
+    flows = [f"{t:06}_{t + 2:06}.flo" for t in range(0, 8, 2)] + ["pixels.csv"]
     assert sorted(path.name for path in results.glob("toy/right/flow/flo/[!.]*")) == flows
     rows = [(project.folder / TABLE).read_text().splitlines() for project in (lean, finished)]
     assert rows[0][1:4] == rows[1][4:7]

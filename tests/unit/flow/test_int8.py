@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from unittest.mock import DEFAULT, Mock
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -64,10 +64,8 @@ def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
     """A stand-in for OpenVINO notes whether the lock is held."""
     estimator, is_locked = OpenVinoEstimator(int8.parts, 1), []
     compiled = Mock()
-    request = compiled.create_infer_request.return_value
-    request.infer.side_effect = lambda *_, **__: (
-        is_locked.append(estimator._lock.locked()) or DEFAULT
-    )
+    results = compiled.create_infer_request.return_value.infer.return_value
+    results.to_tuple.side_effect = lambda: is_locked.append(estimator._lock.locked()) or ()
     estimator._specialise = lambda *_: compiled
     for part in (estimator.parts.encode, estimator.parts.update) * 2:
         part(np.zeros(1))

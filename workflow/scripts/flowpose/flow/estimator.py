@@ -29,15 +29,39 @@ class Estimator(ABC):
 
     @abstractmethod
     def encode(self, image: Frame) -> Encoded:
-        """Prepare an RGB image for the other methods."""
+        """Prepare an RGB image for the other methods.
+
+        Args:
+            image: RGB.
+
+        Returns:
+            The image in the form that they take.
+        """
 
     @abstractmethod
     def estimate(self, image: Encoded, next_image: Encoded) -> tuple[Flow, Flow]:
-        """Estimate the flow from an image to the next, and the flow back."""
+        """Estimate the flow from an image to the next, and the flow back.
+
+        Args:
+            image: The result of `encode` for the first image.
+            next_image: The same for the second one.
+
+        Returns:
+            The forward and the backward flow, px.
+        """
 
     @abstractmethod
     def refine(self, image: Encoded, next_image: Encoded, initial_flow: Flow) -> Flow:
-        """Estimate the flow from an image to the next, starting from a flow that is near it."""
+        """Estimate the flow from an image to the next, starting from a flow that is near it.
+
+        Args:
+            image: The result of `encode` for the first image.
+            next_image: The same for the second one.
+            initial_flow: The flow to start from, px.
+
+        Returns:
+            The forward flow, px.
+        """
 
     def map_pairs(
         self, function: Callable[[int, Encoded, Encoded], Result], images: Frames

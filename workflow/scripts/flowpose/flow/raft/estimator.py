@@ -61,17 +61,41 @@ class RaftEstimator(Estimator):
         self.parts, self.updates, self.threads = parts, updates, threads
 
     def encode(self, image: Frame) -> RaftEncoding:
-        """Pad an image, and run the encoders."""
+        """Pad an image, and run the encoders.
+
+        Args:
+            image: RGB.
+
+        Returns:
+            Their results.
+        """
         features, hidden_state, *context_terms = self.parts.encode(pad(image)[None])
         return RaftEncoding((image.shape[0], image.shape[1]), features, hidden_state, context_terms)
 
     def estimate(self, image: RaftEncoding, next_image: RaftEncoding) -> tuple[Flow, Flow]:
-        """Run all updates for the forward flow, and a few for the backward flow."""
+        """Run all updates for the forward flow, and a few for the backward flow.
+
+        Args:
+            image: The result of `encode` for the first image.
+            next_image: The same for the second one.
+
+        Returns:
+            The forward and the backward flow, px.
+        """
         forward = self.run(image, next_image, self.updates)
         return forward, self.run(next_image, image, _BACKWARD_UPDATES, -forward)
 
     def refine(self, image: RaftEncoding, next_image: RaftEncoding, initial_flow: Flow) -> Flow:
-        """Run two thirds of the updates."""
+        """Run two thirds of the updates.
+
+        Args:
+            image: The result of `encode` for the first image.
+            next_image: The same for the second one.
+            initial_flow: The flow to start from, px.
+
+        Returns:
+            The forward flow, px.
+        """
         updates = math.ceil(_REFINEMENT_FRACTION * self.updates)
         return self.run(image, next_image, updates, initial_flow)
 

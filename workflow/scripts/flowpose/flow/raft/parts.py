@@ -3,8 +3,6 @@
 PyTorch runs them as they are, and OpenVINO in int8. estimator.py has the loop that calls them.
 """
 
-from copy import deepcopy
-
 import torch
 from jaxtyping import Float, UInt8
 from torch import Tensor, nn
@@ -122,10 +120,12 @@ def _split_convolutions(convs: list[nn.Conv2d], context_size: int) -> tuple[nn.C
     hidden, context, motion = weight.tensor_split((hidden_size, hidden_size + context_size), 1)
 
     def make_conv(weight: Tensor, bias: Tensor | None) -> nn.Conv2d:
-        conv = deepcopy(convs[0])
-        conv.out_channels, conv.in_channels = weight.shape[:2]
-        conv.weight = nn.Parameter(weight.clone())
-        conv.bias = None if bias is None else nn.Parameter(bias)
+        n_outputs, n_inputs, height, width = weight.shape
+        padding = height // 2, width // 2
+        # On the meta device, it draws no random weights.
+        conv = nn.Conv2d(n_inputs, n_outputs, (height, width), padding=padding, device="meta")
+        conv.weight = nn.Parameter(weight.clone(), requires_grad=False)
+        conv.bias = None if bias is None else nn.Parameter(bias, requires_grad=False)
         return conv
 
     return make_conv(context, bias), make_conv(torch.cat([hidden, motion], 1), None)
