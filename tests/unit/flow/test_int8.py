@@ -44,7 +44,8 @@ def estimate(frames, weights, int8, settings=SMALL, threads=1):
 
 
 # The networks were traced with images of 192 x 192 px. The second size needs padding to 128 px.
-@pytest.mark.parametrize("shape", [(136, 250), (70, 131)])
+# The third has so many cells that their number is not fixed in OpenVINO.
+@pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
 def test_int8_is_near_float32_for_frames_of_any_size(model, int8, shape):
     frames = make_scene(2, shape).frames
     (fast_name, fast), (exact_name, exact) = (estimate(frames, model, x) for x in (int8, None))

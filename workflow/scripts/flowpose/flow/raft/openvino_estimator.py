@@ -14,6 +14,9 @@ from flowpose.flow.raft.estimator import RaftEstimator, RaftParts
 from flowpose.types.int8_raft import OpenVinoModel
 
 _TELEMETRY = "openvino_telemetry"
+# OpenVINO allocates two more buffers for an input of a fixed shape. That is too much for the
+# pyramid of a large image, so its number of maps stays open (-1).
+_MAX_FIXED_MAPS = 4096
 
 
 def import_openvino() -> Any:
@@ -75,7 +78,8 @@ class OpenVinoEstimator(RaftEstimator):
     def _specialise(self, model: OpenVinoModel, shapes: Sequence[tuple[int, ...]]) -> Any:
         """Generate the machine code for inputs of fixed shapes, which is faster than for any."""
         network = self._core.read_model(model.graph, model.weights)
-        network.reshape({n: list(shape) for n, shape in enumerate(shapes)})
+        sizes = [[count if count <= _MAX_FIXED_MAPS else -1, *others] for count, *others in shapes]
+        network.reshape(dict(enumerate(sizes)))
         options = {
             "INFERENCE_NUM_THREADS": self.threads,
             "NUM_STREAMS": self._n_pairs,
