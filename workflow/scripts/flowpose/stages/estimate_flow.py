@@ -25,7 +25,7 @@ def estimate_flow(frames: Frames, estimator: Estimator, pairs: range) -> Iterato
         return estimator.estimate(frame, next_frame)
 
     def check_and_round(flows: tuple[Flow, Flow]) -> FlowResult:
-        return FlowResult(*add_fb_error(*flows)).round()
+        return add_fb_error(*flows).round()
 
     # Consecutive pairs share a frame, which is encoded only once.
     runs = [pairs] if pairs.step == 1 else [range(t, t + 1) for t in pairs]

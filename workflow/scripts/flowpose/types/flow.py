@@ -13,7 +13,6 @@ from flowpose.geometry.frames import FramesHeader
 # A keypoint is tracked for this many frames, so that its track leads past two wrong keypoints.
 TRACK_STEPS = 3
 
-FlowWithError = tuple[Flow, FbErrorMap]
 Tracks = Float[np.ndarray, "steps T 14 2"]  # see JointFlow
 
 
