@@ -3,7 +3,8 @@
 The rules of the workflow and the Python API both follow this plan, so it is their only wiring.
 Results have the names of their files, such as `pose_1`. Two are given: `pose_0` is the first
 estimate, and `raft_0` is `flow.weights`. Stages also read the frames and the first estimate, which
-are the same in every cycle.
+are the same in every cycle. `compile_raft` is no step: it gives another form of a checkpoint, which
+a stage may use in place of it.
 """
 
 from dataclasses import dataclass, field
