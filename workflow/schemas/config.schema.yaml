@@ -288,6 +288,13 @@ $defs:
                 pattern: ^[^{}]+$
                 title: File
                 type: string
+              numbering:
+                anyOf:
+                - minLength: 1
+                  type: string
+                - type: 'null'
+                default: null
+                title: Numbering
             required:
             - format
             - file
@@ -426,6 +433,28 @@ $defs:
             - format
             - folder
             title: ultralytics
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: videopose3d
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              video:
+                anyOf:
+                - minLength: 1
+                  type: string
+                - type: 'null'
+                default: null
+                title: Video
+            required:
+            - format
+            - file
+            title: videopose3d
             type: object
           - type: 'null'
           default: null

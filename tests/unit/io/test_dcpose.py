@@ -26,11 +26,18 @@ def test_the_image_path_gives_the_frame_number(tmp_path):
     detections = read(tmp_path, [(2, person(20)), (0, person()), (2, person(50))])
     assert (detections.frames.tolist(), detections.numbering, detections.n_frames) == (
         [2, 0, 2],
-        "used",
+        "either",
         None,
     )
     np.testing.assert_array_equal(detections.points[:, 9], [[30, 19], [10, 19], [60, 19]])
     assert detections.skeleton == DCPOSE_17 and (detections.confidence == 0.9).all()
+
+
+def test_a_key_says_which_frames_the_file_has(tmp_path):
+    read(tmp_path, [(0, person())])
+    assert read_dcpose(tmp_path / "d.json", "video").numbering == "video"
+    with pytest.raises(InputError, match="numbering: expected video or used, found 'all'"):
+        read_dcpose(tmp_path / "d.json", "all")
 
 
 def test_a_joint_at_the_origin_was_not_detected(tmp_path):

@@ -41,7 +41,7 @@ def test_tensors_from_a_gpu_are_read_without_one():
 def test_frames_come_in_order_from_a_dictionary_or_a_list(tmp_path, results, kind):
     stored = dict(reversed(results.items())) if kind is dict else list(results.values())
     joints = read(tmp_path, stored)
-    assert (joints.frames.tolist(), joints.numbering, joints.n_frames) == ([0, 1, 2], "used", 3)
+    assert (joints.frames.tolist(), joints.numbering, joints.n_frames) == ([0, 1, 2], "either", 3)
     for t in range(3):
         np.testing.assert_array_equal(
             joints.points[t], results[t][0]["pred_3d_joints_from_smpl"][0]

@@ -91,6 +91,11 @@ def test_some_frames_may_have_no_file(frames):
     assert frames(IMAGES, [0, 2, 5, 7]) == [0, 2, 5, 7]
 
 
+@pytest.mark.parametrize("name", [OPENPOSE, POSE2SIM])
+def test_the_last_files_may_be_missing(frames, name):
+    assert frames(name, range(3), n_frames=12) == [0, 1, 2]
+
+
 def test_openpose_counts_the_frames_of_a_video_from_0(frames):
     """This also holds for files of only some frames, such as those that flowpose exports."""
     assert frames(OPENPOSE, [1, 3, 5]) == [1, 3, 5]
@@ -113,12 +118,6 @@ def test_files_of_a_video_also_fit_its_extracted_images(frames):
     ("name", "numbers", "filenames", "message"),
     [
         (IMAGES, range(3, 7), (), "from 3 to 6, the video has 6 frames: is its first frame num"),
-        (
-            OPENPOSE,
-            range(3),
-            (),
-            "of frames 0 to 2, but the video has 6 .* a file for frame 5",
-        ),
         (OPENPOSE, range(12), (), "files of 12 frames, but the video has 6 frames .*frame rate"),
         ("{}_rgb_keypoints.json", range(6), (), "must end in the number of a frame, found 0_rgb"),
         (

@@ -353,10 +353,6 @@ def test_joints_that_were_not_detected_have_weight_0(metro_joints, detections):
         ),
         ({"n_frames": 7}, "7 rows, but the video has 10 frames .*a row for every frame"),
         ({"n_frames": 20}, "20 rows, but the video has 10 frames .*or frame rate"),
-        (
-            {"files": tuple("01234"), "frames": np.arange(F) // 2},
-            "of frames 0 to 4, but the video has 10 frames .*a part of the video",
-        ),
         ({"numbering": "used", "n_frames": 7}, "of 7 frames, but 4 are used .*frames.step differ"),
     ],
 )
@@ -367,6 +363,94 @@ def test_estimates_of_another_video_are_refused(joints, detections, change, mess
     ):
         with pytest.raises(InputError, match=message):
             assemble(*estimates, header())
+
+
+def only_rows(estimates, rows, **changes):
+    """Some rows of estimates, which get the frame numbers 0, 1, 2 and so on."""
+    changes = {"frames": np.arange(len(rows)), "points": estimates.points[rows]} | changes
+    if isinstance(estimates, Detections):
+        changes["confidence"] = estimates.confidence[rows]
+    return replace(estimates, **changes)
+
+
+@pytest.mark.parametrize("index", [[0, 2, 4, 6, 8], [1, 3, 5], range(1, F), range(F)])
+@pytest.mark.parametrize("has_every_frame", [False, True])
+def test_metro_and_dcpose_may_have_more_frames_than_are_used(
+    joints, detections, index, has_every_frame
+):
+    """They have the used frames up to the end of the video, or all its frames."""
+    rows = np.arange(F) if has_every_frame else np.arange(index[0], F, index[1] - index[0])
+    pose, keypoints = assemble(
+        only_rows(joints, rows, numbering="either", n_frames=len(rows)),
+        only_rows(detections, rows, numbering="either"),
+        header(index, crop=None, width=None),
+    )
+    np.testing.assert_array_equal(pose.joints_3d, joints.points[list(index)])
+    np.testing.assert_allclose(keypoints.joints_2d, detections.points[list(index)])
+
+
+@pytest.mark.parametrize(
+    ("frames", "used", "numbering", "outcome"),
+    [
+        (range(100), range(1, 500, 5), "either", "used"),
+        (range(1, 501), range(1, 500, 5), "either", "video, from 1"),
+        (range(400), range(1, 500, 5), "either", "video"),
+        # Somebody leaves early, or is not in the last frame.
+        (range(240), range(0, 500, 2), "either", "used, with a warning"),
+        (range(499), range(1, 500), "either", "used, with a warning"),
+        (range(240), range(1, 300, 5), "either", "set numbering: video"),
+        (range(240), range(1, 300, 5), "video", "video"),
+        (range(240), range(0, 500, 2), "used", "used"),
+        # With frames.count, a file of every fifth frame must not pass for one that ends early.
+        (range(100), range(1, 100, 2), "either", "estimates of 100 frames, but 50 are used of 250"),
+    ],
+)
+def test_the_numbering_of_dcpose_is_right_or_in_doubt(
+    body, caplog, frames, used, numbering, outcome
+):
+    """The video has 500 frames. The x of a keypoint shows its row in the file."""
+    points = project_pinhole(body) + np.arange(len(frames))[:, None, None] * [0.1, 0]
+    confidence = np.ones(points.shape[:2])
+    detections = Detections(
+        "d.json", np.array(frames), METRO_14, points, confidence, numbering=numbering
+    )
+    whole = header(used, crop=None, width=None)
+    whole = replace(whole, video=replace(whole.video, n_frames=500))
+    if not outcome.startswith(("used", "video")):
+        with pytest.raises(InputError, match=outcome):
+            assemble(None, detections, whole)
+        return
+    _, keypoints = assemble(None, detections, whole)
+    row = 10 if outcome.startswith("used") else used[10]
+    np.testing.assert_allclose(keypoints.joints_2d[10], points[row])
+    assert ("Set the key numbering" in caplog.text) == ("warning" in outcome)
+
+
+def test_keypoints_in_few_frames_give_a_warning(metro_joints, detections, caplog):
+    _, keypoints = assemble(metro_joints, detections.select_rows(USED[:1]), header())
+    assert keypoints.confidence.any(1).tolist() == [True, False, False, False]
+    assert len(caplog.messages) == 1 and "d.json: estimates in 1 of the 4 frames" in caplog.text
+    with pytest.raises(InputError, match="estimates in 0 of the 4 frames"):
+        assemble(metro_joints, detections.select_rows(np.array([0])), header())
+
+
+def test_mediapipes_own_joints_stand_in_where_a_frame_has_no_keypoints(joints, detections):
+    """Otherwise the lifting network would hold the last pose that has keypoints."""
+    mediapipe = replace(joints, joints_2d=detections.points + 1, needs_lifting=True)
+    detections.confidence[:, L_WRIST] = 0
+    _, keypoints = assemble(mediapipe, detections.select_rows(USED[:2]), header())
+    expected = in_frames(detections.points + (np.arange(F) > USED[1])[:, None, None])
+    expected[:, L_WRIST] = np.nan
+    np.testing.assert_allclose(keypoints.detected_joints(), expected)
+    assert keypoints.confidence[:, 0].tolist() == [1, 1, 0.5, 0.5]
+
+
+def test_a_folder_whose_last_files_are_missing_gives_a_warning(metro_joints, detections, caplog):
+    first_files = only_rows(detections, np.arange(5), files=tuple("01234"))
+    _, keypoints = assemble(metro_joints, first_files, header())
+    np.testing.assert_allclose(keypoints.joints_2d[:2], in_frames(detections.points)[:2])
+    assert not keypoints.confidence[2:].any()
+    assert "d.json: the files end at frame 4, but the video has 10 frames" in caplog.text
 
 
 def test_fractions_of_the_image_are_refused(joints, detections):

@@ -1,8 +1,8 @@
 """Reading npz and pickle files without running code from them.
 
-METRO, VideoPose3D and PHALP pickle arrays or CUDA tensors. An ordinary unpickler calls any function
-that a file names. This one calls only those in `_ALLOWED`. It replaces NumPy's own functions,
-because they can be tricked into treating bytes as pointers.
+METRO, VideoPose3D, PHALP and 3DPW pickle arrays or CUDA tensors. An ordinary unpickler calls any
+function that a file names. This one calls only those in `_ALLOWED`. It replaces NumPy's own
+functions, because they can be tricked into treating bytes as pointers.
 """
 
 import io
@@ -44,6 +44,8 @@ def read_npz(path: File) -> Arrays:
         data = np.load(path, allow_pickle=False)
         check(isinstance(data, np.lib.npyio.NpzFile), path, "a single array, not an npz file")
         with data:
+            remedy = "for its keypoints of your own video, set format: videopose3d"
+            check("positions_2d" not in data, path, "a file of VideoPose3D", remedy)
             return dict(data)
 
 
@@ -178,6 +180,22 @@ def read_pickled(path: File, name: str) -> Any:
     return pickled.item() if isinstance(pickled, np.ndarray) else pickled
 
 
+def read_pickle(path: File) -> object:
+    """Safely read an object that `pickle.dump` stored, also that of Python 2.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The object, with its tensors on the CPU.
+
+    Raises:
+        InputError: The file is missing or damaged, or names a function that is not allowed.
+    """
+    with wrap_parse_errors(path, "a readable pickle file"), Path(path).open("rb") as stream:
+        return _Unpickler(stream, path).load()
+
+
 def read_joblib(path: File) -> object:
     """Safely read an object that `joblib.dump` stored.
 
@@ -209,6 +227,9 @@ def _build_array(content: Any, dtype: Any, shape: Any, order: Any = "C") -> np.n
     """Return an array, if its content fits the dtype and shape."""
     if isinstance(content, list):
         return np.fromiter(content, object).reshape(shape, order=order)
+    if isinstance(content, str):
+        # Python 2 has one type for text and bytes.
+        content = content.encode("latin1")
     if not isinstance(content, bytes | bytearray):
         # The memory of another array could be freed.
         raise pickle.UnpicklingError(f"refused: an array of {type(content).__name__}")
@@ -271,7 +292,7 @@ class _Unpickler(pickle._Unpickler):
     read: Callable[[int], bytes]
 
     def __init__(self, stream: IO[bytes] | io.BufferedIOBase, path: File) -> None:
-        super().__init__(stream)
+        super().__init__(stream, encoding="latin1")
         self._path = path
 
     def find_class(self, module: str, name: str) -> Any:

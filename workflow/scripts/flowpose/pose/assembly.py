@@ -46,6 +46,8 @@ from flowpose.types.estimates import (
     Estimates,
     Joints,
     align_to_video,
+    count_usable_frames,
+    detect_numbering,
 )
 from flowpose.types.pose import Keypoints, Pose
 
@@ -66,6 +68,8 @@ _KEYPOINT_SIGMA_FRACTION = 0.05
 _MIN_COVERED_FRACTION = 0.5
 # So are keypoints that are farther from the pose, as a fraction of the person's size.
 _MAX_DISTANCE_FRACTION = 0.2
+# The confidence of MediaPipe's 2D joints where they stand in for another tool's keypoints.
+_FILLED_CONFIDENCE = 0.5
 
 _log = logging.getLogger(__name__)
 
@@ -89,10 +93,14 @@ def assemble_pose(
         InputError: The estimates are of another video or person, or are not plausible, or several
             people cannot be told apart.
     """
-    joints = joints and align_to_video(joints, header.video)
-    detections = align_to_video(detections, header.video)
+    used, video = header.frame_range, header.video
+    joints = joints and align_to_video(detect_numbering(joints, used, video), video)
+    is_guessed = detections.numbering == "either"
+    detections = align_to_video(detect_numbering(detections, used, video), video)
     for estimates in filter(None, (joints, detections)):
         _check_length(estimates, header)
+    if is_guessed:
+        _warn_of_unclear_numbering(detections, header)
     if joints is None:
         pose, keypoints = _assemble_from_2d(detections, header, camera)
     else:
@@ -133,6 +141,7 @@ def convert_detections_to_video(detections: Detections, header: FramesHeader) ->
     Raises:
         InputError: The detections are of another video.
     """
+    detections = detect_numbering(detections, header.frame_range, header.video)
     detections = align_to_video(detections, header.video)
     if detections.numbering == "video":
         return detections
@@ -201,7 +210,18 @@ def _assemble_from_3d(
     check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
     if joints.is_external or detections.is_external:
         _check_same_person(keypoints, own_2d, detections.source)
+    if joints.needs_lifting:
+        keypoints = _fill_empty_frames(keypoints, mask_points(own_2d, ~missing[:, None]))
     return pose, keypoints
+
+
+def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
+    """Put the pose's own 2D joints (px) into frames without keypoints, for the lifting network."""
+    is_detected = keypoints.confidence > 0
+    is_filled = ~is_detected.any(1, keepdims=True) & is_detected.any(0) & is_finite(pose_2d)
+    joints_2d, confidence = keypoints.joints_2d.copy(), keypoints.confidence.copy()
+    joints_2d[is_filled], confidence[is_filled] = pose_2d[is_filled], _FILLED_CONFIDENCE
+    return replace(keypoints, joints_2d=joints_2d, confidence=confidence)
 
 
 def _assemble_from_2d(
@@ -288,6 +308,7 @@ def _select_keypoints(
 ) -> Keypoints:
     """Select the keypoints and feet of the person nearest to a pose (px of the video)."""
     points, confidence = _select_person(detections, header, pose_2d, WITH_FEET)
+    _check_coverage(detections, int((confidence > 0).any(1).sum()), len(header.index))
     n = len(METRO_14)
     feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
     return Keypoints(points[:, :n], confidence[:, :n], feet)
@@ -310,7 +331,7 @@ def _select_person(
     detected = confidence > 0
     # The first joints of the skeleton are those that the pose has, too.
     main_joints = mask_points(points, detected)[:, : len(METRO_14)]
-    frames = _count_frames_from_zero(detections, n_frames, main_joints, pose_2d)
+    frames = _count_frames_from_zero(detections, header, main_joints, pose_2d)
     used_index = _index_in_used_frames(frames, detections, header)
     rows = np.flatnonzero((used_index >= 0) & detected.any(1))
     if pose_2d is not None:
@@ -321,7 +342,6 @@ def _select_person(
         rows = rows[np.argsort(distances.mean(1), kind="stable")]
     # The rows are sorted by distance, so the first row of each frame is the nearest person.
     covered, first, n_people = np.unique(used_index[rows], return_index=True, return_counts=True)
-    _check_coverage(detections, len(covered), n_frames)
     crowded = header.index[covered[n_people > 1]].tolist()
     check(
         pose_2d is not None or not crowded,
@@ -338,16 +358,17 @@ def _select_person(
 
 def _count_frames_from_zero(
     detections: Detections,
-    n_used: int,
+    header: FramesHeader,
     points: Float[np.ndarray, "n 14 2"],
     pose_2d: Joints2D | None,
 ) -> Indices:
     """Shift the frame numbers of a detector that counts from 1. In doubt, the pose decides."""
-    frames = detections.frames
+    frames, n_used = detections.frames, len(header.index)
     if detections.numbering == "video" or not len(frames) or frames.min() < 1:
         return frames
     if pose_2d is None:
-        return frames - 1 if frames.max() == n_used else frames
+        n_usable = count_usable_frames(header.frame_range, header.video)
+        return frames - 1 if frames.max() in (n_used, n_usable) else frames
 
     def median_distance(frames: Indices) -> float:
         in_range = frames < n_used
@@ -495,36 +516,57 @@ def _check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> N
 
 
 def _check_length(estimates: Estimates, header: FramesHeader) -> None:
-    """Raise an InputError if the estimates do not have the frames that are used."""
+    """Raise an InputError if estimates of the used frames have another step, or warn of an end."""
     n_frames = estimates.length
     # Files with only the frames in which somebody was found may end early.
     may_end_early = estimates.n_frames is None
     if estimates.numbering == "used":
-        n_used = len(header.index)
+        # A file may go on after the last frame that is used, to the end of the video.
+        n_used, n_usable = len(header.index), count_usable_frames(header.frame_range, header.video)
         check(
-            abs(n_frames - n_used) <= FRAME_COUNT_TOLERANCE
-            or (may_end_early and n_frames < n_used),
+            any(abs(n_frames - n) <= FRAME_COUNT_TOLERANCE for n in (n_used, n_usable))
+            or (may_end_early and (n_frames < n_used or n_usable / 2 <= n_frames < n_usable)),
             estimates.source,
-            f"estimates of {n_frames} frames, but {n_used} are used",
-            "are they of another video, or do frames.first and frames.step differ from theirs?",
+            f"estimates of {n_frames} frames, but {n_used} are used"
+            + (f" of {n_usable} with this step" if n_usable > n_used else ""),
+            "are they of another video, or do frames.first and frames.step differ from theirs?"
+            + (" If they have every frame, set numbering: video" if may_end_early else ""),
         )
-    elif not may_end_early:
-        last_used = header.index[-1]
-        check(
-            n_frames + FRAME_COUNT_TOLERANCE > last_used,
+    elif not may_end_early and n_frames + FRAME_COUNT_TOLERANCE <= header.index[-1]:
+        # Only a folder with a file for each frame gets here. Its tool may have been stopped.
+        _log.warning(
+            "%s: the files end at frame %d, but the video has %d frames. They are taken to be its "
+            "first frames. If they are of a later part, number them like the frames of the video",
             estimates.source,
-            f"estimates of {n_frames} frames, but frame {last_used} of the video is used",
-            "are they of another video, or of a part of it? Then use that part: frames.end",
+            n_frames - 1,
+            header.video.n_frames,
+        )
+
+
+def _warn_of_unclear_numbering(detections: Detections, header: FramesHeader) -> None:
+    """Warn if a file that is taken to have the used frames may as well have all, and end early."""
+    used, n_frames = header.frame_range, detections.length
+    if detections.numbering == "video" or (used.start, used.step) == (0, 1):
+        return
+    ends = len(used), count_usable_frames(used, header.video)
+    is_complete = any(abs(n_frames - end) <= FRAME_COUNT_TOLERANCE for end in ends)
+    if not is_complete or n_frames >= header.video.n_frames - FRAME_COUNT_TOLERANCE:
+        _log.warning(
+            "%s: its %d frames are taken to be those that are used, and not all frames of the "
+            "video. Set the key numbering of this file to used, or else to video",
+            detections.source,
+            n_frames,
         )
 
 
 def _check_coverage(estimates: Estimates, n_covered: int, n_used: int) -> None:
-    """Raise an InputError if there are estimates in too few frames."""
+    """Raise an InputError, or warn, if there are estimates in too few frames."""
     # Somebody whom flowpose has tracked may be away for most of the time.
-    min_covered = _MIN_COVERED_FRACTION * n_used if estimates.is_external else 1
-    check(
-        n_covered >= min_covered,
-        estimates.source,
-        f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half",
-        "are they of another sequence? If not, use their part: frames.start and frames.end",
-    )
+    if n_covered >= (_MIN_COVERED_FRACTION * n_used if estimates.is_external else 1):
+        return
+    problem = f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half"
+    remedy = "are they of another sequence? If not, use their part: frames.start and frames.end"
+    # Keypoints with the video's own frame numbers cannot be of the wrong frames.
+    is_certain = isinstance(estimates, Detections) and estimates.numbering == "video"
+    check(is_certain and n_covered, estimates.source, problem, remedy)
+    _log.warning("%s: %s (%s)", estimates.source, problem, remedy)

@@ -12,7 +12,7 @@ from flowpose.errors import InputError, check
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
-from flowpose.types.estimates import Detections, align_to_video
+from flowpose.types.estimates import Detections, align_to_video, detect_numbering
 
 # The margin on each side, in heights of the person. Joints are inside the body, and RAFT needs
 # context.
@@ -51,6 +51,7 @@ def choose_person_crop(
     Raises:
         InputError: The detections are of nobody, of several people, or of another video.
     """
+    detections = detect_numbering(detections, used, whole.video)
     fixed_box = find_person_box(detections, used, whole)
     fixed_side = max(fixed_box[2:])
     if max_side is None or fixed_side <= max_side or detections.numbering == "used":
@@ -91,7 +92,8 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
     detections = align_to_video(detections, whole.video)
     frames = detections.frames
     has_only_used = detections.numbering == "used"
-    rows = np.flatnonzero((np.isin(frames, used) | has_only_used) & detections.detected.any(1))
+    is_used = frames <= len(used) if has_only_used else np.isin(frames, used)
+    rows = np.flatnonzero(is_used & detections.detected.any(1))
     check(
         len(rows),
         detections.source,

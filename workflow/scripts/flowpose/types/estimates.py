@@ -30,7 +30,8 @@ class Estimates:
         source: The file and the field in it, for messages.
         frames: The frame number of each row, shape (n,).
         skeleton: The joints of each row.
-        numbering: Whether `frames` counts all frames of the "video", or only the "used" ones.
+        numbering: Whether `frames` counts all frames of the "video", or only the "used" ones. If it
+            may be "either", `detect_numbering` decides.
         files: File names without suffix, from tools that write one file per frame. `frames` then
             indexes this list, until `align_to_video` resolves it.
         first_file: The number in the file name of the video's first frame, for tools that skip
@@ -45,7 +46,7 @@ class Estimates:
     frames: Indices
     skeleton: Skeleton
     _: KW_ONLY
-    numbering: Literal["video", "used"] = "video"
+    numbering: Literal["video", "used", "either"] = "video"
     files: tuple[str, ...] = ()
     first_file: int | None = None
     n_frames: int | None = None
@@ -168,6 +169,43 @@ def align_to_video(estimates: _EstimatesT, video: VideoInfo) -> _EstimatesT:
     return replace(aligned, frames=file_frames[aligned.frames], files=(), n_frames=n_frames)
 
 
+def detect_numbering(estimates: _EstimatesT, used: range, video: VideoInfo) -> _EstimatesT:
+    """Recognise a file that has every frame of a video, although its format may skip frames.
+
+    The paper's authors ran METRO and DCPose on every fifth frame. DCPose's own demo takes them all.
+
+    Args:
+        estimates: Detections or joints, as a reader returns them.
+        used: The numbers of the frames that are used.
+        video: The video from which they were estimated.
+
+    Returns:
+        The estimates, whose `numbering` is no longer "either". It is "video" if they are too long
+        for the other.
+    """
+    if estimates.numbering != "either":
+        return estimates
+    # A file with every second frame is half as long. It must not pass for one that ends early.
+    longest_with_step = video.n_frames / 2 + FRAME_COUNT_TOLERANCE
+    if estimates.length <= max(count_usable_frames(used, video), longest_with_step):
+        return replace(estimates, numbering="used")
+    counts_from_1 = estimates.frames.min() > 0 and estimates.length == video.n_frames + 1
+    return replace(estimates, numbering="video", frames=estimates.frames - int(counts_from_1))
+
+
+def count_usable_frames(used: range, video: VideoInfo) -> int:
+    """Count the frames that would be used without `frames.count` and `frames.end`.
+
+    Args:
+        used: The numbers of the frames that are used.
+        video: Their video.
+
+    Returns:
+        The length of a file whose `numbering` is "used", if it reaches the end of the video.
+    """
+    return len(range(used.start, video.n_frames, used.step))
+
+
 def joints_from_detections(
     detections: Detections, points: Float[np.ndarray, "n J 3"], source: str, mediapipe: bool = False
 ) -> Joints:
@@ -269,8 +307,7 @@ def _match_files_by_number(
 ) -> Indices:
     """Return the frame of each file from the number at the end of its name.
 
-    Tools that read a video count from 0. Images extracted from it often start at 1 or 1001. Files
-    that are numbered from 0 without gaps, but end early, may be of any part of the video.
+    Tools that read a video count from 0. Images extracted from it often start at 1 or 1001.
     """
     matches = [re.search(r"\d+$", name) for name in files]
     numbers = np.array([int(match[0]) for match in matches if match])
@@ -300,13 +337,4 @@ def _match_files_by_number(
     problem = f"files of {last_frame + 1} frames, but the video has {n_frames} frames"
     remedy = "were they made from another video, or at another frame rate?"
     check(last_frame < n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
-    skips_frames = first_file is not None or len(numbers) <= last_frame
-    reaches_end = last_frame + FRAME_COUNT_TOLERANCE >= n_frames - 1
-    check(
-        skips_frames or reaches_end,
-        source,
-        f"files of frames 0 to {last_frame}, but the video has {n_frames} frames",
-        "were they made from a part of the video? Then number them like its frames. If they "
-        f"are its first frames, add a file for frame {n_frames - 1} with no people in it",
-    )
     return numbers - offset

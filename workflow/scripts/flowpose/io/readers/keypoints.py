@@ -16,7 +16,8 @@ from flowpose.formats import reader
 from flowpose.geometry.skeletons import COCO_17, Skeleton, find_skeleton
 from flowpose.geometry.vectors import is_finite
 from flowpose.io.hdf5 import open_unlocked
-from flowpose.types.estimates import Detections
+from flowpose.io.npz import as_float_array, read_pickled
+from flowpose.types.estimates import Detections, is_detected
 
 BODY_25 = Skeleton.from_names(
     "nose neck r_shoulder r_elbow r_wrist l_shoulder l_elbow l_wrist mid_hip r_hip r_knee r_ankle "
@@ -214,6 +215,38 @@ def read_ultralytics(folder: Folder) -> Detections:
     # The files of a video are `<video>_1.txt`, `<video>_2.txt` and so on.
     is_video = all(re.fullmatch(r".*_[1-9]\d*", name) for name in detections.files)
     return replace(detections, normalized=True, first_file=1 if is_video else None)
+
+
+@reader("keypoints", "videopose3d")
+def read_videopose3d(file: File, video: str | None = None) -> Detections:
+    """Read VideoPose3D's `data_2d_custom_<name>.npz`.
+
+    Its script `prepare_data_2d_custom.py` keeps the most confident person of each frame, and
+    interpolates frames without anybody.
+
+    Args:
+        file: An npz whose pickled entries `positions_2d` and `metadata` have one or more videos.
+        video: The name of one of them, such as `walk.mp4`. None if there is only one.
+
+    Returns:
+        The COCO_17 keypoints in px. The file has no confidences, so they are all 1.
+
+    Raises:
+        InputError: The file is malformed, or lacks the video.
+    """
+    where = f"{file}: positions_2d"
+    with wrap_parse_errors(file, "a file of VideoPose3D's prepare_data_2d_custom.py"):
+        videos = {name: item["custom"] for name, item in read_pickled(file, "positions_2d").items()}
+        name = next(iter(videos)) if video is None and len(videos) == 1 else video
+        remedy = f"set the key video to one of {', '.join(videos)}"
+        problem = f"no video {video}" if video else f"{len(videos)} videos"
+        check(name in videos, where, problem, remedy)
+        points = as_float_array(videos[name][0], f"{where}: {name}", "frames", len(COCO_17), 2)
+        size = read_pickled(file, "metadata")["video_metadata"][name]
+        image_size = int(size["w"]), int(size["h"])
+    keypoints = np.dstack([points, is_detected(points)]).astype(np.float64)
+    detections = _make_detections(where, range(len(points)), COCO_17, keypoints)
+    return replace(detections, n_frames=len(points), image_size=image_size)
 
 
 def _make_detections(

@@ -1,6 +1,7 @@
 """Readers of METRO and DCPose, the estimators of the paper.
 
-Their files cover only the frames that are used, not all frames of the video.
+The authors' files cover only the frames that they use. A file may also have every frame of the
+video: its length tells (`detect_numbering`).
 """
 
 import json
@@ -9,7 +10,7 @@ import reprlib
 from collections.abc import Mapping
 from numbers import Integral
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple, cast
 
 import numpy as np
 
@@ -45,14 +46,16 @@ class _MetroRecord(NamedTuple):
 
 
 @reader("keypoints", "dcpose")
-def read_dcpose(file: File) -> Detections:
-    """Read DCPose's JSON, which has only the frames that are used.
+def read_dcpose(file: File, numbering: str | None = None) -> Detections:
+    """Read DCPose's JSON, for every frame of the video or for those that are used.
 
     DCPose is by Liu et al. (CVPR 2021); see docs/paper.md, 3 and B5.
 
     Args:
         file: JSON like `{"Info": [{"image_path": ".../00000012.jpg", "keypoints": ...}]}`. Each
             entry has one person with 17 x `[x, y, score]`. The image's name is the frame number.
+        numbering: "video" if the file has every frame, and "used" if it has only those that are
+            used. None lets its length decide.
 
     Returns:
         The DCPOSE_17 keypoints in px.
@@ -60,6 +63,8 @@ def read_dcpose(file: File) -> Detections:
     Raises:
         InputError: The file is malformed, or has values that are not finite.
     """
+    problem = f"expected video or used, found {numbering!r}"
+    check(numbering in (None, "video", "used"), f"{file}: numbering", problem)
     with wrap_parse_errors(file, "a result file of DCPose"):
         entries = json.loads(Path(file).read_text())["Info"]
         frames = [int(Path(entry["image_path"]).stem) for entry in entries]
@@ -72,15 +77,15 @@ def read_dcpose(file: File) -> Detections:
         skeleton=DCPOSE_17,
         points=keypoints[..., :2],
         confidence=keypoints[..., 2].clip(_MIN_DCPOSE_CONFIDENCE, 1),
-        numbering="used",
+        numbering=cast(Literal["video", "used", "either"], numbering or "either"),
     )
 
 
 @reader("pose", "metro", needs_torch=True)
 def read_metro(file: File) -> Joints:
-    """Read METRO's poses from the npz of the paper's authors, for the frames that are used.
+    """Read the npz in which the paper's authors have saved METRO's poses.
 
-    METRO is by Lin et al. (CVPR 2021); see docs/paper.md, 2.
+    METRO is by Lin et al. (CVPR 2021), and itself writes no such file; see docs/paper.md, 2.
 
     Args:
         file: An npz whose pickled entry `results` has a record for each frame and person.
@@ -124,7 +129,7 @@ def read_metro(file: File) -> Joints:
         points=np.array([record.joints for record in records], np.float32),
         camera=WeakCamera(np.array([record.camera for record in records], np.float32), crop),
         in_crop_camera=True,
-        numbering="used",
+        numbering="either",
         n_frames=int(frames[-1]) + 1,
     )
 
