@@ -10,7 +10,7 @@ from PIL import Image
 from flowpose.arrays import File, Frame, Progress
 from flowpose.geometry.frames import FramesHeader, TrackingCrop, frame_rate
 from flowpose.io import hdf5
-from flowpose.io.frames_file import add_header
+from flowpose.io.frames_file import add_header, add_jpegs, decode_jpeg
 from flowpose.io.provenance import Provenance
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.frame_selection import (
@@ -43,16 +43,24 @@ class FrameExtraction:
     threads: int = 1
     progress: Progress = iter
 
+    @property
+    def is_compressed(self) -> bool:
+        """Whether the frames have the artefacts of JPEG."""
+        return self.jpeg and not self.header.video.filenames
+
     def __iter__(self) -> Iterator[Frame]:
+        return map(jpeg_round_trip, self.decode()) if self.is_compressed else self.decode()
+
+    def decode(self) -> Iterator[Frame]:
+        """Decode, crop and scale the frames.
+
+        Yields:
+            Each RGB frame, before any compression.
+        """
         indices, view, n_frames = self.header.frame_range, self.header.view, 0
         with open_video(self.video, self.threads, self.fps) as source:
             for _, image in self.progress(source.read_images(indices)):
-                frame = view.at(n_frames).apply(image)
-                yield (
-                    jpeg_round_trip(frame)
-                    if self.jpeg and not self.header.video.filenames
-                    else frame
-                )
+                yield view.at(n_frames).apply(image)
                 n_frames += 1
 
             indices = indices[:n_frames]
@@ -74,8 +82,11 @@ def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) ->
         InputError: The video is damaged or too short.
     """
     with hdf5.create(path, provenance) as h5:
-        for frame in frames:
-            hdf5.append(h5, "frames", frame, "frame row column rgb")
+        if frames.is_compressed:
+            add_jpegs(h5, map(_encode_jpeg, frames.decode()))
+        else:
+            for frame in frames:
+                hdf5.append(h5, "frames", frame, "frame row column rgb")
         add_header(h5, frames.header)
         h5.attrs["fps"] = round(frame_rate(frames.header.time), 9)
 
@@ -89,6 +100,11 @@ def jpeg_round_trip(frame: Frame) -> Frame:
     Returns:
         The frame with the artefacts of quality 75.
     """
+    return decode_jpeg(_encode_jpeg(frame))
+
+
+def _encode_jpeg(frame: Frame) -> bytes:
+    """Compress an RGB frame as the authors' code does."""
     stream = io.BytesIO()
     Image.fromarray(frame).save(stream, "JPEG", quality=_PAPER_JPEG_QUALITY)
-    return np.asarray(Image.open(stream))
+    return stream.getvalue()
