@@ -189,8 +189,8 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 
 
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
-    assert problems(cycles="0", finetuning={"stpes": 1}) == [
-        "cycles: expected a whole number from 1, found 0",
+    assert problems(cycles="-1", finetuning={"stpes": 1}) == [
+        "cycles: expected a whole number from 0, found -1",
         "finetuning.stpes: unknown key; allowed: steps, learning_rate",
     ]
 

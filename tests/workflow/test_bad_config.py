@@ -9,7 +9,7 @@ import pytest
 CONFIGS = {
     "keys and values": [
         ("cycels", 2, "cycels: unknown key; allowed: "),
-        ("cycles", 0, "cycles: expected a whole number from 1, found 0"),
+        ("cycles", -1, "cycles: expected a whole number from 0, found -1"),
         ("sequences.right.video", ..., "sequences.right.video: this key must be set"),
     ],
     "a download": [

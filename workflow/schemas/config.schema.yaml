@@ -230,6 +230,31 @@ $defs:
           - additionalProperties: false
             properties:
               format:
+                const: people_3dpw
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              labels:
+                pattern: ^[^{}]+$
+                title: Labels
+                type: string
+              person_id:
+                minimum: 0
+                title: Person Id
+                type: integer
+            required:
+            - format
+            - file
+            - labels
+            - person_id
+            title: people_3dpw
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
                 const: phalp
                 title: Format
                 type: string
@@ -403,6 +428,31 @@ $defs:
             - format
             - file
             title: people
+            type: object
+          - additionalProperties: false
+            properties:
+              format:
+                const: people_3dpw
+                title: Format
+                type: string
+              file:
+                pattern: ^[^{}]+$
+                title: File
+                type: string
+              labels:
+                pattern: ^[^{}]+$
+                title: Labels
+                type: string
+              person_id:
+                minimum: 0
+                title: Person Id
+                type: integer
+            required:
+            - format
+            - file
+            - labels
+            - person_id
+            title: people_3dpw
             type: object
           - additionalProperties: false
             properties:
@@ -931,6 +981,26 @@ $defs:
         - additionalProperties: false
           properties:
             format:
+              const: 3dpw
+              title: Format
+              type: string
+            file:
+              pattern: ^[^{}]+$
+              title: File
+              type: string
+            person_id:
+              minimum: 0
+              title: Person Id
+              type: integer
+          required:
+          - format
+          - file
+          - person_id
+          title: 3dpw
+          type: object
+        - additionalProperties: false
+          properties:
+            format:
               const: annotated
               title: Format
               type: string
@@ -1223,8 +1293,9 @@ properties:
     type: string
   cycles:
     default: 1
-    description: 'how often the pose is refined and the flow adapted; 2 with `mode: paper`'
-    minimum: 1
+    description: 'how often the pose is refined and the flow adapted; 2 with `mode: paper`. 0 only scores
+      the first pose and the first flow'
+    minimum: 0
     title: Cycles
     type: integer
   device:

@@ -17,7 +17,7 @@ def test_a_reader_takes_the_keys_of_its_format():
         assert list(parameters) == list(item.keys), item
         optional = [key for key, value in parameters.items() if value.default is not value.empty]
         assert optional == list(item.optional), item
-        assert set(item.keys.values()) <= {"File", "Folder", "str", "Person"}, item
+        assert set(item.keys.values()) <= {"File", "Folder", "str", "int", "Person"}, item
         assert item.summary.startswith("Read "), item
 
 

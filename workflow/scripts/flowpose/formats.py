@@ -29,7 +29,7 @@ class Format:
         module: The module of the reader.
         function: The name of the reader.
         keys: Its parameters, which are keys of the config. Each has the name of its type: `File`,
-            `Folder`, `str` or `Person`.
+            `Folder`, `str`, `int` or `Person`.
         optional: The keys that may be left out.
         summary: The first paragraph of its docstring.
         needs_torch: Whether the reader imports PyTorch.

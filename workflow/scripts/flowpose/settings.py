@@ -120,6 +120,7 @@ def _build_source(source: SourceOf, name: str) -> type[Model]:
     """Make the model of a format from the parameters of its reader."""
     reader = find_formats()[source.kind][name]
     types: dict[str, Any] = {"File": File, "Folder": Folder, "str": Text, "Person": Person}
+    types["int"] = Index
     fields: dict[str, Any] = {"format": (Literal[name], name if name == source.default else ...)}
     for parameter, type_name in reader.keys.items():
         is_optional = parameter in reader.optional
@@ -167,7 +168,7 @@ class EstimateSettings(Model):
     def are_tracked(self) -> bool:
         """Whether all estimates come from flowpose's own tracker, in this run or an earlier one."""
         sources = filter(None, (self.pose, self.keypoints))
-        return all(source["format"] in ("people", "none") for source in sources)
+        return all(source["format"] in ("people", "people_3dpw", "none") for source in sources)
 
 
 class FrameSettings(Model):
@@ -384,8 +385,10 @@ class Settings(VideoSettings):
         "default",
         "`paper` computes what [the authors' code](../docs/paper.md) computes, with its errors",
     )
-    cycles: Count = key(
-        1, "how often the pose is refined and the flow adapted; 2 with `mode: paper`"
+    cycles: Index = key(
+        1,
+        "how often the pose is refined and the flow adapted; 2 with `mode: paper`. 0 only scores "
+        "the first pose and the first flow",
     )
     device: Literal["auto", "cpu", "cuda"] = key(
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"

@@ -359,7 +359,7 @@ def score_poses(
     _check_person_size(true_2d, detected)
 
     def score(pose: Pose) -> dict[str, MetricValues]:
-        joints_3d = mask_points(pose.joints_camera, estimated_3d)
+        joints_3d = mask_points(truth.align_axes(pose).joints_camera, estimated_3d)
         joints_2d = mask_points(pose.joints_2d, estimated_2d)
         case = PoseCase(joints_3d, truth.joints_3d, joints_2d, true_2d, detected, truth.time)
         return {metric.name: MetricValues(metric.compute(case)) for metric in POSE_METRICS}

@@ -64,4 +64,5 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
     joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
     joints_2d = header.view.to_frame(resample(labels_2d))
-    return GroundTruth(joints_3d, joints_2d, labels.skeleton_2d.joints, header.time)
+    names_2d = labels.skeleton_2d.joints
+    return GroundTruth(joints_3d, joints_2d, names_2d, header.time, labels.moving_camera)

@@ -7,6 +7,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Flow, Joints2D, Joints3D, Mask, Size, Times, VideoTimes
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints
+from flowpose.types.pose import Pose
 
 
 @dataclass(frozen=True)
@@ -24,6 +25,7 @@ class Labels:
         remarks: Messages for the log.
         time: The increasing time of each row, in s after the first frame of the video. None if
             there is one row for every frame.
+        moving_camera: Whether the camera moves. Each row is then in the axes of its own frame.
     """
 
     source: str
@@ -35,6 +37,7 @@ class Labels:
     may_end_early: bool = False
     remarks: tuple[str, ...] = ()
     time: VideoTimes | None = None
+    moving_camera: bool = False
 
 
 @dataclass(frozen=True)
@@ -46,12 +49,25 @@ class GroundTruth:
         joints_2d: The joints of any skeleton in px of the frames, shape (T, K, 2).
         names_2d: The names of these K joints.
         time: The time of each frame, in s after the first frame of the video.
+        moving_camera: Whether `joints_3d` is in the axes of each frame's own camera, which moves.
     """
 
     joints_3d: Joints3D
     joints_2d: Float[np.ndarray, "T K 2"]
     names_2d: tuple[str, ...]
     time: Times
+    moving_camera: bool = False
+
+    def align_axes(self, pose: Pose) -> Pose:
+        """Give a pose the axes of this ground truth.
+
+        Args:
+            pose: A pose of the same frames. A refined one is in the axes of the first frame.
+
+        Returns:
+            The pose in the axes of each frame's camera, if that moves. Or else the pose itself.
+        """
+        return pose.in_moving_camera() if self.moving_camera else pose
 
     def metro_joints_2d(self) -> Joints2D:
         """Convert the 2D joints to METRO_14.

@@ -58,9 +58,18 @@ class People:
             A copy with only the rows of this person.
         """
         rows = self.numbers == number
-        if rows.all():
-            # A copy of an hour would take 100 MB.
-            return self
+        # A copy of an hour would take 100 MB.
+        return self if rows.all() else self.select_rows(rows)
+
+    def select_rows(self, rows: np.ndarray) -> "People":
+        """Select some of the rows.
+
+        Args:
+            rows: Their indices, or a boolean mask of shape (n,).
+
+        Returns:
+            A copy with only these rows.
+        """
         names = ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "flow", "fb_error")
         return replace(self, **{name: getattr(self, name)[rows] for name in names})
 

@@ -68,7 +68,7 @@ def read_scene(poses: Sequence[File], truth: File) -> Scene:
         joints_3d["truth"] = root_relative(true.joints_3d)
     for series, pose in zip(("before", "after"), map(read_pose, poses), strict=False):
         joints_2d[series] = pose.joints_2d.astype(float)
-        joints_3d[series] = root_relative(pose.joints_3d.astype(float))
+        joints_3d[series] = root_relative(true.align_axes(pose).joints_3d.astype(float))
     remarks = _describe_frames(estimated, read_repairs(poses[-1]))
     return Scene(read_header(poses[0]), joints_2d, joints_3d, estimated, remarks, true)
 
