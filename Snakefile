@@ -19,8 +19,17 @@ sys.path.insert(0, str(HOME / "workflow" / "scripts"))
 gc.freeze()
 
 from planning.configuration import names_videos
-from planning.end_of_run import describe_failure, describe_success, remove_partial_table
-from planning.internals import cancel_timers, list_jobs
+from planning.cost import announce_cost
+from planning.end_of_run import describe_failure, describe_success, read_errors
+from planning.internals import (
+    cancel_timers,
+    list_jobs,
+    mark_unfinished,
+    on_dry_run,
+    on_finished_job,
+    stop_if_failing,
+)
+from planning.partial_tables import list_old_tables, write_partial_tables
 from planning.terminal import shorten_terminal
 
 STARTED = time.time()
@@ -50,6 +59,11 @@ include: "workflow/rules/exports.smk"
 include: "workflow/rules/motion.smk"
 
 
+if config["human36m"]:
+
+    include: "workflow/rules/check.smk"
+
+
 if config["ablation"]:
 
     include: "workflow/rules/ablation.smk"
@@ -62,10 +76,23 @@ rule all:
         list_targets(),
 
 
+if not IS_MODULE:
+    on_dry_run(workflow, lambda: announce_cost(estimate_cost(), is_dry_run=True))
+
+
+onstart:
+    cost = estimate_cost()
+    announce_cost(cost, is_dry_run=False)
+    on_finished_job(cost.report_progress)
+    if config["human36m"]:
+        # Without these two, RAFT would run for days, and nothing could be scored.
+        stop_if_failing(workflow, ["make_labels", "check_data"])
+        repeat_warnings_of_check()
+
+
 onsuccess:
     cancel_timers()
     if Path(TABLES).exists():
-        remove_partial_table(dataset, list_jobs(workflow))
         message = describe_success(dataset, list_jobs(workflow))
         # At the exit, so that it comes after Snakemake's own last lines.
         atexit.register(print, message, file=sys.stderr)
@@ -75,4 +102,10 @@ onerror:
     cancel_timers()
     # Snakemake does not say why a job failed: its log does.
     jobs = list_jobs(workflow, only_unfinished=True)
-    print(describe_failure(dataset, jobs, STARTED), file=sys.stderr)
+    errors = read_errors(jobs, STARTED)
+    tables = write_partial_tables(dataset, jobs, errors)
+    mark_unfinished(workflow, tables)
+    print(
+        describe_failure(errors, tables, list_old_tables(jobs, tables)),
+        file=sys.stderr,
+    )

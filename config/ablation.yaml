@@ -1,4 +1,5 @@
-# Measures the effect of each part of the method. Add this file to the config of your videos:
+# Measures the effect of each part of our method; for `mode: paper`, see ablation_paper.yaml.
+# Add this file to the config of your videos:
 #     snakemake --cores 2 ablation --configfile mine.yaml config/ablation.yaml
 # Each row is your config with these keys changed. It is compared with "as configured" (your config), or with
 # the row above it that `compared_with` names.

@@ -1,6 +1,7 @@
 # The paper's experiment: Human3.6M, S9 and S11, camera 60457274. README.md lists the licensed files that it needs.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m.yaml
-# config/README.md explains all keys. For flowpose's own method, see h36m_ours.yaml.
+# With the target `check`, it only scores the first estimates. config/README.md explains all keys.
+# For flowpose's own method, see h36m_ours.yaml.
 dataset: h36m
 # All of RAFT is finetuned, in 2 cycles of 8 epochs with 20 updates. The pose is refined with the paper's energy.
 mode: paper
@@ -12,6 +13,11 @@ human36m:
   # If one of these two folders does not exist, the download of the same name takes its place.
   metro: metro_estimates_h36m
   dcpose: dcpose_estimates_h36m
+
+# The paper's results are not at hand. If you enter them here, the table shows them beside yours.
+published:
+  mpjpe_mm: null  # [before, after]
+  epe_px: null  # [cycle 0, cycle 1, cycle 2]
 
 flow:
   weights: resources/downloads/raft-things/raft-things.pth

@@ -6,5 +6,4 @@
 dataset: h36m-lifter
 mode: default
 human36m: {metro: null}
-flow: {updates: 20}
 pose: {network: data/h36m/lifter.npz}

@@ -14,6 +14,8 @@ rerun-triggers: [mtime, params, input, software-env]
 # Compare the checksums of all files: if only the date has changed, nothing is run again.
 max-checksum-file-size: 100GB
 rerun-incomplete: true
+# A bad sequence does not stop the others.
+keep-going: true
 show-failed-logs: false
 # The default scheduler starts a solver whenever a job has ended.
 scheduler: greedy

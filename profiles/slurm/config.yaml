@@ -51,4 +51,5 @@ latency-wait: 60
 rerun-triggers: [mtime, params, input, software-env]
 max-checksum-file-size: 100GB
 rerun-incomplete: true
+keep-going: true
 show-failed-logs: false

@@ -14,6 +14,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import traceback
 from collections.abc import Sequence
 from pathlib import Path
@@ -89,15 +90,17 @@ def _run(
 
 def _execute_in_fork(script, path: str, edit: bool = False) -> None:
     """Run the file that Snakemake has written for a job, and wait for its end."""
+    started = time.monotonic()
     if (child := os.fork()) == 0:
         code = 1
         try:
             code = _run_job(path, script.threads)
         finally:
             os._exit(code)
+    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     if script.bench_record is not None:
-        script.bench_record.running_time = 0
-    if code := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]):
+        script.bench_record.running_time = time.monotonic() - started
+    if code:
         raise subprocess.CalledProcessError(code, path)
 
 

@@ -1,9 +1,11 @@
 """A bad input file ends its sequence with an error before the finetuning. Other sequences go on."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
-from toy import VIDEOS
+from toy import TABLE, VIDEOS
 
 # What is wrong with each bad sequence.
 MESSAGES = {
@@ -38,7 +40,7 @@ def spoilt(finished, tmp_path_factory):
     project.write_config(config)
     for made in ("table.csv", "right/flow_2.h5", "right/flow_scores_2.h5"):
         (results / made).unlink()
-    return project, project.snakemake("--keep-going")
+    return project, project.snakemake()
 
 
 def test_messages_come_last_with_the_table_of_what_is_complete(spoilt):
@@ -46,8 +48,8 @@ def test_messages_come_last_with_the_table_of_what_is_complete(spoilt):
     _, _, end = run.text.rpartition("Error in rule")
     for name, message in MESSAGES.items():
         assert any(message in line for line in end.splitlines() if f"/{name}/logs/" in line)
-    assert "What is complete: results/toy/partial_table.csv" in end
-    table = pd.read_csv(project.folder / "results" / "toy" / "partial_table.csv")
+    assert "only the sequences that finished: results/toy/table.md, " in end
+    table = pd.read_csv(project.folder / TABLE)
     table = table.set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
     for name, message in MESSAGES.items():
@@ -58,14 +60,35 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     path = project.folder / "inputs" / "estimates.npz"
     data = dict(np.load(path))
     np.savez(path, **data | {"world_m": without_person(data["world_m"])})
-    assert not project.snakemake("--keep-going").ok
-    assert (project.folder / "results" / "toy" / "right" / "pose_scores.h5").exists()
-    partial = project.folder / "results" / "toy" / "partial_table.csv"
-    table = pd.read_csv(partial).set_index("sequence")
+    config = project.config | {"ablation": {"one cycle": {"cycles": 1}}}
+    project.write_config(config)
+    targets = [TABLE, "ablation", "all_runs", "results/toy/motion.csv"]
+    assert not project.snakemake(target=targets).ok
+    results = project.folder / "results"
+    assert (results / "toy" / "right" / "pose_scores.h5").exists()
+    table = pd.read_csv(project.folder / TABLE).set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
+    tables = [*results.glob("*.*"), *results.glob("toy/*.*")]
+    assert len(tables) == 14
+    for file in tables:
+        assert re.search("INCOMPLETE, without (toy/)?right", file.read_text().splitlines()[0]), file
+    assert pd.read_csv(results / "toy" / "ablation.csv")["n_sequences"].tolist() == [1] * 3
     project.keep_only("Walking 1")
-    assert project.snakemake().ok and not partial.exists()
+    assert project.snakemake(target=targets).ok
+    assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
+
+
+def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
+    """The cause of the failure goes away, and no file or setting changes."""
+    script = "workflow/scripts/jobs.py"
+    failure = "assert 'right' not in snakemake.log[0]; yield provenance"
+    project.edit(script, "yield provenance", failure)
+    for made in ("toy/right/pose_scores.h5", "toy/table.csv", "table.csv"):
+        (project.folder / "results" / made).unlink()
+    assert not project.snakemake().ok and (project.folder / TABLE).exists()
+    project.edit(script, failure, "yield provenance")
+    assert project.planned() == {"score_poses": 1, "make_tables": 1, "current_table": 1}
 
 
 @pytest.mark.parametrize(
@@ -91,7 +114,6 @@ def test_only_good_sequences_continue(spoilt):
     assert not run.ok
     assert "Traceback (most recent call last)" not in run.text
     results = project.folder / "results" / "toy"
-    assert not (results / "table.csv").exists()
     for made in ("flow_1.h5", "flow_scores_2.h5"):
         assert {path.parent.name for path in results.glob(f"*/{made}")} == set(VIDEOS)
 
@@ -110,6 +132,8 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     assert run.ok and run.jobs() == {"make_tables": 1, "current_table": 1}, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
+    first_line = (project.folder / "results" / "table.md").read_text().splitlines()[0]
+    assert first_line == "**INCOMPLETE, without no video, no truth**"
     for name, file in (("no video", "no.avi"), ("no truth", "no.npz")):
         assert table.loc[name, "missing"].startswith(f"inputs/{file}: no such file or folder")
 

@@ -45,6 +45,7 @@ def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
     assert not failed.ok
     assert "extract_frames right: inputs/right.avi: not a video that" in failed.text
     assert (project.folder / TABLE).read_bytes() == before
+    assert "still those of an earlier run: results/table.md" in failed.text
     assert project.planned() == {}
 
 

@@ -185,7 +185,7 @@ def test_full_disk(project, small_disk):
             target.with_name(output).unlink()
         targets.append(str(target))
     fill(small_disk)
-    run = project.snakemake("--keep-going", target=targets)
+    run = project.snakemake("--config", "allow_full_disk=true", target=targets)
     assert not run.ok
     assert "Traceback" not in run.text
     for target in targets:

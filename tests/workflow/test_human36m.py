@@ -3,6 +3,7 @@
 import shutil
 import subprocess
 import sys
+from datetime import datetime
 
 import mini_human36m as mini
 import numpy as np
@@ -48,7 +49,8 @@ def project(tmp_path_factory) -> Project:
 def finished_errors(project) -> dict[str, float]:
     """Create the data set and run the project. Returns the MPJPE of METRO by sequence, mm."""
     errors = mini.write_data_set(project.folder, recordings=RECORDINGS)
-    run = project.snakemake()
+    # With so many cores, RAFT would start long before the labels are made.
+    run = project.snakemake("--cores", "12")
     assert run.ok, run.text
     return {f"{r.subject} {canonical_action(r.action)}": error for r, error in errors.items()}
 
@@ -105,6 +107,67 @@ def test_table(project, finished_errors, table):
     assert mean.loc[1, "accel_mm"] < mean.loc[0, "accel_mm"]
 
 
+def test_the_data_are_checked_before_raft_runs(project, finished_errors, table):
+    results = project.folder / "results"
+    started = [
+        datetime.strptime(log.read_text()[:23], "%Y-%m-%d %H:%M:%S,%f").timestamp()
+        for log in results.glob("h36m/*/logs/estimate_flow.flow_0.log")
+    ]
+    assert len(started) == 3 and (results / "h36m/check.md").stat().st_mtime < min(started)
+    checked = pd.read_csv(results / "h36m/check.csv").set_index("sequence")
+    first = table.xs(0, level="cycle").drop("mean")
+    for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
+        np.testing.assert_allclose(checked.loc[first.index, name], first[name].astype(float), 1e-3)
+    run = project.copy(project.folder.with_name("check")).snakemake(target="check")
+    assert run.ok and run.jobs() == {"check": 1} and "54.04 |           36.75" in run.text
+
+
+def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, table, tmp_path):
+    project = project.copy(tmp_path / "project")
+    part = ["--config", "human36m={subjects: [S9], actions: [Walking]}"]
+    tables = {"check_data": 1, "make_tables": 1, "current_table": 1}
+    assert project.snakemake(*part).jobs() == tables
+    assert set(pd.read_csv(project.folder / TABLE)["sequence"]) == {"S9 Walking 1", "mean"}
+    assert project.planned() == tables
+    # The estimates have six frames.
+    target = "results/h36m/S9 Walking 1/pose_0.h5"
+    whole = read_pose(project.folder / target)
+    run = project.snakemake(*part, "frames={count: 3}", target=target)
+    assert run.ok, run.text
+    np.testing.assert_array_equal(read_pose(project.folder / target).joints_3d, whole.joints_3d[:3])
+
+
+def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_path):
+    project = project.copy(tmp_path / "project")
+    metro = project.folder / "metro_estimates_h36m/S9/Walking 1.60457274_results.npz"
+    metro.write_bytes(metro.read_bytes()[:1000])
+    run = project.snakemake()
+    assert not run.ok and "check_data: S9 Walking 1: metro_estimates_h36m/S9/Walk" in run.text
+    for name in ("check.md", "table.md", "by_action.md", "by_action.csv", "summary.tex"):
+        first_line = (project.folder / "results/h36m" / name).read_text().splitlines()[0]
+        assert "INCOMPLETE, without S9 Walking 1" in first_line and "Directions" not in first_line
+    rest = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
+    assert rest.loc[("S9 Photo 1", 1), "mpjpe_mm"] == table.loc[("S9 Photo 1", 1), "mpjpe_mm"]
+    assert "labels are left out" in rest.loc["S11 Directions"]["missing"].item()
+    again = project.snakemake()
+    assert "check_data" not in again.jobs() and "check.md: INCOMPLETE, without S9" in again.text
+    assert not project.snakemake(target="check").ok
+
+
+@pytest.mark.parametrize("rule", ["check_data", "make_labels"])
+def test_raft_does_not_start_if_no_sequence_can_be_scored(project, finished_errors, tmp_path, rule):
+    project = project.copy(tmp_path / "project")
+    for path in project.folder.glob("results/h36m/*/flow_scores_0.h5"):
+        path.unlink()
+        path.with_name("flow_0.h5").unlink()
+    (project.folder / "bad.npz").write_text("no labels")
+    labels = {"raw": {"S9": "bad.npz"}} if rule == "make_labels" else {"labels_3d": "bad.npz"}
+    project.write_config(project.config | {"human36m": {"labels_2d": "bad.npz"} | labels})
+    run = project.snakemake()
+    assert not run.ok and f"{rule}.log: {rule}: " in run.text and "bad.npz" in run.text, run.text
+    assert "estimate_flow" not in run.jobs()
+
+
 def test_actions(project, table):
     actions = pd.read_csv(project.folder / "results" / "h36m" / "by_action.csv")
     actions = actions.set_index(["metric", "when"])
@@ -141,7 +204,7 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
     scores = {"score_poses": 3, "score_flow": 6}
-    tables = {"make_tables": 1, "current_table": 1}
+    tables = {"check_data": 1, "make_tables": 1, "current_table": 1}
     assert changed.planned() == {"make_labels": 1, "assemble_truth": 3, **scores, **tables}
 
 

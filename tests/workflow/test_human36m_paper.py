@@ -26,6 +26,11 @@ from flowpose.datasets.h36m_labels import H36M_17
 from flowpose.datasets.h36m_raw import read_raw, write_labels
 
 PAPER = "results/table.csv --configfile config/h36m.yaml"
+CHECK = "check --configfile config/h36m.yaml"
+TRIAL = (
+    f'{PAPER} --config dataset=trial "human36m={{subjects: [S9], actions: [Walking 1]}}" '
+    '"frames={count: 5, width: 200}"'
+)
 OURS = "all_runs --configfile config/h36m.yaml config/h36m_ours.yaml"
 DOWNLOADS = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())["downloads"]
 SUBJECTS = ("S9", "S11")
@@ -99,7 +104,8 @@ def serve_random_weights(server) -> str:
 
 
 def test_these_are_the_documented_commands():
-    assert f"    snakemake --cores 2 {PAPER}\n" in (ROOT / "README.md").read_text()
+    readme = " ".join((ROOT / "README.md").read_text().replace("\\\n", "").split())
+    assert all(f"snakemake --cores 2 {command} " in readme for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
     assert [line.partition("$(CORES) ")[2] for line in recipe.splitlines()[1:]] == [PAPER, OURS]
 
@@ -126,6 +132,10 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     for name in ("metro", "dcpose"):
         move_to_drive(server, folder / f"{name}_estimates_h36m", DOWNLOADS[name]["gdrive"])
     sha256 = serve_random_weights(server)
+    checked = run(folder, CHECK)
+    assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
+    assert not (folder / "resources/downloads/raft-things").exists()
+    assert run(folder, TRIAL, "-n").jobs()["paper_finetune_raft"] == 2
     refused = run(folder, PAPER)
     assert not refused.ok, refused.text
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text

@@ -29,7 +29,8 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     toy = ["--cores", "2", "--configfile", "config/toy.yaml", *ONE_THREAD]
     assert "Nothing to be done" in snakemake(*toy, "--dry-run", "results/table.csv")
     changed = ["--config", "pose={repair: false}", "--", "results/table.csv"]
-    assert "refine_pose" in snakemake(*toy, "--dry-run", *changed)
+    plan = snakemake(*toy, "--dry-run", *changed)
+    assert "refine_pose" in plan and "Work: 2 sequences, 8 pairs of frames, 8 training" in plan
     made = [f"results/toy/right/{stage}.h5" for stage in ("flow_0", "pose_1")]
     for path in made:
         (project.folder / path).unlink()
@@ -42,4 +43,5 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
         "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
         in text
     )
-    assert "What is complete: results/toy/partial_table.csv" in text
+    assert "only the sequences that finished: results/toy/table.md" in text
+    assert "make_tables" in snakemake(*toy, "--dry-run", "results/table.csv")

@@ -1,9 +1,13 @@
 """A real run of the paper's method, and the edits that must not repeat its finetuning."""
 
+import re
+
+import h5py
 import numpy as np
 import pandas as pd
 import pytest
 import torch
+from test_cost import KEEP_NOTHING, read_cost
 from toy import PAPER_CONFIG, RAFT_RULES, TABLE, new_project, write_inputs
 
 import flowpose
@@ -79,3 +83,64 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
     assert "score_poses" in planned and not planned.keys() & {*RAFT_RULES, "paper_refine_pose"}
     project.edit(f"{LIBRARY}/paper/adapt.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23")
     assert project.planned()["paper_finetune_raft"] == 2
+
+
+@pytest.fixture(scope="module")
+def lean(tmp_path_factory):
+    """Both sequences with `keep` off, and with made-up published numbers. One has fewer frames."""
+    config = PAPER_CONFIG | {"published": {"mpjpe_mm": [11, 22], "epe_px": [3.3, 4.4, 5.5]}}
+    project = new_project(tmp_path_factory.mktemp("lean") / "project", config)
+    write_inputs(project.folder / "inputs")
+    config = project.config
+    config["sequences"][SEQUENCE]["frames"] = {"count": 3}
+    project.write_config(config)
+    run = project.snakemake("--config", KEEP_NOTHING)
+    assert run.ok, run.text
+    return project, run
+
+
+def test_the_announced_steps_are_taken_and_the_first_finetuning_tells_the_time(lean):
+    project, run = lean
+    losses = [h5py.File(path)["loss"] for path in project.folder.glob("results/toy/*/raft_?.h5")]
+    assert read_cost(run.text)[0] == sum(map(len, losses)) == 2 * (2 + 4)
+    forecast = r"the first job of paper_finetune_raft took .* for each step. .* rest takes about"
+    assert len(re.findall(forecast, run.text)) == 1
+
+
+def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean):
+    project, _ = lean
+    assert not list(project.folder.glob("results/toy/*/flow_?.h5"))
+    assert project.planned("--config", KEEP_NOTHING) == {}
+    run = project.snakemake("--dry-run", "--config", KEEP_NOTHING, "paper={weights: {flow: 1}}")
+    made = re.findall(r"output: \S*/right/(\w+)", run.text)
+    assert {name for name in made if "scores" not in name} == {
+        "flow_1",
+        "pose_1",
+        "raft_2",
+        "flow_2",
+    }
+
+
+def test_the_table_begins_with_the_five_numbers_of_the_authors(lean):
+    project, _ = lean
+    table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
+    short, long = table.loc[SEQUENCE], table.loc["right"]
+    mpjpe = (3 * short["mpjpe_mm"] + 5 * long["mpjpe_mm"]) / 8
+    epe = (2 * short["epe_reference"] + 4 * long["epe_reference"]) / 6
+    assert table.index[0] == ("(all frames)", 0)
+    pooled = table.loc["(all frames)", ["mpjpe_mm", "epe_reference"]]
+    np.testing.assert_allclose(pooled, np.column_stack([mpjpe, epe]), rtol=1e-5)
+    assert abs(mpjpe[0] - table.loc[("mean", 0), "mpjpe_mm"]) > 0.05
+    text = (project.folder / "results/table.md").read_text()
+    ours, published = (re.findall(r"\d+\.\d+", line) for line in text.splitlines()[4:6])
+    assert list(map(float, ours)) == pytest.approx([mpjpe[0], mpjpe[2], *epe], abs=0.006)
+    assert published == ["11.00", "22.00", "3.300", "4.400", "5.500"]
+    assert text.index("EPE, cycle 2") < text.index("# Main errors")
+
+
+def test_without_cycles_nothing_is_finetuned(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
+    before = pd.read_csv(project.folder / TABLE).query("cycle == 0").reset_index(drop=True)
+    run = project.snakemake("--config", "cycles=0", target="all")
+    assert run.ok and not run.jobs().keys() & {*RAFT_RULES, "paper_refine_pose"}, run.text
+    pd.testing.assert_frame_equal(pd.read_csv(project.folder / TABLE), before)

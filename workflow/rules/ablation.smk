@@ -2,6 +2,7 @@
 rule ablation:
     """Mean metrics of the variants of the config, and their differences."""
     input:
+        check=data_check,
         # All sequences of a row, then those of the next one. The first two rows have the same poses.
         poses=[
             Path(TABLES, row.variant, name + dataset.cache, "pose_scores.h5")
@@ -33,8 +34,7 @@ rule ablation:
     conda:
         ENVIRONMENT
     params:
-        dataset=DATASET,
-        sequences=SEQUENCES,
+        contents=dataset.describe_tables(),
         rows=[
             {"name": row.name, "compared_with": row.compared_with, "cycle": row.cycle}
             for row in dataset.ablation_rows

@@ -8,10 +8,22 @@ from functools import cache
 from flowpose._utils.memory import PROCESS_MB
 from flowpose.settings import DETECTOR, DOWNLOADS
 from planning.code_digest import code_digest
+from planning.cost import Cost
 from planning.dataset import Dataset, any_of, exit_on_input_error
 from planning.end_of_run import list_further_targets
-from planning.human36m import locate_raw_positions
-from planning.internals import deploys_software, has_default_storage
+from planning.human36m import (
+    compare_with_test_set,
+    locate_raw_positions,
+    recall_warnings,
+)
+from planning.internals import (
+    deploys_software,
+    get_capacity,
+    has_default_storage,
+    limit_resource,
+    list_jobs,
+    list_planned_jobs,
+)
 from planning.memory import FINETUNING_MB, flow_job_mb
 from planning.sequence import Sequence
 
@@ -41,6 +53,14 @@ OPENSIM_ENVIRONMENT = "../../envs/opensim.yaml"
 POSE_PRIORITY = 10
 # The ground truth comes next, so that bad labels are found before RAFT runs.
 TRUTH_PRIORITY = 1
+# Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all of the resource
+# `raft_slots`, of which a job with RAFT needs one. An input would do the same, but then a new check
+# would repeat every finetuning.
+CHECK_PRIORITY = 100
+ALL_SLOTS = 10_000
+CHECKED_KINDS = ("pose", "keypoints", "truth")
+if config["human36m"]:
+    limit_resource(workflow, "raft_slots", ALL_SLOTS)
 # The GPUs of a job with RAFT. On a cluster, the profile sets this resource.
 GPUS = int(
     config["device"] == "cuda"
@@ -153,6 +173,13 @@ def with_earlier_runs(files, folder, pattern):
 def kept(kind, path):
     """An output; temporary for a window, or if `keep` in the config is false for its kind."""
     return path if config["keep"][kind] and "{window}" not in str(path) else temp(path)
+
+
+def in_order(w):
+    """A priority below 1. If files are deleted after their use, it finishes one sequence at a time."""
+    if all(config["keep"].values()) or sequence(w).name not in SEQUENCES:
+        return 0
+    return 1 - (SEQUENCES.index(sequence(w).name) + 1) / len(SEQUENCES)
 
 
 def step_settings(name):
@@ -335,12 +362,27 @@ def results_of_cycle(w):
     }
 
 
-def all_scores(w):
-    """The scores of all sequences. Ends the run if files of Human3.6M are missing."""
+def require_human36m():
+    """End the run if files of Human3.6M are missing, and name all of them."""
     if config["human36m"] and not config["allow_missing"]:
         with exit_on_input_error():
             dataset.check_human36m()
-    return dataset.score_files()
+
+
+def data_check(w):
+    """The check of Human3.6M, which every table asks for so that it comes first."""
+    require_human36m()
+    return f"{TABLES}/check.csv" if config["human36m"] else []
+
+
+def checked_files(w):
+    """The videos of all sequences. The other files of sequence n are `pose<n>_file` and so on."""
+    require_human36m()
+    files = {"videos": [get_sequence(name).video() for name in SEQUENCES]}
+    for n, name in enumerate(SEQUENCES):
+        for key, path in get_sequence(name).source_files(*CHECKED_KINDS).items():
+            files[key.replace("_", f"{n}_", 1)] = path
+    return files
 
 
 def check_opensim(w):
@@ -349,3 +391,18 @@ def check_opensim(w):
         remedy = "type .venv/bin/pip install opensim; it exists for Python 3.11 to 3.13"
         sys.exit(f"pose.mot: needs the package opensim ({remedy})")
     return []
+
+
+# --- The start of a run ---
+
+
+def estimate_cost():
+    return Cost(dataset, list_planned_jobs(workflow), get_capacity(workflow))
+
+
+def repeat_warnings_of_check():
+    """Show the warnings of the check of Human3.6M again, if this run relies on an earlier one."""
+    current = set(list_jobs(workflow)) - set(list_planned_jobs(workflow))
+    if any(job.rule.name == "check_data" for job in current):
+        for warning in recall_warnings(f"{TABLES}/check.md"):
+            print(warning, file=sys.stderr)

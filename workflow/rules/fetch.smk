@@ -5,9 +5,12 @@ rule fetch_download:
         local(f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"),
     log:
         local(f"{DOWNLOADS}/logs/{{package}}/fetch_download.log"),
+    priority: CHECK_PRIORITY
     localrule: True
     conda:
         ENVIRONMENT
+    resources:
+        raft_slots=ALL_SLOTS,
     params:
         download=lambda w: config["downloads"][w.package],
         # No digest: new code must not download the files again.
@@ -26,9 +29,12 @@ rule unpack_download:
         local(f"{DOWNLOADS}/logs/{{package}}/{{member}}/unpack_download.log"),
     wildcard_constraints:
         member="(?!fetched/).+",
+    priority: CHECK_PRIORITY
     localrule: True
     conda:
         ENVIRONMENT
+    resources:
+        raft_slots=ALL_SLOTS,
     params:
         # No digest: unpacking again would repeat all that is made from the file.
         code="",

@@ -11,6 +11,7 @@ rule extract_preview:
         f"{CACHE}/moment.h5",
     log:
         f"{LOGS}/extract_preview.log",
+    priority: in_order
     conda:
         ENVIRONMENT
     params:
@@ -60,6 +61,7 @@ rule shrink_frames:
         f"{CACHE}/small_frames.h5",
     log:
         f"{LOGS}/shrink_frames.log",
+    priority: in_order
     conda:
         ENVIRONMENT
     params:

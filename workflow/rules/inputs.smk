@@ -1,5 +1,9 @@
 # Videos, estimates and ground truth of any format become HDF5 files of the frames that are used.
 
+FRAMES = f"{CACHE}/frames.h5"
+# If frames are made again, so is all that follows from them. The paper's are small, as they are JPEGs.
+KEEPS_FRAMES = config["keep"]["frames"] or config["mode"] == "paper"
+
 
 rule find_people:
     """Track all people with MediaPipe Pose and optical flow, for sequences without estimates."""
@@ -43,15 +47,18 @@ rule extract_frames:
         unpack(estimates_for_frames),
         video=video,
     output:
-        kept("frames", f"{CACHE}/frames.h5"),
+        FRAMES if KEEPS_FRAMES else temp(FRAMES),
     log:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.
         size_px=f"{LOGS}/extract_frames.size",
     benchmark:
         f"{LOGS}/extract_frames.benchmark.tsv"
+    priority: in_order
     conda:
         reader_environment("keypoints")
+    # With fewer cores than RAFT, this would run for all videos whenever RAFT waits for a core.
+    threads: 1 if KEEPS_FRAMES else 4
     params:
         video=lambda w: sequence(w).entry["video"],
         sources=lambda w: sequence(w).sources(*sequence(w).sources_of_frames),
@@ -106,6 +113,7 @@ rule extract_crops:
         f"{LOGS}/extract_crops.log",
     benchmark:
         f"{LOGS}/extract_crops.benchmark.tsv"
+    priority: in_order
     conda:
         ENVIRONMENT
     params:
@@ -166,8 +174,11 @@ rule make_labels:
         labels_2d=f"{dataset.labels}/data_2d_h36m_gt.npz",
     log:
         f"{dataset.labels}/logs/make_labels.log",
+    priority: CHECK_PRIORITY
     conda:
         TORCH_ENVIRONMENT
+    resources:
+        raft_slots=ALL_SLOTS,
     params:
         joints_2d=lambda w: config["human36m"]["joints_2d"],
         content=content(raw_positions),

@@ -45,10 +45,12 @@ rule estimate_flow:
     wildcard_constraints:
         sequence=OURS,
         flow=r"flow_0|network_flow_\d+",
+    priority: in_order
     conda:
         flow_environment("{flow}")
     threads: 4
     resources:
+        raft_slots=1,
         gpu=flow_gpus("{flow}"),
         mem_mb=flow_mem_mb,
     params:
@@ -103,10 +105,12 @@ rule adapt_flow:
         f"{LOGS}/adapt_flow.{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=OURS,
+    priority: in_order
     conda:
         flow_environment("flow_{cycle}")
     threads: 4
     resources:
+        raft_slots=1,
         gpu=flow_gpus("flow_{cycle}"),
         mem_mb=flow_mem_mb,
     params:
@@ -131,6 +135,7 @@ rule finetune_raft:
         f"{LOGS}/finetune_raft.{{cycle}}.benchmark.tsv"
     wildcard_constraints:
         sequence=OURS,
+    priority: in_order
     conda:
         TORCH_ENVIRONMENT
     # A patch is too small to share: more threads would mostly wait for each other.
@@ -159,6 +164,7 @@ if WINDOW:
         wildcard_constraints:
             sequence=OURS,
             flow=r"(?:network_)?flow_\d+",
+        priority: in_order
         conda:
             ENVIRONMENT
         params:

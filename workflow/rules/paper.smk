@@ -10,7 +10,8 @@ rule paper_finetune_raft:
         unpack(step_inputs("raft_{cycle}")),
         frames=result("frames"),
     output:
-        weights=kept("flows", f"{CACHE}/raft_{{cycle}}.pt"),
+        # Never deleted: with these 21 MB, a deleted flow is estimated again without a finetuning.
+        weights=f"{CACHE}/raft_{{cycle}}.pt",
         loss=f"{CACHE}/raft_{{cycle}}.h5",
     log:
         f"{LOGS}/paper_finetune_raft.{{cycle}}.log",
@@ -18,10 +19,12 @@ rule paper_finetune_raft:
         f"{LOGS}/paper_finetune_raft.{{cycle}}.benchmark.tsv"
     wildcard_constraints:
         sequence=PAPER,
+    priority: in_order
     conda:
         TORCH_ENVIRONMENT
     threads: 4
     resources:
+        raft_slots=1,
         gpu=GPUS,
         mem_mb=training_mem_mb,
     params:
@@ -37,6 +40,8 @@ rule paper_estimate_flow:
     input:
         unpack(step_inputs("flow_{cycle}")),
         frames=result("frames"),
+        estimate=result("pose_0"),
+        keypoints=result("keypoints"),
     output:
         kept("flows", f"{CACHE}/flow_{{cycle}}.h5"),
     log:
@@ -47,14 +52,17 @@ rule paper_estimate_flow:
         sequence=PAPER,
         # Cycle 0, too.
         cycle=r"\d+",
+    priority: in_order
     conda:
         TORCH_ENVIRONMENT
     threads: 4
     resources:
+        raft_slots=1,
         gpu=GPUS,
         mem_mb=flow_mem_mb,
     params:
         settings=step_settings("flow_{cycle}"),
+        has_true_flow=lambda w: sequence(w).has_true_flow,
         content=content(step_inputs("flow_{cycle}")),
         code=code_digest("paper_estimate_flow.py"),
     script:

@@ -37,6 +37,7 @@ rule score_flow:
     wildcard_constraints:
         # Cycle 0, too.
         cycle=r"\d+",
+    priority: in_order
     conda:
         ENVIRONMENT
     params:
@@ -49,7 +50,8 @@ rule score_flow:
 rule make_tables:
     """Mean metrics of every sequence and cycle, of the data set, and for Human3.6M of every action."""
     input:
-        unpack(all_scores),
+        **dataset.score_files(),
+        check=data_check,
     output:
         # `update` keeps the old table if the job fails.
         csv=report(
@@ -79,14 +81,7 @@ rule make_tables:
     conda:
         ENVIRONMENT
     params:
-        dataset=DATASET,
-        sequences=SEQUENCES,
-        left_out=dataset.left_out,
-        recordings={
-            name: [item.get("subject") or "", item.get("action") or ""]
-            for name, item in dataset.sequences.items()
-            if item.get("subject") or item.get("action")
-        },
+        contents=dataset.describe_tables(),
         code=code_digest("make_tables.py"),
     script:
         "../scripts/make_tables.py"
@@ -95,8 +90,8 @@ rule make_tables:
 rule current_table:
     """The table of this config, at a path that is the same for all configs."""
     input:
-        # Another data set changes this path, so Snakemake runs the job again.
-        f"{TABLES}/table.csv",
+        # Another data set changes these paths, so Snakemake runs the job again.
+        multiext(f"{TABLES}/table", ".csv", ".md"),
     output:
         csv=update(f"{FOLDER}/table.csv"),
         md=update(f"{FOLDER}/table.md"),

@@ -735,6 +735,18 @@ $defs:
         minItems: 1
         title: Subjects
         type: array
+      actions:
+        anyOf:
+        - items:
+            pattern: ^(Directions|Discussion|Eating|Greeting|Phoning|Photo|Posing|Purchases|Sitting|SittingDown|Smoking|Waiting|WalkDog|Walking|WalkTogether)(
+              \d)?$
+            type: string
+          minItems: 1
+          type: array
+        - type: 'null'
+        default: null
+        description: actions to use, if not all. `Walking` selects each take, `Walking 1` only that one
+        title: Actions
       cameras:
         default:
         - '60457274'
@@ -767,7 +779,8 @@ $defs:
         type: boolean
       flows:
         default: true
-        description: the same for flows and finetuned weights
+        description: 'the same for flows and finetuned weights. `mode: paper` always keeps its frames
+          and weights, so that no later run repeats its first finetuning'
         title: Flows
         type: boolean
     title: Keep
@@ -886,6 +899,34 @@ $defs:
       energy:
         $ref: '#/$defs/EnergySettings'
     title: PoseSettings
+    type: object
+  Published:
+    additionalProperties: false
+    description: 'The paper''s results, which the table of `mode: paper` shows beside yours.'
+    properties:
+      mpjpe_mm:
+        anyOf:
+        - items:
+            exclusiveMinimum: 0
+            type: number
+          maxItems: 2
+          minItems: 2
+          type: array
+        - type: 'null'
+        default: null
+        description: 'the paper''s MPJPE before and after, for the table of `mode: paper`'
+        title: Mpjpe Mm
+      epe_px:
+        anyOf:
+        - items:
+            exclusiveMinimum: 0
+            type: number
+          type: array
+        - type: 'null'
+        default: null
+        description: its EPE in each cycle, from 0
+        title: Epe Px
+    title: Published
     type: object
   SequenceEntry:
     additionalProperties: false
@@ -1160,6 +1201,46 @@ $defs:
         title: Action
     title: SequenceEntry
     type: object
+  ThreeDpw:
+    additionalProperties: false
+    description: Where the files of 3DPW are, and which part is used.
+    properties:
+      folder:
+        default: data/3dpw
+        description: the folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)
+        pattern: ^[^{}]*[^{}/]$
+        title: Folder
+        type: string
+      split:
+        default: test
+        description: '`train`, `validation` or `test`'
+        enum:
+        - train
+        - validation
+        - test
+        title: Split
+        type: string
+      videos:
+        anyOf:
+        - items:
+            minLength: 1
+            type: string
+          minItems: 1
+          type: array
+        - type: 'null'
+        default: null
+        description: videos to use, if not all, such as `[flat_guitar_01]`
+        title: Videos
+      estimates:
+        anyOf:
+        - pattern: ^[^{}]*[^{}/]$
+          type: string
+        - type: 'null'
+        default: null
+        description: a folder with `<video>_<person>.npz` of another tool. `null` runs MediaPipe
+        title: Estimates
+    title: ThreeDpw
+    type: object
   Variant:
     additionalProperties: false
     description: The keys that a row of an ablation changes. They are validated with the whole config.
@@ -1332,7 +1413,7 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: one video, or a folder of images. Set this, `videos`, `sequences` or `human36m`
+    description: one video, or a folder of images. Set this, `videos`, `sequences`, `human36m` or `threedpw`
     title: Video
   videos:
     anyOf:
@@ -1406,6 +1487,16 @@ properties:
     description: '`true` leaves out sequences whose files are missing'
     title: Allow Missing
     type: boolean
+  allow_long_run:
+    default: false
+    description: '`true` starts a run that would take [more than a day on a CPU](../docs/cluster.md#the-cost-of-a-run)'
+    title: Allow Long Run
+    type: boolean
+  allow_full_disk:
+    default: false
+    description: '`true` starts a run that would not fit on the disk'
+    title: Allow Full Disk
+    type: boolean
   ablation:
     additionalProperties:
       $ref: '#/$defs/Variant'
@@ -1423,9 +1514,16 @@ properties:
     type: object
   keep:
     $ref: '#/$defs/Keep'
+  published:
+    $ref: '#/$defs/Published'
   human36m:
     anyOf:
     - $ref: '#/$defs/Human36m'
+    - type: 'null'
+    default: null
+  threedpw:
+    anyOf:
+    - $ref: '#/$defs/ThreeDpw'
     - type: 'null'
     default: null
 title: Config

@@ -1,7 +1,7 @@
 """Join the tables of all data sets in the results."""
 
 from jobs import job
-from flowpose.metrics.sequence_table import join_tables, write_table
+from flowpose.metrics.dataset_tables import join_runs
 
 with job(snakemake):
-    write_table(join_tables(snakemake.input), snakemake.output.csv, snakemake.output.md)
+    join_runs(snakemake.input, snakemake.output)

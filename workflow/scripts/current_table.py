@@ -1,7 +1,7 @@
 """Copy the table of this config to a path that is the same for all configs."""
 
 from jobs import job
-from flowpose.metrics.sequence_table import join_tables, write_table
+from flowpose.metrics.dataset_tables import copy_tables
 
 with job(snakemake):
-    write_table(join_tables(snakemake.input), snakemake.output.csv, snakemake.output.md)
+    copy_tables(snakemake.input, snakemake.output)

@@ -4,6 +4,7 @@ from jobs import get_device, job, progress
 from flowpose.flow.raft.weights import open_raft
 from flowpose.io.flow_file import write_flows
 from flowpose.io.frames_file import open_frames
+from flowpose.io.pose_file import read_first_estimate
 from flowpose.settings import FlowSettings
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
@@ -15,5 +16,9 @@ with (
     open_raft(flow, inputs.weights, device, snakemake.threads) as raft,
     open_frames(inputs.frames) as frames,
 ):
-    flows = progress(snakemake, "pair", len(frames) - 1)(paper_estimate_flow(frames, raft))
-    write_flows(snakemake.output[0], flows, provenance, lossless=True, device=raft.device)
+    first = read_first_estimate(inputs.estimate, inputs.keypoints)
+    flows = paper_estimate_flow(
+        frames, raft, first, exact_everywhere=snakemake.params.has_true_flow
+    )
+    bar = progress(snakemake, "pair", len(frames) - 1)
+    write_flows(snakemake.output[0], bar(flows), provenance, lossless=True, device=raft.device)

@@ -30,7 +30,8 @@ TRAINING = f"{RAFT} flow.raft.finetuning io.loss_file"
 MODULES = {
     "paper_finetune_raft": f"""{POSE_FILE} {FORWARD_PASS} {TRAINING} paper.adapt
         paper.estimate_flow""",
-    "paper_estimate_flow": f"{FLOW_FILE} {FORWARD_PASS} paper.estimate_flow",
+    "paper_estimate_flow": f"""{FLOW_FILE} {POSE_FILE} {FORWARD_PASS} paper.compact_flow
+        paper.estimate_flow""",
     "compile_raft": f"{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization io.hdf5",
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs

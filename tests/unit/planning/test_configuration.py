@@ -4,6 +4,7 @@ import copy
 from pathlib import Path
 
 import jsonschema
+import mini_3dpw
 import pytest
 import yaml
 from snakemake.utils import update_config
@@ -17,6 +18,7 @@ ROOT = Path(__file__).parents[3]
 # These are only added to others.
 ADDED_TO = {
     "ablation.yaml": "config.yaml",
+    "ablation_paper.yaml": "h36m.yaml",
     "h36m_lifter.yaml": "h36m.yaml",
     "h36m_ours.yaml": "h36m.yaml",
     "sintel_paper.yaml": "sintel.yaml",
@@ -44,7 +46,10 @@ def load(name):
 
 
 @pytest.mark.parametrize("name", sorted(path.name for path in ROOT.glob("config/*.yaml")))
-def test_configs_of_this_repository_fit_the_model_and_its_schema(name):
+def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path, monkeypatch):
+    # The sequences of 3DPW are listed from its labels.
+    monkeypatch.chdir(tmp_path)
+    mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
     assert Dataset(load(name)).variants
     schema = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
     jsonschema.validate(load(name), schema)
@@ -190,7 +195,7 @@ def test_datasets_that_cannot_be_folders_are_refused(config, name):
 
 @pytest.mark.parametrize("others", [{"human36m": {}}, {"video": "a.mp4"}])
 def test_only_one_thing_says_what_to_work_on(config, others):
-    (other,), sources = others, "video, videos, sequences, human36m"
+    (other,), sources = others, "video, videos, sequences, human36m, threedpw"
     both = "sequences and human36m" if other == "human36m" else f"{other} and sequences"
     assert problems(config | others) == [f"{both}: only one of {sources} may be set"]
     del config["sequences"]

@@ -18,6 +18,7 @@ def test_planning_needs_only_what_comes_with_snakemake():
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
     # An import of a module that is None fails.
     blocked = ["numpy", "pandas", "h5py", "PIL", "cv2", "torch", "jaxtyping", "tqdm", "filelock"]
+    blocked += ["av", "scipy"]
     code = f"import sys; sys.modules |= dict.fromkeys({blocked}); import {modules}"
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)
 

@@ -293,7 +293,7 @@ def estimate_flow(clip: Clip, raft: Raft | None = None) -> list[FlowResult]:
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
         with _open_raft(clip, raft) as loaded:
-            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded)]
+            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded, clip)]
     with _open_estimator(clip, clip.settings.flow, raft) as estimator:
         return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
 

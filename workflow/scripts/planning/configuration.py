@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import AfterValidator, Field, model_validator
 
 from flowpose._utils.validation import Model, expects, make_error
+from flowpose.datasets.h36m_names import ACTIVITIES
 from flowpose.errors import InputError, check
 from flowpose.settings import (
     DEFAULT_DOWNLOADS,
@@ -14,6 +15,7 @@ from flowpose.settings import (
     EstimateSettings,
     File,
     Folder,
+    Positive,
     Settings,
     SourceOf,
     Text,
@@ -66,6 +68,10 @@ Export = Literal[
     "comparison.mp4",
 ]
 Subject = Literal["S1", "S5", "S6", "S7", "S8", "S9", "S11"]
+Action = _matching(
+    rf"^({'|'.join(ACTIVITIES)})( \d)?$",
+    f"one of {', '.join(ACTIVITIES)}, with or without a number",
+)
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
 
 
@@ -95,7 +101,20 @@ class Keep(Model):
     """Which large files stay after a run."""
 
     frames: bool = key(True, "`false` deletes `frames.h5` and `crops.h5` after their last use")
-    flows: bool = key(True, "the same for flows and finetuned weights")
+    flows: bool = key(
+        True,
+        "the same for flows and finetuned weights. `mode: paper` always keeps its frames and "
+        "weights, so that no later run repeats its first finetuning",
+    )
+
+
+class Published(Model):
+    """The paper's results, which the table of `mode: paper` shows beside yours."""
+
+    mpjpe_mm: Annotated[list[Positive], Field(min_length=2, max_length=2)] | None = key(
+        None, "the paper's MPJPE before and after, for the table of `mode: paper`"
+    )
+    epe_px: list[Positive] | None = key(None, "its EPE in each cycle, from 0")
 
 
 class Human36m(Model):
@@ -117,9 +136,28 @@ class Human36m(Model):
         "dcpose_estimates_h36m", "folder of the keypoints; the same with the download `dcpose`"
     )
     subjects: Annotated[list[Subject], Field(min_length=1)] = key(["S9", "S11"], "subjects to use")
+    actions: Annotated[list[Action], Field(min_length=1)] | None = key(
+        None, "actions to use, if not all. `Walking` selects each take, `Walking 1` only that one"
+    )
     cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "cameras to use")
     without_shifted: bool = key(
         False, "`true` leaves out three recordings of S9 whose labels are shifted"
+    )
+
+
+class ThreeDpw(Model):
+    """Where the files of 3DPW are, and which part is used."""
+
+    folder: Folder = key(
+        "data/3dpw",
+        "the folder with `imageFiles` and `sequenceFiles` of [3DPW](../docs/benchmarks.md#3dpw)",
+    )
+    split: Literal["train", "validation", "test"] = key("test", "`train`, `validation` or `test`")
+    videos: Annotated[list[Text], Field(min_length=1)] | None = key(
+        None, "videos to use, if not all, such as `[flat_guitar_01]`"
+    )
+    estimates: Folder | None = key(
+        None, "a folder with `<video>_<person>.npz` of another tool. `null` runs MediaPipe"
     )
 
 
@@ -161,7 +199,9 @@ class Config(Settings):
 
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
     video: File | None = key(
-        None, "one video, or a folder of images. Set this, `videos`, `sequences` or `human36m`"
+        None,
+        "one video, or a folder of images. Set this, `videos`, `sequences`, `human36m` or "
+        "`threedpw`",
     )
     videos: File | None = key(None, "a folder of videos")
     # By now, a table has been replaced by its sequences.
@@ -181,10 +221,18 @@ class Config(Settings):
     )
     windows: Count = key(1, "number of jobs among which the flow of a long video is divided")
     allow_missing: bool = key(False, "`true` leaves out sequences whose files are missing")
+    allow_long_run: bool = key(
+        False,
+        "`true` starts a run that would take [more than a day on a CPU]"
+        "(../docs/cluster.md#the-cost-of-a-run)",
+    )
+    allow_full_disk: bool = key(False, "`true` starts a run that would not fit on the disk")
     ablation: dict[str, Variant] = key({}, "[variants to compare](#ablation)")
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
     keep: Keep = Field(default_factory=Keep)
+    published: Published = Field(default_factory=Published)
     human36m: Human36m | None = None
+    threedpw: ThreeDpw | None = None
 
     @classmethod
     def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
@@ -204,10 +252,14 @@ class Config(Settings):
         unused = super().find_unused_keys()
         if self.mode == "paper" and self.windows != 1:
             unused["windows"] = "no effect in mode: paper"
+        if self.threedpw and self.person != "largest":
+            unused["person"] = "no effect with threedpw, whose labels select the person"
         return unused
 
     def list_estimates(self) -> list[EstimateSettings]:
         """List the estimates of the sequences. Those of Human3.6M are not among them."""
+        if self.threedpw and not self.threedpw.estimates:
+            return [EstimateSettings()]
         return [
             entry.estimates if "estimates" in entry.model_fields_set else self.estimates
             for entry in self.sequences.values()
@@ -253,7 +305,8 @@ def parse_config(values: Mapping[str, Any]) -> Config:
     """
     config = Config.parse(spell_out(values))
     problem = f"one of {', '.join(SOURCES)} must be set"
-    check(config.sequences or config.human36m, "config", problem, "such as --config video=my.mp4")
+    has_videos = config.sequences or config.human36m or config.threedpw
+    check(has_videos, "config", problem, "such as --config video=my.mp4")
     problems = []
     for name, entry in config.sequences.items():
         own = entry.model_dump(exclude_unset=True)

@@ -9,13 +9,19 @@ from typing import Any
 
 from snakemake.io import ancient, local
 
-from flowpose.errors import InputError
+from flowpose.errors import InputError, check
 from flowpose.formats import Source, find_formats
 from flowpose.io.manifest import FOLDER_MANIFEST
 from flowpose.settings import DETECTOR, DOWNLOADS, Settings
 from planning.ablation import expand_variants
 from planning.given_files import digest_files, suggest_path, was_read
-from planning.human36m import find_missing_videos, human36m_sequences, locate_estimates
+from planning.human36m import (
+    find_missing_videos,
+    find_unknown_actions,
+    human36m_sequences,
+    locate_estimates,
+)
+from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 # The inputs of a sequence that have a format.
 KINDS = ("pose", "keypoints", "truth", "true_flow")
@@ -51,13 +57,14 @@ class Dataset:
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
         sequences: The keys that each sequence sets.
-        left_out: The sequences that are skipped, with the reason.
+        left_out: The sequences that the data set's protocol leaves out, with the reason.
+        missing: Those that `allow_missing` leaves out, with the reason.
     """
 
     def __init__(
         self, values: Mapping[str, Any], is_module: bool = False, has_storage: bool = False
     ) -> None:
-        self.is_module, self._has_storage = is_module, has_storage
+        self.is_module, self.has_storage = is_module, has_storage
         self.variants, self.ablation_rows = expand_variants(values)
         base = self.variants[""]
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
@@ -69,11 +76,16 @@ class Dataset:
             for name, entry in base.sequences.items()
         }
         self.left_out: dict[str, str] = {}
+        self.missing: dict[str, str] = {}
         self._settings: dict[tuple[str, str], Settings] = {}
         if base.human36m:
             locate_estimates(config, self.folder)
             self.sequences, self.left_out = human36m_sequences(
                 config["human36m"], labels=self.labels
+            )
+        if base.threedpw:
+            self.sequences = threedpw_sequences(
+                config["threedpw"], results=self.folder, cache=self.cache
             )
         if base.allow_missing:
             self._leave_out_missing()
@@ -202,11 +214,29 @@ class Dataset:
             "flows": [f"{cache}/flow_scores_{k}.h5" for cache in caches for k in cycles],
         }
 
+    def describe_tables(self) -> dict[str, Any]:
+        """List what the tables show apart from the scores: the fields of `TableContents`."""
+        config, published = self.config, self.config["published"]
+        by_column = {"mpjpe_mm": published["mpjpe_mm"], "epe_reference": published["epe_px"]}
+        return {
+            "dataset": config["dataset"],
+            "sequences": list(self.sequences),
+            "missing": self.missing,
+            "left_out": self.left_out,
+            "recordings": {
+                name: [entry.get("subject") or "", entry.get("action") or ""]
+                for name, entry in self.sequences.items()
+                if entry.get("subject") or entry.get("action")
+            },
+            "published": by_column if config["mode"] == "paper" else None,
+            "note": ABOUT_JOINTS if config["threedpw"] else "",
+        }
+
     def check_human36m(self) -> None:
         """Check that all files of Human3.6M exist which the workflow cannot download.
 
         Raises:
-            InputError: Files are missing. The message names all of them.
+            InputError: Files are missing, or an action has no video. The message names them all.
         """
         human36m = self.config["human36m"]
         missing = find_missing_videos(human36m)
@@ -224,22 +254,26 @@ class Dataset:
             raise InputError(
                 f"human36m: these files are missing in {Path.cwd()}:\n{listing}"
                 "README.md, Human3.6M, says how to get them. To use only a part of the data set, "
-                "set human36m.subjects, human36m.cameras or allow_missing."
+                "set human36m.subjects, human36m.actions, human36m.cameras or allow_missing."
             )
+        found = [entry["action"] for entry in self.sequences.values()]
+        unknown = ", ".join(find_unknown_actions(human36m, found))
+        problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
+        check(not unknown, "human36m.actions", problem, "take it out, or leave out its number")
 
     def _leave_out_missing(self) -> None:
-        """Move the sequences with missing files to `left_out`."""
+        """Move the sequences with missing files to `missing`."""
         for name, entry in list(self.sequences.items()):
             paths = [entry["video"], *self.source_files(name, *KINDS).values()]
             if missing := [
                 path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
             ]:
-                self.left_out[name] = f"{missing[0]}: no such file or folder"
+                self.missing[name] = f"{missing[0]}: no such file or folder"
                 del self.sequences[name]
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
-        may_exist = self._has_storage or self._is_generated(path)
+        may_exist = self.has_storage or self._is_generated(path)
         return not (may_exist or Path(path).exists() or was_read(path, results))
 
     def _is_generated(self, path: str) -> bool:

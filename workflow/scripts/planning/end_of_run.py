@@ -2,8 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Collection
-from contextlib import suppress
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -66,65 +65,39 @@ def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
     return "\n".join(["", *lines])
 
 
-def remove_partial_table(dataset: Dataset, jobs: Collection[Any]) -> None:
-    """Delete the partial table of an earlier run that failed, if the whole table is now current.
+def read_errors(jobs: Collection[Any], since: float) -> dict[Any, str]:
+    """Find out why jobs failed.
 
     Args:
-        dataset: The data set of the run.
-        jobs: All of Snakemake's jobs, after a success.
-    """
-    if any(f"{dataset.folder}/table.csv" in job.output for job in jobs):
-        for path in Path(dataset.folder).glob("partial_table.*"):
-            path.unlink()
-
-
-def describe_failure(dataset: Dataset, jobs: Collection[Any], since: float) -> str:
-    """Say why jobs failed. If only some sequences are complete, write a table of them.
-
-    Args:
-        dataset: The data set of the run.
         jobs: Snakemake's jobs that are not finished; some may not have begun.
         since: The start of the run, as `time.time()`.
 
     Returns:
+        The error of each job that has failed.
+    """
+    errors = {job: _read_error(Path(job.log[0]), since) for job in jobs if job.log}
+    return {job: error for job, error in errors.items() if error}
+
+
+def describe_failure(
+    errors: Mapping[Any, str], tables: Collection[Any], old: Collection[str]
+) -> str:
+    """Say why jobs failed, and where the tables of the other sequences are.
+
+    Args:
+        errors: The result of `read_errors`.
+        tables: The jobs whose tables were written from what has finished.
+        old: The tables that could not be written, and are those of an earlier run.
+
+    Returns:
         The message, with a line for each failed job.
     """
-    logs = sorted(log for job in jobs for log in job.log)
-    errors = {log: error for log in logs if (error := _read_error(Path(log), since))}
-    lines = [f"{log}: {error}" for log, error in errors.items()]
-    # With --sdm conda, Snakemake's own environment may lack the packages that write a table.
-    with suppress(ModuleNotFoundError):
-        # If these files exist, they are of earlier settings.
-        outdated = {path for job in jobs for path in job.output}
-        if table := _write_partial_table(dataset, outdated, errors):
-            lines.append(f"What is complete: {table}")
+    lines = sorted(f"{job.log[0]}: {error}" for job, error in errors.items())
+    if paths := [path for job in tables for path in job.output if path.endswith(".md")]:
+        lines.append(f"These tables have only the sequences that finished: {', '.join(paths)}")
+    if old:
+        lines.append(f"These tables are still those of an earlier run: {', '.join(old)}")
     return "\n".join(lines)
-
-
-def _write_partial_table(
-    dataset: Dataset, outdated: set[str], errors: dict[str, str]
-) -> str | None:
-    """Write a table of the complete sequences if others are not complete, and return its path."""
-    # These take half a second to load, and every job reads the Snakefile.
-    from flowpose.metrics.sequence import group_metric_files
-    from flowpose.metrics.sequence_table import build_table, write_table
-
-    folder, title = dataset.folder, dataset.config["dataset"]
-    metric_files = group_metric_files(list(dataset.sequences), **dataset.score_files())
-    complete, missing = {}, {}
-    for name, files in metric_files.items():
-        if outdated.isdisjoint([files.poses, *files.flows]):
-            complete[name] = files
-        else:
-            sequence_errors = (
-                error for log, error in errors.items() if log.startswith(f"{folder}/{name}/")
-            )
-            missing[name] = next(sequence_errors, "not finished")
-    if f"{folder}/table.csv" in outdated and complete and missing:
-        table = f"{folder}/partial_table"
-        write_table(build_table(title, complete, left_out=missing), f"{table}.csv", f"{table}.md")
-        return f"{table}.csv"
-    return None
 
 
 def _read_error(log: Path, since: float) -> str:

@@ -1,6 +1,6 @@
 """The sequences of Human3.6M, found by their videos."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -13,8 +13,12 @@ from flowpose.datasets.h36m_names import (
     UNLABELLED_RECORDINGS,
     split_video_name,
 )
-from flowpose.settings import DOWNLOADS
+from flowpose.settings import DOWNLOADS, FrameSettings
 from planning.given_files import was_read
+
+# METRO and the paper evaluate these sequences and frames.
+_TEST_SUBJECTS, _TEST_CAMERA, _N_TEST_SEQUENCES = {"S9", "S11"}, "60457274", 59
+_TEST_FRAMES = {"first": 1, "step": 5}
 
 
 def human36m_sequences(
@@ -38,7 +42,7 @@ def human36m_sequences(
         # Videos with names like _ALL.mp4 show all cameras in one image.
         for video in sorted(Path(human36m["folder"], subject, "Videos").glob("[!_]*.mp4")):
             action, camera = split_video_name(video)
-            if camera not in human36m["cameras"]:
+            if camera not in human36m["cameras"] or not _is_selected(action, human36m["actions"]):
                 continue
             has_several_cameras = len(human36m["cameras"]) > 1
             name = f"{subject} {action}" + (f" {camera}" if has_several_cameras else "")
@@ -66,6 +70,62 @@ def human36m_sequences(
                 | {"format": "human36m", "file": labels_3d, "file_2d": labels_2d, "camera": camera},
             }
     return sequences, left_out
+
+
+def _is_selected(action: str, actions: Collection[str] | None) -> bool:
+    """Whether a list names an action such as `Walking 1`, or its activity. None selects all."""
+    return actions is None or action in actions or action.partition(" ")[0] in actions
+
+
+def find_unknown_actions(human36m: Mapping[str, Any], found: Collection[str]) -> list[str]:
+    """Find the actions of a config that select no video.
+
+    Args:
+        human36m: This section of the config.
+        found: The actions of the sequences.
+    """
+    return [
+        name
+        for name in human36m["actions"] or ()
+        if not any(_is_selected(action, [name]) for action in found)
+    ]
+
+
+def compare_with_test_set(
+    human36m: Mapping[str, Any], frames: FrameSettings, n_sequences: int
+) -> str:
+    """Say why the first estimates need not have the errors that METRO's authors have published.
+
+    Args:
+        human36m: This section of the config.
+        frames: Which frames are used.
+        n_sequences: The number of sequences.
+
+    Returns:
+        The reason. It is empty for METRO's estimates on the complete test set.
+    """
+    if not human36m["metro"]:
+        return "the poses are not METRO's"
+    if set(human36m["subjects"]) != _TEST_SUBJECTS or human36m["cameras"] != [_TEST_CAMERA]:
+        return f"that has S9 and S11, and camera {_TEST_CAMERA}"
+    if n_sequences != _N_TEST_SEQUENCES:
+        return f"that has {_N_TEST_SEQUENCES} sequences, and here are {n_sequences}"
+    if frames.model_dump(exclude_none=True, exclude={"width", "max_side"}) != _TEST_FRAMES:
+        return "that has every fifth frame of the whole videos"
+    return ""
+
+
+def recall_warnings(check: str) -> list[str]:
+    """Read the warnings of an earlier check, which are its bold lines.
+
+    Args:
+        check: The path of check.md.
+
+    Returns:
+        Each warning after that path. There are none if the file is not on this disk.
+    """
+    lines = Path(check).read_text(encoding="utf-8").splitlines() if Path(check).exists() else []
+    return [f"{check}: {line.strip('*')}" for line in lines if line.startswith("**")]
 
 
 def locate_estimates(config: dict[str, Any], results: str) -> None:

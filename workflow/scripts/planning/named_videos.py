@@ -14,7 +14,7 @@ from flowpose.io.video.file_names import is_image_file, natural_sort_key
 from planning.given_files import VIDEO_SUFFIXES, suggest_path
 
 # A config has one of these.
-SOURCES = ("video", "videos", "sequences", "human36m")
+SOURCES = ("video", "videos", "sequences", "human36m", "threedpw")
 
 
 def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
@@ -32,7 +32,7 @@ def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
     """
     sources = [key for key in SOURCES[:3] if config.get(key)]
     # `human36m: {}` is valid: all its keys have defaults.
-    sources += ["human36m"] if config.get("human36m") is not None else []
+    sources += [key for key in SOURCES[3:] if config.get(key) is not None]
     problem = f"only one of {', '.join(SOURCES)} may be set"
     check(len(sources) < 2, " and ".join(sources), problem)
     readers = {

@@ -1,46 +1,131 @@
-"""All tables of a data set: by sequence, by cycle, and for Human3.6M by action."""
+"""The tables of a data set. The rules write them, and so does a failed run, from what finished."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
 
 from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
-from flowpose.metrics.sequence import MetricFiles
-from flowpose.metrics.sequence_table import build_table, write_table
+from flowpose.io.atomic import write_text
+from flowpose.io.tables import mark_incomplete, read_missing
+from flowpose.metrics.sequence import group_metric_files
+from flowpose.metrics.sequence_table import build_table, join_tables, write_table
 from flowpose.metrics.summary_tables import (
     build_ablation_table,
     build_action_table,
     list_cycles,
+    list_variants,
     write_ablation_table,
     write_action_table,
 )
 
 
+@dataclass(frozen=True)
+class TableContents:
+    """What the tables of a data set show, apart from the scores.
+
+    Attributes:
+        dataset: Its name.
+        sequences: The names of the sequences that have scores.
+        missing: Why each sequence that should have scores has none. Each table names them first.
+        left_out: Why other sequences do not belong to the experiment.
+        recordings: The subject and the action of the sequences that have them.
+        published: The paper's numbers, for its method; see `build_table`.
+        note: What a reader has to know about the errors.
+    """
+
+    dataset: str
+    sequences: Sequence[str]
+    missing: Mapping[str, str] = field(default_factory=dict)
+    left_out: Mapping[str, str] = field(default_factory=dict)
+    recordings: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    published: Mapping[str, Sequence[float] | None] | None = None
+    note: str = ""
+
+
 def make_tables(
-    dataset: str,
-    files: Mapping[str, MetricFiles],
-    *,
-    table: Sequence[File],
-    summary: Sequence[File],
-    by_action: Sequence[File],
-    left_out: Mapping[str, str],
-    recordings: Mapping[str, tuple[str, str]],
+    contents: TableContents, poses: Sequence[str], flows: Sequence[str], paths: Sequence[File]
 ) -> None:
-    """Write the tables of a data set.
+    """Write the means of each sequence and cycle, of each cycle, and perhaps of each action.
 
     Args:
-        dataset: Its name.
-        files: The scores of each sequence, by its name.
-        table: The CSV and the Markdown file for the means of each sequence and cycle.
-        summary: The CSV, Markdown and LaTeX file for the means of each cycle, with intervals.
-        by_action: The same for the means of each action of Human3.6M; or no files.
-        left_out: For each sequence without scores, the reason.
-        recordings: The subject and the action of the sequences that have them.
+        contents: The sequences, and what else the tables show.
+        poses: The pose_scores.h5 of each sequence.
+        flows: The flow_scores_k.h5 of all cycles of the first sequence, then of the second, etc.
+        paths: table.csv and table.md; summary.csv, .md and .tex; and for Human3.6M by_action.csv,
+            .md and .tex.
 
     Raises:
         InputError: There are no sequences, or a file is missing or damaged.
     """
-    write_table(build_table(dataset, files, left_out=left_out, recordings=recordings), *table)
-    write_ablation_table(build_ablation_table(list_cycles(files)), dataset, summary, "Summary")
+    csv, markdown = paths[:2]
+    summary, by_action = paths[2:5], paths[5:]
+    dataset, files = contents.dataset, group_metric_files(contents.sequences, poses, flows)
+    table = build_table(
+        dataset,
+        files,
+        left_out={**contents.left_out, **contents.missing},
+        recordings=contents.recordings,
+        published=contents.published,
+    )
+    write_table(table, csv, markdown, contents.note)
+    cycles = build_ablation_table(list_cycles(files))
+    write_ablation_table(cycles, dataset, summary, "Summary", contents.note)
     if by_action:
-        activities = {name: get_activity(action) for name, (_, action) in recordings.items()}
+        activities = {name: get_activity(contents.recordings[name][1]) for name in files}
         write_action_table(build_action_table(files, activities, ACTIVITIES), dataset, by_action)
+    mark_incomplete(paths, contents.missing)
+
+
+def make_ablation_tables(
+    contents: TableContents,
+    rows: Sequence[Mapping[str, Any]],
+    poses: Sequence[File],
+    flows: Sequence[File],
+    paths: Sequence[File],
+) -> None:
+    """Write the means of the variants of an ablation, and their differences.
+
+    Args:
+        contents: The sequences, and what else the tables show.
+        rows: The variants; see `list_variants`.
+        poses: Their pose_scores.h5, in the order that `list_variants` takes.
+        flows: The same for their flow_scores_k.h5.
+        paths: The CSV, the Markdown and the LaTeX file to write.
+
+    Raises:
+        InputError: A file is missing or damaged, or no metric has a value.
+    """
+    table = build_ablation_table(list_variants(rows, contents.sequences, poses, flows))
+    write_ablation_table(table, contents.dataset, paths, note=contents.note)
+    mark_incomplete(paths, contents.missing)
+
+
+def copy_tables(sources: Sequence[File], paths: Sequence[File]) -> None:
+    """Copy tables, so that no reader sees half of one.
+
+    Args:
+        sources: The files to read.
+        paths: The file to write for each.
+    """
+    for source, path in zip(sources, paths, strict=True):
+        write_text(path, Path(source).read_text(encoding="utf-8"))
+
+
+def join_runs(sources: Sequence[File], paths: Sequence[File]) -> None:
+    """Write the tables of several data sets as one.
+
+    Args:
+        sources: The table.csv of each, in a folder that has its name.
+        paths: The CSV and the Markdown file to write.
+
+    Raises:
+        InputError: A file is missing, or is not such a table.
+    """
+    csv, markdown = paths
+    write_table(join_tables(sources), csv, markdown)
+    missing = [
+        f"{Path(path).parent.name}/{name}" for path in sources for name in read_missing(path)
+    ]
+    mark_incomplete(paths, missing)

@@ -3,16 +3,19 @@
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 
+import numpy as np
 import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import format_markdown_table, write_csv
+from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import REPAIR_FLAGS
 from flowpose.metrics.sequence import (
     METRICS,
     MetricFiles,
+    SequenceMetrics,
     read_sequence_metrics,
     select_table_metrics,
 )
@@ -34,6 +37,13 @@ _COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *_COLUMN_DESCRI
 _TEXT_COLUMNS = ("dataset", "sequence", "subject", "action", "missing")
 # table.md begins with the means of these metrics.
 _MAIN_COLUMNS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
+# The rows for the numbers that the authors' code prints. No sequence can have such a name.
+POOLED = "(all frames)"
+PUBLISHED = "(published)"
+_ABOUT_POOLED = (
+    "As the authors' code prints them: means over all frames, and the EPE with their count "
+    "(docs/paper.md, 9 and 10). The paper's own numbers come from the key `published`."
+)
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
     "and the last pose that was refined by then.",
@@ -46,6 +56,7 @@ def build_table(
     *,
     left_out: Mapping[str, str] = MappingProxyType({}),
     recordings: Mapping[str, tuple[str, str]] = MappingProxyType({}),
+    published: Mapping[str, Sequence[float] | None] | None = None,
 ) -> pd.DataFrame:
     """Tabulate the mean of each metric for every sequence and cycle.
 
@@ -54,6 +65,9 @@ def build_table(
         files: The files of each sequence, by its name.
         left_out: For each sequence without files, the reason.
         recordings: The subject and the action of the sequences that have them.
+        published: For the paper's method, its published `mpjpe_mm` and `epe_reference` in each
+            cycle, as far as they are known. The table then begins with the means over all frames,
+            and with these numbers. None for our method.
 
     Returns:
         A row for each sequence and cycle, one for each sequence that is left out, and for each
@@ -63,7 +77,8 @@ def build_table(
         InputError: There are no sequences, or a file is missing or damaged.
     """
     check(files, dataset, "no sequences", "are the videos where the config says?")
-    table = pd.DataFrame([row for name in files for row in _read_rows(name, files[name])])
+    metrics = {name: read_sequence_metrics(files[name]) for name in files}
+    table = pd.DataFrame([row for name in files for row in _list_rows(name, metrics[name])])
     shown = select_table_metrics({metric.name: table[metric.name].notna() for metric in METRICS})
     hidden_columns = [metric.name for metric in METRICS if metric not in shown]
 
@@ -72,7 +87,8 @@ def build_table(
     missing = pd.DataFrame(
         {"sequence": name, "missing": reason} for name, reason in left_out.items()
     )
-    table = pd.concat([table, missing, means], ignore_index=True).assign(dataset=dataset)
+    lead = pd.DataFrame([] if published is None else _list_paper_rows(metrics, published))
+    table = pd.concat([lead, table, missing, means], ignore_index=True).assign(dataset=dataset)
     if recordings:
         names = table["sequence"]
         table[["subject", "action"]] = [recordings.get(name, ("", "")) for name in names]
@@ -103,25 +119,31 @@ def join_tables(paths: Sequence[File]) -> pd.DataFrame:
     return _tidy(pd.concat(tables, ignore_index=True).replace({"missing": {"": None}}))
 
 
-def write_table(table: pd.DataFrame, csv: File, markdown: File) -> None:
+def write_table(table: pd.DataFrame, csv: File, markdown: File, note: str = "") -> None:
     """Write a table as CSV and as Markdown.
 
-    The Markdown begins with the means of the main errors, if there is ground truth. A section with
-    all columns follows for each data set.
+    If there is ground truth, the Markdown begins with the numbers that the authors' code prints,
+    for their method, and with the means of the main errors. A section with all columns follows for
+    each data set.
 
     Args:
         table: The result of `build_table` or `join_tables`.
         csv: The CSV file to write.
         markdown: The Markdown file to write.
+        note: What a reader has to know about the main errors.
     """
     write_csv(table, csv)
     sections = []
+    is_lead = table["sequence"].isin([POOLED, PUBLISHED])
+    if is_lead.any():
+        numbers = _format_paper_numbers(table[is_lead])
+        sections.append(f"# The authors' numbers\n\n{numbers}\n\n{_ABOUT_POOLED}\n")
+    table = table[~is_lead]
     if main_columns := [name for name in _MAIN_COLUMNS if name in table]:
         means = table[table["sequence"] == "mean"].dropna(subset=main_columns, how="all")
         summary = _format_rows(means[["dataset", "cycle", *main_columns]])
-        sections.append(
-            f"# Main errors\n\nMeans over the sequences; lower is better.\n\n{summary}\n"
-        )
+        about = f"Means over the sequences; lower is better. {note}".strip()
+        sections.append(f"# Main errors\n\n{about}\n\n{summary}\n")
     for dataset, rows in table.groupby("dataset", sort=False):
         # The names of the sequences contain the subject and the action.
         rows = rows.drop(columns=["dataset", "subject", "action"], errors="ignore")
@@ -134,9 +156,8 @@ def write_table(table: pd.DataFrame, csv: File, markdown: File) -> None:
     write_text(markdown, "\n".join((*sections, *_ABOUT_CYCLES, "", *notes)) + "\n")
 
 
-def _read_rows(sequence: str, files: MetricFiles) -> list[dict[str, object]]:
-    """Read the counts of frames and the means of the metrics, as a row for each cycle."""
-    metrics = read_sequence_metrics(files)
+def _list_rows(sequence: str, metrics: SequenceMetrics) -> list[dict[str, object]]:
+    """List the counts of frames and the means of the metrics, as a row for each cycle."""
     rows = []
     for k, cycle in enumerate(metrics.by_cycle()):
         row: dict[str, object] = {"sequence": sequence, "cycle": k, "n_frames": len(metrics.scored)}
@@ -147,6 +168,36 @@ def _read_rows(sequence: str, files: MetricFiles) -> list[dict[str, object]]:
         row |= {name: values.mean() for name, values in cycle.items()}
         rows.append(row)
     return rows
+
+
+def _list_paper_rows(
+    metrics: Mapping[str, SequenceMetrics], published: Mapping[str, Sequence[float] | None]
+) -> list[dict[str, object]]:
+    """List the means over all frames in each cycle, then the published numbers; none without."""
+    pooled: list[dict[str, object]] = []
+    for k, cycle in enumerate(zip(*(item.by_cycle() for item in metrics.values()), strict=True)):
+        means = {
+            name: MetricValues(np.concatenate([item[name].values for item in cycle], None)).mean()
+            for name in ("mpjpe_mm", "epe_reference")
+        }
+        if np.isfinite(list(means.values())).any():
+            pooled.append({"sequence": POOLED, "cycle": k, **means})
+    known = pd.DataFrame({name: pd.Series(values) for name, values in published.items() if values})
+    rows = [{"sequence": PUBLISHED, "cycle": k, **row} for k, row in known.iterrows()]
+    return pooled + rows if pooled else []
+
+
+def _format_paper_numbers(table: pd.DataFrame) -> str:
+    """Format the rows of `_list_paper_rows` as Markdown, with one line for all cycles."""
+    table = table.reindex(columns=["dataset", "sequence", "cycle", "mpjpe_mm", "epe_reference"])
+    lines = []
+    for (dataset, kind), rows in table.groupby(["dataset", "sequence"], sort=False):
+        line = {"dataset": f"{dataset}, published" if kind == PUBLISHED else dataset}
+        mpjpe, epe = (rows.set_index("cycle")[name].dropna() for name in table.columns[-2:])
+        for k, value in mpjpe.items():
+            line[f"MPJPE {'after' if k else 'before'} (mm)"] = f"{value:.2f}"
+        lines.append(line | {f"EPE, cycle {k} (px)": f"{value:.3f}" for k, value in epe.items()})
+    return format_markdown_table(pd.DataFrame(lines).fillna(""), 1)
 
 
 def _tidy(table: pd.DataFrame) -> pd.DataFrame:

@@ -219,7 +219,11 @@ def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
 
 
 def write_ablation_table(
-    table: pd.DataFrame, dataset: str, paths: Sequence[File], title: str = "Ablation"
+    table: pd.DataFrame,
+    dataset: str,
+    paths: Sequence[File],
+    title: str = "Ablation",
+    note: str = "",
 ) -> None:
     """Write the table of variants. Markdown and LaTeX get means and differences as two tables.
 
@@ -228,6 +232,7 @@ def write_ablation_table(
         dataset: The name of the data set, for the captions.
         paths: The CSV, the Markdown and the LaTeX file to write.
         title: The first word of the heading and of the LaTeX labels.
+        note: What a reader has to know about the means. It is added to their caption.
     """
     csv, markdown, latex = paths
     write_csv(table, csv)
@@ -236,8 +241,8 @@ def write_ablation_table(
     source = f"{dataset}, flowpose {__version__}, {n_sequences} {noun}, {n_frames} frames"
     means_caption = (
         f"{source}: mean over sequences ± half the width of its 95 % interval. "
-        "The best value is bold."
-    )
+        f"The best value is bold. {note}"
+    ).strip()
     if not any(name in table for name in _WITH_TRUTH):
         means_caption += " Without ground truth, the metrics say only how plausible the poses are."
     differences_caption = (

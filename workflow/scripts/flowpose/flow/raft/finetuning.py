@@ -2,6 +2,7 @@
 
 import json
 import logging
+import os
 import tempfile
 import zipfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -119,7 +120,9 @@ def resumable_training(
     file = CheckpointFile(output, asdict(provenance) | {"hardware": hardware})
     if checkpoint := file.read():
         logging.warning("continues after step %d, where it was interrupted", len(checkpoint.losses))
-    yield TrainingOptions(checkpoint, file.write, progress, output, memory_mb)
+    # On a cluster, many jobs run at once, and each node has a disk of its own for such files.
+    beside = None if "SLURM_JOB_ID" in os.environ else output
+    yield TrainingOptions(checkpoint, file.write, progress, beside, memory_mb)
     file.path.unlink(missing_ok=True)
 
 

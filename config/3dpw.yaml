@@ -1,0 +1,17 @@
+# flowpose's own method on the test set of 3DPW. Unzip the data set in data/3dpw, then
+#     snakemake --cores 2 results/table.csv --configfile config/3dpw.yaml
+# The errors are those of SMPL's joints, which published tables do not use. No real file of 3DPW has been tried.
+# docs/benchmarks.md explains both, and config/README.md all keys.
+dataset: 3dpw
+# As for an own video: MediaPipe finds the people, and the frames follow the person.
+preset: video
+exports: [table.csv]
+
+threedpw:
+  folder: data/3dpw
+  split: test
+
+# Every image.
+fps: 30
+# RAFT estimates the flow on the person. This needs no GPU.
+flow: {crop_model: raft_large}

@@ -1,0 +1,143 @@
+"""A run says what it costs, and does not start if that is too much."""
+
+import os
+import re
+from pathlib import Path
+
+import av
+import numpy as np
+import pytest
+import yaml
+from toy import ROOT, Project, copy_sources
+
+from flowpose.datasets.h36m_names import ACTIVITIES
+
+# Human3.6M's test set has 59 sequences with 27,100 pairs. The longest has about 1,200.
+N_PAIRS, LONGEST_PAIRS = 27_100, 1_174
+PAPER = ["config/h36m.yaml"]
+KEEP_NOTHING = "keep={frames: false, flows: false}"
+
+
+def write_long_video(path: Path, n_pairs: int) -> None:
+    """Write a video of Human3.6M's size by repeating one encoded frame."""
+    with av.open(path, "w") as container:
+        stream = container.add_stream("libx264", rate=50, width=1000, height=1002)
+        frame = av.VideoFrame.from_ndarray(np.zeros((1002, 1000, 3), np.uint8))
+        (packet,) = [*stream.encode(frame), *stream.encode()]
+        for n in range(5 * n_pairs + 2):
+            copy = av.Packet(bytes(packet))
+            copy.stream, copy.time_base, copy.pts, copy.dts = stream, packet.time_base, n, n
+            copy.duration, copy.is_keyframe = 1, True
+            container.mux(copy)
+
+
+@pytest.fixture(scope="module")
+def h36m(tmp_path_factory) -> Project:
+    """The test set with videos of the real lengths. Its other files are empty."""
+    folder = tmp_path_factory.mktemp("cost") / "project"
+    copy_sources(folder)
+    write_long_video(folder / "long.mp4", LONGEST_PAIRS)
+    write_long_video(folder / "short.mp4", (N_PAIRS - LONGEST_PAIRS) // 58)
+    for subject in ("S9", "S11"):
+        (videos := folder / "data" / "h36m" / subject / "Videos").mkdir(parents=True)
+        for action in (name + take for name in ACTIVITIES for take in ("", " 1")):
+            video = "long.mp4" if (subject, action) == ("S9", "Discussion 1") else "short.mp4"
+            os.link(folder / video, videos / f"{action}.60457274.mp4")
+    for name in ("data_3d_h36m.npz", "data_2d_h36m_gt.npz"):
+        (folder / "data" / "h36m" / name).touch()
+    return Project(folder, PAPER)
+
+
+def read_cost(text: str) -> tuple[int, float]:
+    """The training steps and the bytes that a run has announced."""
+    steps = re.search(r"([\d,]+) training steps", text)
+    disk = re.search(r"Disk: about ([\d,.]+) ([MG])B at the peak, and [\d,.]+ .B are free", text)
+    assert steps and disk, text
+    n_bytes = float(disk[1].replace(",", "")) * {"M": 1e6, "G": 1e9}[disk[2]]
+    return int(steps[1].replace(",", "")), n_bytes
+
+
+def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m):
+    both_cores = ["--set-threads", "paper_finetune_raft=2"]
+    run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
+    steps, n_bytes = read_cost(run.text)
+    assert "Work: 59 sequences, 27,100 pairs of frames" in run.text
+    assert steps == 2 * 8 * N_PAIRS and 70e9 < n_bytes < 100e9
+    assert not run.ok and not run.jobs() and not list(h36m.folder.glob("results/**/*.*"))
+    assert re.search(r"would take about [\d,]+ hours \(\d{3} days\).*allow_long_run=true", run.text)
+    # The README has the same figures.
+    readme = " ".join((ROOT / "README.md").read_text().split())
+    assert f"{round(steps, -3):,} training steps" in readme and f"{n_bytes / 1e9:.0f} GB" in readme
+
+
+def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
+    run = h36m.snakemake("--dry-run", "--quiet", "rules", "--config", "device=cuda", KEEP_NOTHING)
+    assert run.ok and 10e9 < read_cost(run.text)[1] < 20e9
+    assert "the first job of paper_finetune_raft will tell" in run.text
+    assert "allow_long_run" not in run.text
+
+
+def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
+    """Each of five rows repeats the second finetuning. The row with one cycle needs none."""
+    project = Project(h36m.folder, [*PAPER, "config/ablation_paper.yaml"])
+    planned = project.planned(
+        "--config", "human36m={actions: [Sitting, Photo 1]}", target="ablation"
+    )
+    n = 6
+    assert planned["extract_frames"] == planned["assemble_estimates"] == n
+    assert planned["paper_finetune_raft"] == n * (2 + 5)
+    assert planned["paper_estimate_flow"] == n * (3 + 5) and planned["check_data"] == 1
+
+
+def test_an_action_without_a_video_is_named(h36m):
+    run = h36m.snakemake("--dry-run", "--config", "human36m={actions: [Walking 3]}")
+    assert not run.ok and "human36m.actions: no video of S9 or S11 with labels shows" in run.text
+
+
+def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
+    """The first flow of 4 pairs and 5 frames, of 10 terapixels each."""
+    target = "results/toy/right/flow_0.h5"
+    huge = ["--config", "frames={width: 3000000}", "allow_long_run=true"]
+    run = project.snakemake(*huge, target=target)
+    assert not run.ok and not run.jobs() and (project.folder / target).exists()
+    assert re.search(r"needs about [\d,.]+ GB in results/toy, .*allow_full_disk=true", run.text)
+    assert "allow_full_disk" in project.snakemake("--dry-run", *huge, target=target).text
+    allowed = project.snakemake("--dry-run", *huge, "allow_full_disk=true", target=target)
+    assert read_cost(allowed.text)[1] > 1e13 and "To start it anyway" not in allowed.text
+
+
+def test_windows_let_many_cores_share_one_long_video(h36m):
+    part = ["human36m={subjects: [S9], actions: [Discussion 1]}", "device=cpu", "windows=16"]
+    ours = Project(h36m.folder, [*PAPER, "config/h36m_ours.yaml"])
+    texts = [ours.snakemake("-n", "--cores", n, "--config", *part).text for n in ("2", "16")]
+    few, many = (int(re.search(r"Time: about (\d+) minutes", text)[1]) for text in texts)
+    assert few / many == pytest.approx(8, rel=0.1)
+
+
+def test_a_finished_run_costs_nothing(project):
+    assert "Disk:" not in project.snakemake("--dry-run", "--forcerun", "make_tables").text
+
+
+@pytest.mark.slow
+def test_real_files_are_as_large_as_announced(tmp_path, downloads):
+    """RAFT on a real video, with a megapixel and a person of 460 px, as in Human3.6M."""
+    project = Project(tmp_path / "project")
+    copy_sources(project.folder)
+    demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())["sequences"]["cam01"]
+    weights = downloads("resources/downloads/raft-sintel/raft-sintel.pth")
+    sequence = demo | {"video": str(downloads(demo["video"])), "crop": None}
+    frames = {"first": 0, "step": 6, "count": 3, "width": 750}
+    config = {"dataset": "real", "mode": "paper", "device": "cpu", "frames": frames}
+    project.write_config(config | {"sequences": {"a": sequence}, "flow": {"weights": str(weights)}})
+    run = project.snakemake(target="results/real/a/flow_0.h5")
+    assert run.ok, run.text
+    frame, flow = (
+        (project.folder / f"results/real/a/{name}.h5").stat().st_size / n
+        for name, n in (("frames", 3), ("flow_0", 2))
+    )
+    # The announcement is rounded to whole MB.
+    assert read_cost(run.text)[1] == pytest.approx(3 * frame + 2 * flow, abs=0.5e6)
+    lasting = N_PAIRS * frame + 2 * 59 * weights.stat().st_size
+    scratch = LONGEST_PAIRS * 1002 * 1000 * 2 * 4
+    assert lasting + scratch + 3 * N_PAIRS * flow == pytest.approx(87e9, rel=0.13)
+    assert lasting + scratch + 3 * LONGEST_PAIRS * flow < 20e9

@@ -1,0 +1,91 @@
+"""config/3dpw.yaml runs on a miniature in the format of 3DPW."""
+
+import mini_3dpw as mini
+import numpy as np
+import pandas as pd
+import pytest
+from test_people_rule import use_spots
+from toy import TABLE, Project, copy_sources
+
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.io.frames_file import read_header
+
+CONFIGS = ["config/3dpw.yaml", "config/toy.yaml"]
+# The x and the side of each labelled person's spot. A bystander is larger than both.
+COUPLE, BYSTANDER = [(380, 10), (60, 12)], (220, 14)
+WITHOUT_RAFT = {"flow": {"crop_model": "dis"}, "frames": {"max_side": 96}}
+
+
+@pytest.fixture(scope="module")
+def couple(tmp_path_factory):
+    """A video with two labelled people, and one whose labels are cut off."""
+    project = Project(tmp_path_factory.mktemp("threedpw") / "project", CONFIGS)
+    copy_sources(project.folder)
+    use_spots(project)
+    data = project.folder / "data" / "3dpw"
+    mini.write_video(data, "downtown_arguing_00", COUPLE, [BYSTANDER])
+    mini.write_video(data, "flat_guitar_01", COUPLE[:1], [])
+    labels = data / "sequenceFiles" / "test" / "flat_guitar_01.pkl"
+    labels.write_bytes(labels.read_bytes()[:5000])
+    # The real data set also has images without labels.
+    (data / "imageFiles" / "downtown_cafe_01").mkdir()
+    project.write_config(WITHOUT_RAFT)
+    return project, project.snakemake()
+
+
+def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple):
+    project, run = couple
+    assert run.jobs()["find_people"] == 2 and run.jobs()["refine_pose"] == 2, run.text
+    table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"]).sort_index()
+    for name in ("downtown_arguing_00_0", "downtown_arguing_00_1"):
+        first = table.loc[name, 0]
+        assert (first["n_frames"], first["n_scored"]) == (40, 40 - len(mini.INVALID))
+        # Another person would be hundreds of px away.
+        assert first["error_2d_px" if "error_2d_px" in table else "motion_px"] < 2
+        assert first["pa_mpjpe_mm"] < 1
+    for person_id, (x, side) in enumerate(COUPLE):
+        header = read_header(
+            project.folder / f"results/3dpw/downtown_arguing_00_{person_id}/cache/pose_0.h5"
+        )
+        assert header.video.intrinsics == (300, 301, 240, 120) and header.fps == pytest.approx(30)
+        left, _, width, _ = header.view.at(0).crop
+        assert left < x < left + width and width < 12 * side
+
+
+def test_the_tables_say_which_joints_they_have_and_what_is_missing(couple):
+    project, run = couple
+    assert not run.ok and "flat_guitar_01.pkl: not a readable pickle file" in run.text
+    for name in ("table.md", "3dpw/summary.md", "3dpw/summary.tex"):
+        text = (project.folder / "results" / name).read_text()
+        assert "without flat_guitar_01_0" in text.partition("\n")[0] and "14 of SMPL's own" in text
+
+
+def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
+    project = couple[0].copy(tmp_path / "project")
+    project.configfile = CONFIGS
+    (project.folder / "mine").mkdir()
+    for person_id, person in enumerate(COUPLE):
+        joints = mini.make_joints(*person)
+        pixels = ((joints / joints[..., 2:]) @ mini.INTRINSICS.T)[..., :2]
+        joints[:, METRO_14.index["head"], 2] += 0.14
+        path = project.folder / f"mine/downtown_arguing_00_{person_id}.npz"
+        np.savez(path, joints=METRO_14.joints, joints_2d=pixels, joints_3d=joints)
+    part = {"estimates": "mine", "videos": ["downtown_arguing_00"]}
+    project.write_config({"dataset": "mine", "threedpw": part, "cycles": 0} | WITHOUT_RAFT)
+    run = project.snakemake()
+    assert run.ok and "find_people" not in run.jobs(), run.text
+    table = pd.read_csv(project.folder / TABLE)
+    assert table["mpjpe_mm"].tolist() == pytest.approx([10] * 3, abs=0.1)
+
+
+@pytest.mark.parametrize(
+    ("key", "message"),
+    [
+        ("threedpw={split: train}", "data/3dpw/sequenceFiles/train: no .pkl files in"),
+        ("threedpw={videos: [flat]}", "has no flat, but downtown_arguing_00, flat_guitar_01"),
+        ("person=2", "person: no effect with threedpw"),
+    ],
+)
+def test_a_wrong_key_is_named(couple, key, message):
+    run = couple[0].snakemake("--dry-run", "--config", key)
+    assert not run.ok and message in run.text, run.text

@@ -1,0 +1,20 @@
+"""Score the first estimates of all sequences, and compare them with METRO's published result."""
+
+from jobs import get_source, job, progress
+from flowpose.metrics.check_table import write_check
+from flowpose.settings import VideoSettings
+from flowpose.stages.check_data import SequenceFiles, check_data
+
+with job(snakemake):
+    params = snakemake.params
+    sequences = {
+        name: SequenceFiles(
+            snakemake.input.videos[n],
+            *(get_source(snakemake, f"{kind}{n}") for kind in ("pose", "keypoints", "truth")),
+            VideoSettings(**settings),
+            calibrated_size,
+        )
+        for n, (name, settings, calibrated_size) in enumerate(params.sequences)
+    }
+    scores, errors = check_data(sequences, snakemake.threads, progress(snakemake, "sequence"))
+    write_check(snakemake.output, scores, params.missing | errors, params.difference)

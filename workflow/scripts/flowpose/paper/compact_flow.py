@@ -1,0 +1,51 @@
+"""Rounding the flow far from the person, so that its file takes a seventh of the disk.
+
+The pose and the scores read the flow only at joints and limbs. There, it keeps every bit.
+"""
+
+from collections.abc import Iterable, Iterator
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Flow, Mask
+from flowpose.geometry.vectors import is_finite, person_height
+from flowpose.types.first_estimate import FirstEstimate
+
+# A power of two, so the last bits of each number become zeros, which HDF5's filters remove.
+_STEP_PX = 1 / 32
+# The flow is exact this far around the estimated joints: 17 cm, for the errors of the estimate.
+_MARGIN_HEIGHTS = 0.1
+# In small frames, the refinement moves joints farther than that.
+_MIN_MARGIN_PX = 24
+
+
+def round_far_from_person(flows: Iterable[Flow], first: FirstEstimate) -> Iterator[Flow]:
+    """Round flows to multiples of 1/32 px, except on the person and near them.
+
+    Args:
+        flows: The T-1 flows, px.
+        first: The estimated pose and the keypoints in the T frames. Their convex hull, with a
+            margin, is where the person is.
+
+    Yields:
+        Each flow, px.
+    """
+    joints = np.hstack([first.pose.joints_2d, first.keypoints.detected_joints()])
+    margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(first.pose.joints_2d), _MIN_MARGIN_PX)
+    for flow, points in zip(flows, joints, strict=False):
+        is_near = _draw_hull(points[is_finite(points)], round(margin_px), flow.shape[:2])
+        # Adding 0 turns -0 into 0, which compresses better.
+        yield np.where(is_near[..., None], flow, np.rint(flow / _STEP_PX) * _STEP_PX + 0)
+
+
+def _draw_hull(points: Float[np.ndarray, "n 2"], margin_px: int, shape: tuple[int, int]) -> Mask:
+    """Mark the pixels within a margin of the convex hull of points (px)."""
+    mask = np.zeros(shape, np.uint8)
+    if len(points):
+        # OpenCV's coordinates would overflow for a joint that is very far outside.
+        hull = cv2.convexHull(np.rint(points.clip(-(2**14), 2**14)).astype(np.int32))
+        cv2.fillConvexPoly(mask, hull, 1)
+        cv2.polylines(mask, [hull], isClosed=True, color=1, thickness=2 * margin_px)
+    return mask > 0

@@ -1,0 +1,69 @@
+"""The stage that scores the first estimates of Human3.6M, before any flow is computed."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from flowpose.arrays import File, Progress, Size
+from flowpose.errors import FlowposeError
+from flowpose.formats import Source, read_source
+from flowpose.metrics.pose import PoseScores, score_poses
+from flowpose.pose.ground_truth import assemble_truth
+from flowpose.pose.sources import read_sources
+from flowpose.settings import VideoSettings
+from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.extract_frames import extract_frames
+from flowpose.types.pose import RefinedPose
+
+
+@dataclass(frozen=True)
+class SequenceFiles:
+    """The files of a sequence, with the settings that say how they are read.
+
+    Attributes:
+        video: The video.
+        pose: The format and the files of the estimated pose.
+        keypoints: The same for the keypoints.
+        truth: The same for the ground truth.
+        settings: Which frames are used, and their camera.
+        calibrated_size: The size of the video to which the intrinsics belong, px.
+    """
+
+    video: File
+    pose: Source | None
+    keypoints: Source | None
+    truth: Source
+    settings: VideoSettings
+    calibrated_size: Size | None = None
+
+
+def check_data(
+    sequences: Mapping[str, SequenceFiles], threads: int = 1, progress: Progress = iter
+) -> tuple[dict[str, PoseScores], dict[str, str]]:
+    """Score the first estimate of each sequence. No frames are stored.
+
+    Args:
+        sequences: The files of each sequence, by its name.
+        threads: Number of decoder threads, for videos whose frames must be decoded to be counted.
+        progress: Wraps the loop over the sequences, like tqdm.
+
+    Returns:
+        The scores of the good sequences, and for each of the others what is wrong with its files.
+    """
+    scores, errors = {}, {}
+    for name in progress(sequences):
+        try:
+            scores[name] = _score_first_estimate(sequences[name], threads)
+        except FlowposeError as error:
+            errors[name] = str(error)
+    return scores, errors
+
+
+def _score_first_estimate(files: SequenceFiles, threads: int) -> PoseScores:
+    """Run the first stages on a sequence, and compare their pose with the ground truth."""
+    sources, settings = read_sources(files.pose, files.keypoints), files.settings
+    header = extract_frames(files.video, sources, settings, threads=threads).header
+    first = assemble_estimates(
+        sources, settings, header=header, as_paper=True, calibrated_size=files.calibrated_size
+    )
+    truth = assemble_truth(read_source("truth", files.truth), header)
+    return score_poses([RefinedPose(first.pose)], truth, first.keypoints)

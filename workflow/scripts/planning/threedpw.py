@@ -1,0 +1,74 @@
+"""The sequences of 3DPW: one for each labelled person of each video."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from flowpose.errors import InputError, check
+
+# For the tables.
+ABOUT_JOINTS = (
+    "The true joints are 14 of SMPL's own. Published tables of 3DPW regress other joints from "
+    "SMPL's mesh, so they cannot be compared with these errors."
+)
+
+
+def threedpw_sequences(
+    threedpw: Mapping[str, Any], *, results: str, cache: str
+) -> dict[str, dict[str, Any]]:
+    """Make a sequence for each person of 3DPW, named `<video>_<person>` as in VIBE.
+
+    Args:
+        threedpw: This section of the config.
+        results: The folder of the data set's results.
+        cache: What is appended to the folder of a sequence for its HDF5 files.
+
+    Returns:
+        The entry of each sequence, by its name.
+
+    Raises:
+        InputError: There are no labels, or none of a video that the config names.
+    """
+    # The labels list the videos: `imageFiles` has one more folder.
+    folder = Path(threedpw["folder"], "sequenceFiles", threedpw["split"])
+    files = {path.stem: path for path in sorted(folder.glob("[!.]*.pkl"))}
+    remedy = "docs/benchmarks.md says how to get them"
+    check(files, f"threedpw: {folder}", f"no .pkl files in {Path.cwd()}", remedy)
+    unknown = [name for name in threedpw["videos"] or () if name not in files]
+    problem = f"{folder} has no {', '.join(unknown)}, but {', '.join(files)}"
+    check(not unknown, "threedpw.videos", problem)
+
+    sequences = {}
+    for video in threedpw["videos"] or files:
+        n_people, intrinsics = _read_outline(files[video])
+        for person_id in range(n_people):
+            name, labels = f"{video}_{person_id}", str(files[video])
+            source: dict[str, Any]
+            if threedpw["estimates"]:
+                source = {"format": "npz", "file": f"{threedpw['estimates']}/{name}.npz"}
+            else:
+                # The people of a video are searched once, in its first sequence.
+                source = {"format": "people_3dpw", "file": f"{results}/{video}_0{cache}/people.h5"}
+                source |= {"labels": labels, "person_id": person_id}
+            sequences[name] = {
+                "video": str(Path(threedpw["folder"], "imageFiles", video)),
+                "intrinsics": intrinsics,
+                "estimates": {"pose": source, "keypoints": source},
+                "truth": {"format": "3dpw", "file": labels, "person_id": person_id},
+            }
+    return sequences
+
+
+def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
+    """Read the number of people and the camera's intrinsics, px."""
+    try:
+        from flowpose.datasets.threedpw import read_recording
+    except ModuleNotFoundError as error:
+        problem = f"Snakemake needs the package {error.name} to list the people of 3DPW"
+        raise InputError(f"threedpw: {problem} (type make pose, and use .venv)") from error
+    try:
+        recording = read_recording(labels)
+    except InputError:
+        # The jobs of this sequence will fail with the same message, and the others go on.
+        return 1, None
+    return len(recording.joints_3d), recording.intrinsics
