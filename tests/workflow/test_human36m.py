@@ -163,7 +163,8 @@ def test_raft_does_not_start_if_no_sequence_can_be_scored(project, finished_erro
     (project.folder / "bad.npz").write_text("no labels")
     labels = {"raw": {"S9": "bad.npz"}} if rule == "make_labels" else {"labels_3d": "bad.npz"}
     project.write_config(project.config | {"human36m": {"labels_2d": "bad.npz"} | labels})
-    run = project.snakemake()
+    run = project.snakemake("--retries", "1")
+    assert run.jobs()[rule] == 2
     assert not run.ok and f"{rule}.log: {rule}: " in run.text and "bad.npz" in run.text, run.text
     assert "estimate_flow" not in run.jobs()
 

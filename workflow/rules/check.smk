@@ -2,7 +2,7 @@
 
 
 rule check_data:
-    """The errors of the first estimates. A sequence with bad files is named. This job fails only if all are bad."""
+    """The errors of the first estimates, and the sequences with bad files. It fails only if all are bad."""
     input:
         unpack(checked_files),
     output:

@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -92,13 +93,16 @@ class Cost:
     Attributes:
         pairs: The number of pairs of frames in each sequence that has such jobs.
         work: The cost of each job that has large outputs, or runs RAFT.
+        is_unknown: Whether there are such jobs, but Snakemake's environment cannot open videos.
     """
 
     def __init__(self, dataset: Dataset, jobs: Iterable[Any], capacity: Capacity) -> None:
         self._dataset, self._capacity = dataset, capacity
         self.pairs: dict[str, int] = {}
         self.work: dict[Any, Work] = {}
-        for job in (job for job in jobs if job.rule.name in _RULES):
+        jobs = [job for job in jobs if job.rule.name in _RULES]
+        self.is_unknown = bool(jobs) and find_spec("av") is None
+        for job in jobs:
             sequence = Sequence(dataset, job.wildcards.sequence)
             video = dataset.sequences.get(sequence.name, {}).get("video")
             if video and (extent := measure_frames(video, sequence.settings)):
@@ -239,9 +243,12 @@ def announce_cost(cost: Cost, *, is_dry_run: bool) -> None:
         cost: The cost of its jobs.
         is_dry_run: Whether only to say that a real run would not start.
     """
-    if cost.work:
-        print(cost.describe(), file=sys.stderr)
-    obstacles = "\n".join(cost.find_obstacles() if cost.work else [])
+    if cost.is_unknown:
+        print("The cost of this run is unknown (docs/cluster.md, With conda).", file=sys.stderr)
+    if not cost.work:
+        return
+    print(cost.describe(), file=sys.stderr)
+    obstacles = "\n".join(cost.find_obstacles())
     if obstacles and not is_dry_run:
         sys.exit(obstacles)
     if obstacles:

@@ -111,8 +111,11 @@ def stop_if_failing(workflow: Any, rules: Collection[str]) -> None:
     """
 
     def stop(record: logging.LogRecord) -> None:
-        if vars(record).get("rule_name") in rules:
-            workflow.scheduler.keepgoing = False
+        for job in workflow.dag.needrun_jobs():
+            has_failed = job.rule.name in rules and job.jobid == vars(record).get("jobid")
+            # A cluster's profile tries a job again, with more memory.
+            if has_failed and job.attempt > job.restart_times:
+                workflow.scheduler.keepgoing = False
 
     _listen(LogEvent.JOB_ERROR, stop)
 
