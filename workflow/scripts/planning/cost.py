@@ -127,7 +127,8 @@ class Cost:
             # While the jobs with RAFT wait for the GPU, the frames of all videos are extracted.
             runs_ahead = job.rule.name in _FRAME_RULES and self._on_gpu and not self._is_cluster
             if output.is_flagged("temp") and not runs_ahead:
-                temporary[job.wildcards.sequence] += work.output_bytes
+                # The variants of an ablation work on a sequence together.
+                temporary[Path(job.wildcards.sequence).name] += work.output_bytes
             else:
                 replaced = Path(output).stat().st_size if Path(output).is_file() else 0
                 lasting += work.output_bytes - replaced

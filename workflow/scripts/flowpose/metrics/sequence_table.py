@@ -41,8 +41,8 @@ _MAIN_COLUMNS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg"
 POOLED = "(all frames)"
 PUBLISHED = "(published)"
 _ABOUT_POOLED = (
-    "As the authors' code prints them: means over all frames, and the EPE with their count "
-    "(docs/paper.md, 9 and 10). The paper's own numbers come from the key `published`."
+    "These are means over all frames, with the authors' count of the EPE (docs/paper.md, 9 and "
+    "10). The key `published` adds the paper's own numbers."
 )
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
@@ -137,7 +137,9 @@ def write_table(table: pd.DataFrame, csv: File, markdown: File, note: str = "") 
     is_lead = table["sequence"].isin([POOLED, PUBLISHED])
     if is_lead.any():
         numbers = _format_paper_numbers(table[is_lead])
-        sections.append(f"# The authors' numbers\n\n{numbers}\n\n{_ABOUT_POOLED}\n")
+        sections.append(
+            f"# Errors as the authors' code prints them\n\n{numbers}\n\n{_ABOUT_POOLED}\n"
+        )
     table = table[~is_lead]
     if main_columns := [name for name in _MAIN_COLUMNS if name in table]:
         means = table[table["sequence"] == "mean"].dropna(subset=main_columns, how="all")
