@@ -1,7 +1,7 @@
 """frames.h5: the selected frames, and a header with their crop, scale and times in the video."""
 
 import io
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 import h5py
@@ -15,18 +15,15 @@ from flowpose.geometry.frames import (
     TrackingCrop,
     VideoInfo,
 )
-from flowpose.io.atomic import wrap_read_errors
 from flowpose.io.hdf5 import (
     add,
     open_file,
     read,
+    read_bytes_stream,
     read_stream,
     read_text_attribute,
     write_text_attribute,
 )
-
-# JPEGs are concatenated in one dataset, which HDF5 checksums in chunks of this size.
-_JPEG_CHUNK_BYTES = 2**16
 
 
 def add_header(h5: h5py.File, header: FramesHeader) -> None:
@@ -94,23 +91,11 @@ def open_frames(path: File) -> Iterator[Frames]:
         InputError: The file is missing or damaged.
     """
     with open_file(path) as h5:
-        yield _read_jpegs(h5) if "jpeg" in h5 else read_stream(h5, "frames")
-
-
-def add_jpegs(h5: h5py.File, jpegs: Iterable[bytes]) -> None:
-    """Store frames that are JPEGs anyway. That takes less than a tenth of the disk.
-
-    Args:
-        h5: A file that is open for writing.
-        jpegs: The content of each frame's JPEG file.
-    """
-    storage = {"maxshape": (None,), "chunks": (_JPEG_CHUNK_BYTES,), "fletcher32": True}
-    content, ends = h5.create_dataset("jpeg", (0,), "uint8", **storage), []
-    for jpeg in jpegs:
-        ends.append(len(content) + len(jpeg))
-        content.resize(ends[-1], axis=0)
-        content[-len(jpeg) :] = np.frombuffer(jpeg, np.uint8)
-    add(h5, "jpeg_end", np.array(ends, np.int64), axes="frame", unit="bytes")
+        if "jpeg" in h5:
+            jpegs = read_bytes_stream(h5, "jpeg")
+            yield LazyStream(lambda t: decode_jpeg(jpegs[t]), range(len(jpegs)))
+        else:
+            yield read_stream(h5, "frames")
 
 
 def decode_jpeg(jpeg: bytes) -> Frame:
@@ -126,17 +111,6 @@ def decode_jpeg(jpeg: bytes) -> Frame:
     from PIL import Image
 
     return np.asarray(Image.open(io.BytesIO(jpeg)))
-
-
-def _read_jpegs(h5: h5py.File) -> Frames:
-    """Access the frames that `add_jpegs` has stored, while their file is open."""
-    content, bounds, path = h5["jpeg"], [0, *read(h5, "jpeg_end")], h5.file.filename
-
-    def read_frame(t: int) -> Frame:
-        with wrap_read_errors(path):
-            return decode_jpeg(content[bounds[t] : bounds[t + 1]].tobytes())
-
-    return LazyStream(read_frame, range(len(bounds) - 1))
 
 
 def _read_video_info(h5: h5py.File) -> VideoInfo:

@@ -153,6 +153,28 @@ def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = 
     dataset.id.write_direct_chunk((len(dataset) - 1, *[0] * image.ndim), chunk)
 
 
+def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
+    """Append the content of a compressed file, such as a JPEG, to a dataset of bytes.
+
+    The dataset `<name>_end` says where each file ends. Both are created at the first call.
+
+    Args:
+        h5: The file or group.
+        name: The dataset's name.
+        content: At least one byte.
+    """
+    if name not in h5:
+        storage = {"maxshape": (None,), "chunks": (_CHUNK_BYTES,), "fletcher32": True}
+        h5.create_dataset(name, (0,), "uint8", **storage)
+        add(h5, f"{name}_end", np.empty(0, np.int64), axes="file", unit="bytes")
+    for dataset, values in (
+        (h5[f"{name}_end"], [len(h5[name]) + len(content)]),
+        (h5[name], np.frombuffer(content, np.uint8)),
+    ):
+        dataset.resize(len(dataset) + len(values), axis=0)
+        dataset[-len(values) :] = values
+
+
 def read(h5: h5py.Group, name: str) -> np.ndarray:
     """Read a whole dataset.
 
@@ -279,3 +301,22 @@ def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
             return dataset[t]
 
     return LazyStream(read_row, range(len(dataset)))
+
+
+def read_bytes_stream(h5: h5py.Group, name: str) -> Stream[bytes]:
+    """Access what `append_bytes` has stored, while its file is open.
+
+    Args:
+        h5: The file or group.
+        name: The dataset's name.
+
+    Returns:
+        The content of each file. Loading a damaged one raises an InputError.
+    """
+    dataset, bounds, path = h5[name], [0, *read(h5, f"{name}_end")], h5.file.filename
+
+    def read_content(n: int) -> bytes:
+        with wrap_read_errors(path):
+            return bytes(dataset[bounds[n] : bounds[n + 1]])
+
+    return LazyStream(read_content, range(len(bounds) - 1))

@@ -13,9 +13,6 @@ from flowpose.io import hdf5
 from flowpose.io.atomic import wrap_read_errors
 from flowpose.io.frames_file import add_header, read_header
 
-# The JPEGs are concatenated in one dataset, which HDF5 checksums in chunks of this size.
-_CHUNK_BYTES = 2**16
-
 
 class ImageWriter:
     """Writes images as JPEG. Call `add` for each image, then `finish`.
@@ -28,11 +25,7 @@ class ImageWriter:
     def __init__(self, h5: h5py.File, quality: int = 85) -> None:
         self._h5 = h5
         self._quality = quality
-        # For each image: its index in the video, and the start and end of its bytes.
-        self._byte_offsets: list[tuple[int, int, int]] = []
-        self._bytes = h5.create_dataset(
-            "jpeg", (0,), "uint8", maxshape=(None,), chunks=(_CHUNK_BYTES,), fletcher32=True
-        )
+        self._index: list[int] = []
 
     def encode(self, image: RgbImage, scale: float) -> UInt8[np.ndarray, "bytes"]:
         """Scale an image down and compress it, without storing it.
@@ -60,12 +53,8 @@ class ImageWriter:
             image: RGB, shape (h, w, 3).
             scale: Factor for both sides. Values above 1 count as 1.
         """
-        jpeg = self.encode(image, scale)
-        start = len(self._bytes)
-        stop = start + len(jpeg)
-        self._bytes.resize(stop, axis=0)
-        self._bytes[start:] = jpeg
-        self._byte_offsets.append((index, start, stop))
+        hdf5.append_bytes(self._h5, "jpeg", self.encode(image, scale).tobytes())
+        self._index.append(index)
 
     def finish(self, header: FramesHeader) -> None:
         """Store the table of images and the header.
@@ -73,8 +62,7 @@ class ImageWriter:
         Args:
             header: Describes the video and the times of its frames.
         """
-        offsets = np.array(self._byte_offsets)
-        hdf5.add(self._h5, "byte_offsets", offsets, axes="image index_start_stop")
+        hdf5.add(self._h5, "jpeg_index", self._index, axes="file")
         add_header(self._h5, header)
 
 
@@ -103,8 +91,7 @@ class ImageReader:
         self.aspect = self.info.aspect
         self._path = path
         with hdf5.open_file(path) as h5:
-            self._byte_offsets = hdf5.read(h5, "byte_offsets")
-        self.index = self._byte_offsets[:, 0]
+            self.index = hdf5.read(h5, "jpeg_index")
 
     def read_jpegs(
         self, indices: Container[int]
@@ -121,6 +108,7 @@ class ImageReader:
             InputError: The file is damaged.
         """
         with hdf5.open_file(self._path) as h5, wrap_read_errors(self._path):
-            for index, start, stop in self._byte_offsets.tolist():
+            jpegs = hdf5.read_bytes_stream(h5, "jpeg")
+            for n, index in enumerate(self.index.tolist()):
                 if index in indices:
-                    yield index, h5["jpeg"][start:stop]
+                    yield index, np.frombuffer(jpegs[n], np.uint8)

@@ -10,7 +10,7 @@ from PIL import Image
 from flowpose.arrays import File, Frame, Progress
 from flowpose.geometry.frames import FramesHeader, TrackingCrop, frame_rate
 from flowpose.io import hdf5
-from flowpose.io.frames_file import add_header, add_jpegs, decode_jpeg
+from flowpose.io.frames_file import add_header, decode_jpeg
 from flowpose.io.provenance import Provenance
 from flowpose.io.video.decoding import open_video
 from flowpose.io.video.frame_selection import (
@@ -82,10 +82,11 @@ def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) ->
         InputError: The video is damaged or too short.
     """
     with hdf5.create(path, provenance) as h5:
-        if frames.is_compressed:
-            add_jpegs(h5, map(_encode_jpeg, frames.decode()))
-        else:
-            for frame in frames:
+        for frame in frames.decode():
+            if frames.is_compressed:
+                # The JPEG itself takes less than a tenth of the disk.
+                hdf5.append_bytes(h5, "jpeg", _encode_jpeg(frame))
+            else:
                 hdf5.append(h5, "frames", frame, "frame row column rgb")
         add_header(h5, frames.header)
         h5.attrs["fps"] = round(frame_rate(frames.header.time), 9)
