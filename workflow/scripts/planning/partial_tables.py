@@ -40,12 +40,13 @@ def write_partial_tables(
     # With --sdm conda, Snakemake's own environment may lack the packages that write a table. And
     # an error here, such as a full disk, must not hide those of the jobs.
     with suppress(ModuleNotFoundError, FlowposeError):
-        for rule in filter(waiting.__contains__, _OF_SEQUENCES):
-            if _write_from_sequences(dataset, waiting[rule], outdated, reasons):
+        for rule in _OF_SEQUENCES:
+            if rule in waiting and _write_from_sequences(dataset, waiting[rule], outdated, reasons):
                 written[rule] = waiting[rule]
-        for rule in filter(waiting.__contains__, _OF_TABLE if "make_tables" in written else ()):
-            _write_from_table(waiting[rule])
-            written[rule] = waiting[rule]
+        for rule in _OF_TABLE:
+            if rule in waiting and "make_tables" in written:
+                _write_from_table(waiting[rule])
+                written[rule] = waiting[rule]
     return list(written.values())
 
 

@@ -11,7 +11,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import write_text
 from flowpose.io.tables import format_markdown_table, mark_incomplete, read_missing, write_csv
-from flowpose.metrics.metric import MetricValues
+from flowpose.metrics.metric import pooled_mean
 from flowpose.metrics.pose import PoseScores
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.metrics.sequence_table import POOLED, PUBLISHED
@@ -84,11 +84,8 @@ def show_check(csv: File, markdown: File) -> None:
 
 def _pool(scores: Sequence[PoseScores]) -> dict[str, float]:
     """Count the scored frames of sequences, and average each metric over all of these frames."""
-    row = {"n_scored": float(sum(item.scored.sum() for item in scores))}
-    for name in _METRICS:
-        values = [item.metrics[0][name].values for item in scores]
-        row[name] = MetricValues(np.concatenate(values, axis=None)).mean()
-    return row
+    means = {name: pooled_mean(item.metrics[0][name] for item in scores) for name in _METRICS}
+    return {"n_scored": float(sum(item.scored.sum() for item in scores)), **means}
 
 
 def _judge(pooled: Mapping[str, float], difference: str) -> str:

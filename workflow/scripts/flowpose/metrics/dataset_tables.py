@@ -59,8 +59,10 @@ def make_tables(
     Raises:
         InputError: There are no sequences, or a file is missing or damaged.
     """
-    csv, markdown = paths[:2]
-    summary, by_action = paths[2:5], paths[5:]
+    (csv, markdown), summary, by_action = (
+        [path for path in paths if Path(path).stem == name]
+        for name in ("table", "summary", "by_action")
+    )
     dataset, files = contents.dataset, group_metric_files(contents.sequences, poses, flows)
     table = build_table(
         dataset,

@@ -105,6 +105,18 @@ class MetricValues:
         return np.array([MetricValues(np.ravel(row)).mean() for row in self.values])
 
 
+def pooled_mean(sequences: Iterable[MetricValues]) -> float:
+    """Average a metric over the frames of several sequences, so that a longer one counts more.
+
+    Args:
+        sequences: Its values in each of them.
+
+    Returns:
+        The mean of all valid values; NaN if there are none.
+    """
+    return MetricValues(np.concatenate([item.values for item in sequences], axis=None)).mean()
+
+
 def add_metric(
     group: h5py.Group,
     metric: Metric,

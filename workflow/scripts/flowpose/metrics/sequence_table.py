@@ -10,7 +10,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import format_markdown_table, write_csv
-from flowpose.metrics.metric import MetricValues
+from flowpose.metrics.metric import pooled_mean
 from flowpose.metrics.pose import REPAIR_FLAGS
 from flowpose.metrics.sequence import (
     METRICS,
@@ -178,10 +178,8 @@ def _list_paper_rows(
     """List the means over all frames in each cycle, then the published numbers; none without."""
     pooled: list[dict[str, object]] = []
     for k, cycle in enumerate(zip(*(item.by_cycle() for item in metrics.values()), strict=True)):
-        means = {
-            name: MetricValues(np.concatenate([item[name].values for item in cycle], None)).mean()
-            for name in ("mpjpe_mm", "epe_reference")
-        }
+        names = "mpjpe_mm", "epe_reference"
+        means = {name: pooled_mean(item[name] for item in cycle) for name in names}
         if np.isfinite(list(means.values())).any():
             pooled.append({"sequence": POOLED, "cycle": k, **means})
     known = pd.DataFrame({name: pd.Series(values) for name, values in published.items() if values})

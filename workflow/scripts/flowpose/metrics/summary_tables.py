@@ -16,7 +16,7 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.io.atomic import write_text
 from flowpose.io.tables import format_markdown_table, write_csv
-from flowpose.metrics.metric import Metric, MetricValues
+from flowpose.metrics.metric import Metric, pooled_mean
 from flowpose.metrics.sequence import (
     METRICS_BY_NAME,
     MetricFiles,
@@ -295,8 +295,7 @@ def build_action_table(
         for when, k in (("before", 0), ("after", -1)):
             means = {}
             for column, sequences in sequences_by_column.items():
-                arrays = [cycles[name][k][metric.name].values for name in sequences]
-                means[column] = MetricValues(np.concatenate(arrays, axis=None)).mean()
+                means[column] = pooled_mean(cycles[name][k][metric.name] for name in sequences)
             action_means = [mean for column, mean in means.items() if column != _OVER_FRAMES]
             means[_OVER_ACTIONS], low, high = _mean_with_interval(np.array(action_means))
             rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
