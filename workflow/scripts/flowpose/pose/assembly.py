@@ -210,7 +210,8 @@ def _assemble_from_3d(
     check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
     if joints.is_external or detections.is_external:
         _check_same_person(keypoints, own_2d, detections.source)
-    if joints.needs_lifting:
+    # Our own tracks have keypoints wherever they have a pose.
+    if joints.needs_lifting and detections.is_external:
         keypoints = _fill_empty_frames(keypoints, mask_points(own_2d, ~missing[:, None]))
     return pose, keypoints
 
