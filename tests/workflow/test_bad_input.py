@@ -132,8 +132,10 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     assert run.ok and run.jobs() == {"make_tables": 1, "current_table": 1}, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
-    first_line = (project.folder / "results" / "table.md").read_text().splitlines()[0]
-    assert first_line == "**INCOMPLETE, without no video, no truth**"
+    assert project.snakemake("--config", "allow_missing=true", target="results/toy/motion.csv").ok
+    for name in ("table.md", "toy/motion.md"):
+        first_line = (project.folder / "results" / name).read_text().splitlines()[0]
+        assert first_line == "**INCOMPLETE, without no video, no truth**"
     for name, file in (("no video", "no.avi"), ("no truth", "no.npz")):
         assert table.loc[name, "missing"].startswith(f"inputs/{file}: no such file or folder")
 

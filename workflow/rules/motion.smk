@@ -36,6 +36,7 @@ rule join_motions:
         ENVIRONMENT
     params:
         dataset=DATASET,
+        missing=list(dataset.missing),
         code=code_digest("join_motions.py"),
     script:
         "../scripts/join_motions.py"
@@ -55,6 +56,7 @@ rule all_motions:
         ENVIRONMENT
     params:
         dataset=DATASET,
+        missing=list(dataset.missing),
         code=code_digest("all_motions.py"),
     script:
         "../scripts/all_motions.py"

@@ -4,8 +4,10 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.io.exports.motion_report import write_motion_overview
+from flowpose.io.tables import mark_incomplete
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
     files = {Path(path).parent.name: path for path in sorted(snakemake.input)}
     write_motion_overview(output.csv, output.md, files, params.dataset)
+    mark_incomplete(output, params.missing)
