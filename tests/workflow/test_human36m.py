@@ -49,8 +49,7 @@ def project(tmp_path_factory) -> Project:
 def finished_errors(project) -> dict[str, float]:
     """Create the data set and run the project. Returns the MPJPE of METRO by sequence, mm."""
     errors = mini.write_data_set(project.folder, recordings=RECORDINGS)
-    # With so many cores, RAFT would start long before the labels are made.
-    run = project.snakemake("--cores", "12")
+    run = project.snakemake()
     assert run.ok, run.text
     return {f"{r.subject} {canonical_action(r.action)}": error for r, error in errors.items()}
 
@@ -107,13 +106,22 @@ def test_table(project, finished_errors, table):
     assert mean.loc[1, "accel_mm"] < mean.loc[0, "accel_mm"]
 
 
-def test_the_data_are_checked_before_raft_runs(project, finished_errors, table):
+def test_raft_waits_for_the_check_although_cores_are_free(project, finished_errors, tmp_path):
+    project = project.copy(tmp_path / "project")
+    project.edit(
+        "workflow/scripts/check_data.py", "with job", "import time; time.sleep(3)\nwith job"
+    )
+    check, flow = (f"results/h36m/{name}" for name in ("check.md", "S9 Walking 1/flow_0.h5"))
+    (project.folder / flow).unlink()
+    run = project.snakemake("--cores", "12", target=[check, flow])
+    assert run.ok and run.jobs() == {"check_data": 1, "estimate_flow": 1}, run.text
+    log = (project.folder / flow).parent / "logs" / "estimate_flow.flow_0.log"
+    started = datetime.strptime(log.read_text()[:23], "%Y-%m-%d %H:%M:%S,%f").timestamp()
+    assert (project.folder / check).stat().st_mtime < started
+
+
+def test_the_check_has_the_first_errors_of_the_table(project, finished_errors, table):
     results = project.folder / "results"
-    started = [
-        datetime.strptime(log.read_text()[:23], "%Y-%m-%d %H:%M:%S,%f").timestamp()
-        for log in results.glob("h36m/*/logs/estimate_flow.flow_0.log")
-    ]
-    assert len(started) == 3 and (results / "h36m/check.md").stat().st_mtime < min(started)
     checked = pd.read_csv(results / "h36m/check.csv").set_index("sequence")
     first = table.xs(0, level="cycle").drop("mean")
     for name in ("mpjpe_mm", "pa_mpjpe_mm", "n_scored"):
