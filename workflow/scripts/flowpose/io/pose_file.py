@@ -49,6 +49,11 @@ def write_pose(
         add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
         add(h5, "estimated", pose.estimated, axes="frame")
         h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
+        h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
+        if pose.residual is not None:
+            add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
+        if pose.ankle_flow is not None:
+            add(h5, "ankle_flow", pose.ankle_flow, axes="frame right_left", unit="m/s")
         if pose.height is not None:
             h5.attrs["height_m"] = pose.height
         if pose.camera_to_world is not None:
@@ -94,6 +99,7 @@ def read_pose(path: File) -> Pose:
             camera_estimate=_read_camera_estimate(h5),
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
+            ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
             height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
         )
 

@@ -15,6 +15,7 @@ from flowpose.pose.foot_network import estimate_foot_directions
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
 from flowpose.pose.refinement.preparation import (
+    add_evidence,
     add_foot_contact,
     compute_prior_weights,
     repair_estimate,
@@ -107,6 +108,7 @@ def refine_pose(
     network = estimate_foot_directions if estimate.needs_lifting and settings.network else None
     pose = add_feet(pose, keypoints, fit.camera, time, network=network)
     pose = pose.with_detections(keypoints.detected_joints(), observations.confidence)
+    pose = add_evidence(pose, observations, fit.camera, fit.estimate.rotation)
 
     # 7. Take the camera's motion out of the pose, and find the ground.
     pose = add_world_frame(fit.to_fixed_camera(pose))

@@ -46,6 +46,11 @@ class Pose:
             estimate has none, and is in the axes of each frame's camera.
         height: The person's height to which the pose was scaled, m. None if the pose has the size
             that its estimator has guessed.
+        residual: How far each refined joint is from its keypoint, in m at the person, shape
+            (T, 14). It is NaN without a keypoint. A first estimate has none.
+        ankle_flow: The speed of the optical flow at the right and the left ankle in m/s, without
+            the camera's rotation, shape (T, 2); NaN where unknown. A first estimate has none.
+        ends_at_crossing: Whether the person cannot be told from another one after the last frame.
     """
 
     joints_3d: Joints3D
@@ -62,6 +67,9 @@ class Pose:
     camera_to_world: Transform | None = None
     camera_estimate: CameraEstimate | None = None
     height: float | None = None
+    residual: Weights | None = None
+    ankle_flow: Float[np.ndarray, "T 2"] | None = None
+    ends_at_crossing: bool = False
 
     @property
     def joints_camera(self) -> Joints3D:
@@ -107,6 +115,8 @@ class Pose:
             "joints_2d": "px",
             "fused_2d": "px",
             "confidence": "",
+            "residual": "",
+            "ankle_flow": "",
         }
         rounded: dict[str, Any] = {
             name: round_joints(values, unit)

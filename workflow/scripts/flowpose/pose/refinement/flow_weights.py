@@ -10,14 +10,13 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.pose.refinement.energy import TIME_UNIT_S
 from flowpose.types.camera import Rotations
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 
 # The forward-backward error at which the flow gets the weight 1/2, in m at the person.
 _FB_ERROR_SCALE_M = 0.03
-# An ankle that moves less than this in 0.1 s is probably on the ground.
-_CONTACT_SPEED_M = 0.02
+# An ankle that is slower than this is probably on the ground.
+_CONTACT_M_S = 0.2
 
 FlowWeights = Float[np.ndarray, "pairs 14"]  # 0 to 1, from each frame to the next
 
@@ -95,19 +94,39 @@ def detect_foot_contact(
     Returns:
         The contact of the right and the left foot from frame t to t+1, 0 to 1, shape (T-1, 2).
     """
-    inv_dt = TIME_UNIT_S / np.diff(time)[:, None]
-    # Unlike px, rays do not change when the crop follows the person.
     ankles = keypoints[:, ANKLES]
-    rays = camera.unproject(ankles)[:-1]
-    next_camera = camera.select_frames(slice(1, None))
-
-    def compute_contact(next_pixels: Float[np.ndarray, "n 2 2"]) -> Float[np.ndarray, "n 2"]:
-        if rotation is not None:
-            next_pixels = next_camera.rotate_pixels(next_pixels, rotation[:-1].mT @ rotation[1:])
-        # In m per 0.1 s, for ankles at the depth of the root.
-        speed = norm(next_camera.unproject(next_pixels) - rays) * root[:-1, 2:] * inv_dt
-        return np.exp(-((speed / _CONTACT_SPEED_M) ** 2))
-
     after_flow = ankles[:-1] + np.nan_to_num(joint_flow[:, ANKLES])
-    contact_by_flow = flow_weights[:, ANKLES] * compute_contact(after_flow)
-    return np.maximum(contact_by_flow, compute_contact(ankles[1:]))
+    by_flow, by_keypoint = (
+        np.exp(-((measure_speed(ankles, ends, root, camera, time, rotation) / _CONTACT_M_S) ** 2))
+        for ends in (after_flow, ankles[1:])
+    )
+    return np.maximum(flow_weights[:, ANKLES] * by_flow, by_keypoint)
+
+
+def measure_speed(
+    starts: Float[np.ndarray, "T J 2"],
+    ends: Float[np.ndarray, "T-1 J 2"],
+    root: Vectors,
+    camera: PinholeCamera,
+    time: Times,
+    rotation: Rotations | None,
+) -> Float[np.ndarray, "T-1 J"]:
+    """Measure how fast points move across the view, without the rotation of the camera.
+
+    Args:
+        starts: The points in each frame, px, shape (T, J, 2).
+        ends: Where they are in the next frame, px, shape (T-1, J, 2).
+        root: The root translation, m, shape (T, 3). The points are taken to be at its depth.
+        camera: The camera of the T frames.
+        time: The time of each frame, s.
+        rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
+
+    Returns:
+        The speeds from frame t to t+1 in m/s, shape (T-1, J).
+    """
+    next_camera = camera.select_frames(slice(1, None))
+    if rotation is not None:
+        ends = next_camera.rotate_pixels(ends, rotation[:-1].mT @ rotation[1:])
+    # Unlike px, rays do not change when the crop follows the person.
+    distance = norm(next_camera.unproject(ends) - camera.unproject(starts)[:-1]) * root[:-1, 2:]
+    return distance / np.diff(time)[:, None]
