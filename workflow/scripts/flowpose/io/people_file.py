@@ -1,5 +1,7 @@
 """Reading and writing people.h5: everybody in a video, and the flow that their poses need."""
 
+import numpy as np
+
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import METRO_14, Skeleton
 from flowpose.io import hdf5
@@ -29,6 +31,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
         add_background_flow(h5, people.background)
         add_header(h5, people.header)
         h5.attrs["searched"] = people.searched.start, people.searched.stop, people.searched.step
+        h5.attrs["ending_at_crossing"] = np.array(people.ending_at_crossing, int)
         hdf5.write_text_attribute(h5, "estimator", people.estimator)
 
 
@@ -53,6 +56,7 @@ def read_people(path: File) -> People:
             header=read_header(path),
             searched=range(*h5.attrs["searched"].tolist()),
             background=read_background_flow(h5),
+            ending_at_crossing=tuple(map(int, h5.attrs.get("ending_at_crossing", ()))),
             thumbnails={},
             skeleton=Skeleton.with_midpoints(hdf5.read_joint_names(h5, "joints_2d")),
             estimator=read_text_attribute(h5, "estimator"),

@@ -67,6 +67,11 @@ def assemble_estimates(
     detections = select_detections(sources.keypoints, settings.person)
     joints = _select_joints(sources, detections, header, settings)
     pose, keypoints = assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
+    if isinstance(sources.keypoints, Tracks):
+        track = select_track(sources.keypoints, settings.person)
+        is_at_end = track.frames[-1] < header.index[-1] + header.frame_range.step
+        is_lost = track.numbers[0] in track.ending_at_crossing
+        pose = replace(pose, ends_at_crossing=bool(is_at_end and is_lost))
     if as_paper:
         return FirstEstimate(header, pose, keypoints)
     flow = _find_sparse_flow(

@@ -31,6 +31,7 @@ class People:
         searched: The numbers of the frames that were searched.
         background: The flow of the background, with a row for each of these frames.
         estimator: The name, version and licence of the pose estimator.
+        ending_at_crossing: The people whose track ends where they cannot be told from another one.
         thumbnails: Small copies of a few frames as JPEG, by their numbers. Files do not have them.
     """
 
@@ -46,6 +47,7 @@ class People:
     searched: range
     background: BackgroundFlow
     estimator: str
+    ending_at_crossing: tuple[int, ...] = ()
     thumbnails: dict[int, bytes] = field(default_factory=dict)
 
     def select_person(self, number: int) -> "People":

@@ -77,7 +77,8 @@ def _select_thumbnails(people: People) -> list[int]:
     for number in np.unique(people.numbers).tolist():
         frames = people.frames[people.numbers == number]
         candidates = np.intersect1d(frames, available)
-        if not np.isin(selected, frames).any():
+        # Somebody who is seen only briefly between two crossings may have no picture.
+        if len(candidates) and not np.isin(selected, frames).any():
             selected.append(int(candidates[np.abs(candidates - np.median(frames)).argmin()]))
     return selected[:_MAX_THUMBNAILS] or available[:1]
 

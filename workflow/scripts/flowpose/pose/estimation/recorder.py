@@ -11,7 +11,16 @@ from flowpose.flow.background import BackgroundTracker
 from flowpose.flow.lucas_kanade import JointTracker
 from flowpose.geometry.frames import CropTransform, FramesHeader
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.pose.estimation.identity import Tracklet, link_tracklets
+from flowpose.geometry.vectors import norm
+from flowpose.pose.estimation.identity import (
+    BODY_PARTS,
+    TRUNK,
+    Identity,
+    Tracklet,
+    identify_people,
+    measure_slip,
+    sample_colours,
+)
 from flowpose.pose.estimation.keyframes import VideoFrame
 from flowpose.pose.estimation.observation import Observation
 from flowpose.pose.estimation.tracker import MAX_BONE_JITTER
@@ -23,10 +32,10 @@ from flowpose.types.people import People
 _MIN_TRACK_S = 0.5
 # In a very short video, it is enough if a track lasts for this fraction of it.
 _MIN_TRACK_FRACTION = 0.5
-# The colours of a person are sampled at this interval.
-_COLOUR_INTERVAL_FRAMES = 10
 # The longer side of the thumbnails for people.png.
 _THUMBNAIL_PX = 640
+# The latest thumbnail of a track is renewed at this interval.
+_THUMBNAIL_INTERVAL_FRAMES = 10
 
 _log = logging.getLogger(__name__)
 
@@ -35,18 +44,19 @@ class _Track:
     """All that is kept of one track.
 
     Attributes:
-        tracklet: Its start, its end and its colours.
+        start: The time of its first observation, s.
+        end: The time of its last observation, s.
+        last: That observation.
         frames: The numbers of the used frames in which it was observed.
-        total_radius: The sum of its sizes in these frames, px.
-        thumbnails: One of these frames as JPEG, by its number.
+        thumbnails: A few of these frames as JPEG, by their numbers.
         joint_tracker: The flow at its joints.
         flow_rows: The row of the joint tracker's result for each of `frames`.
     """
 
-    def __init__(self, tracklet: Tracklet) -> None:
-        self.tracklet = tracklet
+    def __init__(self, time: float, first: Observation) -> None:
+        self.start = self.end = time
+        self.last = first
         self.frames: list[int] = []
-        self.total_radius = 0.0
         self.thumbnails: dict[int, bytes] = {}
         self.joint_tracker = JointTracker()
         self.flow_rows: list[int] = []
@@ -58,9 +68,9 @@ class _Track:
         for name, row in rows.items():
             self._columns[name] += row.astype(np.float32).tobytes()
 
-    def pop(self, name: str) -> np.ndarray:
-        """Remove a column, and return its values as a flat array."""
-        return np.frombuffer(self._columns.pop(name), np.float32)
+    def pop(self, name: str, *shape: int) -> np.ndarray:
+        """Remove a column, and return its rows, which have this shape."""
+        return np.frombuffer(self._columns.pop(name), np.float32).reshape(-1, *shape)
 
 
 class Recorder:
@@ -90,9 +100,9 @@ class Recorder:
         time = float(self._header.time[frame.number])
         for track_id, person in people.items():
             if track_id not in self._tracks:
-                self._tracks[track_id] = _Track(Tracklet(time, person, time, person))
+                self._tracks[track_id] = _Track(time, person)
             track = self._tracks[track_id]
-            track.tracklet.end, track.tracklet.last = time, person
+            track.end, track.last = time, person
         if frame.number not in self._used:
             return
 
@@ -116,46 +126,58 @@ class Recorder:
         Returns:
             A row for each person in each used frame. Number 1 is the largest.
         """
-        people = self._identify_people()
-        tracks = [track for person in people for track in person]
-        frames = np.array([frame for track in tracks for frame in track.frames], np.int64)
-        n_rows = [sum(len(track.frames) for track in person) for person in people]
+        tracks = self._drop_false_positives()
+        flows = {i: track.joint_tracker.result(track.flow_rows) for i, track in tracks.items()}
+        people = identify_people([self._to_tracklet(i, flows[i][0]) for i in tracks])
+        people.sort(key=lambda person: -sum(piece.radius.sum() for piece in person.tracklets))
+        self._log_people(people)
+        pieces = [piece for person in people for piece in person.tracklets]
+        frames = np.array([tracks[p.track_id].frames[row] for p in pieces for row in p.rows], int)
+        n_rows = [sum(len(piece.rows) for piece in person.tracklets) for person in people]
         order = np.argsort(frames, kind="stable")
 
-        def join(parts: list[np.ndarray], *shape: int, dtype: type = np.float32) -> np.ndarray:
-            return np.concatenate([np.empty(0, dtype), *parts], None).reshape(-1, *shape)[order]
+        def join(columns: dict[int, np.ndarray], *shape: int, dtype: type) -> np.ndarray:
+            parts = [columns[p.track_id][p.rows.start : p.rows.stop] for p in pieces]
+            return np.concatenate([np.empty((0, *shape), dtype), *parts])[order]
 
-        n_joints = len(MEDIAPIPE_33)
-        flows = [track.joint_tracker.result(track.flow_rows) for track in tracks]
+        def collect(name: str, *shape: int) -> np.ndarray:
+            columns = {i: track.pop(name, *shape) for i, track in tracks.items()}
+            return join(columns, *shape, dtype=np.float32)
+
+        n_joints, n_main = len(MEDIAPIPE_33), len(METRO_14)
         searched = range(self._used.start, min(self._used.stop, len(header.time)), self._used.step)
+        thumbnails = dict(item for track in tracks.values() for item in track.thumbnails.items())
         return People(
             frames=frames[order],
             numbers=np.repeat(np.arange(1, len(people) + 1), n_rows)[order],
-            joints_2d=join([track.pop("joints_2d") for track in tracks], n_joints, 2),
-            joints_3d=join([track.pop("joints_3d") for track in tracks], n_joints, 3),
-            confidence=join([track.pop("confidence") for track in tracks], n_joints),
-            flow=join([flow for flow, _ in flows], TRACK_STEPS, len(METRO_14), 2, dtype=np.float16),
-            fb_error=join([error for _, error in flows], len(METRO_14), dtype=np.float16),
+            joints_2d=collect("joints_2d", n_joints, 2),
+            joints_3d=collect("joints_3d", n_joints, 3),
+            confidence=collect("confidence", n_joints),
+            flow=join({i: flows[i][0] for i in flows}, TRACK_STEPS, n_main, 2, dtype=np.float16),
+            fb_error=join({i: flows[i][1] for i in flows}, n_main, dtype=np.float16),
             skeleton=MEDIAPIPE_33,
             header=header,
             searched=searched,
             background=self._background.result(),
             estimator=estimator,
-            thumbnails=self._thumbnails | dict(i for t in tracks for i in t.thumbnails.items()),
+            ending_at_crossing=tuple(n for n, p in enumerate(people, 1) if p.ends_at_crossing),
+            thumbnails=self._thumbnails | thumbnails,
         )
 
     def _add_person(self, frame: VideoFrame, track: _Track, person: Observation) -> np.ndarray:
         """Record a person in a used frame, and return their METRO_14 joints in px of the video."""
         joints_2d = self._view.to_video(person.joints_2d)
         track.append(joints_2d=joints_2d, joints_3d=person.joints_3d, confidence=person.confidence)
-        track.total_radius += person.radius
-        if len(track.frames) % _COLOUR_INTERVAL_FRAMES == 0:
-            track.tracklet.sample_colours(self._view.apply(frame.image))
-        track.frames.append(frame.number)
-        # At each power of two, so that the last thumbnail is from the second half of the track.
-        if len(track.frames).bit_count() == 1:
-            track.thumbnails = {frame.number: self._encode_thumbnail(frame.image)}
         keypoints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
+        track.append(trunk=keypoints[TRUNK], roi=self._view.to_video(person.roi))
+        track.append(colours=sample_colours(frame.image, keypoints))
+        track.frames.append(frame.number)
+        # At each power of two, and a recent one: the track may turn out to be of two people.
+        n_frames = len(track.frames)
+        if n_frames.bit_count() == 1 or n_frames % _THUMBNAIL_INTERVAL_FRAMES == 0:
+            if len(track.thumbnails) > (n_frames - 1).bit_length():
+                track.thumbnails.popitem()
+            track.thumbnails[frame.number] = self._encode_thumbnail(frame.image)
         track.flow_rows.append(track.joint_tracker.n_frames)
         track.joint_tracker.update(frame.pyramid, keypoints)
         return keypoints
@@ -166,25 +188,43 @@ class Recorder:
         view = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
         return cv2.imencode(".jpg", cv2.cvtColor(view.apply(image), cv2.COLOR_RGB2BGR))[1].tobytes()
 
-    def _identify_people(self) -> list[list[_Track]]:
-        """Group the tracks that are no false positives by person, the largest person first."""
+    def _drop_false_positives(self) -> dict[int, _Track]:
+        """Return the tracks that last long enough, and have stable bones, by their IDs."""
         duration = np.ptp(self._header.time[[self._used[0], self._used[-1]]])
         min_duration = min(_MIN_TRACK_S, _MIN_TRACK_FRACTION * duration)
-        tracklets = {}
+        tracks = {}
         for track_id, track in self._tracks.items():
-            tracklet = track.tracklet
-            jitter = tracklet.last.bone_jitter
+            jitter = track.last.bone_jitter
             message = "track %d lasts from %.2f to %.2f s, and its bones change by %.1f %%"
-            _log.info(message, track_id, tracklet.start, tracklet.end, 100 * jitter)
-            is_long = tracklet.end - tracklet.start >= min_duration
+            _log.info(message, track_id, track.start, track.end, 100 * jitter)
+            is_long = track.end - track.start >= min_duration
             if track.frames and is_long and jitter < MAX_BONE_JITTER:
-                tracklets[track_id] = tracklet
+                tracks[track_id] = track
+        return tracks
 
-        people = [[self._tracks[i] for i in ids] for ids in link_tracklets(tracklets)]
-        people.sort(key=lambda person: -sum(track.total_radius for track in person))
-        for number, person in enumerate(people, 1):
-            first, last = person[0].frames[0], person[-1].frames[-1]
-            n_seen = sum(len(track.frames) for track in person)
-            count = f"{n_seen} of the {(last - first) // self._used.step + 1} frames"
+    def _to_tracklet(self, track_id: int, flow: np.ndarray) -> Tracklet:
+        """Collect what tells whose track it is. `flow` is that of its joints."""
+        track = self._tracks[track_id]
+        hips, top = track.pop("roi", 2, 2).swapaxes(0, 1)
+        steps = np.diff(track.frames) // self._used.step
+        return Tracklet(
+            track_id,
+            rows=range(len(track.frames)),
+            shot=track.last.shot,
+            time=self._header.time[track.frames],
+            hips=hips,
+            radius=norm(top - hips),
+            colours=track.pop("colours", len(BODY_PARTS), 3),
+            slip=measure_slip(track.pop("trunk", len(TRUNK), 2), flow[:, :, TRUNK], steps),
+        )
+
+    def _log_people(self, people: list[Identity]) -> None:
+        """Say when each person is seen, and why they are lost."""
+        for number, (pieces, ends_at_crossing) in enumerate(people, 1):
+            frames = [self._tracks[p.track_id].frames[row] for p in pieces for row in p.rows]
+            first, last = frames[0], frames[-1]
+            count = f"{len(frames)} of the {(last - first) // self._used.step + 1} frames"
             _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
-        return people
+            if ends_at_crossing:
+                message = "person %d cannot be told from somebody else after %.1f s, and ends there"
+                _log.warning(message, number, pieces[-1].time[-1])

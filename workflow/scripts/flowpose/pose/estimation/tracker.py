@@ -7,6 +7,7 @@ for new people.
 
 MediaPipe's own tracker handles one person, and may switch to another when the two overlap. To keep
 identities, this one *masks* occluders: it paints over the people in front before a network runs.
+That is not always enough. So identity.py checks the finished tracks by their flow and colours.
 
 This module keeps the tracks. detection.py runs the detector, and roi_crop.py the landmark network.
 `Tracker.update` does this for each frame:
