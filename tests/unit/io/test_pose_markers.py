@@ -30,7 +30,7 @@ def standing(body, rng):
     joints = np.tile(body, (6, 1, 1))
     joints[:, [METRO_14.index["r_ankle"], METRO_14.index["l_ankle"]], 1] = ANKLE_Y
     joints[:, METRO_14.index["neck"], 2] = body[[0, 5], 2].mean()
-    joints[:, 6:12] += rng.normal(0, 0.1, (6, 6, 3))
+    joints[:, 6:12] += rng.normal(0, 0.1, (6, 1, 3))
     return joints
 
 
@@ -101,10 +101,10 @@ def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenan
 
 
 def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):
-    """Here a wrist rises evenly in time, but the camera films the last frames more slowly."""
+    """Here the man rises evenly in time, but the camera films the last frames more slowly."""
     time = np.array([0, 0.1, 0.2, 0.3, 0.6, 1.0])
     wrist = METRO_14.index["r_wrist"]
-    exported.after.joints_3d[:, wrist, 1] = -time
+    exported.after.joints_3d[:] = exported.after.joints_3d[0] - time[:, None, None] * [0, 1, 0]
     slow = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
     write_c3d(tmp_path / "pose.c3d", slow)
     content = ezc3d.c3d(str(tmp_path / "pose.c3d"))
@@ -137,10 +137,10 @@ def test_missing_joints_that_a_format_needs_are_named(
 
 
 def test_trc_positions_match_their_timestamps(tmp_path, exported):
-    """A wrist rises by 1 m/s, and the second frame is late."""
+    """The man rises by 1 m/s, and the second frame is late."""
     time = HEADER.time + np.array([0, 0.013, 0, 0, 0, 0])
     wrist = METRO_14.index["r_wrist"]
-    exported.after.joints_3d[:, wrist, 1] = -time
+    exported.after.joints_3d[:] = exported.after.joints_3d[0] - time[:, None, None] * [0, 1, 0]
     uneven = dataclasses.replace(exported, header=dataclasses.replace(HEADER, time=time))
     write_trc(tmp_path / "pose.trc", uneven)
     table = pd.read_csv(tmp_path / "pose.trc", sep="\t", skiprows=6, header=None)

@@ -6,9 +6,17 @@ from functools import cached_property
 
 import numpy as np
 from jaxtyping import Float
-from numpy.lib.stride_tricks import sliding_window_view
 
-from flowpose.arrays import File, FrameMask, JointMask, Points2D, Points3D, Transform, Values
+from flowpose.arrays import (
+    File,
+    FrameMask,
+    JointMask,
+    Points2D,
+    Points3D,
+    Transform,
+    Values,
+    Weights,
+)
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
@@ -17,13 +25,10 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skele
 from flowpose.geometry.vectors import is_finite, mask_points, transform_points
 from flowpose.kinematics.ground import add_world_frame
 from flowpose.kinematics.joint_angles import ANGLES, joint_angles, unwrap_degrees
+from flowpose.kinematics.visibility import find_visible_joints
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import Pose
 
-# A joint is visible if the detector's confidence is at least this in most frames of a window.
-_MIN_CONFIDENCE = 0.5
-# The window is so long that a limb that passes behind another one leaves no gap.
-_VISIBILITY_WINDOW_S = 0.4
 # Angles are computed for this many frames at a time, so that a long video needs little memory.
 _BLOCK_FRAMES = 2000
 
@@ -77,6 +82,9 @@ class PoseComparison:
         camera_to_world: The world frame of the refined pose; see `Pose`.
         camera: How the camera moves, and the focal length if it was estimated.
         height: The person's height to which the refined pose was scaled, m; None if it was not.
+        residual: The distance of each refined joint from its keypoint; see `Pose`.
+        ankle_flow: The speed of the flow at the ankles; see `Pose`.
+        ends_at_crossing: Whether the person cannot be told from another one after the last frame.
     """
 
     header: FramesHeader
@@ -87,6 +95,9 @@ class PoseComparison:
     camera_to_world: Transform
     camera: CameraEstimate = field(default_factory=CameraEstimate)
     height: float | None = None
+    residual: Weights | None = None
+    ankle_flow: Float[np.ndarray, "T 2"] | None = None
+    ends_at_crossing: bool = False
 
     @property
     def skeleton(self) -> Skeleton:
@@ -110,13 +121,13 @@ class PoseComparison:
 
     @cached_property
     def visible(self) -> JointMask:
-        """The mask of the joints that the detector has observed. The others are only inferred."""
-        radius = round(_VISIBILITY_WINDOW_S * self.header.fps / 2)
+        """The mask of the joints that are detected and possible. The others are only guessed."""
         observable = self.in_image & self.estimated[:, None]
-        uncertain = observable & (self.confidence < _MIN_CONFIDENCE)
-        padded = np.pad(uncertain, ((radius, radius), (0, 0)), "symmetric")
-        n_uncertain = sliding_window_view(padded, 2 * radius + 1, axis=0).sum(-1)
-        return observable & (n_uncertain <= radius)
+        joints = self.after.joints_3d
+        if self.camera.position is not None:
+            joints = joints - self.camera.position[:, None].astype(joints.dtype)
+        time = self.header.time
+        return find_visible_joints(joints, time, observable, self.confidence, self.residual)
 
     @property
     def video_fps(self) -> float:
@@ -221,6 +232,9 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         refined.camera_to_world,
         camera,
         refined.height,
+        refined.residual,
+        refined.ankle_flow,
+        refined.ends_at_crossing,
     )
 
 
@@ -237,19 +251,6 @@ def to_single_precision(pose: Pose) -> Pose:
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
     single = {name: array.astype(np.float32) for name, array in arrays.items()}
     return replace(pose, fused_2d=None, **single)
-
-
-def mask_outside_image(points: Points2D, header: FramesHeader) -> Points2D:
-    """Replace the points outside the images of a video by NaN.
-
-    Args:
-        points: Positions in px of the video, shape (T, J, 2).
-        header: The header with the size of the video.
-
-    Returns:
-        The masked positions.
-    """
-    return mask_points(points, _is_in_image(points, header))
 
 
 def _is_in_image(points: Points2D, header: FramesHeader) -> JointMask:

@@ -23,12 +23,14 @@ class Coverage:
         end: The time at which the last such frame ends.
         duration: The duration of the whole video.
         gaps: The start and the end of each stretch in between that lacks the person.
+        ends_at_crossing: Whether it ends because the person cannot be told from another one.
     """
 
     start: float
     end: float
     duration: float
     gaps: list[tuple[float, float]]
+    ends_at_crossing: bool = False
 
     @property
     def totals(self) -> dict[str, float]:
@@ -44,14 +46,19 @@ class Coverage:
         """Say which seconds are covered.
 
         Returns:
-            One sentence, and a second one if there are gaps.
+            One sentence, and more if there are gaps or if the person is mixed up with another.
         """
         span = f"{self.start:.1f} to {self.end:.1f} s"
         text = f"This covers {span} of the video's {self.duration:.1f} s."
-        if not self.gaps:
-            return text
-        gaps = abridge([f"{start:.1f} to {end:.1f}" for start, end in self.gaps])
-        return f"{text} The person is not seen from {gaps} s."
+        if self.gaps:
+            gaps = abridge([f"{start:.1f} to {end:.1f}" for start, end in self.gaps])
+            text += f" The person is not seen from {gaps} s."
+        if self.ends_at_crossing:
+            text += (
+                f" The track ends at {self.end:.1f} s, because the person cannot be told from "
+                "somebody else after that. They may go on under another number in people.png."
+            )
+        return text
 
 
 def find_coverage(pose: PoseComparison) -> Coverage:
@@ -72,7 +79,8 @@ def find_coverage(pose: PoseComparison) -> Coverage:
         return Coverage(0.0, 0.0, float(duration), [])
     gaps = [(edges[before.stop], edges[after.start]) for before, after in pairwise(runs)]
     long_gaps = [(start, end) for start, end in gaps if end - start >= _MIN_GAP_S]
-    return Coverage(edges[runs[0].start], edges[runs[-1].stop], float(duration), long_gaps)
+    start, end = edges[runs[0].start], edges[runs[-1].stop]
+    return Coverage(start, end, float(duration), long_gaps, pose.ends_at_crossing)
 
 
 def abridge(items: list[str]) -> str:

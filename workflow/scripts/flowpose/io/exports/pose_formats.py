@@ -13,10 +13,10 @@ from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.camera import get_focal_length, get_principal_point
 from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
-from flowpose.geometry.vectors import is_finite
+from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.atomic import atomic_write, write_text
 from flowpose.io.readers.keypoints import BODY_25
-from flowpose.kinematics.comparison import PoseComparison, mask_outside_image
+from flowpose.kinematics.comparison import PoseComparison
 
 # C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
 _MAX_C3D_FRAMES = 2**16 - 2
@@ -179,18 +179,16 @@ def write_c3d(path: File, pose: PoseComparison) -> None:
 def write_openpose(path: File, pose: PoseComparison) -> None:
     """Write the refined 2D joints as OpenPose's BODY_25 in px of the video, one JSON per frame.
 
-    Keypoints in the image have the confidence 1, and all others 0. Interpolated frames have no
-    people.
+    Visible keypoints have the confidence 1, and all others 0. Interpolated frames have no people.
 
     Args:
         path: The folder to create or replace.
         pose: The pose before and after the refinement.
     """
-    joints_2d = pose.after.joints_2d.astype(float)
+    joints_2d = mask_points(pose.after.joints_2d.astype(float), pose.visible)
     names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
-    points = mask_outside_image(points, pose.header)
     with atomic_write(path) as temporary:
         temporary.mkdir()
         for t, frame in enumerate(pose.header.index.tolist()):
@@ -205,14 +203,14 @@ def write_openpose(path: File, pose: PoseComparison) -> None:
 def write_coco(path: File, pose: PoseComparison) -> None:
     """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
 
-    Image ids are frame numbers. Keypoints outside the image are not labelled, and interpolated
+    Image ids are frame numbers. Keypoints that are not visible are not labelled, and interpolated
     frames have no annotation.
 
     Args:
         path: The file to write.
         pose: The pose before and after the refinement.
     """
-    points = mask_outside_image(pose.after.joints_2d.astype(float), pose.header)
+    points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
     points = convert_joints(points, METRO_14, COCO_17)
     width, height = pose.header.video.size
     images = []
