@@ -79,6 +79,13 @@ def test_people_who_do_not_stand_are_not_set_upright(joints, hip_height, azimuth
     assert world[..., 1].min() > -0.02
 
 
+@pytest.mark.parametrize("azimuth", [90, 270, 0])
+def test_somebody_who_lies_on_the_side_does_not_lie_on_the_back_under_a_camera(azimuth):
+    """A straight body is flat either way. So the vertical of the level camera stands."""
+    joints = Rotation.from_euler("x", 90, degrees=True).apply(posture()[0, :14])[None]
+    assert find_world(joints, azimuth=azimuth)[0] < 8
+
+
 def test_a_person_hangs_under_the_hands():
     """The bent knees and the feet do not show the vertical."""
     error, _ = find_world(posture(hip=20, knee=90, arm=180), pitch=-15, roll=10)

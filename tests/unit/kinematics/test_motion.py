@@ -6,16 +6,12 @@ import numpy as np
 import pandas as pd
 import pytest
 from puppet import BONE_M, filmed, puppet, squats
+from stepper import find_all_walks
 from walker import captured
 
 from flowpose.io.exports.motion_report import write_motion
-from flowpose.kinematics.gait import find_walks
 from flowpose.kinematics.measures import measure_motion
 from flowpose.kinematics.motion_summary import describe_motion
-
-
-def find_all_walks(joints, time):
-    return find_walks(joints, time, np.ones(len(time), bool))
 
 
 def striding(fps=30, speed=1.2, stride=1.1, seconds=4.4):
@@ -46,10 +42,10 @@ def test_steps_have_their_times_and_lengths(fps, treadmill):
 
 
 def test_a_path_that_is_too_long_for_the_steps_does_not_change_the_speed():
-    """This happens if the focal length is wrong."""
+    """This happens if the focal length is wrong, and the person walks toward the camera."""
     joints, time = striding()
     joints[..., 0] += 1.1 * 1.2 * time[:, None]
-    (walk,) = find_all_walks(joints * [1, -1, -1], time)
+    (walk,) = find_all_walks(joints * [1, -1, -1], time, camera=(10, 1, 0))
     assert walk.speed == pytest.approx(1.2, rel=0.005) and not walk.ground_moves
 
 
@@ -85,7 +81,7 @@ def test_the_tables_of_three_squats(tmp_path):
     write_motion(tmp_path / "csv", tmp_path / "md", measure_motion(filmed(*squats(3))), "squats")
     table = pd.read_csv(tmp_path / "csv").set_index(["item", "quantity"])["value"]
     header = (tmp_path / "csv").read_text().splitlines()[0]
-    assert header == "section,item,quantity,unit,value"
+    assert header == "section,item,quantity,unit,value,uncertain"
     assert [table["all", quantity] for quantity in ("repetitions", "steps", "period")] == [3, 0, 2]
     assert [
         table["left hip flexion", quantity] for quantity in ("smallest", "largest", "range")

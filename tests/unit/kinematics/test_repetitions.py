@@ -1,14 +1,16 @@
 """Repetitions of a doll and of captured people, and what the summary says about them."""
 
-import runpy
-from dataclasses import replace
+from dataclasses import astuple, replace
 from pathlib import Path
 
 import numpy as np
 import pytest
+from check_counts import count
 from puppet import filmed, puppet
+from true_steps import Recording, to_joints
 
 from flowpose.geometry.skeletons import ANKLES, HIPS, WITH_FEET
+from flowpose.kinematics.body_parts import compute_body_parts
 from flowpose.kinematics.measures import measure_motion
 from flowpose.kinematics.motion_summary import describe_motion
 from flowpose.kinematics.motion_tables import compute_totals
@@ -48,7 +50,8 @@ def doll(knee=0.0, lean=0.0, shoulders=(0.0, 0.0), elbows=(0.0, 0.0), ankle=0.0)
 def find(joints):
     """The exercises of a doll whose joints jitter by 5 mm."""
     joints = joints * [1, -1, -1] + np.random.default_rng(0).normal(0, 0.005, joints.shape)
-    return find_exercises(joints, np.arange(len(joints)) / FPS, np.ones(joints.shape[:2], bool))
+    time, visible = np.arange(len(joints)) / FPS, np.ones(joints.shape[:2], bool)
+    return find_exercises(compute_body_parts(joints, time, visible), time)
 
 
 def peak_times(joints):
@@ -171,8 +174,8 @@ def test_the_summary_names_what_is_not_counted():
     """The person picks up a weight, squats five times and once too little, then curls it."""
     knee = ease(0, 60, *[0, 90] * 3, 0, 30, *[0, 90] * 2, *[0] * 9)
     lean, elbow = ease(0, 95, *[0] * 21), ease(*[0] * 16, *[0, 110] * 3, 0)
-    _, counted, left_out, *_ = describe_motion(measure(doll(knee, lean, elbows=(elbow, 0))))
-    assert counted.startswith("5 repetitions of the legs")
+    _, counted, _, left_out, *_ = describe_motion(measure(doll(knee, lean, elbows=(elbow, 0))))
+    assert counted.startswith("Perhaps 5 repetitions of the legs")
     assert left_out == (
         "Not counted: 1 incomplete motion (at 9.0 s); 1 different motion (at 1.0 s); "
         "another exercise from 16.2 to 21.8 s, with 3 repetitions of the right arm."
@@ -203,14 +206,127 @@ def test_repetitions_around_an_absence_count_together_and_the_summary_says_when_
     assert describe_motion(motion)[:3] == [
         "This covers 1.0 to 15.1 s of the video's 20.0 s. "
         "The person is not seen from 5.2 to 11.0 s.",
-        "4 repetitions of the legs: one every 2.00 s (30 per minute).",
-        "There may be more, because the leg was not seen for a while.",
+        "Perhaps 4 repetitions of the legs: one every 2.00 s (30 per minute).",
+        "The number of repetitions is uncertain: "
+        "the leg is not seen, so there may be more (5.2 to 10.9 s).",
     ]
     assert list(compute_totals(motion).values())[-4:] == pytest.approx([1, 15 + 1 / FPS, 20, 5.8])
 
 
 def test_captured_exercises_with_noise_have_ten_repetitions():
-    count = runpy.run_path(str(ROOT / "benchmarks/count_repetitions.py"))["count"]
     recordings = np.load(ROOT / "resources/mocap/exercises.npz")
-    counts = {name: count(name, recordings[name], n_views=1) for name in recordings}
-    assert counts == {name: [10] for name in recordings} and len(counts) == 4
+    counts = {
+        name: count(Recording(f"prmd_{name}-1", name, to_joints(recordings[name])), n_views=2)
+        for name in recordings
+    }
+    wrong = [view for views in counts.values() for view in views if view.found != 10]
+    # In one view, the trunk hides the arm that is raised.
+    assert len(counts) == 4 and [(v.name, v.is_marked) for v in wrong] == [
+        ("prmd_arm_raise-1", True)
+    ]
+
+
+def test_lunges_with_both_legs_in_turn_start_from_standing():
+    """One leg goes as far back as the other goes forward. That is not where it rests."""
+    right, left = ease(*[0, 1, 0, 0] * 2, 0), ease(*[0, 0, 0, 1] * 2, 0)
+    hips = np.column_stack([80 * right - 10 * left, 80 * left - 10 * right])
+    joints = puppet(hips, 85 * (right + left)[:, None])
+    motion = measure(joints - joints[:, ANKLES].max(1, keepdims=True) * [0, 1, 0] + [0, 0.8, 0])
+    assert [r.side for r in motion.repetitions] == ["right", "left"] * 2
+    np.testing.assert_allclose(
+        [r.start for r in motion.repetitions], [0.2, 2.2, 4.2, 6.2], atol=0.1
+    )
+    np.testing.assert_allclose([r.end for r in motion.repetitions], [1.8, 3.8, 5.8, 7.8], atol=0.1)
+    assert (motion.walks, motion.doubts) == ([], [])
+
+
+@pytest.mark.parametrize("seen_s", [0, 1])
+def test_a_guessed_knee_does_not_lead_the_squats(seen_s):
+    """The detector guesses that the far knee swings outward. It may see it for a moment."""
+    squat = ease(*[0, 1] * 3, 0, 0)
+    joints = doll(90 * squat)
+    knee = WITH_FEET.index["l_knee"]
+    joints[:, knee] += np.outer(squat, [-0.4, 0.05, 0.33])
+    confidence = np.ones(joints.shape[:2])
+    confidence[: len(joints) - seen_s * FPS, knee] = 0.2
+    motion = measure(joints, confidence)
+    assert describe_motion(motion)[1].startswith("3 repetitions of the right leg")
+    assert not motion.doubts
+
+
+def test_repetitions_of_a_hidden_arm_are_not_counted_but_mentioned():
+    joints = doll(elbows=(0, ease(*[0, 120] * 5, 0)))
+    confidence = np.ones(joints.shape[:2])
+    confidence[:, [WITH_FEET.index[name] for name in ("l_elbow", "l_wrist")]] = 0.2
+    assert describe_motion(measure(joints, confidence))[1:3] == [
+        "No steps and no repetitions were found.",
+        "The number of repetitions is uncertain: a hidden arm seems to move (0.2 to 9.0 s).",
+    ]
+
+
+def test_a_motion_in_which_the_arm_is_hidden_is_no_repetition():
+    joints = doll(elbows=(ease(*[0, 120] * 5, 0), 0))
+    confidence = np.ones(joints.shape[:2])
+    confidence[4 * FPS : 6 * FPS, WITH_FEET.index["r_wrist"]] = 0.2
+    motion = measure(joints, confidence)
+    assert (len(motion.repetitions), motion.exercises[0].guessed) == (4, [5.0])
+    assert "a hidden arm seems to move" in {doubt.reason for doubt in motion.doubts}
+
+
+def test_arms_that_swing_at_every_other_hop_do_not_have_the_period_of_the_body():
+    joints = doll(shoulders=[ease(*[0, 60] * 6, 0)] * 2)
+    assert not measure(joints).doubts
+    joints[..., 1] -= 0.15 * np.sin(np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
+    motion = measure(joints)
+    assert len(motion.repetitions) == 6
+    assert astuple(motion.doubts[0])[:4] == (
+        "repetitions",
+        1,
+        11,
+        "the repetitions do not have the period of the body",
+    )
+
+
+def test_repetitions_of_very_different_lengths_are_doubted():
+    durations = [2, 2, 6, 2, 2, 2, 6, 2, 2]
+    motion = measure(
+        doll(ease(*[0, 90] * 9, 0, times=np.cumsum([0, *np.repeat(durations, 2)]) / 2))
+    )
+    assert len(motion.repetitions) == 9
+    assert [round(doubt.start) for doubt in motion.doubts if "time" in doubt.reason] == [5, 17]
+
+
+def test_a_motion_that_is_counted_as_nothing_is_named():
+    motion = measure(doll(shoulders=(ease(0, 0, 0, 0, 0, 150, 40, 40, 40, 40), 0)))
+    assert describe_motion(motion)[1:3] == [
+        "No steps and no repetitions were found.",
+        "Not counted: motion of the arms from 3.3 to 6.7 s.",
+    ]
+    assert not measure(doll(ease(*[0, 12] * 4, 0))).uncounted
+
+
+def test_hops_are_a_rhythm_that_is_not_counted():
+    joints = doll(ease(*[0] * 8))
+    joints[..., 1] -= 0.15 * np.sin(2 * np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
+    motion = measure(joints)
+    assert [(other.part, round(other.period, 1)) for other in motion.uncounted] == [("body", 0.5)]
+    assert [doubt.reason for doubt in motion.doubts] == ["a rhythmic motion is not counted"]
+
+
+@pytest.mark.parametrize("hidden_s", [slice(0, 12), slice(8, 21)], ids=["before", "after"])
+def test_curls_may_go_on_while_the_wrists_are_mostly_hidden(hidden_s):
+    joints = doll(elbows=[ease(*[0, 120] * 10, 0)] * 2)
+    hidden = slice(FPS * hidden_s.start, FPS * hidden_s.stop)
+    wrists, confidence = WITH_FEET.sides("wrist"), np.ones(joints.shape[:2])
+    confidence[hidden, wrists], joints[hidden, wrists] = 0.2, joints[0, wrists]
+    motion = measure(joints, confidence)
+    assert len(motion.repetitions) == 4
+    assert [doubt.reason for doubt in motion.doubts] == [
+        "the arm is not seen, so there may be more"
+    ]
+
+
+def test_longer_and_longer_rests_are_not_doubted():
+    times = [start + lag for start in (1, 3.1, 5.2, 12, 20) for lag in (0, 1, 2)]
+    motion = measure(doll(ease(0, *[0, 90, 0] * 5, times=[0, *times])))
+    assert (len(motion.repetitions), motion.doubts) == (5, [])

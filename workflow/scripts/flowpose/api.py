@@ -31,6 +31,7 @@ from flowpose.io.manifest import extract_member, write_manifest
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.kinematics import measures
 from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.kinematics.doubts import Doubt
 from flowpose.kinematics.motion_tables import compute_totals
 from flowpose.pipeline import make_plan
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
@@ -128,8 +129,13 @@ class Result:
 
     @property
     def measures(self) -> dict[str, float]:
-        """The numbers of steps and repetitions; and cadence, speed and durations, if any."""
+        """The numbers of steps and repetitions, whether they are uncertain, and their means."""
         return compute_totals(self.motion)
+
+    @property
+    def doubts(self) -> list[Doubt]:
+        """When and why a count may be wrong. Each has a `count`, `start`, `end` and `reason`."""
+        return self.motion.doubts
 
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).

@@ -55,22 +55,44 @@ class BodyPart:
     visible: Bool[np.ndarray, "n"]
 
     @property
+    def seen_fraction(self) -> float:
+        """The fraction of its frames in which the part is visible as a whole."""
+        return float(self.visible.sum() / max(len(self.visible), 1))
+
+    @property
     def is_hidden(self) -> bool:
         """Whether the part is hardly ever visible as a whole."""
-        return bool(self.visible.sum() <= _MIN_VISIBLE_FRACTION * len(self.visible))
+        return self.seen_fraction <= _MIN_VISIBLE_FRACTION
 
-    def without(self, mask: FrameMask) -> "BodyPart":
-        """Leave out frames.
+    @property
+    def energy(self) -> float:
+        """How much the part moves: its mass times the variance of its posture where it is seen."""
+        seen = self.posture[self.visible]
+        return self.mass * float(seen.var(0).sum()) * self.seen_fraction if len(seen) else 0.0
+
+    def select(self, rows: Bool[np.ndarray, "n"] | slice) -> "BodyPart":
+        """Select some of the frames.
 
         Args:
-            mask: Which of all frames to leave out, shape (T,).
+            rows: Which of its n frames to keep.
 
         Returns:
-            The part in the other frames.
+            The part in these frames.
         """
-        keep = ~mask[self.frames]
         names = "frames", "time", "posture", "trunk", "hip_height", "visible"
-        return replace(self, **{name: getattr(self, name)[keep] for name in names})
+        return replace(self, **{name: getattr(self, name)[rows] for name in names})
+
+    def during(self, start: float, end: float) -> "BodyPart":
+        """Select a stretch of time.
+
+        Args:
+            start: Its start in s.
+            end: Its end in s.
+
+        Returns:
+            The part in the frames between them.
+        """
+        return self.select(slice(*np.searchsorted(self.time, [start, end])))
 
 
 def compute_body_parts(
@@ -96,7 +118,7 @@ def compute_body_parts(
     ) -> BodyPart:
         directions = normalize(np.concatenate([bones, trunk], axis=1)) @ heading_axes.mT
         postures = np.degrees(directions * [1, 1, (1, -1)[side]]).reshape(len(time), -1)
-        known = np.isfinite(postures).all(1) & seen.any()
+        known = np.isfinite(postures).all(1)
         # Single precision halves the memory for a long video.
         postures = _smooth_runs(postures.astype(np.float32), known, _POSTURE_SIGMA_S, time)[known]
         return BodyPart(
@@ -117,12 +139,12 @@ def compute_body_parts(
         chains = np.transpose([WITH_FEET.sides(joint) for joint in names])
         if chains.max() >= joints.shape[1]:
             continue
-        # Thighs or upper arms will do if the ends of the limbs are mostly out of view.
-        if len(names) > 2 and visible[:, chains[:, 2]].sum() < visible[:, chains[:, 1]].sum() / 2:
-            chains = chains[:, :2]
-        for side, chain in enumerate(chains):
-            bones = np.diff(joints[:, chain], axis=1)
-            parts.append(describe(name, side, mass, bones, visible[:, chain[1:]]))
+        # Thighs or upper arms will do, too, if the ends of the limbs are mostly out of view.
+        lacks_ends = visible[:, chains[:, -1]].sum() < visible[:, chains[:, 1]].sum() / 2
+        for length in (len(names), 2) if lacks_ends else [len(names)]:
+            for side, chain in enumerate(chains[:, :length]):
+                bones = np.diff(joints[:, chain], axis=1)
+                parts.append(describe(name, side, mass, bones, visible[:, chain[1:]]))
     return list(zip(parts[::2], parts[1::2], strict=True))
 
 

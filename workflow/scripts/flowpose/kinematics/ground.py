@@ -10,11 +10,15 @@ from dataclasses import replace
 
 import numpy as np
 from jaxtyping import Float
+from scipy.ndimage import gaussian_filter1d
 
-from flowpose.arrays import Points3D, Transform, Vectors
+from flowpose.arrays import Points3D, Times, Transform, Vectors
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, NECK, SHOULDERS, WITH_FEET
-from flowpose.geometry.vectors import is_finite, left_to_right, normalize
+from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize
 from flowpose.types.pose import Pose
+
+# Multiplying by this projects a vector onto the ground.
+HORIZONTAL = (1, 0, 1)
 
 # For each kind of joint: its height above a floor on which it rests (m), and its share of the
 # body's mass. The segments' masses (de Leva, J. Biomech. 1996) are divided between their ends.
@@ -55,8 +59,12 @@ _HANGING_SIGMA_RAD = np.radians(6)
 _HANGING_WEIGHT = 2
 # The typical slope of the line from the left to the right side of the body.
 _SIDEWAYS_SIGMA_RAD = np.radians(6)
-# How likely somebody lies on the side, or leans far to it.
+# How likely somebody leans far to the side.
 _SIDEWAYS_PROBABILITY = 0.1
+# The typical slope of the trunk of somebody who lies, also on an elbow.
+_LYING_SIGMA_RAD = np.radians(20)
+# How likely they lie on the side, compared with the back or the belly.
+_ON_THE_SIDE_PROBABILITY = 0.6
 # How likely a posture is in no kind of balance, as in a leap.
 _UNBALANCED_PROBABILITY = 0.01
 # The weight of the support if the legs are only guessed.
@@ -75,6 +83,11 @@ _UNEVEN_PROBABILITY = 0.02
 _MEAN_PITCH_RAD = np.radians(15)
 # The typical angle by which a camera is tilted from there, in any direction.
 _TILT_SIGMA_RAD = np.radians(30)
+# Hardly any camera looks down more steeply than about this,
+_MAX_PITCH_RAD = np.radians(68)
+_MAX_PITCH_SIGMA_RAD = np.radians(5)
+# and so a person's motion must show it clearly.
+_OVERHEAD_PROBABILITY = 0.02
 # Most people also keep the horizon level, to within this angle.
 _ROLL_SIGMA_RAD = np.radians(4)
 # The typical error of the camera's height above the ground.
@@ -95,6 +108,16 @@ _OUTLIER_FRACTION = 0.02
 # Lowest points within this height are on the same level. A stair is higher.
 _LEVEL_RANGE_M = 0.12
 
+# The ground's velocity is averaged over about two steps, with this standard deviation.
+_GROUND_SIGMA_S = 0.5
+# A foot that is this much higher than the other one is e times less likely to be on the ground.
+_LIFT_SCALE_M = 0.05
+# The typical error of a resting foot's velocity.
+_SPEED_ERROR_M_S = 0.15
+# Reweighting steps toward the median of the feet's velocities, and as many toward their mode.
+_REWEIGHTING_STEPS = 5
+
+FootPoints = Float[np.ndarray, "T 2 3"]  # a point of the right and the left foot
 Direction = Float[np.ndarray, "3"]
 Directions = Float[np.ndarray, "K 3"]  # candidates for the vertical, as unit vectors
 Scores = Float[np.ndarray, "K"]  # one number for each candidate
@@ -114,6 +137,46 @@ def add_world_frame(pose: Pose) -> Pose:
     confidence = None if pose.confidence is None else pose.confidence[frames]
     transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence)
     return replace(pose, camera_to_world=transform)
+
+
+def get_both_sides(joints: Points3D, name: str) -> FootPoints:
+    """Select a joint of both legs.
+
+    Args:
+        joints: METRO_14 or WITH_FEET, shape (T, J, 3).
+        name: The joint without its side, such as "heel".
+
+    Returns:
+        The right and the left joint, shape (T, 2, 3). The ankles replace missing heels and toes.
+    """
+    indices = WITH_FEET.sides(name)
+    return joints[:, indices if indices[0] < joints.shape[1] else WITH_FEET.sides("ankle")]
+
+
+def estimate_ground_velocity(feet: FootPoints, time: Times) -> Vectors:
+    """Estimate the velocity of the ground: the most common one of the lower foot.
+
+    Iteratively reweighted means find the geometric median, and go on from there to the mode.
+
+    Args:
+        feet: The middle of the right and the left foot in m with y up, shape (T, 2, 3).
+        time: The time of each frame in s, shape (T,).
+
+    Returns:
+        The velocity around each frame in m/s, shape (T, 3).
+    """
+    velocity = np.gradient(feet, time, axis=0)
+    height = feet[..., 1]
+    is_low = np.exp((height.min(1, keepdims=True) - height) / _LIFT_SCALE_M)
+    sigma_frames = _GROUND_SIGMA_S / np.median(np.diff(time))
+    ground = np.zeros((len(time), 3))
+    for power in np.repeat([1, 3], _REWEIGHTING_STEPS):
+        distance = np.hypot(norm(velocity - ground[:, None]), _SPEED_ERROR_M_S)
+        weights = (is_low / distance**power)[..., None]
+        sums = np.hstack([(weights * velocity).sum(1), weights.sum(1)])
+        sums = gaussian_filter1d(sums, sigma_frames, axis=0)
+        ground = sums[:, :3] / sums[:, 3:]
+    return ground
 
 
 def estimate_camera_to_world(
@@ -215,7 +278,10 @@ class _Body:
     def is_level_sideways(self, ups: Directions) -> FrameScores:
         """Return the likelihood that the left and the right side are at the same height."""
         slopes = np.nan_to_num(normalize(self.right)) @ ups.T
-        return _student((slopes / _SIDEWAYS_SIGMA_RAD) ** 2) + _SIDEWAYS_PROBABILITY
+        is_level = _student((slopes / _SIDEWAYS_SIGMA_RAD) ** 2) + _SIDEWAYS_PROBABILITY
+        # Who lies may as well lie on the side. Then this shows nothing, and the camera decides.
+        lies = np.exp(-0.5 * (np.nan_to_num(normalize(self.trunk)) @ ups.T / _LYING_SIGMA_RAD) ** 2)
+        return np.maximum(is_level, _ON_THE_SIDE_PROBABILITY * lies)
 
 
 def _log_posterior(ups: Directions, body: _Body) -> Scores:
@@ -241,7 +307,12 @@ def _log_camera_prior(ups: Directions, camera_height: Scores) -> Scores:
     tilt = np.hypot(pitch - _MEAN_PITCH_RAD, roll) / _TILT_SIGMA_RAD
     is_level = _student((roll / _ROLL_SIGMA_RAD) ** 2, degrees_of_freedom=1)
     is_above_ground = (1 + np.tanh(camera_height / _CAMERA_HEIGHT_SIGMA_M)) / 2
-    return np.log(is_level * (is_above_ground + _BELOW_GROUND_PROBABILITY)) - tilt**2 / 2
+    # From straight above, every body that faces the camera seems to lie on a flat floor.
+    is_oblique = (1 - np.tanh((np.abs(pitch) - _MAX_PITCH_RAD) / _MAX_PITCH_SIGMA_RAD)) / 2
+    plausibility = (is_above_ground + _BELOW_GROUND_PROBABILITY) * (
+        is_oblique + _OVERHEAD_PROBABILITY
+    )
+    return np.log(is_level * plausibility) - tilt**2 / 2
 
 
 def _student(

@@ -4,15 +4,14 @@ from collections import Counter
 
 import numpy as np
 
-from flowpose.geometry.interpolation import find_runs
 from flowpose.kinematics.coverage import abridge
+from flowpose.kinematics.doubts import COUNTS, Doubt
 from flowpose.kinematics.gait import SIDES
 from flowpose.kinematics.measures import Invisibility, Motion
 from flowpose.kinematics.motion_tables import (
-    SIDE_COLUMNS,
     build_tables,
     compute_totals,
-    list_angles,
+    find_asymmetries,
     split_column,
 )
 from flowpose.kinematics.repetitions import Exercise
@@ -22,8 +21,8 @@ from flowpose.types.camera import CameraEstimate
 _OFTEN_INVISIBLE_FRACTION = 0.2
 # Above this fraction, it counts as always invisible.
 _ALWAYS_INVISIBLE_FRACTION = 0.9
-# With fewer steps, a difference between the sides is chance, and the summary leaves it out.
-_MIN_STEPS_PER_SIDE = 3
+# Doubts for the same reason are one stretch if they are no further apart than this.
+_MAX_DOUBT_GAP_S = 2.0
 # Nobody runs with a lower cadence, so the video must be in slow motion.
 _MIN_RUNNING_CADENCE_PER_MIN = 110
 # The name of a body part for both sides.
@@ -42,11 +41,16 @@ def describe_motion(motion: Motion) -> list[str]:
     totals = compute_totals(motion)
     sentences = [motion.coverage.describe()]
     if motion.repetitions:
-        sentences += _describe_repetitions(motion, totals["period (s)"])
+        sentences.append(_describe_repetitions(motion.exercises[0], totals))
     if motion.walks:
         sentences += _describe_steps(motion, totals)
     if not (motion.repetitions or motion.walks):
         sentences.append("No steps and no repetitions were found.")
+    for count in COUNTS:
+        if reasons := describe_doubts(motion.doubts, count):
+            sentences.append(f"The number of {count} is uncertain: {reasons}.")
+    if left_out := _list_left_out(motion):
+        sentences.append(f"Not counted: {'; '.join(left_out)}.")
 
     largest = build_tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
     ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
@@ -64,39 +68,74 @@ def describe_motion(motion: Motion) -> list[str]:
         sentences.append(
             "This looks like slow motion. If so, set fps to the rate of the recording."
         )
-    if motion.walks and motion.guessed_settings:
+    if motion.guessed_settings and np.isfinite(totals.get("speed (m/s)", np.nan)):
         keys = " and ".join(motion.guessed_settings)
         sentences.append(f"Lengths and speed may be wrong by 10 to 20 %: flowpose guessed {keys}.")
     return sentences + _describe_visibility(motion)
 
 
-def _describe_repetitions(motion: Motion, period_s: float) -> list[str]:
-    """Return the sentences about the repetitions of a motion that has some."""
-    main, *others = motion.exercises
-    sentences = [
-        f"{_name_exercise(main)}: one every {period_s:.2f} s ({60 / period_s:.0f} per minute)."
-    ]
-    left_out = [
-        f"{len(times)} {kind} motion{'s' * (len(times) > 1)} "
-        f"(at {abridge([f'{time:.1f}' for time in times])} s)"
-        for kind, times in (("incomplete", main.incomplete), ("different", main.unlike))
-        if times
-    ]
-    for other in others:
+def describe_doubts(doubts: list[Doubt], count: str) -> str:
+    """Say when and why a count is uncertain.
+
+    Args:
+        doubts: Those of a motion.
+        count: "steps" or "repetitions".
+
+    Returns:
+        Each reason with its seconds, or "" if the count is sure.
+
+    Example:
+        >>> doubts = [Doubt("steps", 1.0, 2.0, "why", 1.0), Doubt("steps", 7.0, 7.0, "why", 1.0)]
+        >>> describe_doubts(doubts, "steps")
+        'why (1.0 to 2.0, 7.0 s)'
+    """
+    stretches: dict[str, list[list[float]]] = {}
+    for doubt in (doubt for doubt in doubts if doubt.count == count):
+        known = stretches.setdefault(doubt.reason, [])
+        if known and doubt.start <= known[-1][1] + _MAX_DOUBT_GAP_S:
+            known[-1][1] = max(known[-1][1], doubt.end)
+        else:
+            known.append([doubt.start, doubt.end])
+    return "; ".join(f"{reason} ({_list_times(times)} s)" for reason, times in stretches.items())
+
+
+def _list_times(stretches: list[list[float]]) -> str:
+    """Return words such as "1.0 to 2.5, 7.0"."""
+    return abridge([" to ".join(dict.fromkeys(f"{t:.1f}" for t in ends)) for ends in stretches])
+
+
+def _mark(totals: dict[str, float], count: str) -> str:
+    """Return the word that precedes an uncertain count."""
+    return "Perhaps " if totals[f"{count} uncertain"] else ""
+
+
+def _describe_repetitions(exercise: Exercise, totals: dict[str, float]) -> str:
+    """Return the sentence about the repetitions that were counted."""
+    name, period = _mark(totals, "repetitions") + _name_exercise(exercise), totals["period (s)"]
+    return f"{name}: one every {period:.2f} s ({60 / period:.0f} per minute)."
+
+
+def _list_left_out(motion: Motion) -> list[str]:
+    """Return the motions that are counted as nothing, in words."""
+    left_out = []
+    for main in motion.exercises[:1]:
+        kinds = {"incomplete": main.incomplete, "different": main.unlike, "hidden": main.guessed}
+        left_out += [
+            f"{len(times)} {kind} motion{'s' * (len(times) > 1)} "
+            f"(at {abridge([f'{time:.1f}' for time in times])} s)"
+            for kind, times in kinds.items()
+            if times
+        ]
+    for other in motion.exercises[1:]:
         first, last = other.repetitions[0], other.repetitions[-1]
         end = np.fmax(last.end, motion.time[last.peak_frame])
         left_out.append(
             f"another exercise from {first.start:.1f} to {end:.1f} s, with {_name_exercise(other)}"
         )
-    if left_out:
-        sentences.append(f"Not counted: {'; '.join(left_out)}.")
-
-    span = slice(main.repetitions[0].peak_frame, main.repetitions[-1].peak_frame)
-    angles = [motion.angles[name][span] for name in list_angles(main, motion)]
-    unseen = np.all(np.isnan(angles), axis=0)
-    if any(np.ptp(motion.time[span][gap]) > period_s / 2 for gap in find_runs(unseen)):
-        sentences.append(f"There may be more, because the {main.part} was not seen for a while.")
-    return sentences
+    for part, name in (_BOTH_SIDES | {"body": "whole body"}).items():
+        if times := [[other.start, other.end] for other in motion.uncounted if other.part == part]:
+            left_out.append(f"motion of the {name} from {_list_times(times)} s")
+    return left_out
 
 
 def _name_exercise(exercise: Exercise) -> str:
@@ -113,20 +152,28 @@ def _name_exercise(exercise: Exercise) -> str:
 
 def _describe_steps(motion: Motion, totals: dict[str, float]) -> list[str]:
     """Return the sentences about the steps of a motion that has some."""
-    sentences = [
-        f"{totals['steps']} steps: {totals['cadence (1/min)']:.0f} per minute, "
-        f"{totals['step length (m)']:.2f} m long, at {totals['speed (m/s)']:.2f} m/s."
-    ]
-    sides = build_tables(motion)["sides"]
-    comparisons = []
-    for column in SIDE_COLUMNS:
-        (quantity, unit), (right, left) = split_column(column), sides[column]
-        if np.isfinite(asymmetry := totals[f"{quantity} asymmetry (%)"]):
-            comparisons.append(
-                f"{quantity} {right:z.2f} and {left:z.2f} {unit} ({abs(asymmetry):.0f} % apart)"
+    steps, cadence = f"{totals['steps']} steps", f"{totals['cadence (1/min)']:.0f} per minute"
+    length, speed, mark = totals["step length (m)"], totals["speed (m/s)"], _mark(totals, "steps")
+    if np.isfinite(speed):
+        sentences = [f"{mark}{steps}: {cadence}, {length:.2f} m long, at {speed:.2f} m/s."]
+    else:
+        sentences = [f"{mark}{steps} on the spot: {cadence}."]
+    differences, limits = [], []
+    for column, sides in find_asymmetries(motion.walks).items():
+        quantity, unit = split_column(column)
+        if sides.is_significant:
+            differences.append(
+                f"{quantity} {sides.right:z.2f} and {sides.left:z.2f} {unit} "
+                f"({abs(sides.index):.0f} % apart, give or take {sides.uncertainty:.0f})"
             )
-    if comparisons and (sides["steps"] >= _MIN_STEPS_PER_SIDE).all():
-        sentences.append(f"Right and left: {', '.join(comparisons)}.")
+        elif np.isfinite(sides.uncertainty):
+            limits.append(f"{sides.uncertainty:.0f} % in {quantity}")
+    if differences:
+        sentences.append(f"Right and left: {', '.join(differences)}.")
+    elif limits:
+        sentences.append(
+            f"Right and left differ by less than the uncertainty, which is {', '.join(limits)}."
+        )
     return sentences
 
 

@@ -3,12 +3,14 @@
 import numpy as np
 import pandas as pd
 
-from flowpose.kinematics.gait import SIDES, Walk, compute_symmetry_index
+from flowpose.kinematics.doubts import COUNTS
+from flowpose.kinematics.gait import SIDES, Asymmetry, Walk, compare_sides
 from flowpose.kinematics.measures import Motion
 from flowpose.kinematics.repetitions import Exercise
 
-# The parameters of the steps that are compared between the right and the left side.
-SIDE_COLUMNS = ["step time (s)", "step length (m)", "contact time (s)"]
+# The parameters of the steps that are compared between the right and the left side. Errors of the
+# pose may put the sides this far apart in every step: the far leg is seen worse.
+_SIDE_BIAS = {"step time (s)": 0.04, "step length (m)": 0.15, "contact time (s)": 0.04}
 # The number of decimals for each unit, in tables that people read.
 _DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
 # An angle takes part in a repetition if it has this fraction of the counted part's largest range.
@@ -48,13 +50,17 @@ def compute_totals(motion: Motion) -> dict[str, float]:
         motion: The measurements.
 
     Returns:
-        The counts "repetitions" and "steps". If there are any, also their means, with keys of the
-        form "quantity (unit)". Last come the seconds that are covered.
+        The counts "repetitions" and "steps", and "repetitions uncertain" and "steps uncertain",
+        which are 1 or 0. If anything was counted, its means follow, with keys of the form
+        "quantity (unit)". An asymmetry is NaN unless it exceeds its uncertainty. Last come the
+        seconds that are covered.
     """
     tables = build_tables(motion)
     walks = motion.walks
     n_steps = [len(walk.steps) for walk in walks]
     totals: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(n_steps)}
+    for count in COUNTS:
+        totals[f"{count} uncertain"] = int(any(doubt.count == count for doubt in motion.doubts))
     if motion.repetitions:
         totals["repetition time (s)"] = tables["repetitions"]["duration (s)"].mean()
         periods = tables["repetitions"]["turn (s)"].diff()
@@ -64,14 +70,33 @@ def compute_totals(motion: Motion) -> dict[str, float]:
         totals["repetitions of the other side"] = min(map(sides.count, SIDES))
     if walks:
         totals["cadence (1/min)"] = np.average([walk.cadence for walk in walks], weights=n_steps)
-        totals["speed (m/s)"] = np.average([walk.speed for walk in walks], weights=n_steps)
+        # Steps on the spot have no speed.
+        totals["speed (m/s)"] = pd.Series(np.repeat([walk.speed for walk in walks], n_steps)).mean()
         # Both sides count alike, even if one has made more steps.
         by_side = _group_by_side(tables["steps"], walks)
         totals |= by_side[["step length (m)", "contact time (s)"]].mean().mean().to_dict()
-        for column in SIDE_COLUMNS:
-            quantity, _ = split_column(column)
-            totals[f"{quantity} asymmetry (%)"] = compute_symmetry_index(*tables["sides"][column])
+        for column, asymmetry in find_asymmetries(walks).items():
+            name = f"{split_column(column)[0]} asymmetry"
+            totals[f"{name} (%)"] = asymmetry.index if asymmetry.is_significant else np.nan
+            totals[f"{name} uncertainty (%)"] = asymmetry.uncertainty
     return totals | motion.coverage.totals
+
+
+def find_asymmetries(walks: list[Walk]) -> dict[str, Asymmetry]:
+    """Compare the steady steps of the right and the left foot.
+
+    Args:
+        walks: At least one walk.
+
+    Returns:
+        The asymmetry of the step time, the step length and the contact time, by their headings.
+    """
+    table, steps = _tabulate_steps(walks), [step for walk in walks for step in walk.steps]
+    right, left = (table[[s.is_steady and s.side == side for s in steps]] for side in SIDES)
+    return {
+        column: compare_sides(right[column].to_numpy(), left[column].to_numpy(), bias)
+        for column, bias in _SIDE_BIAS.items()
+    }
 
 
 def format_table(table: pd.DataFrame) -> pd.DataFrame:
@@ -172,11 +197,10 @@ def _tabulate_steps(walks: list[Walk]) -> pd.DataFrame:
 
 
 def _tabulate_sides(steps: pd.DataFrame, walks: list[Walk]) -> pd.DataFrame:
-    """Return a row for each side. Its medians ignore the odd steps of a start or a turn."""
-    groups = _group_by_side(steps, walks)
-    table = groups[SIDE_COLUMNS].median()
-    table.insert(0, "steps", groups.size())
-    return table.reindex(SIDES).rename_axis("side").reset_index()
+    """Return a row for each side: the number of its steps, and the medians of the steady ones."""
+    medians = {column: [a.right, a.left] for column, a in find_asymmetries(walks).items()}
+    counts = _group_by_side(steps, walks).size().reindex(SIDES).to_numpy()
+    return pd.DataFrame({"side": SIDES, "steps": counts, **medians})
 
 
 def _group_by_side(steps: pd.DataFrame, walks: list[Walk]) -> "pd.api.typing.DataFrameGroupBy":

@@ -7,17 +7,17 @@ Repetitions are found by the order of the postures alone. So the person may slow
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
-from itertools import permutations
+from itertools import pairwise, permutations
 
 import numpy as np
 from jaxtyping import Float, Int
 from scipy.ndimage import median_filter
 
-from flowpose.arrays import FrameMask, Indices, JointMask, Points3D, Times, Values
+from flowpose.arrays import FrameMask, Indices, Times, Values
 from flowpose.geometry.vectors import norm, normalize, subtract_mean
-from flowpose.kinematics.body_parts import BodyPart, compute_body_parts
+from flowpose.kinematics.body_parts import BodyPart
 from flowpose.kinematics.turning_points import find_prominent_peaks, find_turns
 
 # The principal axes are those of the changes of posture within this time.
@@ -42,6 +42,10 @@ _ONSET_FRACTION = 0.1
 _DWELL_FRACTION = 0.15
 # In doubt the first posture is the rest, unless the part dwells so many times longer in the other.
 _DWELL_RATIO = 1.2
+# The sides change places if the other one makes this share of the way between them.
+_MIN_EXCHANGE_SHARE = 0.3
+# They pause beside each other if they have less than this fraction of their top speed there.
+_MAX_PAUSE_SPEED_FRACTION = 0.35
 # A motion counts without its return if it lifts the hips by this much, as from a chair.
 _MIN_LIFT_M = 0.15
 # The cosine between the changes of posture in a repetition and in the exercise is at least this.
@@ -59,6 +63,8 @@ _TIMING_TOLERANCE_S = 0.1
 _MIN_EVIDENCE_DEG = 80
 # An exercise is heavier than another one if its strokes have so many times the energy.
 _HEAVIER_RATIO = 1.3
+# A motion is only guessed unless the part is visible in this fraction of its frames.
+_MIN_SEEN_FRACTION = 0.25
 # After a longer gap, the motion that led to the new posture is unknown.
 _MAX_GAP_S = 1.0
 # This long before and after a repetition, other motions belong to it.
@@ -93,44 +99,55 @@ class Exercise:
         repetitions: The repetitions of both sides, in order.
         incomplete: The times in s of motions that are too small, or whose start or end is missing.
         unlike: The times in s of other motions of this body part.
+        guessed: The times in s of motions like the repetitions, in which the part is not seen.
+        seen_frames: The frames that show the part, on a side that makes repetitions.
     """
 
     part: str
     repetitions: list[Repetition]
     incomplete: list[float]
     unlike: list[float]
+    guessed: list[float]
+    seen_frames: Indices = field(repr=False, compare=False)
 
 
-def find_exercises(joints: Points3D, time: Times, visible: JointMask) -> list[Exercise]:
+def find_exercises(parts: list[tuple[BodyPart, BodyPart]], time: Times) -> list[Exercise]:
     """Find the exercises in a motion, and count their repetitions.
 
     Args:
-        joints: METRO_14 or WITH_FEET in m with y up, shape (T, J, 3). NaN for joints that are to
-            be ignored. Hips, shoulders and neck are needed for all body parts.
+        parts: The result of `compute_body_parts`.
         time: The time of each frame in s, shape (T,).
-        visible: The joints that were observed, shape (T, J). The others are only inferred.
 
     Returns:
         The main exercise, followed by a second one if there is one at another time. The list is
         empty if nothing is repeated.
     """
-    parts = compute_body_parts(joints, time, visible)
     main = _find_main_exercise(parts)
     if main is None:
         return []
-    busy = _is_during(main, time)
-    second = _find_main_exercise([(a.without(busy), b.without(busy)) for a, b in parts])
+    free = ~is_during(main, time)
+    second = _find_main_exercise(
+        [(a.select(free[a.frames]), b.select(free[b.frames])) for a, b in parts]
+    )
     if second is None:
         return [main]
-    incomplete, unlike = (
-        times[~_is_during(second, times)].tolist()
-        for times in (np.array(main.incomplete), np.array(main.unlike))
+    incomplete, unlike, guessed = (
+        times[~is_during(second, times)].tolist()
+        for times in map(np.array, (main.incomplete, main.unlike, main.guessed))
     )
-    return [replace(main, incomplete=incomplete, unlike=unlike), second]
+    return [replace(main, incomplete=incomplete, unlike=unlike, guessed=guessed), second]
 
 
-def _is_during(exercise: Exercise, time: Times) -> FrameMask:
-    """Return which times are in or next to a repetition."""
+def is_during(exercise: Exercise, time: Times) -> FrameMask:
+    """Tell which times belong to an exercise.
+
+    Args:
+        exercise: The exercise.
+        time: Any times in s, shape (n,).
+
+    Returns:
+        Whether each is in a repetition, or next to one.
+    """
     starts, ends = np.transpose([(r.start, r.end) for r in exercise.repetitions])
     return _is_in_intervals(time, starts - _MARGIN_S, np.fmax(starts, ends) + _MARGIN_S)
 
@@ -149,6 +166,7 @@ class _Excursion:
     times: Values  # s: at rest, halfway, at the peak, halfway, and at rest
     path: Float[np.ndarray, "5 d"]  # the postures of the part and the trunk at these times
     complete: bool
+    is_seen: bool
 
     @property
     def peak_time(self) -> float:
@@ -180,14 +198,19 @@ class _Proposal:
         return np.abs(np.diff(self.lead.posture[self.turns] @ self.axis))
 
     @property
+    def weight(self) -> float:
+        """The mass that is seen. What a detector guesses may be larger than the true motion."""
+        return self.lead.mass * self.lead.seen_fraction
+
+    @property
     def energy(self) -> float:
-        """The mass times the squared length of a typical stroke."""
-        return self.lead.mass * _typical(self.lengths) ** 2
+        """The weight times the squared length of a typical stroke."""
+        return self.weight * _typical(self.lengths) ** 2
 
     @property
     def salience(self) -> float:
-        """The mass times the squared lengths of the strokes, without those of one repetition."""
-        return self.lead.mass * float(np.sum(np.sort(self.lengths)[:-2] ** 2))
+        """The weight times the squared lengths of the strokes, without those of one repetition."""
+        return self.weight * float(np.sum(np.sort(self.lengths)[:-2] ** 2))
 
 
 def _find_main_exercise(parts: list[tuple[BodyPart, BodyPart]]) -> Exercise | None:
@@ -200,13 +223,15 @@ def _find_main_exercise(parts: list[tuple[BodyPart, BodyPart]]) -> Exercise | No
             continue
         # Of two exercises at the same time, the heavier one counts, even if the hands are faster.
         starts = np.array([r.start for r in (main or exercise).repetitions])
-        if _is_during(exercise, starts).mean() > 0.5:
+        if is_during(exercise, starts).mean() > 0.5:
             main, energy = exercise, proposal.energy
     return main
 
 
 def _propose(lead: BodyPart, other: BodyPart) -> Iterator[_Proposal]:
     """Yield the mean directions of the strokes along the two principal axes of a motion."""
+    if lead.is_hidden:
+        return
     earlier = np.searchsorted(lead.time, lead.time - _CHANGE_LAG_S)
     changes = lead.posture - lead.posture[earlier]
     for guess in np.linalg.eigh(changes.T @ changes).eigenvectors.T[-2:]:
@@ -237,17 +262,21 @@ def _count(proposal: _Proposal) -> Exercise | None:
     usual = median_filter([excursion.amplitude for excursion in leading], 5, mode="mirror")
     counted: list[_Excursion] = []
     incomplete: list[_Excursion] = []
+    guessed: list[_Excursion] = []
     for motion in _merge_sides(alike):
         min_amplitude = _MIN_AMPLITUDE_FRACTION * np.interp(motion.peak_time, peak_times, usual)
         counts = motion.complete and motion.amplitude >= min_amplitude
-        (counted if counts else incomplete).append(motion)
+        (guessed if not motion.is_seen else counted if counts else incomplete).append(motion)
     if len(counted) < 2 or _weigh_evidence(counted) < _MIN_EVIDENCE_DEG:
         return None
+    sides = [proposal.lead, proposal.other] if others else [proposal.lead]
     return Exercise(
         part=proposal.lead.name,
         repetitions=[motion.repetition for motion in counted],
         incomplete=_times_between(incomplete, counted),
-        unlike=_times_between(_merge_sides(unlike), counted),
+        unlike=_times_between([m for m in _merge_sides(unlike) if m.is_seen], counted),
+        guessed=_times_between(guessed, counted),
+        seen_frames=np.unique(np.concatenate([side.frames[side.visible] for side in sides])),
     )
 
 
@@ -256,12 +285,14 @@ def _find_excursions_of_both_sides(
 ) -> tuple[list[_Excursion], list[_Excursion]]:
     """Return the motions of the leading side, and those of the other one if it takes part."""
     axis, rest = _orient(proposal)
-    typical = _typical(proposal.lengths)
-    min_stroke = max(_MIN_STROKE_DEG, _WOBBLE_FRACTION * typical)
+    min_stroke = max(_MIN_STROKE_DEG, _WOBBLE_FRACTION * _typical(proposal.lengths))
     leading, others = (
         _find_excursions(side, axis, rest, min_stroke) for side in (proposal.lead, proposal.other)
     )
-    other_typical = _typical(np.array([excursion.amplitude for excursion in others]))
+    typical, other_typical = (
+        _typical(np.array([excursion.amplitude for excursion in side]))
+        for side in (leading, others)
+    )
     takes_part = other_typical >= _MIN_SIDE_FRACTION * typical and not proposal.other.is_hidden
     return leading, others if takes_part else []
 
@@ -282,8 +313,36 @@ def _orient(proposal: _Proposal) -> tuple[Values, float]:
     position = proposal.lead.posture[proposal.turns] @ axis
     weights = np.convolve(proposal.lengths, [1, 1]) ** 2
     even, odd = (_weighted_median(position[n::2], weights[n::2]) for n in (0, 1))
+    middle = _find_pause_between_sides(proposal)
+    if abs(middle - (even + odd) / 2) < abs(even - odd) / 4:
+        # As in lunges with both legs in turn. The limb that goes forward makes the repetition.
+        return (axis, middle) if axis[::3].sum() > 0 else (-axis, -middle)
     rest, peak = (odd, even) if _find_first_rest(proposal, (even, odd)) else (even, odd)
     return (axis, rest) if rest < peak else (-axis, -rest)
+
+
+def _find_pause_between_sides(proposal: _Proposal) -> float:
+    """Return where both sides pause on the axis when they change places; NaN if they do not."""
+    lead, other = proposal.lead, proposal.other
+    if other.is_hidden:
+        return np.nan
+    position = lead.posture @ proposal.axis
+    opposite = np.interp(lead.time, other.time, other.posture @ proposal.axis)
+    gap = position - opposite
+    speed = np.abs(np.gradient(gap, lead.time))
+    slowdowns, levels = [], []
+    for first, last in pairwise(find_turns(gap, _typical(proposal.lengths))):
+        change = gap[last] - gap[first]
+        together = first + np.flatnonzero(np.abs(gap[first:last]) < _DWELL_FRACTION * abs(change))
+        # Only if the other side comes the opposite way do they change places.
+        if len(together) and (opposite[first] - opposite[last]) / change > _MIN_EXCHANGE_SHARE:
+            slowdowns.append(speed[together].min() / speed[first:last].max())
+            levels.append(np.median(position[together] - gap[together] / 2))
+    pauses = (
+        2 * len(slowdowns) >= len(proposal.lengths) - 1
+        and np.median(slowdowns) < _MAX_PAUSE_SPEED_FRACTION
+    )
+    return float(np.median(levels)) if pauses else np.nan
 
 
 def _find_first_rest(proposal: _Proposal, levels: tuple[float, float]) -> int:
@@ -302,7 +361,7 @@ def _find_first_rest(proposal: _Proposal, levels: tuple[float, float]) -> int:
 
     # Otherwise it is where both sides dwell, in the whole cycles that the video does not cut.
     start, end = lead.time[turns[[1, -2 if len(turns) % 2 else -3]]]
-    sides = lead, proposal.other
+    sides = [side for side in (lead, proposal.other) if not side.is_hidden]
     position = np.concatenate([s.posture[(s.time >= start) & (s.time < end)] @ axis for s in sides])
     way = (position - levels[first % 2]) / (levels[1 - first % 2] - levels[first % 2])
     at_first, at_second = np.sum(way < _DWELL_FRACTION), np.sum(way > 1 - _DWELL_FRACTION)
@@ -344,6 +403,7 @@ def _find_excursions(
             times=times,
             path=np.hstack([part.posture[keys], part.trunk[keys]]),
             complete=bool(leaves and (returns or lifts)),
+            is_seen=bool(part.visible[onset : offset + 1].mean() >= _MIN_SEEN_FRACTION),
         )
         excursions.append(excursion)
     return excursions
@@ -360,7 +420,7 @@ def _merge_sides(excursions: list[_Excursion]) -> list[_Excursion]:
     for excursion in sorted(excursions, key=lambda e: e.peak_time):
         if merged and excursion.coincides(merged[-1]):
             pair = merged.pop(), excursion
-            minor, excursion = sorted(pair, key=lambda e: (e.complete, e.amplitude))
+            minor, excursion = sorted(pair, key=lambda e: (e.is_seen, e.complete, e.amplitude))
             if minor.amplitude >= _MIN_SIDE_FRACTION * excursion.amplitude:
                 excursion = replace(excursion, repetition=replace(excursion.repetition, side=""))
         merged.append(excursion)

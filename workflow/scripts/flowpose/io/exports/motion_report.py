@@ -7,8 +7,9 @@ import pandas as pd
 from flowpose.arrays import File
 from flowpose.io.atomic import wrap_read_errors, write_text
 from flowpose.io.tables import format_markdown_table
+from flowpose.kinematics.doubts import COUNTS
 from flowpose.kinematics.measures import Motion
-from flowpose.kinematics.motion_summary import describe_motion
+from flowpose.kinematics.motion_summary import describe_doubts, describe_motion
 from flowpose.kinematics.motion_tables import (
     build_tables,
     compute_totals,
@@ -24,7 +25,8 @@ def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
 
     Args:
         csv: The CSV file to write. It has one row for each number, and the columns `section`,
-            `item`, `quantity`, `unit` and `value`.
+            `item`, `quantity`, `unit`, `value` and `uncertain`. The last one says when and why a
+            count may be wrong.
         markdown: The Markdown file to write, with a summary and the tables.
         motion: The measurements.
         title: The heading of the Markdown file.
@@ -38,7 +40,11 @@ def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
         values = table.set_index(table.columns[0]).stack()
         for (item, column), value in values.items():
             rows.append((section, item, *split_column(column), value))
-    _write_csv(csv, pd.DataFrame(rows, columns=_COLUMNS))
+    numbers = pd.DataFrame(rows, columns=_COLUMNS).assign(uncertain="")
+    for count in COUNTS:
+        is_count = (numbers["section"] == "summary") & (numbers["quantity"] == count)
+        numbers.loc[is_count, "uncertain"] = describe_doubts(motion.doubts, count)
+    _write_csv(csv, numbers)
 
     blocks = ["\n".join(f"- {sentence}" for sentence in describe_motion(motion))]
     for section, table in tables.items():

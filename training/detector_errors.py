@@ -1,0 +1,172 @@
+"""What a detector and the refinement do to legs, simulated for train_phases.py and for benchmarks.
+
+The camera looks along -z. So x and y lie in the image, and z is the depth. The right leg is first.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+from scipy.ndimage import gaussian_filter1d
+from scipy.signal import find_peaks
+
+from flowpose.geometry.vectors import norm
+from flowpose.kinematics.phases import RATE_HZ
+
+# Standard deviations in m along x, y and z. The drift is that of the refined pose against markers
+# in the clip with the stool. The bias is typical.
+BIAS_M = np.array([0.03, 0.03, 0.05])
+DRIFT_M = np.array([0.014, 0.022, 0.027])
+JITTER_M = 0.003
+# The drift of the whole person, whose distance is known least.
+_PATH_DRIFT_M = np.array([0.006, 0.008, 0.04])
+# Errors are relative to the middle of the hips, so the hips have only this fraction of them.
+HIP_ERROR_FRACTION = 0.2
+# Joints overlap if they are about this near to each other in the image.
+_OVERLAP_M = 0.13
+# The legs are behind each other if their hips are nearer than this in the image.
+_SIDE_VIEW_M = 0.14
+
+# The share of the clips that has each fault.
+FAULTS = {
+    "feet drawn together": 0.5,
+    "legs drawn together": 0.15,
+    "names exchanged at crossings": 0.35,
+    "front leg always has one name": 0.05,
+    "names exchanged for a moment": 0.15,
+    "hidden leg": 0.25,
+    "outliers": 0.2,
+}
+
+
+class SeenLegs(NamedTuple):
+    """Legs with errors. The first three fields are those of `Legs`."""
+
+    joints: np.ndarray  # hips, knees and ankles, m, shape (T, 3, 2, 3)
+    confidence: np.ndarray  # of the ankles, shape (T, 2)
+    flow_speed: np.ndarray  # at the ankles, m/s, shape (T, 2)
+    exchanged: np.ndarray  # whether each leg has the name of the other, shape (T,)
+
+
+def wander(rng: np.random.Generator, shape: tuple[int, ...], sigma_s: float) -> np.ndarray:
+    """Sample noise that changes slowly.
+
+    Args:
+        rng: The source of randomness.
+        shape: That of the result, with the frames first.
+        sigma_s: White noise is smoothed by this much.
+
+    Returns:
+        Noise with the standard deviation 1.
+    """
+    sigma = sigma_s * RATE_HZ
+    noise = gaussian_filter1d(rng.standard_normal(shape), sigma, axis=0, truncate=3, mode="reflect")
+    return noise * np.sqrt(2 * np.sqrt(np.pi) * sigma)
+
+
+def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> SeenLegs:
+    """Add errors to exact legs. Each of the `FAULTS` happens by chance.
+
+    Args:
+        rng: The source of randomness.
+        legs: Hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3).
+        noise: A factor for the bias, the drift and the jitter. 1 is typical of a refined pose.
+
+    Returns:
+        The legs as flowpose would find them.
+    """
+    faults = {name for name, share in FAULTS.items() if rng.random() < share}
+    n_frames = len(legs)
+    hips = legs[:, 0].mean(1)[:, None, None]
+    joints = legs - hips
+    # From the right leg to the left one, for knees and ankles.
+    gap = (joints[:, 1:, 1] - joints[:, 1:, 0])[:, :, None]
+    overlap = np.exp(-((norm(gap[..., :2]) / _OVERLAP_M) ** 2))
+    is_far = gaussian_filter1d(np.sign(gap[:, 1, :, 2]) * [1, -1], 3, axis=0) / 2 + 0.5
+    confidence = 1 - rng.uniform(0, 0.7) * overlap[:, 1] * is_far
+    flow_speed = _see_flow(rng, legs, overlap[:, 1] * is_far)
+
+    toward_other = gap * [[1], [-1]] * [1, 1, rng.uniform(0, 0.5)]
+    if "feet drawn together" in faults:
+        share = 0.5 + rng.uniform(0, 1) * (is_far - 0.5)
+        joints[:, 1:] += (rng.uniform(0.3, 1) * overlap * share[:, None])[..., None] * toward_other
+    elif "legs drawn together" in faults:
+        joints[:, 1:] += rng.uniform(0.05, 0.28) * toward_other
+    if "hidden leg" in faults:
+        # The detector puts it where it has been, or onto the other leg.
+        seconds = (0.2, 1.0) if rng.random() < 0.8 else (1.0, 8.0)
+        hidden = is_far * _during(rng, n_frames, per_s=0.15, seconds=seconds)[:, None]
+        guess = gaussian_filter1d(joints[:, 1:], 12, axis=0) + 0.04 * wander(rng, gap.shape, 0.15)
+        guess += rng.uniform(0, 0.8) * (joints[:, 1:, ::-1] - guess) * [1, 1, 0]
+        # It often guesses better than its confidence says.
+        share = min(rng.uniform(0, 1.6), 1)
+        joints[:, 1:] += share * hidden[:, None, :, None] * (guess - joints[:, 1:])
+        confidence *= 1 - rng.uniform(0.4, 0.9) * hidden
+    if "outliers" in faults:
+        bumps = _during(rng, n_frames, per_s=0.3, seconds=(0.03, 0.13))[:, None]
+        joints[:, 2, rng.integers(2)] += bumps * 0.1 * wander(rng, (n_frames, 3), 0.5)
+
+    exchange = _exchange_names(rng, joints, faults)
+    axes = [1, 1, rng.integers(2)]
+    joints[:, 1:] += exchange[:, None, None, None] * axes * (joints[:, 1:, ::-1] - joints[:, 1:])
+    exchanged = exchange > 0.5
+    for pair in (confidence, flow_speed):
+        pair[exchanged] = pair[exchanged, ::-1]
+
+    errors = DRIFT_M * wander(rng, joints.shape, rng.uniform(0.08, 0.3))
+    errors += rng.normal(0, BIAS_M, joints.shape[1:]) + rng.normal(0, JITTER_M, joints.shape)
+    errors[:, 0] *= HIP_ERROR_FRACTION
+    # Lifting flattens a pose in depth, and a wrong focal length stretches the path.
+    joints[..., 2] *= 1 - min(noise, 1) * rng.uniform(-0.1, 0.35)
+    hips[..., 2] += (hips[..., 2] - hips[0, ..., 2]) * min(noise, 1) * rng.normal(0, 0.12)
+    hips += noise * _PATH_DRIFT_M * wander(rng, hips.shape, rng.uniform(0.2, 0.5))
+    return SeenLegs(hips + joints + noise * errors, confidence, flow_speed, exchanged)
+
+
+def _during(
+    rng: np.random.Generator, n_frames: int, per_s: float, seconds: tuple[float, float]
+) -> np.ndarray:
+    """Return 1 during at least one random stretch, and 0 elsewhere, with soft edges."""
+    mask = np.zeros(n_frames)
+    for start in rng.integers(n_frames, size=1 + rng.poisson(per_s * n_frames / RATE_HZ / 2)):
+        mask[start : start + max(round(rng.uniform(*seconds) * RATE_HZ), 1)] = 1
+    return gaussian_filter1d(mask, 1.0)
+
+
+def _exchange_names(rng: np.random.Generator, joints: np.ndarray, faults: set[str]) -> np.ndarray:
+    """Return how far each leg has gone over to the place of the other one, from 0 to 1."""
+    lead = joints[:, :, 0, 0] - joints[:, :, 1, 0]
+    exchange = np.zeros(len(joints))
+    if "names exchanged at crossings" in faults:
+        distance = np.abs(lead[:, 1:].mean(1))
+        crossings, _ = find_peaks(-distance, height=-_OVERLAP_M / 2, prominence=0.03)
+        is_exchanged, chance = False, rng.uniform(0.05, 0.3)
+        for frame in crossings[np.abs(lead[crossings, 0]) < _SIDE_VIEW_M]:
+            # The change comes a little before or after the legs meet, and seldom lasts long.
+            is_exchanged = rng.random() < (0.4 if is_exchanged else chance)
+            exchange[max(frame + rng.integers(-2, 5), 0) :] = is_exchanged
+    elif "front leg always has one name" in faults:
+        is_ahead = rng.choice([-1, 1]) * lead[:, 1:].mean(1) > 0
+        stretch = _during(rng, len(joints), per_s=0, seconds=(1, 5))
+        exchange = stretch * is_ahead * (np.abs(lead[:, 0]) < _SIDE_VIEW_M)
+    if "names exchanged for a moment" in faults:
+        exchange = np.abs(exchange - _during(rng, len(joints), per_s=0.2, seconds=(0.05, 0.25)))
+    return gaussian_filter1d(exchange, rng.uniform(0.3, 2))
+
+
+def _see_flow(rng: np.random.Generator, legs: np.ndarray, covered: np.ndarray) -> np.ndarray:
+    """Return the speed of the flow at the ankles, as Lucas and Kanade's method finds it."""
+    speed, _, ankle_speed = norm(np.gradient(legs[..., :2], 1 / RATE_HZ, axis=0)).swapaxes(0, 1)
+    kind = rng.choice(["good", "missing", "not of the feet"], p=[0.65, 0.2, 0.15])
+    if kind == "missing":
+        return np.full(speed.shape, np.nan)
+    if kind == "good":
+        # A foot that is covered has the flow of the other one.
+        speed = np.where(covered > 0.5, ankle_speed[:, ::-1], ankle_speed)
+    else:
+        speed = speed + rng.uniform(0, 0.5) * rng.integers(2) * (ankle_speed - speed)
+    # The flow loses a fast foot, and then shows the background or nothing.
+    is_lost = speed > rng.uniform(0.7, 5) * np.exp(0.6 * wander(rng, speed.shape, 0.04))
+    speed = speed * np.exp(rng.uniform(0.05, 0.5) * wander(rng, speed.shape, 0.04))
+    speed = np.where(is_lost, speed * rng.uniform(0, 1, speed.shape), speed)
+    speed = np.hypot(speed, np.exp(rng.uniform(-5, -2) + 0.6 * wander(rng, speed.shape, 0.05)))
+    return np.where(is_lost & (rng.random(speed.shape) < 0.6), np.nan, speed)

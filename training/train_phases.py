@@ -1,0 +1,351 @@
+"""Train the model of flowpose.kinematics.phases on motion capture: see docs/motion.md.
+
+    python training/train_phases.py FOLDER
+
+FOLDER has motion capture with feet, like resources/mocap/feet. That is a sample of the 12 hours
+that the model learned from. This writes the weights where the workflow reads them.
+
+Each example is synthetic. A window of a clip gets another gait, and is seen by a random camera with
+the errors of detector_errors.py. Dolls add pauses, lunges, jumps and pedalling.
+"""
+
+import argparse
+import time
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import torch
+import train_lifter  # noqa: F401 (This puts flowpose on the path.)
+from detector_errors import see_legs
+from other_gaits import (
+    change_gait,
+    is_level_gait,
+    make_cyclist,
+    make_doll,
+    make_jumper,
+    repeat_strides,
+)
+from scipy.interpolate import CubicSpline
+from scipy.ndimage import gaussian_filter1d
+from scipy.spatial.transform import Rotation
+from torch import Tensor, nn
+from true_steps import find_true_bouts, label_phases, read_recordings
+
+from flowpose.geometry.skeletons import LIMBS
+from flowpose.geometry.vectors import norm
+from flowpose.kinematics.phases import (
+    DILATIONS,
+    RATE_HZ,
+    WEIGHTS_FILE,
+    Legs,
+    Phase,
+    compute_features,
+)
+
+# The share of the examples that each activity gets. A clip belongs to the first that it shows.
+_SHARES = {
+    "doll": 0.21,
+    "climbing": 0.04,
+    "jumping": 0.04,
+    "running": 0.14,
+    "squat": 0.02,
+    "exercise": 0.03,
+    "sitting": 0.02,
+    "walking": 0.38,
+    "": 0.12,
+}
+# The examples of a batch have one of these lengths, so that short videos are learned, too.
+_WINDOW_FRAMES = (32, 64, 128, 128, 224, 224, 224, 256)
+_BATCH_FRAMES = 1792
+# Labels have so many samples in each frame, so that the network learns times between frames.
+_SAMPLES_PER_FRAME = 6
+# The phases that can follow each phase. The data give the probabilities.
+_SUCCESSORS = {
+    Phase.NO_GAIT: [Phase.EARLY_SWING],
+    Phase.EARLY_SWING: [Phase.LATE_SWING],
+    Phase.LATE_SWING: [Phase.EARLY_SWING, Phase.DOUBLE_SUPPORT, Phase.FLIGHT, Phase.NO_GAIT],
+    Phase.DOUBLE_SUPPORT: [Phase.EARLY_SWING],
+    Phase.FLIGHT: [Phase.EARLY_SWING],
+}
+_WIDTH = 64
+_LEARNING_RATE = 3e-3
+_WARMUP_STEPS = 200
+_UP = np.array([0.0, 1, 0])
+
+
+class Clip(NamedTuple):
+    """Exact legs with their labels, which have `_SAMPLES_PER_FRAME` samples for each frame."""
+
+    legs: np.ndarray  # hips, knees and ankles, m, shape (T, 3, 2, 3)
+    phases: np.ndarray
+    swinging: np.ndarray  # the leg in the air: 0, 1, or -1 outside of single support
+
+
+class Batch(NamedTuple):
+    """Examples of the same length."""
+
+    features: np.ndarray  # shape (n, T, features)
+    phases: np.ndarray  # the share of each phase in a frame, shape (n, T, 5)
+    swinging: np.ndarray  # as in `Clip`, but with the names that the detector gives, shape (n, T)
+
+
+def label(joints: np.ndarray) -> Clip:
+    """Label a clip.
+
+    Args:
+        joints: Exact WITH_FEET in m with y up, at 30 Hz, shape (T, 18, 3).
+
+    Returns:
+        Its legs and its labels.
+    """
+    times = np.arange(len(joints) * _SAMPLES_PER_FRAME) / _SAMPLES_PER_FRAME / RATE_HZ
+    return Clip(joints[:, LIMBS[0]], *label_phases(find_true_bouts(joints), times))
+
+
+def load_clips(folder: Path, split: str, n_dolls: int) -> dict[str, list[Clip]]:
+    """Load and label motion capture, and add dolls.
+
+    Args:
+        folder: It has index.tsv and the npz files that this lists.
+        split: The people to load; see `read_recordings`.
+        n_dolls: The number of clips of dolls.
+
+    Returns:
+        The clips of each activity.
+    """
+    rng = np.random.default_rng(n_dolls)
+    clips = {"doll": [label(make_doll(rng)) for _ in range(n_dolls)]}
+    for legs in (make(rng) for make in [make_cyclist, make_jumper] * (n_dolls // 10)):
+        no_gait = np.zeros(len(legs) * _SAMPLES_PER_FRAME, int)
+        clips["doll"].append(Clip(legs, no_gait, no_gait - 1))
+    for recording in read_recordings(folder, split):
+        activity = next(name for name in _SHARES if name in recording.activity)
+        clips.setdefault(activity, []).append(label(recording.joints))
+        if activity == "running":
+            clips[activity] += map(label, repeat_strides(recording.joints))
+    return clips
+
+
+# --- Examples ---
+
+
+def _make_example(
+    rng: np.random.Generator, clip: Clip, n_frames: int
+) -> tuple[np.ndarray, np.ndarray, np.ndarray] | None:
+    """Return the fields of `Batch` for a window of a clip, or None if that is too short."""
+    speed = np.exp(rng.normal(0, 0.15) if rng.random() < 0.85 else rng.uniform(-1.3, 0))
+    n_source = int((n_frames + 2) * speed) + 2
+    if n_source > len(clip.legs):
+        return None
+    first = rng.integers(len(clip.legs) - n_source + 1)
+    legs = clip.legs[first : first + n_source]
+    samples = slice(first * _SAMPLES_PER_FRAME, (first + n_source) * _SAMPLES_PER_FRAME)
+    phases, swinging = clip.phases[samples], clip.swinging[samples]
+    gaits = {"": 0.5, "shuffling": 0.24, "on the spot": 0.1, "step-to": 0.07, "crouched": 0.05}
+    gait = rng.choice([*gaits, "stiff knee"], p=[*gaits.values(), 0.04])
+    if gait and is_level_gait(legs, phases):
+        legs = change_gait(rng, legs, gait)
+
+    # Somebody who limps hurries over one leg. Somebody who staggers keeps no rhythm.
+    pace = (swinging[::_SAMPLES_PER_FRAME] == 0) * rng.uniform(-0.6, 0.6) * (rng.random() < 0.25)
+    pace = pace + rng.normal(0, 1.2, n_source) * (rng.random() < 0.15)
+    new_times = np.cumsum(np.exp(gaussian_filter1d(pace, 4.0)))
+    new_times = (new_times - new_times[0]) * (n_source - 1) / np.ptp(new_times) / speed
+    offsets = (np.arange(_SAMPLES_PER_FRAME) + 0.5) / _SAMPLES_PER_FRAME - 0.5
+    frames = np.arange(n_frames)
+    positions = np.interp(frames[:, None] + 1 + offsets, new_times, np.arange(n_source))
+    sample = (positions * _SAMPLES_PER_FRAME).round().astype(int)
+    legs = CubicSpline(np.arange(n_source), legs)(positions.mean(1))
+    phases, swinging = np.eye(len(Phase))[phases[sample]].mean(1), swinging[sample[:, 2]]
+
+    root = legs[:, 0].mean(1) * (1 - _UP)
+    if rng.random() < 0.25:
+        # A treadmill, or a camera that follows.
+        velocity = gaussian_filter1d(np.diff(root, axis=0, prepend=2 * root[:1] - root[1:2]), 30, 0)
+        legs = legs - rng.choice([1, rng.uniform(0.3, 1.1)]) * velocity.cumsum(0)[:, None, None]
+    legs = legs - legs[:, 0].mean((0, 1))
+    heading = Rotation.from_rotvec(_UP * rng.uniform(0, 2 * np.pi))
+    if rng.random() < 0.3:
+        # Most walks are filmed from the side.
+        x, _, z = np.mean(legs[:, 0, 0] - legs[:, 0, 1], axis=0)
+        yaw = -np.arctan2(x, z) + np.pi * rng.integers(2) + rng.normal(0, 0.2)
+        heading = Rotation.from_rotvec(_UP * yaw)
+    legs = legs @ heading.as_matrix().T * 0.85 / np.median(norm(np.diff(legs, axis=1)).sum(1))
+    noise = rng.uniform(0, 0.15) if rng.random() < 0.2 else rng.uniform(0.15, 1.3)
+    joints, confidence, flow_speed, exchanged = see_legs(rng, legs, noise)
+    joints = joints @ Rotation.from_rotvec(rng.normal(0, 0.05 * noise, 3)).as_matrix()
+    swinging = np.where(exchanged & (swinging >= 0), 1 - swinging, swinging)
+
+    if rng.random() < 0.3:
+        confidence = np.ones_like(confidence)
+    joints = gaussian_filter1d(joints, rng.uniform(0.1, 1.2), axis=0, mode="nearest")
+    step = rng.choice([1, 2, 3, 5], p=[0.65, 0.18, 0.14, 0.03])
+    if step > 1:
+        joints = CubicSpline(frames[::step], joints[::step], bc_type="natural")(frames)
+        flow_speed = flow_speed[frames // step * step]
+    camera = np.array([0, rng.uniform(-0.8, 2.5), rng.uniform(3, 8) + joints[..., 2].max()])
+    seen = Legs(frames / RATE_HZ, joints, camera, confidence, flow_speed)
+    if rng.integers(2):
+        seen, swinging = seen.mirror(), np.where(swinging >= 0, 1 - swinging, swinging)
+    return compute_features(seen).astype(np.float16), phases.astype(np.float16), swinging
+
+
+def make_batches(clips: dict[str, list[Clip]], n_batches: int, seed: int) -> list[Batch]:
+    """Make random examples.
+
+    Args:
+        clips: The result of `load_clips`.
+        n_batches: The number of batches.
+        seed: That of the random numbers.
+
+    Returns:
+        The batches.
+    """
+    rng = np.random.default_rng(seed)
+    flat = [clip for group in clips.values() for clip in group]
+    # A long recording counts more than a short one, but not in proportion.
+    sizes = [np.sqrt([len(clip.legs) for clip in group]) for group in clips.values()]
+    shares = [_SHARES[name] * size / size.sum() for name, size in zip(clips, sizes, strict=True)]
+    cumulative = np.concatenate(shares).cumsum()
+    batches = []
+    for n_frames in rng.choice(_WINDOW_FRAMES, n_batches):
+        examples = []
+        while len(examples) < _BATCH_FRAMES // n_frames:
+            clip = flat[np.searchsorted(cumulative, rng.random() * cumulative[-1])]
+            if example := _make_example(rng, clip, n_frames):
+                examples.append(example)
+        features, phases, swinging = map(np.array, zip(*examples, strict=True))
+        batches.append(Batch(features, phases, swinging.astype(np.int8)))
+    return batches
+
+
+# --- Training ---
+
+
+class Network(nn.Module):
+    """Residual blocks of dilated convolutions in time. `run_network` is the same in NumPy.
+
+    Args:
+        n_features: The number of features of a frame.
+    """
+
+    def __init__(self, n_features: int) -> None:
+        super().__init__()
+        self.first = nn.Linear(n_features, _WIDTH)
+        self.look = nn.ModuleList(nn.Linear(3 * _WIDTH, _WIDTH) for _ in DILATIONS)
+        self.mix = nn.ModuleList(nn.Linear(_WIDTH, _WIDTH) for _ in DILATIONS)
+        self.last = nn.Linear(_WIDTH, len(Phase) + 1)
+
+    def forward(self, features: Tensor) -> Tensor:
+        """Compute the logits.
+
+        Args:
+            features: Shape (n, T, features).
+
+        Returns:
+            Those of the phases, and that of the left foot being in the air, shape (n, T, 6).
+        """
+        x = self.first(features)
+        for dilation, look, mix in zip(DILATIONS, self.look, self.mix, strict=True):
+            padded = nn.functional.pad(x, (0, 0, dilation, dilation))
+            window = torch.cat([padded[:, : x.shape[1]], x, padded[:, -x.shape[1] :]], dim=-1)
+            x = x + mix(look(window).relu())
+        return self.last(x)
+
+
+def compute_loss(network: Network, batch: Batch) -> Tensor:
+    """Compute the cross entropy of the phases and of the swinging leg.
+
+    Args:
+        network: The network.
+        batch: The examples.
+
+    Returns:
+        The mean loss of a frame.
+    """
+    features, phases, swinging = (torch.from_numpy(array).float() for array in batch)
+    logits = network(features)
+    loss = -(phases * logits[..., :-1].log_softmax(-1)).sum(-1)
+    side_loss = nn.functional.binary_cross_entropy_with_logits(
+        logits[..., -1], swinging.clip(0), reduction="none"
+    )
+    return (loss + 0.3 * side_loss * (swinging >= 0)).mean()
+
+
+def train(batches: list[Batch], validation: list[Batch], n_steps: int) -> Network:
+    """Train a network, and print its loss now and then.
+
+    Args:
+        batches: The examples to learn from.
+        validation: Examples of other people.
+        n_steps: The number of steps of the optimiser.
+
+    Returns:
+        The network.
+    """
+    network = Network(batches[0].features.shape[-1])
+    optimiser = torch.optim.AdamW(network.parameters(), _LEARNING_RATE, (0.9, 0.98), fused=True)
+    schedule = torch.optim.lr_scheduler.LambdaLR(
+        optimiser, lambda step: min((step + 1) / _WARMUP_STEPS, 1 - step / n_steps)
+    )
+    start, losses = time.monotonic(), []
+    for step in range(1, n_steps + 1):
+        loss = compute_loss(network, batches[step % len(batches)])
+        optimiser.zero_grad()
+        loss.backward()
+        nn.utils.clip_grad_norm_(network.parameters(), 1)
+        optimiser.step()
+        schedule.step()
+        losses.append(loss.item())
+        if step % 1000 == 0 or step == n_steps:
+            with torch.no_grad():
+                other = np.mean([compute_loss(network, batch).item() for batch in validation])
+            elapsed, mean = time.monotonic() - start, np.mean(losses[-1000:])
+            print(f"step {step}, {elapsed:.0f} s: {mean:.4f}, validation {other:.4f}", flush=True)
+    return network
+
+
+def count_transitions(batches: list[Batch]) -> np.ndarray:
+    """Estimate the probabilities of the transitions between the phases.
+
+    Args:
+        batches: The examples.
+
+    Returns:
+        The probability to go from the phase of a row to that of a column, shape (5, 5).
+    """
+    counts = np.ones((len(Phase), len(Phase)))
+    for batch in batches:
+        path = batch.phases.argmax(-1)
+        np.add.at(counts, (path[:, :-1], path[:, 1:]), 1)
+    counts *= [[b == a or b in _SUCCESSORS[a] for b in Phase] for a in Phase]
+    return counts / counts.sum(1, keepdims=True)
+
+
+def main() -> None:
+    """Train the model, and write its weights."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", type=Path, help="with index.tsv and the npz files that it lists")
+    parser.add_argument("--batches", type=int, default=9000)
+    parser.add_argument("--steps", type=int, default=45_000)
+    parser.add_argument("--dolls", type=int, default=3000)
+    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
+    options = parser.parse_args()
+    torch.set_num_threads(1)
+    torch.manual_seed(0)
+    clips = load_clips(options.folder, "training", options.dolls)
+    with ProcessPoolExecutor(2) as pool:
+        first, second = pool.map(partial(make_batches, clips, options.batches // 2), (1, 2))
+    clips = load_clips(options.folder, "validation", options.dolls // 10 + 1)
+    network = train(
+        first + second, make_batches(clips, options.batches // 60 + 1, 0), options.steps
+    )
+    weights = {name: tensor.half().numpy() for name, tensor in network.state_dict().items()}
+    np.savez_compressed(options.output, transitions=count_transitions(first), **weights)
+
+
+if __name__ == "__main__":
+    main()
