@@ -129,12 +129,13 @@ def test_jumping_jacks_are_repetitions_and_no_steps(period, hop):
     assert (motion.walks, len(motion.repetitions), motion.doubts) == ([], 8, [])
 
 
-def test_shuffling_feet_that_are_drawn_together_do_not_move_the_ground():
-    joints, time = stepping((0.09, 0.09), (0.42, 0.42), n=24, lift=0.01)
+@pytest.mark.parametrize("length", [0.09, 0.25])
+def test_shuffling_feet_that_are_drawn_together_do_not_move_the_ground(length):
+    joints, time = stepping((length, length), (0.42, 0.42), n=24, lift=0.01)
     joints[:, LOWER_LEGS, 0] += 0.2 * (joints[:, LOWER_LEGS[:, ::-1], 0] - joints[:, LOWER_LEGS, 0])
     (walk,) = find_all_walks(joints, time)
     assert (len(walk.steps), walk.ground_moves) == (24, False)
-    assert (walk.cadence, walk.speed) == pytest.approx((60 / 0.42, 0.09 / 0.42), rel=0.04)
+    assert (walk.cadence, walk.speed) == pytest.approx((60 / 0.42, length / 0.42), rel=0.04)
 
 
 @pytest.mark.parametrize("n_exchanged", [1, 2, 3])

@@ -254,6 +254,16 @@ def test_a_guessed_knee_does_not_lead_the_squats(seen_s):
     assert not motion.doubts
 
 
+def test_a_knee_that_is_mostly_guessed_does_not_lead_though_it_moves_further():
+    squat = ease(*[0, 1] * 4, 0)
+    joints = doll(70 * squat)
+    knee = WITH_FEET.index["l_knee"]
+    joints[:, knee] += np.outer(squat, [-0.3, -0.02, 0.3])
+    confidence = np.ones(joints.shape[:2])
+    confidence[squat > 0.55, knee] = 0.2
+    assert [r.side for r in measure(joints, confidence).repetitions] == ["right"] * 4
+
+
 def test_repetitions_of_a_hidden_arm_are_not_counted_but_mentioned():
     joints = doll(elbows=(0, ease(*[0, 120] * 5, 0)))
     confidence = np.ones(joints.shape[:2])

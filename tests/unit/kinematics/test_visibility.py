@@ -1,18 +1,23 @@
 """Joints of which a detector is sure, but which cannot be where it puts them."""
 
+import json
 from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 import pytest
-from puppet import filmed, puppet, squats
+from puppet import detected, filmed, puppet, squats
 from true_steps import read_recordings
 from walker import JointFlow, walker
 
-from flowpose.geometry.skeletons import ANKLES, HIPS, WITH_FEET
+from flowpose.geometry.skeletons import ANKLES, COCO_17, HIPS, WITH_FEET
+from flowpose.io.exports.pose_formats import write_coco, write_openpose
+from flowpose.io.pose_comparison import read_refined_pose
+from flowpose.io.pose_file import write_pose
+from flowpose.io.readers.keypoints import BODY_25
 from flowpose.kinematics.measures import measure_motion
 from flowpose.kinematics.visibility import find_visible_joints
-from flowpose.types.pose import Keypoints
+from flowpose.types.pose import Keypoints, RefinedPose
 
 RIGHT_FOOT = {"r_ankle", "r_heel", "r_toe"}
 RIGHT_LEG = RIGHT_FOOT | {"r_knee"}
@@ -110,7 +115,25 @@ def test_angles_counts_and_markers_leave_out_an_impossible_leg():
     assert np.isnan(flexion[60:120]).all() and np.nanmax(flexion) - np.nanmin(flexion) < 66
     assert [r.peak_frame for r in motion.repetitions] == [30, 150, 210]
     assert np.isnan(pose.markers("a.trc")[60:120, KNEE]).all()
-    assert not replace(pose, residual=np.ones((len(time), 14))).visible.any()
+
+
+def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance):
+    """The right ankle is far from its keypoint."""
+    joints, time = squats(1)
+    pose, _, header = detected(joints, time)
+    residual, flow = np.zeros((len(time), 14)), np.full((len(time), 2), 0.25)
+    residual[:, ANKLE] = 0.3
+    pose = replace(pose, residual=residual, ankle_flow=flow)
+    write_pose(tmp_path / "pose.h5", RefinedPose(pose), provenance, header)
+    pose = read_refined_pose(tmp_path / "pose.h5", tmp_path / "pose.h5")
+    np.testing.assert_array_equal(pose.ankle_flow, flow)
+
+    write_coco(tmp_path / "coco.json", pose)
+    write_openpose(tmp_path / "openpose", pose)
+    coco = json.loads((tmp_path / "coco.json").read_text())["annotations"][0]["keypoints"]
+    (person,) = json.loads(next((tmp_path / "openpose").iterdir()).read_text())["people"]
+    for skeleton, keypoints in ((COCO_17, coco), (BODY_25, person["pose_keypoints_2d"])):
+        assert [keypoints[3 * ankle + 2] > 0 for ankle in skeleton.sides("ankle")] == [False, True]
 
 
 def test_the_refinement_keeps_its_residuals_and_the_flow_at_the_ankles():
