@@ -297,6 +297,17 @@ def test_arms_that_swing_at_every_other_hop_do_not_have_the_period_of_the_body()
     )
 
 
+def test_arms_that_keep_time_with_most_hops_but_miss_some_are_doubted():
+    swings = np.ravel([(0, 60 * (hop not in (2, 5, 8))) for hop in range(11)])
+    joints = doll(shoulders=[ease(*swings, 0, times=np.arange(23) / 2)] * 2)
+    joints[..., 1] -= 0.15 * np.sin(np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
+    motion = measure(joints)
+    assert len(motion.repetitions) == 8
+    assert [d.reason for d in motion.doubts] == [
+        "the repetitions do not have the period of the body"
+    ]
+
+
 def test_repetitions_of_very_different_lengths_are_doubted():
     durations = [2, 2, 6, 2, 2, 2, 6, 2, 2]
     motion = measure(

@@ -346,14 +346,13 @@ def _check_rhythm(exercise: Exercise, parts: list[BodyPart], peaks: Values) -> I
         # The legs may make two jumps in a repetition, as in jumping jacks.
         jumps = 2 if (name, exercise.part) == ("body", "leg") else 1
         periods = [period, period / (1 + takes_turns), period * jumps]
-        # Rests between the repetitions are no error, so the usual interval may fit as well.
-        errors = [
-            _compare_periods(expected, periods)
-            for expected in (interval, float(np.median(np.diff(window))))
-        ]
-        if min(errors):
+        error = _compare_periods(interval, periods)
+        if name != "body":
+            # A limb's period does not include the rests, so the usual interval may fit as well.
+            error = min(error, _compare_periods(float(np.median(np.diff(window))), periods))
+        if error:
             reason = f"the repetitions do not have the period of the {name}"
-            yield Doubt("repetitions", window[0], window[-1], reason, min(errors) * len(window))
+            yield Doubt("repetitions", window[0], window[-1], reason, error * len(window))
 
 
 # --- Periods ---

@@ -34,7 +34,8 @@ def find_rhythm(parts: list[BodyPart], start: float, end: float) -> tuple[str, f
         end: Its end in s.
 
     Returns:
-        The name of a part, or "body" if the hips rise and sink. Its period in s, or NaN.
+        The name of a part, or "body" if the hips rise and sink. Its period in s, or NaN. That of
+        the body is the mean time from one cycle to the next, with the rests.
     """
     margin = max(end - start - _MAX_DURATION_S, 0) / 2
     stretches = [part.during(start + margin, end - margin) for part in parts]
