@@ -12,7 +12,7 @@ from jaxtyping import Bool, Float
 from scipy.ndimage import convolve1d, gaussian_filter1d, uniform_filter1d
 from scipy.special import stdtrit
 
-from flowpose.arrays import Angle, Times, Values
+from flowpose.arrays import Angle, Indices, Times, Values
 from flowpose.geometry.vectors import norm, normalize
 from flowpose.kinematics.ground import HORIZONTAL, FootPoints
 from flowpose.kinematics.phases import Legs, Swing
@@ -158,30 +158,74 @@ def _measure_walk(
     swings: list[Swing], frames: slice, legs: Legs, toes: FootPoints, camera_travels: bool
 ) -> Walk:
     """Return the walk that swings make. Only the last one may lack its strike."""
-    time = legs.time
     toe_offs, strikes = np.array([(swing.toe_off, swing.strike) for swing in swings]).T
-    n_steps = int(np.isfinite(strikes).sum())
+    landed = [swing for swing in swings if np.isfinite(swing.strike)]
     # A foot stays on the ground until its next swing.
-    contact_times = (np.append(toe_offs[2:], [np.nan] * 2) - strikes)[:n_steps]
+    contact_times = (np.append(toe_offs[2:], [np.nan] * 2) - strikes)[: len(landed)]
     double_support = toe_offs[1:] - strikes[:-1]
     running = bool((double_support < 0).sum() > (double_support >= 0).sum())
-    strikes, names = strikes[:n_steps], np.array([swing.leg for swing in swings[:n_steps]])
-    # The feet take turns. Most steps nearby show which of them is the right one.
-    turns = np.arange(n_steps) % 2
-    sides = turns ^ (uniform_filter1d(1.0 * (names != turns), _VOTING_STEPS) > 0.5)
+    step_times = np.diff(strikes[: len(landed)])
+    duration = _average_sides(step_times)
+    leg_length = legs.select_frames(frames).length
+    speed, lengths, ground_moves = _measure_travel(
+        landed, contact_times, legs, toes, leg_length, running, camera_travels
+    )
 
-    # From here on, row n is for the step to strike n + 1, in which the foot of strike n stands.
+    sides, is_steady = _assign_sides(landed)
+    # A walk starts or stops if the video goes on for a while without a swing.
+    is_steady[:2] &= not toe_offs[0] > legs.time[0] + duration / 2
+    is_steady[-1] &= not strikes[-1] < legs.time[-1] - duration / 2
+    steps = [
+        Step(
+            side=SIDES[sides[n]],
+            time=swing.strike,
+            contact=float(contact_times[n]),
+            # The first step has no predecessor, and so neither a step time nor a length.
+            duration=float(step_times[n - 1]) if n else np.nan,
+            length=float(lengths[n - 1]) if n else np.nan,
+            is_steady=bool(is_steady[n]),
+            probability=swing.probability,
+        )
+        for n, swing in enumerate(landed)
+    ]
+    takes_turns = bool(np.mean(np.diff([swing.leg for swing in swings]) != 0) > _MIN_TURN_FRACTION)
+    return Walk(steps, frames, 60 / duration, speed, running, ground_moves, takes_turns)
+
+
+def _assign_sides(swings: list[Swing]) -> tuple[Indices, Bool[np.ndarray, "n"]]:
+    """Return the side of each step, and whether the pose names it and the one before it rightly."""
+    names = np.array([swing.leg for swing in swings])
+    # The feet take turns. Most steps nearby show which of them is the right one.
+    turns = np.arange(len(swings)) % 2
+    sides = turns ^ (uniform_filter1d(1.0 * (names != turns), _VOTING_STEPS) > 0.5)
+    return sides, (names == sides) & np.append(True, (names == sides)[:-1])
+
+
+def _measure_travel(
+    swings: list[Swing],
+    contact_times: Values,
+    legs: Legs,
+    toes: FootPoints,
+    leg_length: float,
+    running: bool,
+    camera_travels: bool,
+) -> tuple[float, Float[np.ndarray, "n-1"], bool]:
+    """Return the speed in m/s, the step lengths in m, and whether the ground moves.
+
+    Row n of the arrays is for the step to strike n + 1, in which the foot of strike n stands.
+    """
+    time, rows = legs.time, np.arange(len(swings))
+    strikes, names = np.array([s.strike for s in swings]), np.array([s.leg for s in swings])
     step_times = np.diff(strikes)
     duration = _average_sides(step_times)
     advance = np.diff(_interpolate(legs.joints[:, 0], time, strikes).mean(1), axis=0) * HORIZONTAL
     foot_flat = (strikes + _FOOT_FLAT_FRACTION * contact_times)[:-1]
     is_whole = np.isfinite(foot_flat)
-    foot_flat = np.where(is_whole, foot_flat, [swing.middle for swing in swings[1:n_steps]])
+    foot_flat = np.where(is_whole, foot_flat, [swing.middle for swing in swings[1:]])
     windows = np.clip(foot_flat + [[-duration / 6], [duration / 6]], *time[[0, -1]])
-    before, after = _interpolate(toes, time, windows)[:, np.arange(n_steps - 1), names[:-1]]
+    before, after = _interpolate(toes, time, windows)[:, rows[:-1], names[:-1]]
     ground = (after - before) * HORIZONTAL / np.diff(windows, axis=0).T
 
-    leg_length = legs.select_frames(frames).length
     drift = _smooth_over_steps(ground, is_whole) * step_times[:, None]
     ground_moves = _is_ground_moving(drift, advance, leg_length, running, camera_travels)
     if not ground_moves:
@@ -191,37 +235,16 @@ def _measure_walk(
         depth = np.nan_to_num(normalize((hips - legs.camera) * HORIZONTAL))
         ground = np.vecdot(ground, depth)[:, None] * depth * (not running)
     travel = _average_strides(advance - ground * step_times[:, None])
+    if np.median(norm(travel)) < _MIN_STEP_LENGTH * leg_length:
+        return np.nan, np.nan * step_times, ground_moves
+
     forward = np.nan_to_num(normalize(travel))
     sliding = _smooth_over_steps(np.vecdot(ground, forward), is_whole) * step_times
     speed = _average_sides(np.vecdot(advance, forward) - sliding) / duration
     # A moment after its strike, a foot is sure to rest. Then a small error of time does no harm.
     delay = min(_SETTLING_FRACTION * duration, time[-1] - strikes[-1])
-    ankles = _interpolate(legs.ankles, time, strikes + delay)[np.arange(n_steps), names]
-    lengths = np.vecdot(np.diff(ankles, axis=0), forward) - sliding
-    if np.median(norm(travel)) < _MIN_STEP_LENGTH * leg_length:
-        speed, lengths = np.nan, np.nan * lengths
-
-    # A walk starts or stops if the video goes on for a while without a swing.
-    is_steady = (names == sides) & np.append(True, (names == sides)[:-1])
-    is_steady[:2] &= not toe_offs[0] > time[0] + duration / 2
-    is_steady[-1] &= not swings[-1].strike < time[-1] - duration / 2
-    # The first step has no predecessor, and so neither a step time nor a length.
-    rows = np.column_stack([strikes, contact_times, [np.nan, *step_times], [np.nan, *lengths]])
-    steady = is_steady.tolist()
-    steps = [
-        Step(
-            SIDES[sides[n]],
-            strike,
-            contact,
-            step_time,
-            length,
-            steady[n],
-            swings[n].probability,
-        )
-        for n, (strike, contact, step_time, length) in enumerate(rows.tolist())
-    ]
-    takes_turns = bool(np.mean(np.diff([swing.leg for swing in swings]) != 0) > _MIN_TURN_FRACTION)
-    return Walk(steps, frames, 60 / duration, abs(speed), running, ground_moves, takes_turns)
+    ankles = _interpolate(legs.ankles, time, strikes + delay)[rows, names]
+    return abs(speed), np.vecdot(np.diff(ankles, axis=0), forward) - sliding, ground_moves
 
 
 def compare_sides(right: Values, left: Float[np.ndarray, "m"], bias: float) -> Asymmetry:
