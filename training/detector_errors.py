@@ -20,7 +20,7 @@ JITTER_M = 0.003
 # The drift of the whole person, whose distance is known least.
 _PATH_DRIFT_M = np.array([0.006, 0.008, 0.04])
 # Errors are relative to the middle of the hips, so the hips have only this fraction of them.
-HIP_ERROR_FRACTION = 0.2
+_HIP_ERROR_FRACTION = 0.2
 # Joints overlap if they are about this near to each other in the image.
 _OVERLAP_M = 0.13
 # The legs are behind each other if their hips are nearer than this in the image.
@@ -114,7 +114,7 @@ def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> 
 
     errors = DRIFT_M * wander(rng, joints.shape, rng.uniform(0.08, 0.3))
     errors += rng.normal(0, BIAS_M, joints.shape[1:]) + rng.normal(0, JITTER_M, joints.shape)
-    errors[:, 0] *= HIP_ERROR_FRACTION
+    errors[:, 0] *= _HIP_ERROR_FRACTION
     # Lifting flattens a pose in depth, and a wrong focal length stretches the path.
     joints[..., 2] *= 1 - min(noise, 1) * rng.uniform(-0.1, 0.35)
     hips[..., 2] += (hips[..., 2] - hips[0, ..., 2]) * min(noise, 1) * rng.normal(0, 0.12)

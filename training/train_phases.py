@@ -150,9 +150,11 @@ def _make_example(
         legs = change_gait(rng, legs, gait)
 
     # Somebody who limps hurries over one leg. Somebody who staggers keeps no rhythm.
-    pace = (swinging[::_SAMPLES_PER_FRAME] == 0) * rng.uniform(-0.6, 0.6) * (rng.random() < 0.25)
-    pace = pace + rng.normal(0, 1.2, n_source) * (rng.random() < 0.15)
-    new_times = np.cumsum(np.exp(gaussian_filter1d(pace, 4.0)))
+    slowdown = (
+        (swinging[::_SAMPLES_PER_FRAME] == 0) * rng.uniform(-0.6, 0.6) * (rng.random() < 0.25)
+    )
+    slowdown = slowdown + rng.normal(0, 1.2, n_source) * (rng.random() < 0.15)
+    new_times = np.cumsum(np.exp(gaussian_filter1d(slowdown, 4.0)))
     new_times = (new_times - new_times[0]) * (n_source - 1) / np.ptp(new_times) / speed
     offsets = (np.arange(_SAMPLES_PER_FRAME) + 0.5) / _SAMPLES_PER_FRAME - 0.5
     frames = np.arange(n_frames)
@@ -160,7 +162,15 @@ def _make_example(
     sample = (positions * _SAMPLES_PER_FRAME).round().astype(int)
     legs = CubicSpline(np.arange(n_source), legs)(positions.mean(1))
     phases, swinging = np.eye(len(Phase))[phases[sample]].mean(1), swinging[sample[:, 2]]
+    observed, swinging = _film(rng, legs, swinging)
+    return compute_features(observed).astype(np.float16), phases.astype(np.float16), swinging
 
+
+def _film(
+    rng: np.random.Generator, legs: np.ndarray, swinging: np.ndarray
+) -> tuple[Legs, np.ndarray]:
+    """Return exact legs as a random camera shows them, and the name of the leg in the air."""
+    frames = np.arange(len(legs))
     root = legs[:, 0].mean(1) * (1 - _UP)
     if rng.random() < 0.25:
         # A treadmill, or a camera that follows.
@@ -190,7 +200,7 @@ def _make_example(
     seen = Legs(frames / RATE_HZ, joints, camera, confidence, flow_speed)
     if rng.integers(2):
         seen, swinging = seen.mirror(), np.where(swinging >= 0, 1 - swinging, swinging)
-    return compute_features(seen).astype(np.float16), phases.astype(np.float16), swinging
+    return seen, swinging
 
 
 def make_batches(clips: dict[str, list[Clip]], n_batches: int, seed: int) -> list[Batch]:
