@@ -60,8 +60,8 @@ def on_treadmill(joints, time):
 
 def to_legs(joints, time, camera=(0, 1, 50)):
     """The legs of joints with y up. By default, the camera is far away on the side of +z."""
-    sure = np.ones((len(time), 2))
-    return Legs(time, joints[:, LIMBS[0]], np.array(camera, float), sure, np.nan * sure)
+    confidence = np.ones((len(time), 2))
+    return Legs(time, joints[:, LIMBS[0]], np.array(camera, float), confidence, np.nan * confidence)
 
 
 def find_all_walks(joints, time, camera=(0, 1, 50)):

@@ -27,9 +27,9 @@ FAULT = slice(60, 90)
 
 def find_visible(joints, residual=None):
     """The judgement of joints at 30 Hz that are all detected, 4 m from the camera."""
-    sure = np.ones(joints.shape[:2])
+    confidence = np.ones(joints.shape[:2])
     time = np.arange(len(joints)) / 30
-    return find_visible_joints(joints + [0, 0, 4], time, sure > 0, sure, residual)
+    return find_visible_joints(joints + [0, 0, 4], time, confidence > 0, confidence, residual)
 
 
 def find_unseen(joints, residual=None):

@@ -164,7 +164,7 @@ def check_end(coverage: Coverage, counts: list[Count]) -> list[Doubt]:
 
     Args:
         coverage: The seconds that were measured.
-        counts: What has been found in them.
+        counts: The counts that the rest of the video could change.
 
     Returns:
         A doubt for each count if the person is lost among others, and else none.
@@ -275,10 +275,14 @@ def _check_hidden_parts(
     for exercise in exercises:
         free &= ~is_during(exercise, time)
 
-    def trust(part: BodyPart) -> BodyPart:
+    def as_visible(part: BodyPart) -> BodyPart:
         return replace(part, visible=np.ones_like(part.visible)).select(free[part.frames])
 
-    hidden = [(trust(a), trust(b)) for a, b in parts if not (a.visible.all() and b.visible.all())]
+    hidden = [
+        (as_visible(a), as_visible(b))
+        for a, b in parts
+        if not (a.visible.all() and b.visible.all())
+    ]
     for guess in find_exercises(hidden, time)[:1]:
         for repetition in guess.repetitions:
             peak = float(time[repetition.peak_frame])

@@ -172,8 +172,8 @@ def _count_repetitions(
 ) -> tuple[list[Exercise], list[Uncounted], list[Doubt]]:
     """Return the exercises outside the walks, the other motions, and the doubts about the count."""
     time, joints = pose.header.time, pose.joints_world
-    sure_walks = [walk for walk in walks if not walk.may_be_exercise]
-    joints = mask_points(joints, _find_usable_joints(pose, joints, sure_walks))
+    certain_walks = [walk for walk in walks if not walk.may_be_exercise]
+    joints = mask_points(joints, _find_usable_joints(pose, joints, certain_walks))
     pairs = compute_body_parts(joints, time, pose.visible)
     exercises = find_exercises(pairs, time)
     counted = np.zeros(len(time), bool)
@@ -182,7 +182,7 @@ def _count_repetitions(
     for walk in walks:
         counted[walk.frames] = True
     uncounted = find_uncounted([part for pair in pairs for part in pair], time, counted)
-    return exercises, uncounted, check_repetitions(exercises, pairs, uncounted, sure_walks, time)
+    return exercises, uncounted, check_repetitions(exercises, pairs, uncounted, certain_walks, time)
 
 
 def _drop_exercises(walks: list[Walk], exercises: list[Exercise]) -> list[Walk]:

@@ -43,7 +43,7 @@ def find_uncounted(parts: list[BodyPart], time: Times, counted: FrameMask) -> li
     Args:
         parts: The body parts, in the frames without a walk.
         time: The time of each frame in s, shape (T,).
-        counted: The frames that belong to an exercise.
+        counted: The frames that belong to an exercise, or to slow steps on the spot.
 
     Returns:
         The stretches in which a visible part moves, in order.
@@ -54,9 +54,9 @@ def find_uncounted(parts: list[BodyPart], time: Times, counted: FrameMask) -> li
         if len(part.time) > 1:
             window = round(_WINDOW_S / np.median(np.diff(part.time))) | 1
             for rows in np.split(np.arange(len(part.time)), _find_gaps(part)):
-                bends = _measure_range(part.posture[rows], window) > _MIN_MOTION_DEG
+                rotates = _measure_range(part.posture[rows], window) > _MIN_MOTION_DEG
                 rises = _measure_range(part.hip_height[rows, None], window) > _MIN_RISE_M
-                moves[part.frames[rows]] |= bends | rises
+                moves[part.frames[rows]] |= rotates | rises
     stretches = []
     for run in find_runs(moves):
         start, end = time[run][[0, -1]].tolist()
