@@ -14,7 +14,7 @@ from rasterizer import Camera, rasterize
 from room import draw_room, make_room_texture
 from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
-from skinning import MOCAP_JOINTS, compute_normals, load_body, measure_leg_ratio, pose_body
+from skinning import MOCAP_JOINTS, Body, compute_normals, load_body, measure_leg_ratio, pose_body
 
 MOCAP_FILE = Path(__file__).parents[2] / "resources" / "mocap" / "scenes.npz"
 MOCAP_HZ = 30
@@ -113,11 +113,15 @@ def write_scene(scene: Scene, folder: Path) -> None:
             cv2.imwrite(name_file("occlusions", frame), truth.occluded * np.uint8(255))
             cv2.writeOpticalFlow(name_file("flow", frame, ".flo"), truth.flow.astype(np.float32))
 
-    limbs = np.array(heads)[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
+    write_joints(folder / "joints.npz", select_joints(body, np.array(heads)), cameras)
+
+
+def select_joints(body: Body, heads: Float[np.ndarray, "T B 3"]) -> Float[np.ndarray, "T 14 3"]:
+    """Select flowpose's joints from the heads of a body's bones."""
+    limbs = heads[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
     neck = limbs[:, 8:10].mean(1, keepdims=True)
     # The head's bone starts between the ears, where flowpose has its joint.
-    head = np.array(heads)[:, [body.bone_names.index("head")]]
-    write_joints(folder / "joints.npz", np.concatenate([limbs, neck, head], 1), cameras)
+    return np.concatenate([limbs, neck, heads[:, [body.bone_names.index("head")]]], 1)
 
 
 def write_joints(path: Path, joints: Float[np.ndarray, "T 14 3"], cameras: list[Camera]) -> None:
@@ -131,12 +135,12 @@ def write_joints(path: Path, joints: Float[np.ndarray, "T 14 3"], cameras: list[
         cameras: The camera of each frame.
     """
     local = [camera.transform(pose) for camera, pose in zip(cameras, joints, strict=True)]
-    x, y = cameras[0].principal_point
+    (x, y), focal = cameras[0].principal_point, cameras[0].focal_px
     np.savez(
         path,
         cameras=["camera"],
         joints_world_mm=1000 * np.array(local),
-        K=[[[FOCAL_PX, 0, x], [0, FOCAL_PX, y], [0, 0, 1]]],
+        K=[[[focal, 0, x], [0, focal, y], [0, 0, 1]]],
         R=[np.eye(3)],
         t_mm=np.zeros((1, 3)),
         distortion=np.zeros((1, 4)),
