@@ -15,6 +15,7 @@ Given:
              a velocity, and DD f an acceleration. So the sigmas hold for any frame rate.
 
 Keypoints, flow, their weights and the foot contacts are measured in the images (`Observations`).
+If further cameras see the person, each adds the terms keypoints and flow with its own proj and s.
 
 The energy is the sum of huber(e) over every component e of these residuals:
 
@@ -37,7 +38,8 @@ frames: a variable, a projected joint, the length of a bone, or the position of 
 normal equations are banded, and follow from the small Jacobian of each frame's features.
 """
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import combinations_with_replacement
 from typing import NamedTuple
@@ -47,11 +49,11 @@ from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d, minimum_filter1d, uniform_filter1d
 from scipy.spatial.transform import Rotation
 
-from flowpose.arrays import Joints2D, Joints3D, Times, Vectors, Weights
+from flowpose.arrays import Joints2D, Joints3D, Times, Transform, Vectors, Weights
 from flowpose.geometry.camera import MIN_DEPTH_M, PinholeCamera
 from flowpose.geometry.interpolation import low_pass
 from flowpose.geometry.skeletons import ANKLES, LENGTH_BONES, METRO_14
-from flowpose.geometry.vectors import is_finite, norm
+from flowpose.geometry.vectors import is_finite, norm, transform_points
 from flowpose.settings import EnergySettings
 
 # The unit of time in all velocities and accelerations: one frame at 10 Hz.
@@ -98,10 +100,10 @@ _TRUNK_BONES = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
 # Where the features of a frame are in their vector. The variables come first.
 _JOINTS = slice(0, 3 * _N_JOINTS)
 _VARIABLES = slice(0, N_VARIABLES)
-_PROJECTED = slice(N_VARIABLES, N_VARIABLES + 2 * _N_JOINTS)
-_LENGTHS = slice(_PROJECTED.stop, _PROJECTED.stop + len(LENGTH_BONES))
+_LENGTHS = slice(N_VARIABLES, N_VARIABLES + len(LENGTH_BONES))
 _ANKLES = slice(_LENGTHS.stop, _LENGTHS.stop + 3 * len(ANKLES))
-_N_FEATURES = _ANKLES.stop
+# The projected joints come last, camera by camera.
+_PROJECTED = slice(_ANKLES.stop, None)
 # The derivatives of X + r, and of the bones' vectors, by a frame's variables: (14 or 15, 3, 45).
 _D_POSITIONS = np.kron(np.c_[np.eye(_N_JOINTS), np.ones(_N_JOINTS)], np.eye(3)).reshape(
     _N_JOINTS, 3, N_VARIABLES
@@ -151,6 +153,33 @@ class Observations:
             flow_weights=self.flow_weights[pairs],
             foot_contact=self.foot_contact[pairs],
         )
+
+
+@dataclass(frozen=True)
+class CameraView:
+    """A camera, and what it has observed at the times of the T frames.
+
+    Attributes:
+        observations: The keypoints and the flow, in its px. Its foot contacts are not used.
+        camera: Its intrinsics.
+        extrinsics: The rigid transform from the axes of the pose to its own, shape (4, 4).
+    """
+
+    observations: Observations
+    camera: PinholeCamera
+    extrinsics: Transform = field(default_factory=lambda: np.eye(4))
+
+    def select_frames(self, frames: slice) -> "CameraView":
+        """Select consecutive frames.
+
+        Args:
+            frames: A slice with a start and a stop.
+
+        Returns:
+            The view of these frames.
+        """
+        observations = self.observations.select_frames(frames)
+        return CameraView(observations, self.camera.select_frames(frames), self.extrinsics)
 
 
 @dataclass(frozen=True)
@@ -207,6 +236,7 @@ class PoseEnergy:
         prior_weights: The reliability of each estimated joint, shape (T, 14). It is 1, or less
             where the estimate was interpolated or repaired.
         config: The sigmas.
+        further_views: What other cameras have observed at the same times.
 
     Attributes:
         initial_variables: X0 and r0 as variables, shape (T, 45).
@@ -220,18 +250,22 @@ class PoseEnergy:
         camera: PinholeCamera,
         prior_weights: Weights,
         config: EnergySettings,
+        further_views: Sequence[CameraView] = (),
     ) -> None:
         self.initial_variables = np.concatenate([joints.reshape(-1, 3 * _N_JOINTS), root], axis=1)
         self._prior_joints = joints
-        self._camera = camera
-        self._keypoints = np.nan_to_num(observations.keypoints)
-        self._joint_flow = observations.joint_flow
+        self._views = [CameraView(observations, camera), *further_views]
+        # These two, and their factors, have the joints of one camera after those of the other.
+        seen = [view.observations for view in self._views]
+        self._keypoints = np.nan_to_num(np.hstack([each.keypoints for each in seen]))
+        self._joint_flow = np.hstack([each.joint_flow for each in seen])
 
         time = observations.time
         inv_dt = TIME_UNIT_S / np.diff(time)[:, None]  # (T-1, 1)
-        m_per_px = (np.maximum(root[:, 2:], MIN_DEPTH_M) / camera.focal)[:, None]  # s in x and y
-        confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
-        flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
+        keypoint_factors, flow_factors = zip(
+            *(_compute_image_factors(view, root, inv_dt, config) for view in self._views),
+            strict=True,
+        )
         contact_sigma = _compute_contact_sigma(observations, config)
         bone_sigma = np.array(
             [
@@ -247,6 +281,9 @@ class PoseEnergy:
             time,
         )
         acceleration_sigma = _compute_acceleration_sigma(joints, root, inv_dt, config)
+        # A second camera measures the depth as well as the other two axes.
+        for further in seen[1:]:
+            acceleration_sigma[further.confidence[1:-1].any(1), -1] = config.sigma_root_xy_m
         # The expected acceleration lacks the sharpest peaks. With a larger sigma there, prior and
         # keypoints restore them. Unlike the speed, this part does not grow with the noise.
         expected_rms = np.sqrt(_measure_power(self._expected_acceleration, time))
@@ -254,8 +291,8 @@ class PoseEnergy:
         # The constant factor of each residual: its weight, s and 1 / dt, divided by its sigma.
         self._factors = {
             "prior": prior_weights[..., None] / config.sigma_prior_m,
-            "keypoints": confidence[..., None] / config.sigma_keypoint_m * m_per_px,
-            "flow": (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
+            "keypoints": np.hstack(keypoint_factors),
+            "flow": np.hstack(flow_factors),
             "bones": inv_dt / bone_sigma,
             "contact": (observations.foot_contact * inv_dt / contact_sigma)[..., None],
             "acceleration": 1 / acceleration_sigma,
@@ -274,7 +311,12 @@ class PoseEnergy:
         """
         joints, root = split_variables(variables)
         joints_camera = joints + root[:, None]
-        projected = self._camera.project(joints_camera)
+        projected = np.hstack(
+            [
+                view.camera.project(transform_points(joints_camera, view.extrinsics))
+                for view in self._views
+            ]
+        )
         acceleration = _apply_stencil(self._second_derivative, variables)
         errors = {
             "prior": joints - self._prior_joints @ rotation.as_matrix().T,
@@ -328,7 +370,7 @@ class PoseEnergy:
 
     def _differentiate_by_features(
         self, slopes: dict[str, np.ndarray], curvatures: dict[str, np.ndarray]
-    ) -> tuple[Float[np.ndarray, "T 94"], Float[np.ndarray, "3 T 94"]]:
+    ) -> tuple[Float[np.ndarray, "T features"], Float[np.ndarray, "3 T features"]]:
         """Apply the chain rule to the finite differences of all terms.
 
         Returns:
@@ -346,11 +388,11 @@ class PoseEnergy:
             "contact": (_ANKLES, difference),
             "acceleration": (_VARIABLES, self._second_derivative),
         }
-        gradient = np.zeros((n_frames, _N_FEATURES))
-        hessian = np.zeros((3, n_frames, _N_FEATURES))
+        gradient = np.zeros((n_frames, _PROJECTED.start + self._keypoints[0].size))
+        hessian = np.zeros((3, *gradient.shape))
         for term, (features, stencil) in terms.items():
             n, width = stencil.shape
-            shape = (n, features.stop - features.start)
+            shape = gradient[:n, features].shape
             slope, curvature = slopes[term].reshape(shape), curvatures[term].reshape(shape)
             for i in range(width):
                 gradient[i : i + n, features] += stencil[:, [i]] * slope
@@ -358,15 +400,19 @@ class PoseEnergy:
                 hessian[j - i, i : i + n, features] += stencil[:, [i]] * stencil[:, [j]] * curvature
         return gradient, hessian
 
-    def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T 49 45"]:
+    def _differentiate_features(self, variables: Variables) -> Float[np.ndarray, "T others 45"]:
         """Compute each frame's Jacobian of the features that are not variables themselves."""
         joints, root = split_variables(variables)
-        d_projected = self._camera.jacobian(joints + root[:, None]) @ _D_POSITIONS
+        d_projected = [
+            view.camera.jacobian(transform_points(joints + root[:, None], view.extrinsics))
+            @ (view.extrinsics[:3, :3] @ _D_POSITIONS)
+            for view in self._views
+        ]
         # The gradient of a vector's length is its direction.
         bones = _BONE_MATRIX @ joints
         d_lengths = (bones / _compute_lengths(bones)[..., None])[:, :, None] @ _D_BONES
         d_ankles = np.tile(_D_POSITIONS[ANKLES], (len(joints), 1, 1, 1))
-        parts = (d_projected, d_lengths, d_ankles)
+        parts = (d_lengths, d_ankles, *d_projected)
         return np.hstack([part.reshape(len(joints), -1, N_VARIABLES) for part in parts])
 
 
@@ -380,6 +426,21 @@ def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
         The joints relative to the root, shape (T, 14, 3), and the root translation, shape (T, 3).
     """
     return variables[:, :-3].reshape(-1, _N_JOINTS, 3), variables[:, -3:]
+
+
+def _compute_image_factors(
+    view: CameraView, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergySettings
+) -> tuple[Joints2D, Float[np.ndarray, "T-1 14 2"]]:
+    """Compute the constant factors of a camera's residuals: of its keypoints, and of its flow."""
+    observations = view.observations
+    depth = transform_points(root[:, None], view.extrinsics)[..., 2:]
+    m_per_px = np.maximum(depth, MIN_DEPTH_M) / view.camera.focal[:, None]  # s in x and y
+    confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
+    flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
+    return (
+        confidence[..., None] / config.sigma_keypoint_m * m_per_px,
+        (observations.flow_weights * inv_dt / flow_sigma)[..., None] * m_per_px[:-1],
+    )
 
 
 def _compute_flow_sigma(
@@ -500,7 +561,7 @@ def _apply_stencil(stencil: _Stencil, variables: Variables) -> Float[np.ndarray,
 
 
 def _build_bands(
-    jacobian: Float[np.ndarray, "T 49 45"], couplings: Float[np.ndarray, "3 T 94"]
+    jacobian: Float[np.ndarray, "T others 45"], couplings: Float[np.ndarray, "3 T features"]
 ) -> Float[np.ndarray, "91 45*T"]:
     """Turn the Hessian by the features into that by the variables, in LAPACK's band storage."""
     n_frames = len(jacobian)

@@ -28,7 +28,7 @@ from flowpose.types.pose import Keypoints, Pose, Repairs
 
 # The weight of the estimate where it was interpolated or repaired. An estimator that swaps left and
 # right makes other errors, too.
-_UNRELIABLE_PRIOR_WEIGHT = 0.3
+UNRELIABLE_PRIOR_WEIGHT = 0.3
 # A lower confidence is raised to this: even an uncertain keypoint tells more than none.
 _MIN_CONFIDENCE = 0.05
 # The flow at an ankle is kept if it has at least this weight.
@@ -70,7 +70,7 @@ def repair_estimate(
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
-    return repaired, _observe(keypoints, flow, flow_weights, repairs, time), repairs
+    return repaired, collect_observations(keypoints, flow, flow_weights, repairs, time), repairs
 
 
 def add_foot_contact(
@@ -140,21 +140,32 @@ def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
         1, or less where the estimate was interpolated or repaired; shape (T, 14).
     """
     weights = np.ones(estimate.joints_3d.shape[:2], np.float32)
-    weights[~estimate.estimated] = _UNRELIABLE_PRIOR_WEIGHT
+    weights[~estimate.estimated] = UNRELIABLE_PRIOR_WEIGHT
     if repairs is not None:
         was_repaired = repairs.outliers | repairs.pose_swapped.any(1, keepdims=True)
-        weights[was_repaired] = _UNRELIABLE_PRIOR_WEIGHT
+        weights[was_repaired] = UNRELIABLE_PRIOR_WEIGHT
     return weights
 
 
-def _observe(
+def collect_observations(
     keypoints: Keypoints,
     flow: JointFlow,
     flow_weights: FlowWeights,
     repairs: Repairs | None,
     time: Times,
 ) -> Observations:
-    """Collect the repaired keypoints and their flow. The feet have no contacts yet."""
+    """Collect the repaired keypoints and their flow.
+
+    Args:
+        keypoints: The 2D joints that were detected in T frames.
+        flow: The flow at these keypoints.
+        flow_weights: Its reliability, 0 to 1, shape (T-1, 14).
+        repairs: The swaps and outliers among the keypoints. None changes nothing.
+        time: The time of each frame, s, shape (T,).
+
+    Returns:
+        The observations in px of the frames. The feet have no contacts yet.
+    """
     joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
     if repairs is not None:
         keypoints = keypoints.apply_repairs(repairs)

@@ -1,5 +1,6 @@
 """Minimising the energy of a pose sequence by the Levenberg-Marquardt method."""
 
+from collections.abc import Sequence
 from contextlib import suppress
 
 import numpy as np
@@ -10,6 +11,7 @@ from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.pose.refinement.energy import (
     N_VARIABLES,
+    CameraView,
     Observations,
     PoseEnergy,
     State,
@@ -51,6 +53,7 @@ def minimise_energy(
     *,
     prior_weights: Weights,
     config: EnergySettings,
+    further_views: Sequence[CameraView] = (),
     progress: Progress = iter,
 ) -> tuple[Joints3D, Vectors, Values]:
     """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
@@ -62,6 +65,7 @@ def minimise_energy(
         camera: The camera of the T frames.
         prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
         config: The sigmas of the energy.
+        further_views: What other cameras have observed at the same times.
         progress: Wraps the loop over the windows, like `tqdm`.
 
     Returns:
@@ -82,6 +86,7 @@ def minimise_energy(
             camera.select_frames(window),
             prior_weights[window],
             config,
+            [view.select_frames(window) for view in further_views],
         )
         variables, history = _run_levenberg_marquardt(energy)
         # The weight rises from almost 0 at both ends of the window to 1 after the overlap.
