@@ -1,0 +1,84 @@
+"""A calibrated camera with lens distortion, as OpenCV, Anipose and Pose2Sim model it."""
+
+from dataclasses import dataclass, field
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose._utils.batches import in_batches
+from flowpose.arrays import Points2D, Points3D, Size, Transform
+from flowpose.geometry.camera import MIN_DEPTH_M, get_focal_length, get_principal_point
+from flowpose.geometry.frames import VideoInfo
+from flowpose.geometry.vectors import is_finite, mask_points, transform_points
+
+# OpenCV's default of five iterations leaves errors of several px in the corners of a wide lens.
+_UNDISTORTION_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 100, 1e-6)
+
+
+@dataclass(frozen=True)
+class Calibration:
+    """A camera at rest. It looks along z, with x right and y down.
+
+    Attributes:
+        size: Width and height of its images, px.
+        matrix: The camera matrix with fx, fy, cx and cy in px, shape (3, 3).
+        distortion: OpenCV's coefficients k1, k2, p1, p2 and so on; k1 to k4 for a fisheye.
+        extrinsics: The rigid transform from the world to the camera, shape (4, 4).
+        fisheye: Whether the lens follows OpenCV's fisheye model.
+    """
+
+    size: Size
+    matrix: Float[np.ndarray, "3 3"]
+    distortion: Float[np.ndarray, "k"] = field(default_factory=lambda: np.zeros(4))
+    extrinsics: Transform = field(default_factory=lambda: np.eye(4))
+    fisheye: bool = False
+
+    @classmethod
+    def from_video(cls, video: VideoInfo) -> "Calibration":
+        """Make the pinhole camera of a video, at the origin.
+
+        Args:
+            video: The video.
+
+        Returns:
+            The camera, with a default focal length if the video has none.
+        """
+        (fx, fy), (cx, cy) = get_focal_length(video), get_principal_point(video)
+        return cls(video.size, np.array([[fx, 0, cx], [0, fy, cy], [0, 0, 1]]))
+
+    @property
+    def position(self) -> Float[np.ndarray, "3"]:
+        """Where the camera is in the world."""
+        return -self.extrinsics[:3, 3] @ self.extrinsics[:3, :3]
+
+    @in_batches
+    def project(self, points: Points3D) -> Points2D:
+        """Project points of the world into the image.
+
+        Args:
+            points: Shape (T, J, 3); NaN where missing. The depth is clamped to MIN_DEPTH_M.
+
+        Returns:
+            Positions in px, shape (T, J, 2).
+        """
+        local = np.nan_to_num(transform_points(points.astype(float), self.extrinsics))
+        local[..., 2] = np.maximum(local[..., 2], MIN_DEPTH_M)
+        project = cv2.fisheye.projectPoints if self.fisheye else cv2.projectPoints
+        origin = np.zeros(3)
+        pixels, _ = project(local.reshape(-1, 1, 3), origin, origin, self.matrix, self.distortion)
+        return mask_points(pixels.reshape(*points.shape[:2], 2), is_finite(points))
+
+    def unproject(self, pixels: Points2D) -> Points2D:
+        """Convert pixels to normalized image coordinates, without the distortion.
+
+        Args:
+            pixels: Positions in px, shape (T, J, 2); NaN where missing.
+
+        Returns:
+            x / z and y / z of the ray through each position, in the axes of the camera.
+        """
+        undistort = cv2.fisheye.undistortPoints if self.fisheye else cv2.undistortPoints
+        distorted = np.nan_to_num(pixels).astype(float).reshape(-1, 1, 2)
+        rays = undistort(distorted, self.matrix, self.distortion, criteria=_UNDISTORTION_CRITERIA)
+        return mask_points(rays.reshape(pixels.shape), is_finite(pixels))

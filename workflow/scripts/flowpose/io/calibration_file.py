@@ -1,0 +1,118 @@
+"""The calibration files of Anipose and Pose2Sim: TOML, with a table for each camera."""
+
+import json
+import re
+import tomllib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+
+from flowpose.arrays import File
+from flowpose.errors import check, wrap_parse_errors
+from flowpose.geometry.calibration import Calibration
+from flowpose.io.atomic import write_text
+
+# The numbers of coefficients that OpenCV's two models of a lens take.
+_DISTORTION_LENGTHS = {False: (4, 5, 8, 12, 14), True: (4,)}
+# Splits a name into words and numbers: "trial_camA02" into "trial", "cam", "A" and "02".
+_WORD_PATTERN = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
+
+
+def read_calibration(path: File, videos: Sequence[str]) -> list[Calibration]:
+    """Read the cameras of some videos.
+
+    Args:
+        path: The TOML file.
+        videos: The names of the videos. A camera belongs to a video if it has the same name, or
+            else if one name is a part of the other: `A` of `walk-camA`, `cam01` of `int_cam01_img`.
+
+    Returns:
+        The camera of each video. Translations are in the unit of the file, which it does not name.
+
+    Raises:
+        InputError: The file is missing or malformed, or a video has no camera of its own.
+    """
+    with wrap_parse_errors(path, "a calibration of Anipose or Pose2Sim (.toml)"):
+        tables = tomllib.loads(Path(path).read_text(encoding="utf-8-sig"))
+    # Other tables have notes, or describe the board.
+    keys = [key for key, table in tables.items() if isinstance(table, dict) and "matrix" in table]
+    check(keys, path, "no table has a camera `matrix`", "expected a file of Anipose or Pose2Sim")
+    names = {key: str(tables[key].get("name", key)) for key in keys}
+    chosen = [_find_camera(names, video, path) for video in videos]
+    for video, key in zip(videos, chosen, strict=True):
+        problem = f"the camera {names[key]!r} fits {video} and another video"
+        check(chosen.count(key) == 1, path, problem, "give each camera the name of its video")
+    return [_parse_camera(tables[key], f"{path}: {key}") for key in chosen]
+
+
+def write_calibration(path: File, cameras: Mapping[str, Calibration], **metadata: Any) -> None:
+    """Write a calibration that both tools read.
+
+    Args:
+        path: The TOML file to write.
+        cameras: Each camera by its name.
+        **metadata: Numbers, texts and lists of these, for the table `metadata`.
+    """
+    tables = {}
+    for number, (name, camera) in enumerate(cameras.items()):
+        # Anipose sorts the tables by their keys, and Pose2Sim keeps their order.
+        tables[f"cam_{number:0{len(str(len(cameras) - 1))}}"] = {
+            "name": name,
+            "size": list(camera.size),
+            "matrix": camera.matrix.astype(float).tolist(),
+            "distortions": camera.distortion.astype(float).tolist(),
+            "rotation": cv2.Rodrigues(camera.extrinsics[:3, :3].copy())[0].ravel().tolist(),
+            "translation": camera.extrinsics[:3, 3].tolist(),
+            "fisheye": camera.fisheye,
+        }
+    lines = []
+    for key, table in (tables | {"metadata": metadata}).items():
+        # TOML writes these values as JSON does.
+        values = (f"{name} = {json.dumps(table[name], ensure_ascii=False)}" for name in table)
+        lines += [f"[{key}]", *values, ""]
+    write_text(path, "\n".join(lines))
+
+
+def _find_camera(names: Mapping[str, str], video: str, path: File) -> str:
+    """Find the key of a video's camera. The order of the cameras says nothing."""
+
+    def spell(name: str) -> str:
+        words = (word.lstrip("0").lower() or "0" for word in _WORD_PATTERN.findall(name))
+        return f" {' '.join(words)} "
+
+    own, others = spell(video), {key: spell(name) for key, name in names.items()}
+    keys = [key for key, other in others.items() if other == own]
+    keys = keys or [key for key, other in others.items() if other in own or own in other]
+    problem = f"{'several cameras fit' if keys else 'no camera fits'} the video {video!r}"
+    remedy = f"the cameras are {', '.join(names.values())}; give each the name of its video"
+    check(len(keys) == 1, path, problem, remedy)
+    return keys[0]
+
+
+def _parse_camera(table: Mapping[str, Any], where: str) -> Calibration:
+    """Validate the table of a camera."""
+
+    def get_numbers(key: str, *sizes: int) -> np.ndarray:
+        check(key in table, f"{where}.{key}", "this key is missing")
+        try:
+            values = np.array(table[key], float).ravel()
+        except (TypeError, ValueError):
+            values = np.empty(0)
+        problem = f"expected {' or '.join(map(str, sizes))} numbers, found {table[key]!r}"
+        check(values.size in sizes and np.isfinite(values).all(), f"{where}.{key}", problem)
+        return values
+
+    fisheye = table.get("fisheye", False)
+    check(isinstance(fisheye, bool), f"{where}.fisheye", "expected true or false")
+    size, matrix = get_numbers("size", 2), get_numbers("matrix", 9).reshape(3, 3)
+    check(size.min() >= 1, f"{where}.size", "expected the width and the height in px")
+    is_valid = matrix.diagonal().min() > 0 and np.allclose(matrix[2], [0, 0, 1])
+    check(is_valid, f"{where}.matrix", "expected [[fx, 0, cx], [0, fy, cy], [0, 0, 1]]")
+    extrinsics = np.eye(4)
+    extrinsics[:3, :3] = cv2.Rodrigues(get_numbers("rotation", 3))[0]
+    extrinsics[:3, 3] = get_numbers("translation", 3)
+    distortion = get_numbers("distortions", *_DISTORTION_LENGTHS[fisheye])
+    return Calibration((round(size[0]), round(size[1])), matrix, distortion, extrinsics, fisheye)
