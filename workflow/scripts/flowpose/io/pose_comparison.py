@@ -5,6 +5,7 @@ from dataclasses import replace
 from flowpose.arrays import File
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_missing_frames, read_pose
+from flowpose.io.views_file import read_views
 from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
 
 
@@ -13,7 +14,7 @@ def read_pose_comparison(before: File, after: File) -> PoseComparison:
 
     Args:
         before: pose_0.h5, which also has the header of the frames.
-        after: The last pose_k.h5.
+        after: The last pose_k.h5, or fused_pose.h5.
 
     Returns:
         Both poses, as `compare_poses` combines them. They have single precision, which is exact to
@@ -23,14 +24,14 @@ def read_pose_comparison(before: File, after: File) -> PoseComparison:
         InputError: A file is missing or damaged.
     """
     estimate, refined = (to_single_precision(read_pose(path)) for path in (before, after))
-    return compare_poses(estimate, refined, read_header(before))
+    return compare_poses(estimate, refined, read_header(before), read_views(after))
 
 
 def read_refined_pose(path: File, estimate_file: File) -> PoseComparison:
     """Read the refined pose alone, for measures and pictures. That takes half the memory.
 
     Args:
-        path: The last pose_k.h5.
+        path: The last pose_k.h5, or fused_pose.h5.
         estimate_file: pose_0.h5, for the header and the frames without an estimate.
 
     Returns:
@@ -39,6 +40,7 @@ def read_refined_pose(path: File, estimate_file: File) -> PoseComparison:
     Raises:
         InputError: A file is missing or damaged.
     """
-    missing = read_missing_frames(estimate_file)
-    pose = replace(to_single_precision(read_pose(path)), missing=missing)
-    return compare_poses(pose, pose, read_header(estimate_file))
+    pose, views = to_single_precision(read_pose(path)), read_views(path)
+    if not views:
+        pose = replace(pose, missing=read_missing_frames(estimate_file))
+    return compare_poses(pose, pose, read_header(estimate_file), views)

@@ -40,42 +40,52 @@ def write_pose(
         provenance: How the file is made.
         header: The header of frames.h5, to keep a copy: frames.h5 may be deleted.
     """
-    pose = refined.pose
     with create(path, provenance) as h5:
-        for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
-            if (array := getattr(pose, name)) is not None:
-                joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
-                add_joints(h5, name, array, joints)
-        add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
-        add(h5, "estimated", pose.estimated, axes="frame")
-        h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
-        h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
-        if pose.residual is not None:
-            add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
-        if pose.ankle_flow is not None:
-            add(h5, "ankle_flow", pose.ankle_flow, axes="frame right_left", unit="m/s")
-        if pose.height is not None:
-            h5.attrs["height_m"] = pose.height
-        if pose.camera_to_world is not None:
-            add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
-        if pose.keypoints_with_confidence is not None:
-            add(
-                h5,
-                "keypoints_with_confidence",
-                pose.keypoints_with_confidence,
-                axes="frame joint x_y_score",
-                joints=METRO_AND_NOSE.joints,
-            )
-        if pose.weak_camera is not None:
-            _add_weak_camera(h5, pose.weak_camera)
-        if pose.camera_estimate is not None:
-            _add_camera_estimate(h5.create_group("camera_estimate"), pose.camera_estimate)
+        add_pose(h5, refined)
         if header is not None:
             add_header(h5, header)
-        if refined.loss is not None:
-            add(h5, "loss", refined.loss, axes="step")
-        if refined.repairs is not None:
-            _add_repairs(h5, refined.repairs)
+
+
+def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
+    """Store a pose in a file, so that `read_pose` and `read_repairs` can read it.
+
+    Args:
+        h5: The open file.
+        refined: The pose, with its repairs and its loss if it has any.
+    """
+    pose = refined.pose
+    for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
+        if (array := getattr(pose, name)) is not None:
+            joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
+            add_joints(h5, name, array, joints)
+    add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
+    add(h5, "estimated", pose.estimated, axes="frame")
+    h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
+    h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
+    if pose.residual is not None:
+        add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
+    if pose.ankle_flow is not None:
+        add(h5, "ankle_flow", pose.ankle_flow, axes="frame right_left", unit="m/s")
+    if pose.height is not None:
+        h5.attrs["height_m"] = pose.height
+    if pose.camera_to_world is not None:
+        add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
+    if pose.keypoints_with_confidence is not None:
+        add(
+            h5,
+            "keypoints_with_confidence",
+            pose.keypoints_with_confidence,
+            axes="frame joint x_y_score",
+            joints=METRO_AND_NOSE.joints,
+        )
+    if pose.weak_camera is not None:
+        _add_weak_camera(h5, pose.weak_camera)
+    if pose.camera_estimate is not None:
+        _add_camera_estimate(h5.create_group("camera_estimate"), pose.camera_estimate)
+    if refined.loss is not None:
+        add(h5, "loss", refined.loss, axes="step")
+    if refined.repairs is not None:
+        _add_repairs(h5, refined.repairs)
 
 
 def read_pose(path: File) -> Pose:
@@ -258,9 +268,9 @@ def _add_camera_estimate(group: h5py.Group, camera: CameraEstimate) -> None:
         add(group, "rotation", camera.rotation, axes="frame row column")
     if camera.position is not None:
         add(group, "position", camera.position, axes="frame xyz", unit="m")
-    if camera.focal_length_px is not None:
-        group.attrs["focal_length_px"] = camera.focal_length_px
-        group.attrs["focal_length_error"] = camera.focal_length_error
+    for name in ("focal_length_px", "focal_length_error"):
+        if (value := getattr(camera, name)) is not None:
+            group.attrs[name] = value
 
 
 def _read_camera_estimate(h5: h5py.File) -> CameraEstimate | None:

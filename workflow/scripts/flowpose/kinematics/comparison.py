@@ -13,11 +13,13 @@ from flowpose.arrays import (
     JointMask,
     Points2D,
     Points3D,
+    Size,
     Transform,
     Values,
     Weights,
 )
 from flowpose.errors import check
+from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
@@ -28,6 +30,7 @@ from flowpose.kinematics.joint_angles import ANGLES, joint_angles, unwrap_degree
 from flowpose.kinematics.visibility import find_visible_joints
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.pose import Pose
+from flowpose.types.views import FittedView
 
 # Angles are computed for this many frames at a time, so that a long video needs little memory.
 _BLOCK_FRAMES = 2000
@@ -46,12 +49,15 @@ class VideoPose:
     joints_2d: Points2D
 
     @classmethod
-    def from_pose(cls, pose: Pose, header: FramesHeader) -> "VideoPose":
+    def from_pose(
+        cls, pose: Pose, header: FramesHeader, camera: Calibration | None = None
+    ) -> "VideoPose":
         """Convert a pose from the frames to the video.
 
         Args:
             pose: The pose, with or without feet.
             header: The frames that it refers to.
+            camera: The camera that projects its feet, if it is not that of the header.
 
         Returns:
             Its joints, followed by its feet if it has any.
@@ -59,7 +65,9 @@ class VideoPose:
         joints_3d = pose.joints_and_feet
         joints_2d = np.empty_like(joints_3d[..., :2])
         joints_2d[:, : len(METRO_14)] = header.view.to_video(pose.joints_2d)
-        if pose.feet is not None:
+        if camera is not None and pose.feet is not None:
+            joints_2d[:, len(METRO_14) :] = camera.project(joints_3d[:, len(METRO_14) :])
+        elif pose.feet is not None:
             feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
             if pose.camera_estimate is not None:
                 header = pose.camera_estimate.apply_focal_length(header)
@@ -85,6 +93,8 @@ class PoseComparison:
         residual: The distance of each refined joint from its keypoint; see `Pose`.
         ankle_flow: The speed of the flow at the ankles; see `Pose`.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
+        views: The cameras, if the refined pose comes from several. Then a joint counts as
+            estimated, inside the image and visible if it is so in any of them.
     """
 
     header: FramesHeader
@@ -98,6 +108,7 @@ class PoseComparison:
     residual: Weights | None = None
     ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
+    views: Sequence[FittedView] = ()
 
     @property
     def skeleton(self) -> Skeleton:
@@ -117,7 +128,7 @@ class PoseComparison:
     @cached_property
     def in_image(self) -> JointMask:
         """The mask of the refined joints that are inside the image."""
-        return _is_in_image(self.after.joints_2d, self.header)
+        return _find_joints_in_images(self.after, self.header, self.views)
 
     @cached_property
     def visible(self) -> JointMask:
@@ -201,23 +212,27 @@ class PoseComparison:
         return resample_cubic(joints, self.header.time, self.uniform_times)
 
 
-def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseComparison:
+def compare_poses(
+    estimate: Pose, refined: Pose, header: FramesHeader, views: Sequence[FittedView] = ()
+) -> PoseComparison:
     """Combine the initial and the refined pose of a sequence.
 
     Args:
         estimate: The initial estimate.
         refined: The refined pose. If it has no world frame yet, that is found here.
         header: The frames that both refer to.
+        views: The cameras, if the refined pose comes from several.
 
     Returns:
         Both poses in the coordinates of the video.
     """
-    after = VideoPose.from_pose(refined, header)
+    after = VideoPose.from_pose(refined, header, views[0].calibration if views else None)
     before = after if estimate is refined else VideoPose.from_pose(estimate, header)
     camera = refined.camera_estimate or CameraEstimate()
     if camera.motion != "rests" and estimate.camera_estimate is None:
         before = replace(before, joints_3d=estimate.move(camera).joints_and_feet)
-    observable = _is_in_image(after.joints_2d, header) & estimate.estimated[:, None]
+    estimated = (refined if views else estimate).estimated
+    observable = _find_joints_in_images(after, header, views) & estimated[:, None]
     confidence = np.nan if refined.confidence is None else refined.confidence
     confidence = np.where(observable, confidence, 0)
     if refined.camera_to_world is None:
@@ -227,7 +242,7 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         header,
         before,
         after,
-        estimate.estimated,
+        estimated,
         confidence,
         refined.camera_to_world,
         camera,
@@ -235,6 +250,7 @@ def compare_poses(estimate: Pose, refined: Pose, header: FramesHeader) -> PoseCo
         refined.residual,
         refined.ankle_flow,
         refined.ends_at_crossing,
+        views,
     )
 
 
@@ -253,7 +269,18 @@ def to_single_precision(pose: Pose) -> Pose:
     return replace(pose, fused_2d=None, **single)
 
 
-def _is_in_image(points: Points2D, header: FramesHeader) -> JointMask:
-    """Return which points, in px of the video, are inside its images."""
-    inside = (points >= -0.5) & (points <= np.array(header.video.size) - 0.5)
-    return np.asarray(inside.all(-1))
+def _find_joints_in_images(
+    pose: VideoPose, header: FramesHeader, views: Sequence[FittedView]
+) -> JointMask:
+    """Return which joints are inside the video's images, or inside those of a further view."""
+    inside = _is_in_image(pose.joints_2d, header.video.size)
+    for view in views[1:]:
+        is_filming = (header.time >= view.start) & (header.time <= view.end)
+        pixels = view.calibration.project(pose.joints_3d)
+        inside |= is_filming[:, None] & _is_in_image(pixels, view.calibration.size)
+    return inside
+
+
+def _is_in_image(points: Points2D, size: Size) -> JointMask:
+    """Return which points, in px, are inside an image of this size."""
+    return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))

@@ -3,6 +3,7 @@
 motion_tables.py tabulates the result, and motion_summary.py describes it in words.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -24,6 +25,7 @@ from flowpose.kinematics.phases import Legs, estimate_phases
 from flowpose.kinematics.repetitions import Exercise, Repetition, find_exercises, is_during
 from flowpose.kinematics.uncounted import Uncounted, find_uncounted
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.views import FittedView
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
 _REPORTED_ANGLES = {
@@ -84,6 +86,7 @@ class Motion:
         invisibility: For each limb, such as ("left", "leg"), how often it is not seen.
         camera: How the camera moves, and its focal length if that was estimated.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
+        views: The cameras, if the pose comes from several.
     """
 
     time: Times
@@ -96,6 +99,7 @@ class Motion:
     invisibility: dict[tuple[str, str], Invisibility]
     camera: CameraEstimate
     guessed_settings: list[str]
+    views: Sequence[FittedView] = ()
 
     @property
     def repetitions(self) -> list[Repetition]:
@@ -129,14 +133,6 @@ def measure_motion(pose: PoseComparison) -> Motion:
     found = [count for count, items in zip(COUNTS, (exercises, walks), strict=True) if items]
     doubts += check_end(coverage, found or list(COUNTS))
 
-    video = pose.header.video
-    guessed_settings = []
-    if pose.height is None:
-        guessed_settings.append("height")
-    is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
-    if not (video.focal_length or video.intrinsics or is_estimated_well):
-        guessed_settings.append("focal_length")
-
     return Motion(
         time=time,
         angles=angles,
@@ -147,8 +143,21 @@ def measure_motion(pose: PoseComparison) -> Motion:
         coverage=coverage,
         invisibility=_measure_invisibility(pose),
         camera=pose.camera,
-        guessed_settings=guessed_settings,
+        guessed_settings=_list_guessed_settings(pose),
+        views=pose.views,
     )
+
+
+def _list_guessed_settings(pose: PoseComparison) -> list[str]:
+    """List the config keys on which lengths depend, and which were neither given nor measured."""
+    video, views = pose.header.video, pose.views
+    is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
+    is_known = {
+        "height": pose.height is not None or (views and views[0].is_calibrated),
+        # A second camera sees how far the person moves in depth.
+        "focal_length": video.focal_length or video.intrinsics or is_estimated_well or views,
+    }
+    return [name for name in is_known if not is_known[name]]
 
 
 def _read_walks(pose: PoseComparison) -> tuple[list[list[Walk]], Legs, Int[np.ndarray, "T"]]:

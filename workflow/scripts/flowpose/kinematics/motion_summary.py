@@ -15,6 +15,7 @@ from flowpose.kinematics.motion_tables import (
     split_column,
 )
 from flowpose.kinematics.repetitions import Exercise
+from flowpose.kinematics.view_summary import describe_views
 from flowpose.types.camera import CameraEstimate
 
 # A limb is mentioned if it is invisible in at least this fraction of the frames.
@@ -61,7 +62,7 @@ def describe_motion(motion: Motion) -> list[str]:
             "In fast or unusual motions, they may be 20 degrees off."
         )
 
-    sentences += _describe_camera(motion.camera)
+    sentences += describe_views(motion.views) if motion.views else _describe_camera(motion.camera)
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
     if any(walk.running and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN for walk in motion.walks):

@@ -24,6 +24,14 @@ def _write_mot(path: Path, pose: PoseComparison) -> None:
     pose_opensim.write_mot(path, pose)
 
 
+def _write_toml(path: Path, pose: PoseComparison) -> None:
+    """Write the cameras. The other formats should not wait for the import of pandas."""
+    check(pose.views, path, "only a pose from several views has a calibration")
+    from flowpose.io.exports.views_report import export_calibration
+
+    export_calibration(path, pose.views, pose.camera_to_world)
+
+
 _WRITERS = {
     ".npz": pose_formats.write_npz,
     ".csv": pose_formats.write_csv,
@@ -32,6 +40,7 @@ _WRITERS = {
     ".bvh": _write_bvh,
     ".mot": _write_mot,
     ".coco.json": pose_formats.write_coco,
+    ".toml": _write_toml,
     "openpose": pose_formats.write_openpose,
 }
 

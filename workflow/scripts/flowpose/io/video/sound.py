@@ -1,0 +1,42 @@
+"""Decoding the sound of a video."""
+
+from pathlib import Path
+
+import av
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File
+
+SAMPLE_RATE_HZ = 8000
+
+
+def read_sound(path: File) -> Float[np.ndarray, "samples"] | None:
+    """Decode the sound of a video, from the time of its first frame on.
+
+    Args:
+        path: A video, or a folder of images.
+
+    Returns:
+        One channel at SAMPLE_RATE_HZ. None if there is no sound, or if it cannot be decoded.
+    """
+    if not Path(path).is_file():
+        return None
+    resampler = av.AudioResampler(format="flt", layout="mono", rate=SAMPLE_RATE_HZ)
+    try:
+        with av.open(f"file:{path}", metadata_errors="replace") as container:
+            if not container.streams.audio:
+                return None
+            video = container.streams.video[0]
+            video_start = float((video.start_time or 0) * (video.time_base or 0))
+            blocks, start = [], None
+            for frame in container.decode(audio=0):
+                start = frame.time if start is None else start
+                blocks += [block.to_ndarray()[0] for block in resampler.resample(frame)]
+    # The resampler raises a ValueError if the format changes within the file.
+    except (av.error.FFmpegError, ValueError):
+        return None
+    if not blocks:
+        return None
+    delay = round(((start or 0) - video_start) * SAMPLE_RATE_HZ)
+    return np.pad(np.concatenate(blocks), (max(delay, 0), 0))[max(-delay, 0) :]

@@ -1,0 +1,59 @@
+"""How well the views of a sequence fit, in sentences. See docs/views.md."""
+
+from collections.abc import Sequence
+
+from flowpose.types.views import FittedView
+
+# Cameras that are nearer than this to one line through the person see nearly the same.
+_MIN_ANGLE_DEG = 20
+_SOURCES = {"postures": "found from the postures", "sound": "found from the sound"}
+
+
+def describe_views(views: Sequence[FittedView]) -> list[str]:
+    """Say where the cameras are in time and in space, and how well the pose fits them.
+
+    Args:
+        views: Those of a fused pose.
+
+    Returns:
+        A sentence for each further view, one with the reprojection errors, and the warnings.
+    """
+    first, sentences = views[0], []
+    for view in views[1:]:
+        when = f"{abs(view.offset):.3f} s {'before' if view.offset < 0 else 'after'} {first.name}"
+        sentence = (
+            f"The view {view.name} begins {when} ({_SOURCES.get(view.offset_source, 'given')}), "
+            f"and its camera is {view.angle:.0f} degrees from that one. "
+            f"It sees the person from {view.start:.1f} to {view.end:.1f} s"
+        )
+        sentences.append(sentence + (f", as number {view.person}." if view.person > 1 else "."))
+    errors = (
+        f"{view.reprojection_error_px:.1f} px ({1000 * view.reprojection_error_m:.0f} mm) "
+        f"in {view.name}"
+        for view in views
+    )
+    return [*sentences, f"The reprojection error is {', '.join(errors)}.", *list_warnings(views)]
+
+
+def list_warnings(views: Sequence[FittedView]) -> list[str]:
+    """Find cameras that add little depth to the first one.
+
+    Args:
+        views: Those of a fused pose.
+
+    Returns:
+        A sentence for each.
+    """
+    first, *others = views
+    advice = "so the depth gains little. Put them 60 to 120 degrees apart."
+    warnings = [
+        f"The cameras of {first.name} and {view.name} are only {view.angle:.0f} degrees apart, "
+        + advice
+        for view in others
+        if view.angle < _MIN_ANGLE_DEG
+    ]
+    if all(view.angle > 180 - _MIN_ANGLE_DEG for view in others):
+        warnings.append(
+            f"The cameras of {first.name} and {others[0].name} face each other, {advice}"
+        )
+    return warnings

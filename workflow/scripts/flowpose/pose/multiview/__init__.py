@@ -1,0 +1,1 @@
+"""One pose from several cameras: their offsets in time, their calibration, and the fusion."""

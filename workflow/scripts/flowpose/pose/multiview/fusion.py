@@ -1,0 +1,139 @@
+"""One pose from aligned views: the energy of the refinement, with the terms of every camera."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+from jaxtyping import Float
+from scipy.ndimage import uniform_filter1d
+
+from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
+from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
+from flowpose.pose.multiview.triangulation import ViewWeights, triangulate
+from flowpose.pose.multiview.view_pose import ViewPose
+from flowpose.pose.multiview.voting import weigh_by_agreement
+from flowpose.pose.refinement.energy import CameraView, Observations
+from flowpose.pose.refinement.initialisation import compute_height_scale
+from flowpose.pose.refinement.preparation import UNRELIABLE_PRIOR_WEIGHT
+from flowpose.pose.refinement.solver import minimise_energy
+from flowpose.settings import PoseSettings
+
+# Where a view begins or ends, its weight changes over this time, so that the pose does not jump.
+_FADE_S = 0.3
+# The first view's interpolated pose fills the frames in which no view sees the person.
+_MIN_FIRST_WEIGHT = 1e-4
+# A camera has a say in a foot's contact if the ankle has this confidence.
+_MIN_ANKLE_CONFIDENCE = 0.5
+_N_JOINTS = len(METRO_14)
+
+
+@dataclass(frozen=True)
+class Fusion:
+    """The pose that fits all views, in the axes of the first camera.
+
+    Attributes:
+        joints: Relative to the root, m, shape (T, 14, 3); NaN if no view has a joint.
+        root: A point near the middle of the hips, m, shape (T, 3).
+        feet: The FEET relative to their ankles, m, shape (T, 4, 3); NaN if no view has feet.
+        energy: The energy at the start and after each iteration.
+        views: The views, at the same scale.
+    """
+
+    joints: Joints3D
+    root: Vectors
+    feet: Float[np.ndarray, "T 4 3"]
+    energy: Values
+    views: Sequence[ViewPose]
+
+
+def fuse_poses(
+    views: Sequence[ViewPose],
+    settings: PoseSettings,
+    height: float | None,
+    progress: Progress = iter,
+) -> Fusion:
+    """Triangulate the poses of the views, and refine the result against all keypoints and flows.
+
+    Args:
+        views: The same person in V views, after `Alignment.apply` and `outvote_swaps`.
+        settings: The sigmas of the energy, and whether it follows the flow.
+        height: The height of the person, m, to which the scene is scaled. None keeps its size.
+        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
+
+    Returns:
+        The pose.
+    """
+    points, factors = _triangulate_poses(views)
+    body = points[:, :_N_JOINTS]
+    root = np.nanmean(body[:, HIPS], axis=1)
+    first, *others = (
+        CameraView(_weigh(view, each, settings), view.camera, view.calibration.extrinsics)
+        for view, each in zip(views, factors, strict=True)
+    )
+    is_seen = np.any([view.estimated for view in views], axis=0)
+    joints, root, energy = minimise_energy(
+        np.nan_to_num(body - root[:, None]),
+        root,
+        replace(first.observations, foot_contact=_combine_contacts(views)),
+        first.camera,
+        prior_weights=np.where(is_seen[:, None], np.ones(_N_JOINTS), UNRELIABLE_PRIOR_WEIGHT),
+        config=settings.energy,
+        further_views=others,
+        progress=progress,
+    )
+    joints = np.where(np.isnan(body), np.nan, joints)
+    feet = points[:, _N_JOINTS:] - points[:, ANKLE_OF]
+
+    # Only the frames that several cameras see have the final size of the person.
+    is_shared = np.sum([view.estimated for view in views], axis=0) > 1
+    scale = float(np.nan_to_num(compute_height_scale(joints[is_shared], height or np.nan), nan=1))
+    views = [_scale_scene(view, scale) for view in views]
+    return Fusion(scale * joints, scale * root, scale * feet, energy, views)
+
+
+def _triangulate_poses(
+    views: Sequence[ViewPose],
+) -> tuple[Float[np.ndarray, "T 18 3"], ViewWeights]:
+    """Return the triangulated joints and feet, and factors for the weights of each view."""
+    points = np.array([view.joints + view.root[:, None] for view in views])
+    extrinsics = np.array([view.calibration.extrinsics for view in views])
+    weights, presence = np.array([view.weights for view in views]), _fade(views)
+    agreement = weigh_by_agreement(points[:, :, :_N_JOINTS], presence * weights, extrinsics)
+    weights *= presence * agreement
+    weights[0] = np.maximum(weights[0], _MIN_FIRST_WEIGHT)
+    # With other weights than its ankle, a foot would be stretched by the views' disagreement.
+    weights = np.dstack([weights, weights[..., ANKLE_OF]])
+    return triangulate(points, weights, extrinsics).joints, presence * agreement
+
+
+def _scale_scene(view: ViewPose, factor: float) -> ViewPose:
+    """Scale the person of a view, and the position of its camera."""
+    extrinsics = view.calibration.extrinsics.copy()
+    extrinsics[:3, 3] *= factor
+    return replace(view.scale(factor), calibration=replace(view.calibration, extrinsics=extrinsics))
+
+
+def _fade(views: Sequence[ViewPose]) -> Float[np.ndarray, "V T 1"]:
+    """Weigh each view by 1, but by less just before it loses the person and another one goes on."""
+    seen = np.array([view.estimated for view in views])
+    window = 2 * round(_FADE_S / views[0].frame_interval) + 1
+    ramp = (2 * uniform_filter1d(seen.astype(float), window, mode="nearest") - 1).clip(1 / window)
+    ramp *= seen
+    return (ramp / np.maximum(ramp.max(0), 1 / window))[..., None]
+
+
+def _weigh(view: ViewPose, factors: Weights, settings: PoseSettings) -> Observations:
+    """Apply factors for the squared residuals to the keypoints and to the flow of a view."""
+    confidence = np.sqrt(factors) * view.observations.confidence
+    # The flow at a hidden joint is that of something else.
+    flow_weights = view.observations.flow_weights * np.minimum(confidence[:-1], confidence[1:])
+    flow_weights *= settings.follow_flow
+    return replace(view.observations, confidence=confidence, flow_weights=flow_weights)
+
+
+def _combine_contacts(views: Sequence[ViewPose]) -> Float[np.ndarray, "pairs 2"]:
+    """Find when a foot rests in all views that see it. In one, it may move along the ray."""
+    contacts = np.array([view.observations.foot_contact for view in views])
+    confidence = np.array([view.observations.confidence[:, ANKLES] for view in views])
+    sees = np.minimum(confidence[:, :-1], confidence[:, 1:]) >= _MIN_ANKLE_CONFIDENCE
+    return np.where(sees.any(0), np.where(sees, contacts, 1).min(0), contacts[0])

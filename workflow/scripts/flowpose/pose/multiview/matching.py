@@ -1,0 +1,328 @@
+"""Which person of another view does what the person of the first view does, and when.
+
+The postures propose offsets. For each, the cameras are adjusted and swaps are undone. A match has
+to explain the motion, and to fit the keypoints. If several do, the clearly best one is taken.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Transform, Values
+from flowpose.errors import InputError, check
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.vectors import norm
+from flowpose.kinematics.coverage import abridge
+from flowpose.pose.multiview.bundle_adjustment import (
+    Alignment,
+    adjust_bundle,
+    find_shared_times,
+    triangulate_keypoints,
+)
+from flowpose.pose.multiview.synchronisation import (
+    MIN_OVERLAP_S,
+    correlate_postures,
+    measure_agreement,
+)
+from flowpose.pose.multiview.triangulation import SIGMA_ACROSS_M
+from flowpose.pose.multiview.view_pose import ViewPose
+from flowpose.pose.multiview.voting import Swaps, outvote_swaps
+
+# A known offset has to be right to this time.
+OFFSET_TOLERANCE_S = 0.2
+# The number of offsets that each of the two measures of `find_candidates` proposes.
+_CANDIDATES = 3
+# In rendered and real pairs of some seconds, the same motion had an agreement from 0.85, and others
+# up to 0.57. A short piece of another motion agrees better by chance, so it needs the second number
+# more, divided by its length.
+_MIN_AGREEMENT = 0.6
+_CHANCE_AGREEMENT_S = 0.45
+# Below this, not even the correction of swaps could raise it that far.
+_MIN_ROUGH_AGREEMENT = 0.25
+# A person whose joints move less than this about their mean posture does not show the time.
+_MIN_MOTION_M = 0.03
+# The keypoints of a match are on average nearer than this many sigmas to the triangulated joints.
+_MAX_DEVIATION = 1.4
+# A keypoint that is farther away counts no more.
+_CLIP_SIGMAS = 5.0
+# The error of the person's distance from a camera, as a fraction of it.
+_SIGMA_DISTANCE = 0.06
+# If more frames would have to be swapped, the offset is wrong by one step of a walk.
+_MAX_SWAPPED_FRACTION = 0.4
+# By chance, the errors of two offsets differ by this fraction over one second, and less over more.
+_CHANCE_DIFFERENCE = 0.25
+_MIN_DIFFERENCE = 0.05
+# Any periodic motion also fits where the videos barely overlap. Such an offset is no rival unless
+# it fits clearly better, or has at least this fraction of the overlap.
+_MIN_RIVAL_OVERLAP = 0.4
+# A long overlap is judged in this many frames.
+_MAX_JUDGED_FRAMES = 900
+
+
+@dataclass(frozen=True)
+class Match:
+    """A person of another view, aligned with the person of the first view.
+
+    Attributes:
+        person: The index of that person among the candidates.
+        alignments: Those of the first view and of the other one.
+        views: The two views, with left and right corrected.
+        time: The times of the first view's frames in which both see the person, s.
+        agreement: That of the motions; see `PostureCorrelation`.
+        swapped_fraction: How many of these frames had to be swapped.
+    """
+
+    person: int
+    alignments: Sequence[Alignment]
+    views: Sequence[ViewPose]
+    time: Values
+    agreement: float
+    swapped_fraction: float
+
+    @property
+    def offset(self) -> float:
+        """The time in the first video at which the other one begins, s."""
+        return self.alignments[1].offset
+
+    def measure_deviation(self, time: Values, *, of_motion: bool = False) -> float:
+        """Measure how far the keypoints and the paths of the two views are from each other.
+
+        Args:
+            time: The times of the first view at which to compare them, s.
+            of_motion: Whether to leave out the depths, and the errors that are the same at all of
+                these times. The rest is what tells one cycle of a motion from another.
+
+        Returns:
+            The mean Mahalanobis distance from the triangulated joints.
+        """
+        time = time[:: 1 + len(time) // _MAX_JUDGED_FRAMES]
+        result, weights = triangulate_keypoints(self.views, self.alignments, time)
+        distances = np.array([np.median(norm(view.root)) for view in self.views])
+        deviations, shifts = result.deviations, result.shifts / distances[:, None]
+        if of_motion:
+            across = result.across - np.median(result.across, axis=1, keepdims=True)
+            deviations = norm(across) / SIGMA_ACROSS_M
+            shifts = shifts - np.median(shifts, axis=1, keepdims=True)
+        deviations = np.hypot(deviations, shifts[..., None] / _SIGMA_DISTANCE).mean(0)
+        return float(np.average(deviations.clip(max=_CLIP_SIGMAS), weights=weights.min(0)))
+
+
+def match_view(
+    first: ViewPose,
+    people: Sequence[ViewPose],
+    *,
+    where: str,
+    offset: float | None,
+    extrinsics: Transform | None,
+    find_sound_offset: Callable[[], float | None],
+) -> tuple[Match, str]:
+    """Find the person of the first view in another one, with its offset and its camera.
+
+    Args:
+        first: The person in the first view.
+        people: The candidates in the other view, with the size of `first`.
+        where: The names of the two views, for messages.
+        offset: The time in the first video at which the other one begins, s; None if unknown.
+        extrinsics: The transform from the first camera to the other one, m; None if unknown.
+        find_sound_offset: Gives the offset from the sound, or None. It is called only if needed.
+
+    Returns:
+        The match, and where its offset comes from: "given", "postures" or "sound".
+
+    Raises:
+        InputError: The views do not overlap, do not show the same motion, or do not show which of
+            several offsets or people is right.
+    """
+    source, matches = "given", []
+    if offset is None:
+        source, matches = "postures", _select_best(_search(first, people, extrinsics))
+        if len(matches) != 1 and (offset := find_sound_offset()) is not None:
+            source = "sound"
+    if offset is not None:
+        at_offset = _try_offset(first, people, offset, extrinsics)
+        problem = f"with the offset {offset:g} s, they share less than {MIN_OVERLAP_S:g} s"
+        remedy = "offset is the time in the first video at which the other one begins"
+        check(at_offset or source == "sound", where, f"{problem} with the person", remedy)
+        fitting = [match for match in at_offset if _fits_keypoints(match)]
+        matches = _select_best(fitting) or matches
+    if len(matches) != 1:
+        problem = _explain(first, matches, offset if source == "given" else None)
+        if extrinsics is not None and not matches:
+            problem += " Or the calibration is of another arrangement, or not in m, cm or mm."
+        raise InputError(f"{where}: {problem}")
+    return matches[0], source
+
+
+def align_views(
+    views: Sequence[ViewPose], starts: Sequence[Alignment]
+) -> tuple[list[ViewPose], list[Alignment], list[Swaps]]:
+    """Adjust the cameras of views, and undo the swaps that they show.
+
+    Args:
+        views: The same person in V views, with the same size.
+        starts: The offset and the extrinsics of each view after the first. Unless the views are
+            calibrated, only the rotation of the extrinsics is used.
+
+    Returns:
+        The corrected views, their alignments, and what was swapped in the frames of each.
+    """
+    first, alignments = views[0], [Alignment()]
+    for view, start in zip(views[1:], starts, strict=True):
+        extrinsics = start.extrinsics.copy()
+        if not view.is_calibrated:
+            time = find_shared_times(first, view, start.offset)
+            first_root = resample_linear(first.root, first.time, time).mean(0)
+            root = resample_linear(view.root, view.time, time - start.offset).mean(0)
+            extrinsics[:3, 3] = root - extrinsics[:3, :3] @ first_root
+        alignments.append(Alignment(start.offset, extrinsics))
+    alignments = adjust_bundle(views, alignments)
+    corrected, swaps = outvote_swaps(views, alignments)
+    if any(swapped.any() for swapped in swaps):
+        alignments = adjust_bundle(corrected, alignments)
+    return corrected, alignments, swaps
+
+
+def _search(
+    first: ViewPose, people: Sequence[ViewPose], extrinsics: Transform | None
+) -> list[Match]:
+    """Find all people and offsets at which the motion is that of the first view."""
+    matches = []
+    for person, other in enumerate(people):
+        correlation = correlate_postures(first, other)
+        for n in correlation.find_candidates(_CANDIDATES):
+            if correlation.agreement[n] >= _MIN_ROUGH_AGREEMENT:
+                offset, rotation = float(correlation.offsets[n]), correlation.rotations[n]
+                matches.append(_align(first, other, person, offset, rotation, extrinsics))
+    return [
+        match
+        for match in matches
+        if _is_same_motion(match.agreement, len(match.time) * first.frame_interval)
+        and match.swapped_fraction <= _MAX_SWAPPED_FRACTION
+        and _fits_keypoints(match)
+    ]
+
+
+def _try_offset(
+    first: ViewPose, people: Sequence[ViewPose], offset: float, extrinsics: Transform | None
+) -> list[Match]:
+    """Align each person who is seen at a known offset."""
+    matches = []
+    for person, other in enumerate(people):
+        correlation = correlate_postures(first, other)
+        near = np.flatnonzero(np.abs(correlation.offsets - offset) <= OFFSET_TOLERANCE_S)
+        if len(near):
+            best = near[correlation.agreement[near].argmax()]
+            # Without a motion that shows the time, the offset stays.
+            is_clear = _is_same_motion(correlation.agreement[best], correlation.overlaps[best])
+            start = float(correlation.offsets[best]) if is_clear else offset
+            rotation = correlation.rotations[best]
+            matches.append(_align(first, other, person, start, rotation, extrinsics))
+    return matches
+
+
+def _align(
+    first: ViewPose,
+    other: ViewPose,
+    person: int,
+    offset: float,
+    rotation: Float[np.ndarray, "3 3"],
+    extrinsics: Transform | None,
+) -> Match:
+    """Align two views, from the offset and the rotation that their postures give."""
+    if extrinsics is None:
+        extrinsics = np.eye(4)
+        extrinsics[:3, :3] = rotation
+    views, alignments, swaps = align_views([first, other], [Alignment(offset, extrinsics)])
+    offset = alignments[1].offset
+    time = find_shared_times(first, other, offset)
+    swapped_s = sum(
+        swapped.sum(0) * view.frame_interval for view, swapped in zip(views, swaps, strict=True)
+    )
+    return Match(
+        person,
+        alignments,
+        views,
+        time,
+        agreement=measure_agreement(*views, offset),
+        swapped_fraction=float(np.max(swapped_s) / (len(time) * first.frame_interval)),
+    )
+
+
+def _is_same_motion(agreement: float, overlap_s: float) -> bool:
+    """Whether the postures agree better than those of different motions do."""
+    return bool(agreement >= _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / overlap_s)
+
+
+def _fits_keypoints(match: Match) -> bool:
+    """Whether two cameras at rest can have seen these keypoints."""
+    return match.measure_deviation(match.time) <= _MAX_DEVIATION
+
+
+def _select_best(matches: Sequence[Match]) -> list[Match]:
+    """Drop each match that is clearly worse than another, or that overlaps far less."""
+    best = [match for match in matches if not any(_beats(rival, match) for rival in matches)]
+    best = sorted(best or matches, key=lambda match: -len(match.time))
+    distinct: list[Match] = []
+    for match in best:
+        is_new = not any(
+            match.person == known.person and abs(match.offset - known.offset) < OFFSET_TOLERANCE_S
+            for known in distinct
+        )
+        if is_new and len(match.time) >= _MIN_RIVAL_OVERLAP * len(best[0].time):
+            distinct.append(match)
+    return distinct
+
+
+def _beats(one: Match, other: Match) -> bool:
+    """Whether a match is clearly better than another."""
+    if one is other:
+        return False
+    interval, shift = one.views[0].frame_interval, other.offset - one.offset
+    # Some parts of a motion are harder to detect. So the two are compared in the same frames of the
+    # first view, or else in the same frames of the other view.
+    same_first = np.intersect1d(one.time, other.time)
+    same_other = one.time[
+        (one.time + shift >= other.time[0]) & (one.time + shift <= other.time[-1])
+    ]
+    same_other = same_other[one.views[0].sees_person(same_other + shift)]
+    times = (one.time, other.time)
+    if len(same_first) * interval >= MIN_OVERLAP_S / 2:
+        times = (same_first, same_first)
+    elif len(same_other) * interval >= MIN_OVERLAP_S / 2 and one.person == other.person:
+        times = (same_other, same_other + shift)
+    margin = _CHANCE_DIFFERENCE / np.sqrt(min(map(len, times)) * interval)
+    own, rival = (
+        match.measure_deviation(time, of_motion=True)
+        for match, time in zip((one, other), times, strict=True)
+    )
+    return bool(rival > own * (1 + max(margin, _MIN_DIFFERENCE)))
+
+
+def _explain(first: ViewPose, matches: Sequence[Match], given_offset: float | None) -> str:
+    """Say why there is not exactly one match, and what the user can do."""
+    set_offset = "Set offset to the time in the first video at which the other one begins, in s."
+    if len({match.person for match in matches}) > 1:
+        return (
+            "several people in the other video move like the person in the first one. Choose one "
+            "with the key person of that view (docs/views.md)."
+        )
+    if matches:
+        offsets = abridge([f"{offset:.2f}" for offset in sorted(m.offset for m in matches)])
+        return (
+            f"the motion repeats itself, so the offsets {offsets} s fit equally well, and no sound "
+            f"decides. {set_offset}"
+        )
+    motion = np.sqrt(np.nanmean(np.var(first.body[first.estimated], axis=0).sum(-1)))
+    if given_offset is None and motion < _MIN_MOTION_M:
+        return f"the person moves too little to show the time, and no sound shows it. {set_offset}"
+    when = (
+        f"for {MIN_OVERLAP_S:g} s or longer"
+        if given_offset is None
+        else f"at the offset {given_offset:g} s"
+    )
+    return (
+        f"the videos do not show the same motion {when}. They may be of different takes or of "
+        "different people, or may not overlap in time."
+    )

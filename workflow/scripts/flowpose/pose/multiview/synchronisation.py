@@ -1,0 +1,167 @@
+"""Offsets in time at which the postures of two views agree, or their sounds.
+
+For every offset, one rotation turns the postures of the first view into those of the other
+(Kabsch 1976). The sums that this needs are cross-correlations, which the FFT gives for all offsets.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+from jaxtyping import Float
+from scipy.signal import fftconvolve, find_peaks
+
+from flowpose.arrays import Values
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.vectors import is_finite, subtract_mean
+from flowpose.io.video.sound import SAMPLE_RATE_HZ
+from flowpose.pose.multiview.view_pose import ViewPose
+
+MIN_OVERLAP_S = 1.0
+_RATE_HZ = 30
+# Errors of a joint that change with time, even if the person stands still.
+_NOISE_M = 0.01
+# Offsets that are nearer to each other than this are the same solution.
+_MIN_SEPARATION_S = 0.2
+
+# Sounds are compared by how their loudness changes in some bands of frequencies, at this rate.
+_SOUND_RATE_HZ = 100
+_SOUND_BANDS = 16
+# Quieter than any microphone's noise. It keeps the logarithm of digital silence finite.
+_SILENCE = 1e-10
+# The best offset of two sounds has to be this many standard deviations above chance,
+_MIN_SOUND_SIGMAS = 7.0
+# and this many times as good as the next one. Otherwise, it may be one beat of a rhythm.
+_MIN_SOUND_RATIO = 1.5
+
+
+@dataclass(frozen=True)
+class PostureCorrelation:
+    """How well the postures of two views agree at n offsets.
+
+    Attributes:
+        offsets: The time in the first video at which the other one begins, s.
+        overlaps: How long both see the person, s.
+        rotations: The best rotation from the first camera to the other one, shape (n, 3, 3).
+        agreement: The logarithm of the variance of both motions over that of their difference. It
+            is 0 for unrelated motions, and for people who stand still.
+    """
+
+    offsets: Values
+    overlaps: Values
+    rotations: Float[np.ndarray, "n 3 3"]
+    agreement: Values
+
+    def find_candidates(self, count: int) -> list[int]:
+        """Find the most promising offsets.
+
+        Args:
+            count: How many to take by each of two measures: the agreement, and its sum over the
+                overlap. The first finds short overlaps, and the second is less often misled.
+
+        Returns:
+            The indices of local maxima.
+        """
+        padded = np.pad(self.agreement, 1, constant_values=-np.inf)
+        peaks = find_peaks(padded, distance=_MIN_SEPARATION_S * _RATE_HZ)[0] - 1
+        measures = (self.agreement * self.overlaps, self.agreement)
+        best = [peaks[np.argsort(-measure[peaks])[:count]] for measure in measures]
+        return list(dict.fromkeys(np.concatenate(best).tolist()))
+
+
+def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
+    """Compare the postures of two views at all offsets.
+
+    Args:
+        first: A person in the first view.
+        other: A person in another view.
+
+    Returns:
+        The results for the offsets with an overlap of at least MIN_OVERLAP_S, in steps of 1/30 s.
+    """
+    joints = is_finite(first.body).all(0) & is_finite(other.body).all(0)
+    (a, a_seen), (b, b_seen) = (_sample_postures(view, joints) for view in (first, other))
+
+    def correlate(x: np.ndarray, y: np.ndarray) -> np.ndarray:
+        return fftconvolve(x, y[::-1], axes=0)
+
+    n = correlate(a_seen, b_seen)[:, 0, 0].round()
+    # Each end of the overlap may lose a sample.
+    valid = n >= MIN_OVERLAP_S * _RATE_HZ - 2
+    n = n[valid]
+    sum_a, sum_b = correlate(a, b_seen)[valid], correlate(a_seen, b)[valid]
+    squares = correlate((a**2).sum((1, 2), keepdims=True), b_seen)
+    squares += correlate(a_seen, (b**2).sum((1, 2), keepdims=True))
+    products = sum(correlate(a[:, j, None], b[:, j, :, None]) for j in range(a.shape[1]))[valid]
+
+    u, _, vt = np.linalg.svd(products)
+    u[..., 2] *= np.linalg.det(u @ vt)[:, None]
+    rotations = u @ vt
+    # Each view has a bias of its own. So only the motion about the mean posture is compared.
+    variance = squares[valid, 0, 0] - ((sum_a**2).sum((1, 2)) + (sum_b**2).sum((1, 2))) / n
+    covariance = (rotations * (products - sum_b.mT @ sum_a / n[:, None, None])).sum((1, 2))
+    noise = n * a[0].size * _NOISE_M**2
+    lags = np.flatnonzero(valid) - (len(b) - 1)
+    return PostureCorrelation(
+        offsets=first.time[0] - other.time[0] + lags / _RATE_HZ,
+        overlaps=n / _RATE_HZ,
+        rotations=rotations,
+        agreement=np.log((variance + noise) / (variance - 2 * covariance + noise)),
+    )
+
+
+def measure_agreement(first: ViewPose, other: ViewPose, offset: float) -> float:
+    """Compare the postures of two views at one offset.
+
+    Args:
+        first: A person in the first view.
+        other: A person in another view.
+        offset: The time in the first video at which the other one begins, s.
+
+    Returns:
+        The `agreement` of `PostureCorrelation` at the nearest of its offsets.
+    """
+    correlation = correlate_postures(first, other)
+    return float(correlation.agreement[np.abs(correlation.offsets - offset).argmin()])
+
+
+def correlate_sounds(
+    first: Float[np.ndarray, "samples"], other: Float[np.ndarray, "other_samples"]
+) -> float | None:
+    """Find the offset of two recordings of the same sound, by their spectral flux.
+
+    Args:
+        first: The sound of the first video, from `read_sound`.
+        other: That of another video.
+
+    Returns:
+        The time in the first video at which the other one begins, s. None if no offset stands out.
+    """
+    if min(len(first), len(other)) < MIN_OVERLAP_S * SAMPLE_RATE_HZ:
+        return None
+    a, b = _compute_spectral_flux(first), _compute_spectral_flux(other)
+    overlaps = fftconvolve(np.ones(len(a)), np.ones(len(b)))
+    # For unrelated sounds, this has the standard deviation 1.
+    sigmas = fftconvolve(a, b[::-1], axes=0).sum(1) / np.sqrt(_SOUND_BANDS * overlaps)
+    sigmas[overlaps < MIN_OVERLAP_S * _SOUND_RATE_HZ - 0.5] = 0
+    offsets = (np.arange(len(sigmas)) - (len(b) - 1)) / _SOUND_RATE_HZ
+    best = sigmas.argmax()
+    next_best = sigmas[np.abs(offsets - offsets[best]) > _MIN_SEPARATION_S].max(initial=0)
+    is_clear = sigmas[best] >= max(_MIN_SOUND_SIGMAS, _MIN_SOUND_RATIO * next_best)
+    return float(offsets[best]) if is_clear else None
+
+
+def _compute_spectral_flux(sound: np.ndarray) -> Float[np.ndarray, "_ bands"]:
+    """Compute how the log power of each band changes, with the standard deviation 1."""
+    hop = SAMPLE_RATE_HZ // _SOUND_RATE_HZ
+    windows = np.lib.stride_tricks.sliding_window_view(sound, 2 * hop)[::hop]
+    power = np.abs(np.fft.rfft(windows * np.hanning(2 * hop).astype(sound.dtype))[:, 1:]) ** 2
+    bands = np.log(power.reshape(len(power), _SOUND_BANDS, -1).mean(2) + _SILENCE)
+    flux = np.diff(bands, axis=0)
+    return np.asarray(flux / np.maximum(flux.std(0), _SILENCE))
+
+
+def _sample_postures(view: ViewPose, joints: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the centred joints at a constant rate, 0 without the person, and the mask of those."""
+    time = np.arange(view.time[0], view.time[-1] + 1e-9, 1 / _RATE_HZ)
+    seen = view.sees_person(time).astype(float)[:, None, None]
+    return seen * subtract_mean(resample_linear(view.body[:, joints], view.time, time), 1), seen

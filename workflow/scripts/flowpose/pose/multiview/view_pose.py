@@ -1,0 +1,280 @@
+"""The refined pose of one view with its observations, in a form that other views can use."""
+
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+import numpy as np
+from jaxtyping import Bool, Float
+
+from flowpose.arrays import FrameMask, Joints3D, Times, Values, Vectors, Weights
+from flowpose.geometry.calibration import Calibration
+from flowpose.geometry.camera import PinholeCamera, look_at_rotation, solve_translation
+from flowpose.geometry.interpolation import fill_gaps, low_pass, resample_linear
+from flowpose.geometry.skeletons import (
+    HIPS,
+    LIMB_GROUPS,
+    METRO_14,
+    WITH_FEET,
+    swap_permutations,
+)
+from flowpose.geometry.vectors import is_finite, root_relative
+from flowpose.pose.refinement.energy import Observations
+from flowpose.pose.refinement.flow_weights import compute_flow_weights
+from flowpose.pose.refinement.initialisation import compute_height_scale
+from flowpose.pose.refinement.preparation import add_foot_contact, collect_observations
+from flowpose.types.camera import CameraEstimate
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.pose import RefinedPose
+
+# The weight of a joint that is not detected: the pose still has a guess for it.
+_MIN_WEIGHT = 0.05
+# Takes the jitter out of keypoints, and keeps motion of up to 5 Hz.
+_SMOOTHING_SIGMA_S = 0.03
+
+_N_JOINTS = len(METRO_14)
+_LEGS = list(LIMB_GROUPS).index("legs")
+
+
+@dataclass(frozen=True)
+class ViewPose:
+    """One person as one camera sees them.
+
+    Attributes:
+        joints: WITH_FEET relative to the middle of the hips, in the axes of the camera, m, shape
+            (T, 18, 3). Joints that the detector does not have are NaN.
+        root: The middle of the hips, m, shape (T, 3).
+        confidence: The detector's confidence in these joints from 0 to 1, shape (T, 18).
+        estimated: The frames in which the person is seen.
+        observations: The repaired keypoints and their flow, in normalized image coordinates.
+        calibration: The camera behind these coordinates.
+        is_calibrated: Whether that camera comes from a calibration file.
+        is_focal_length_known: Whether its focal length was given, in any way.
+        person: The person's number in people.png; 0 with the estimates of another tool.
+    """
+
+    joints: Float[np.ndarray, "T 18 3"]
+    root: Vectors
+    confidence: Float[np.ndarray, "T 18"]
+    estimated: FrameMask
+    observations: Observations
+    calibration: Calibration
+    is_calibrated: bool = False
+    is_focal_length_known: bool = False
+    person: int = 0
+
+    @classmethod
+    def from_refined(
+        cls, first: FirstEstimate, refined: RefinedPose, given: Calibration | None = None
+    ) -> "ViewPose":
+        """Convert the results of a view's own stages.
+
+        Args:
+            first: The first estimate, for its keypoints and their sparse flow.
+            refined: The refined pose, with its repairs.
+            given: The calibrated camera. None keeps the one with which the pose was refined.
+
+        Returns:
+            The pose as this camera sees it, also if it was refined with another focal length.
+        """
+        video = first.header.video
+        is_focal_length_known = bool(given or video.focal_length or video.intrinsics)
+        own = (refined.pose.camera_estimate or CameraEstimate()).apply_focal_length(first.header)
+        calibration = given or Calibration.from_video(own.video)
+        observations = _normalise_observations(first, refined, calibration)
+        pose = refined.pose.in_moving_camera()
+        n_missing = len(WITH_FEET) - pose.joints_and_feet.shape[1]
+        joints = root_relative(pose.joints_and_feet.astype(float))
+        joints = np.pad(joints, ((0, 0), (0, n_missing), (0, 0)), constant_values=np.nan)
+        confidence = first.keypoints.apply_repairs(refined.repairs).pose_confidence()
+        confidence = np.pad(confidence, ((0, 0), (0, len(WITH_FEET) - confidence.shape[1])))
+        root = pose.joints_camera[:, HIPS].mean(1).astype(float)
+        view = cls(
+            joints,
+            root,
+            np.nan_to_num(confidence),
+            pose.estimated,
+            observations,
+            calibration,
+            is_calibrated=given is not None,
+            is_focal_length_known=is_focal_length_known,
+        )
+
+        rays = calibration.unproject(first.header.view.to_video(pose.joints_2d))
+        root = solve_translation(joints[:, :_N_JOINTS], rays, np.ones(rays.shape[:2]), view.camera)
+        view = view._move_root(fill_gaps(root[:, None], view.time)[:, 0])
+        contact = add_foot_contact(observations, view.body, view.root, view.camera, None)
+        return replace(view, observations=contact)
+
+    @property
+    def time(self) -> Times:
+        """The time of each frame, s."""
+        return self.observations.time
+
+    @property
+    def body(self) -> Float[np.ndarray, "T 14 3"]:
+        """The `joints` without the feet."""
+        return self.joints[:, :_N_JOINTS]
+
+    @property
+    def frame_interval(self) -> float:
+        """The median time between two frames, s."""
+        return float(np.median(np.diff(self.time)))
+
+    @cached_property
+    def height(self) -> float:
+        """The height of a person with these bones, m; NaN if the legs or the trunk are unknown."""
+        return 1 / compute_height_scale(self.body[self.estimated], 1.0)
+
+    @cached_property
+    def weights(self) -> Weights:
+        """The relative inverse variance of each joint, 0 to 1. It is 0 without the person."""
+        confidence = self.confidence[:, :_N_JOINTS]
+        return self.estimated[:, None] * np.maximum(confidence**2, _MIN_WEIGHT)
+
+    @cached_property
+    def keypoints_3d(self) -> Joints3D:
+        """The smoothed keypoints, at the depths of their joints. Joints replace missing ones."""
+        joints = self.body + self.root[:, None]
+        rays = np.pad(self.observations.keypoints, ((0, 0), (0, 0), (0, 1)), constant_values=1)
+        points = np.where(is_finite(rays)[..., None], rays * joints[..., 2:], joints)
+        return low_pass(points, _SMOOTHING_SIGMA_S, self.time)
+
+    @property
+    def camera(self) -> PinholeCamera:
+        """The camera whose px are normalized image coordinates."""
+        return PinholeCamera(np.ones((len(self.root), 2)), np.zeros((len(self.root), 2)))
+
+    def sees_person(self, time: Values) -> Bool[np.ndarray, "n"]:
+        """Tell whether the person is seen.
+
+        Args:
+            time: Any times on the clock of this view, s.
+
+        Returns:
+            A flag for each.
+        """
+        return np.interp(time, self.time, self.estimated, left=0, right=0) > 0.5
+
+    def scale(self, factor: float) -> "ViewPose":
+        """Make the person larger and move them away, so that the image stays the same.
+
+        Args:
+            factor: For all lengths.
+
+        Returns:
+            The scaled pose.
+        """
+        return replace(self, joints=factor * self.joints, root=factor * self.root)
+
+    def scale_to(self, other: "ViewPose") -> "ViewPose":
+        """Give the person the height of another pose, if both have one.
+
+        Args:
+            other: The same person in another view.
+
+        Returns:
+            The scaled pose.
+        """
+        return self.scale(float(np.nan_to_num(other.height / self.height, nan=1)))
+
+    def zoom(self, factor: float) -> "ViewPose":
+        """Explain the same image with another focal length.
+
+        Args:
+            factor: For the focal length.
+
+        Returns:
+            The pose at its new distance, and the observations in the new normalized coordinates.
+        """
+        old = self.observations
+        new = replace(old, keypoints=old.keypoints / factor, joint_flow=old.joint_flow / factor)
+        camera = replace(self.calibration, matrix=self.calibration.matrix * [factor, factor, 1])
+        moved = self._move_root(self.root * [1, 1, factor])
+        return replace(moved, observations=new, calibration=camera)
+
+    def resample(self, time: Values) -> "ViewPose":
+        """Interpolate the pose and the observations.
+
+        Args:
+            time: Increasing times on the clock of this view, s.
+
+        Returns:
+            The pose at these times. Outside of its own, nothing is estimated or observed.
+        """
+        old = self.observations
+        confidence = resample_linear(self.confidence, old.time, time, fill_value=0)
+        keypoints = resample_linear(old.keypoints, old.time, time, fill_value=np.nan)
+        weights = resample_linear(old.confidence, old.time, time, fill_value=0)
+
+        def resample_pairs(values: np.ndarray) -> np.ndarray:
+            """Average values that hold from frame to frame over the new intervals."""
+            integral = np.cumsum(np.insert((values.T * np.diff(old.time)).T, 0, 0, axis=0), axis=0)
+            return (np.diff(resample_linear(integral, old.time, time), axis=0).T / np.diff(time)).T
+
+        velocity = old.joint_flow / np.diff(old.time)[:, None, None]
+        # If the flow is unknown in a part of an interval, its sum is too short.
+        is_known = np.isclose(resample_pairs((old.flow_weights > 0).astype(float)), 1)
+        observations = Observations(
+            time=time,
+            keypoints=keypoints,
+            confidence=np.where(np.isnan(keypoints[..., 0]), 0, weights),
+            joint_flow=resample_pairs(velocity) * np.diff(time)[:, None, None],
+            flow_weights=np.where(is_known, resample_pairs(old.flow_weights), 0),
+            foot_contact=resample_pairs(old.foot_contact),
+        )
+        return replace(
+            self,
+            joints=resample_linear(self.joints, old.time, time),
+            root=resample_linear(self.root, old.time, time),
+            confidence=confidence,
+            estimated=self.sees_person(time),
+            observations=observations,
+        )
+
+    def swap_sides(self, swapped: Bool[np.ndarray, "T 3"]) -> "ViewPose":
+        """Exchange left and right.
+
+        Args:
+            swapped: In which LIMB_GROUPS of each frame, shape (T, 3).
+
+        Returns:
+            The pose and the observations with these joints renamed.
+        """
+        old, frames = self.observations, np.arange(len(swapped))[:, None]
+        order = swap_permutations(swapped)
+        feet = np.arange(_N_JOINTS, len(WITH_FEET))
+        all_order = np.hstack([order, np.where(swapped[:, [_LEGS]], np.roll(feet, 2), feet)])
+        observations = Observations(
+            time=old.time,
+            keypoints=old.keypoints[frames, order],
+            confidence=old.confidence[frames, order],
+            joint_flow=old.joint_flow[frames[:-1], order[:-1]],
+            flow_weights=old.flow_weights[frames[:-1], order[:-1]],
+            foot_contact=np.where(
+                swapped[:-1, [_LEGS]], old.foot_contact[:, ::-1], old.foot_contact
+            ),
+        )
+        joints, confidence = self.joints[frames, all_order], self.confidence[frames, all_order]
+        return replace(self, joints=joints, confidence=confidence, observations=observations)
+
+    def _move_root(self, root: Vectors) -> "ViewPose":
+        """Put the person elsewhere, and turn them so that the camera sees the same side."""
+        turn = look_at_rotation(self.root).mT @ look_at_rotation(root)
+        return replace(self, joints=self.joints @ turn, root=root)
+
+
+def _normalise_observations(
+    first: FirstEstimate, refined: RefinedPose, calibration: Calibration
+) -> Observations:
+    """Collect the repaired keypoints and their flow, in normalized image coordinates."""
+    assert first.joint_flow is not None, "the estimates are those of mode: paper"
+    header, flow = first.header, first.joint_flow
+    flow_weights = compute_flow_weights(flow, first.pose.px_per_m)
+    in_px = collect_observations(first.keypoints, flow, flow_weights, refined.repairs, header.time)
+    # The flow ends in the next frame, whose crop may be another one.
+    ends = np.concatenate([in_px.keypoints[:1], in_px.keypoints[:-1] + in_px.joint_flow])
+    keypoints, ends = (
+        calibration.unproject(header.view.to_video(points)) for points in (in_px.keypoints, ends)
+    )
+    joint_flow = np.where(in_px.flow_weights[..., None] > 0, ends[1:] - keypoints[:-1], 0)
+    return replace(in_px, keypoints=keypoints, joint_flow=np.nan_to_num(joint_flow))

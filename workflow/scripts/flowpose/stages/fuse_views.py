@@ -1,0 +1,172 @@
+"""The stage that makes one pose from the refined poses of several views (docs/views.md)."""
+
+import logging
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+
+import numpy as np
+
+from flowpose.arrays import File, Progress
+from flowpose.errors import InputError, check
+from flowpose.geometry.calibration import Calibration
+from flowpose.io.calibration_file import read_calibration
+from flowpose.io.video.file_names import name_views
+from flowpose.io.video.sound import read_sound
+from flowpose.kinematics.view_summary import list_warnings
+from flowpose.pose.multiview.cameras import check_camera_rests, fit_to_video, relate_cameras
+from flowpose.pose.multiview.fusion import fuse_poses
+from flowpose.pose.multiview.matching import align_views, match_view
+from flowpose.pose.multiview.results import describe_view, make_refined_pose
+from flowpose.pose.multiview.synchronisation import MIN_OVERLAP_S, correlate_sounds
+from flowpose.pose.multiview.view_pose import ViewPose
+from flowpose.pose.sources import Sources
+from flowpose.settings import PoseSettings, VideoSettings
+from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.stages.refine_pose import refine_pose
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.people import Tracks
+from flowpose.types.pose import RefinedPose
+from flowpose.types.views import FusedPose
+
+# In a crowd, only the largest people are compared with the person of the first view.
+_MAX_PEOPLE = 8
+
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class View:
+    """A video with the results of its own stages.
+
+    Attributes:
+        video: The file, for its name and its sound.
+        settings: Its settings.
+        first: The first estimate.
+        refined: The refined pose.
+        tracks: Everybody in the video. None with the estimates of another tool.
+    """
+
+    video: File
+    settings: VideoSettings
+    first: FirstEstimate
+    refined: RefinedPose
+    tracks: Tracks | None = None
+
+
+def fuse_views(
+    views: Sequence[View],
+    settings: PoseSettings,
+    *,
+    height: float | None = None,
+    offsets: Sequence[float | None] | None = None,
+    calibration: File | None = None,
+    progress: Progress = iter,
+) -> FusedPose:
+    """Synchronise and calibrate several views of one person, and refine one pose against all.
+
+    Args:
+        views: Two or more cameras at rest. The first one selects the person.
+        settings: The settings of the refinement.
+        height: The height of the person, m. If None, the pose has the mean size of the views' own.
+            With a calibration, it is not used.
+        offsets: For each view after the first, the time in the first video at which it begins, s.
+            They have to be right to 0.2 s. None searches for an offset, or for all.
+        calibration: A TOML file of Anipose or Pose2Sim. If None, the cameras are estimated.
+        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
+
+    Returns:
+        The pose in the frames and the axes of the first view, and the cameras.
+
+    Raises:
+        InputError: A camera moves, the calibration is not valid, or a view does not show the motion
+            of the first one at exactly one offset.
+    """
+    names = name_views([view.video for view in views])
+    cameras = _read_cameras(views, names, calibration)
+    for view in views:
+        check_camera_rests(view.refined.pose, view.video)
+
+    # 1. In each further view, find the person and the offset.
+    first = _convert(views[0], cameras[0])
+    poses, starts, sources = [first], [], [""]
+    for n, view in enumerate(views[1:], 1):
+        people = [_convert(view, cameras[n]), *_convert_others(view, cameras[n], settings)]
+        match, source = match_view(
+            first,
+            [person.scale_to(first) for person in people],
+            where=f"{views[0].video} and {view.video}",
+            offset=offsets[n - 1] if offsets else None,
+            extrinsics=relate_cameras(first, people[0]) if calibration else None,
+            find_sound_offset=partial(_find_sound_offset, views[0], view),
+        )
+        poses.append(people[match.person])
+        starts.append(match.alignments[1])
+        sources.append(source)
+    # The views' own sizes differ by chance, unless they were given a height.
+    height = None if calibration else height or float(np.mean([pose.height for pose in poses]))
+
+    # 2. Adjust all cameras together, and outvote the views that swap left and right.
+    poses = [pose.scale_to(first) for pose in poses]
+    poses, alignments, swaps = align_views(poses, starts)
+    aligned = [each.apply(pose, first.time) for each, pose in zip(alignments, poses, strict=True)]
+
+    # 3. Minimise the energy, with the keypoints and the flow of every camera.
+    fusion = fuse_poses(aligned, settings, height, progress)
+    fitted = tuple(
+        describe_view(fusion, n, names[n], alignments[n].offset, sources[n], swaps[n])
+        for n in range(len(views))
+    )
+    for warning in list_warnings(fitted):
+        _log.warning("%s", warning)
+    return FusedPose(make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0]), fitted)
+
+
+def _read_cameras(
+    views: Sequence[View], names: Sequence[str], calibration: File | None
+) -> Sequence[Calibration | None]:
+    """Read the camera of each view, for the size of its video. Without a file, each is None."""
+    if calibration is None:
+        return [None] * len(views)
+    return [
+        fit_to_video(camera, view.first.header.video.size, f"{calibration}: {name}")
+        for camera, view, name in zip(
+            read_calibration(calibration, names), views, names, strict=True
+        )
+    ]
+
+
+def _convert(view: View, camera: Calibration | None) -> ViewPose:
+    """Take the person whom a view's own stages have refined."""
+    seen_s = view.refined.pose.estimated.sum() / view.first.header.fps
+    problem = f"the person is seen for {seen_s:.1f} s of the frames that are used"
+    remedy = f"views have to share at least {MIN_OVERLAP_S:g} s"
+    check(round(seen_s, 2) >= MIN_OVERLAP_S, view.video, problem, remedy)
+    pose = ViewPose.from_refined(view.first, view.refined, camera)
+    if view.tracks is None:
+        return pose
+    return replace(pose, person=1 if view.settings.person == "largest" else view.settings.person)
+
+
+def _convert_others(
+    view: View, camera: Calibration | None, settings: PoseSettings
+) -> Iterator[ViewPose]:
+    """Refine the other people of a view. Its own stages have refined only the largest."""
+    if view.tracks is None or view.settings.person != "largest":
+        return
+    for number in np.unique(view.tracks.people.numbers)[1:_MAX_PEOPLE].tolist():
+        own = view.settings.model_copy(update={"person": number})
+        # The track of a passer-by may be too short.
+        with suppress(InputError):
+            first = assemble_estimates(Sources(view.tracks, view.tracks), own)
+            refined = refine_pose(first, settings, height=own.height)
+            yield _convert(View(view.video, own, first, refined, view.tracks), camera)
+
+
+def _find_sound_offset(first: View, other: View) -> float | None:
+    """Find the offset of two videos from their sound, s. Slow motion has no usable sound."""
+    if first.settings.fps or other.settings.fps:
+        return None
+    sounds = read_sound(first.video), read_sound(other.video)
+    return None if sounds[0] is None or sounds[1] is None else correlate_sounds(*sounds)
