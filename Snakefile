@@ -52,6 +52,7 @@ include: "workflow/rules/common.smk"
 include: "workflow/rules/fetch.smk"
 include: "workflow/rules/inputs.smk"
 include: "workflow/rules/method.smk"
+include: "workflow/rules/views.smk"
 include: "workflow/rules/paper.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
@@ -59,7 +60,7 @@ include: "workflow/rules/exports.smk"
 include: "workflow/rules/motion.smk"
 
 
-if config["human36m"]:
+if HAS_CHECK:
 
     include: "workflow/rules/check.smk"
 

@@ -7,7 +7,7 @@ rule ablation:
         poses=[
             Path(TABLES, row.variant, name + dataset.cache, "pose_scores.h5")
             for row in dataset.ablation_rows[1:]
-            for name in SEQUENCES
+            for name in dataset.reported
         ],
         flows=[
             Path(
@@ -17,7 +17,7 @@ rule ablation:
                 f"flow_scores_{row.cycle}.h5",
             )
             for row in dataset.ablation_rows
-            for name in SEQUENCES
+            for name in dataset.reported
         ],
     output:
         csv=report(

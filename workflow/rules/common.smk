@@ -26,6 +26,7 @@ from planning.internals import (
 )
 from planning.memory import FINETUNING_MB, flow_job_mb
 from planning.sequence import Sequence
+from planning.views import check_calibration
 
 # The demo's files are part of the workflow, wherever that runs.
 if not Path("resources/demo").exists():
@@ -39,7 +40,8 @@ config = dataset.config
 
 FOLDER = config["results"]
 DATASET = config["dataset"]
-SEQUENCES = list(dataset.sequences)
+# The sequences of single videos. Views are among them, but not the sequences that they make up.
+SEQUENCES = [name for name in dataset.sequences if name not in dataset.views]
 # The folder of the data set, and within it that of a sequence.
 TABLES = dataset.folder
 RESULTS = f"{TABLES}/{{sequence}}"
@@ -58,9 +60,13 @@ TRUTH_PRIORITY = 1
 # would repeat every finetuning.
 CHECK_PRIORITY = 100
 ALL_SLOTS = 10_000
+# The check is for the estimates of the paper, and not for those of MediaPipe.
+HAS_CHECK = bool(config["human36m"] and config["human36m"]["dcpose"])
 CHECKED_KINDS = ("pose", "keypoints", "truth")
 if config["human36m"]:
     limit_resource(workflow, "raft_slots", ALL_SLOTS)
+# The settings on which the first estimate depends.
+ASSEMBLY_KEYS = ("fps", "frames", "crop", "person", "focal_length", "intrinsics")
 # The GPUs of a job with RAFT. On a cluster, the profile sets this resource.
 GPUS = int(
     config["device"] == "cuda"
@@ -93,9 +99,11 @@ def list_targets():
         *(path for name, path in of_dataset.items() if name in exports),
         *(
             f"{TABLES}/{s}/{name}"
-            for s in SEQUENCES
+            for s in dataset.sequences
             for name in exports
             if name not in of_dataset
+            # A view gets its own pose, which is of use if the views do not fit.
+            and (s in dataset.reported or name.startswith("pose."))
         ),
         *([f"{TABLES}/ablation.csv"] if config["ablation"] else []),
     ]
@@ -131,6 +139,15 @@ def source_files(*kinds):
 
 def video(w):
     return sequence(w).video()
+
+
+def views(w):
+    """The views of a sequence. A single video is its only view."""
+    return sequence(w).views or [sequence(w)]
+
+
+def videos(w):
+    return [view.video() for view in views(w)]
 
 
 def poses(w):
@@ -177,9 +194,10 @@ def kept(kind, path):
 
 def in_order(w):
     """A priority below 1. If files are deleted after their use, it finishes one sequence at a time."""
-    if all(config["keep"].values()) or sequence(w).name not in SEQUENCES:
+    name = views(w)[0].name
+    if all(config["keep"].values()) or name not in SEQUENCES:
         return 0
-    return 1 - (SEQUENCES.index(sequence(w).name) + 1) / len(SEQUENCES)
+    return 1 - (SEQUENCES.index(name) + 1) / len(SEQUENCES)
 
 
 def step_settings(name):
@@ -349,6 +367,29 @@ def training_mem_mb(w, input, attempt):
     )
 
 
+# --- Several views ---
+
+
+def people_of_views(w):
+    """people.h5 of view n as `people<n>`, unless its estimates are given."""
+    return {
+        f"people{n}": view.file("people")
+        for n, view in enumerate(views(w))
+        if not (view.settings.estimates.pose or view.settings.estimates.keypoints)
+    }
+
+
+def calibration(w):
+    """The calibration of the views, if one is given. A bad one ends the run before its first job."""
+    entry = sequence(w).entry
+    if not entry["calibration"]:
+        return []
+    file = sequence(w).as_input(entry["calibration"])
+    with exit_on_input_error():
+        check_calibration(entry["calibration"], [v.entry["video"] for v in views(w)])
+    return file
+
+
 # --- Scores and exports ---
 
 
@@ -372,7 +413,7 @@ def require_human36m():
 def data_check(w):
     """The check of Human3.6M, which every table asks for so that it comes first."""
     require_human36m()
-    return f"{TABLES}/check.csv" if config["human36m"] else []
+    return f"{TABLES}/check.csv" if HAS_CHECK else []
 
 
 def checked_files(w):

@@ -89,9 +89,7 @@ rule assemble_estimates:
         reader_environment("pose", "keypoints")
     params:
         sources=lambda w: sequence(w).sources("pose", "keypoints"),
-        settings=lambda w: sequence(w).select(
-            "fps", "frames", "crop", "person", "focal_length", "intrinsics"
-        ),
+        settings=lambda w: sequence(w).select(*ASSEMBLY_KEYS),
         fixed_crop=has_fixed_crop,
         as_paper=is_paper,
         # Only known for Human3.6M, whose videos some users have scaled.

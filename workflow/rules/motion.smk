@@ -1,6 +1,6 @@
 # What a person does: ranges of motion, repetitions and steps, and a video and a page that show them.
 
-MOTIONS = [f"{TABLES}/{name}/motion.csv" for name in SEQUENCES]
+MOTIONS = [f"{TABLES}/{name}/motion.csv" for name in dataset.reported]
 
 
 rule measure_motion:
@@ -63,10 +63,10 @@ rule all_motions:
 
 
 rule draw_overlay:
-    """The video of a sequence with its refined pose."""
+    """The video of a sequence with its refined pose. Several views are side by side."""
     input:
         unpack(pose_before_and_after),
-        video=video,
+        videos=videos,
     output:
         f"{RESULTS}/overlay.mp4",
     log:
@@ -77,8 +77,8 @@ rule draw_overlay:
         ENVIRONMENT
     threads: 4
     params:
-        fps=fps,
-        content=content(video),
+        fps=lambda w: [view.settings.fps for view in views(w)],
+        content=content(videos),
         code=code_digest("draw_overlay.py"),
     script:
         "../scripts/draw_overlay.py"

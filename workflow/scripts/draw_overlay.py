@@ -1,4 +1,4 @@
-"""Draw the refined pose into the video of a sequence."""
+"""Draw the refined pose into the video of a sequence, or into those of its views."""
 
 from jobs import job, progress
 from flowpose.io.pose_comparison import read_refined_pose
@@ -7,6 +7,9 @@ from flowpose.viz.overlay import write_overlay
 
 with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
-    path, fps = snakemake.input.video, snakemake.params.fps
-    video = VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
-    write_overlay(snakemake.output[0], video, pose, title=snakemake.wildcards.sequence)
+    first, *others = (
+        VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
+        for path, fps in zip(snakemake.input.videos, snakemake.params.fps, strict=True)
+    )
+    title = snakemake.wildcards.sequence
+    write_overlay(snakemake.output[0], first, pose, title=title, further_videos=others)

@@ -1,6 +1,7 @@
 """flowpose: optical flow and 3D human pose from one video, each improved by the other.
 
-`process_video` does everything for one video. The other functions are its steps.
+`process_video` does everything for one video, and `process_views` for several of one person. The
+other functions are their steps.
 """
 
 from importlib import import_module
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
         finetune_raft,
         measure_motion,
         process_video,
+        process_views,
         refine_pose,
     )
     from flowpose.errors import InputError
@@ -45,6 +47,7 @@ __all__ = [
     "mpjpe",
     "pa_mpjpe",
     "process_video",
+    "process_views",
     "refine_pose",
 ]
 # Names are imported on first use: PyTorch takes seconds, and Snakemake plans without NumPy.

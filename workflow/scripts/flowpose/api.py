@@ -2,8 +2,8 @@
 
 Settings are the keys of a config (config/README.md), with the same names and defaults. The pose
 needs little memory. But the frames and dense flows of a minute take about 2 GB: use the workflow
-for long videos. In the examples, `video` is the path of the demo's clip, and `weights` that of a
-checkpoint of the small RAFT.
+for long videos. In the examples, `video` and `other_video` are two views of the demo's clip, and
+`weights` is a checkpoint of the small RAFT.
 """
 
 import hashlib
@@ -25,9 +25,11 @@ from flowpose.arrays import File, Frames, Progress, Times
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.opening import Raft, open_estimator, uses_gpu
+from flowpose.io.calibration_file import read_calibration
 from flowpose.io.download import fetch
 from flowpose.io.exports.by_suffix import export_pose
 from flowpose.io.manifest import extract_member, write_manifest
+from flowpose.io.video.file_names import name_views
 from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.kinematics import measures
 from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
@@ -43,6 +45,9 @@ from flowpose.settings import (
     FlowSettings,
     Settings,
     VideoSettings,
+    ViewSettings,
+    merge,
+    reset_for_further_view,
 )
 from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
 from flowpose.stages.assemble_estimates import assemble_estimates
@@ -50,12 +55,14 @@ from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
 from flowpose.stages.extract_crops import extract_crops
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
+from flowpose.stages.fuse_views import View, fuse_views
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
 from flowpose.types.int8_raft import Int8Raft
 from flowpose.types.people import Tracks
-from flowpose.types.pose import Pose
+from flowpose.types.pose import Pose, RefinedPose
+from flowpose.types.views import FittedView
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4
@@ -74,11 +81,13 @@ class Clip(FirstEstimate):
         video: The video file, or the folder of images.
         settings: The settings of all steps.
         frames: T images (H, W, 3) in RGB. They are decoded when they are first needed.
+        tracks: Everybody whom MediaPipe has found. None if `estimates` has another source.
     """
 
     video: File
     settings: Settings
     frames: Frames
+    tracks: Tracks | None = None
 
     def with_settings(self, **changes: Any) -> "Clip":
         """Change the settings of the steps that follow.
@@ -137,12 +146,18 @@ class Result:
         """When and why a count may be wrong. Each has a `count`, `start`, `end` and `reason`."""
         return self.motion.doubts
 
+    @property
+    def views(self) -> Sequence[FittedView]:
+        """After `process_views`: the offset, the camera and the reprojection error of each view."""
+        return self.comparison.views
+
     def save(self, path: File) -> None:
         """Write the pose in the format that the suffix names (docs/exports.md).
 
         Args:
             path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`, `.coco.json` or `.mot`. The
                 last needs the package opensim, and also writes the model, with the suffix `.osim`.
+                After `process_views`, `.toml` writes the cameras for Pose2Sim and Anipose.
 
         Raises:
             InputError: The suffix is unknown, or its format needs a missing package or joints.
@@ -198,30 +213,76 @@ def process_video(video: File, **settings: Any) -> VideoResult:
         5
     """
     clip = estimate_pose(video, **settings)
-    plan = make_plan(clip.settings)
-    steps: dict[str, Callable[..., Any]] = {
-        "estimate_flow": lambda weights=None: estimate_flow(clip, weights),
-        "refine_pose": lambda flow=None: refine_pose(clip, flow),
-        "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
-        "finetune_raft": lambda weights, first_flow, teacher: finetune_raft(
-            clip, first_flow, teacher, weights
-        ),
-        "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
-        "paper_refine_pose": lambda flow: refine_pose(clip, flow),
-        "paper_finetune_raft": lambda weights, pose: _finetune_as_paper(clip, pose, weights),
-    }
-    # None stands for the weights of the settings.
-    results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
-
-    def compute(name: str) -> Any:
-        if name not in results:
-            step = plan.steps[name]
-            inputs = {role: compute(source) for role, source in step.inputs.items()}
-            results[name] = steps[step.stage](**inputs)
-        return results[name]
-
-    result = measure_motion(clip, compute(plan.poses[-1]))
+    compute = _chain_stages(clip)
+    result = measure_motion(clip, compute(make_plan(clip.settings).poses[-1]))
     return VideoResult(result.pose, result.comparison, result.motion, clip, compute)
+
+
+def process_views(
+    videos: Sequence[File | Clip],
+    *,
+    offset: float | Sequence[float | None] | None = None,
+    calibration: File | None = None,
+    **settings: Any,
+) -> VideoResult:
+    """Make one pose from several videos of a person, as `snakemake --config views=...` does.
+
+    The cameras have to rest. They need neither a calibration nor a common start (docs/views.md).
+
+    Args:
+        videos: Two or more videos. For settings of its own, give a view as the result of
+            `estimate_pose`. That also keeps its work if the views do not fit.
+        offset: The time in the first video at which the second one begins, s; for more views, a
+            list. It has to be right to 0.2 s. None finds it.
+        calibration: A `.toml` of Pose2Sim or Anipose. None estimates the cameras.
+        **settings: Keys of a config, as for `process_video`. Those that select the person and the
+            time apply to the first view.
+
+    Returns:
+        The result of `process_video`, in the frames and the axes of the first view. The flow is
+        that view's own. `views` has the offset, the camera and the errors of each view.
+
+    Raises:
+        InputError: A setting or a video is not valid, a camera moves, or the videos do not show the
+            same motion at exactly one offset.
+
+    Examples:
+        >>> result = flowpose.process_views([video, other_video], frames={"rate": 10})
+        >>> side = result.views[1]
+        >>> print(f"{abs(side.offset):.1f} s, {round(side.angle, -1):.0f} degrees")
+        0.0 s, 110 degrees
+        >>> result.save("calibration.toml")
+    """
+    is_list = isinstance(videos, Sequence) and not isinstance(videos, str) and len(videos) > 1
+    check(is_list, "videos", "expected a list of two or more videos", "for one, use process_video")
+    # All of this before the search for people, which takes long.
+    known = ViewSettings.parse({"offset": offset, "calibration": calibration})
+    offsets = known.list_offsets(len(videos))
+    config = Settings.parse({"preset": "video"} | settings)
+    config.check_for_views()
+    names = name_views([item.video if isinstance(item, Clip) else item for item in videos])
+    if known.calibration:
+        read_calibration(known.calibration, names)
+
+    further = merge(settings, reset_for_further_view(config.crop))
+    clips = [
+        item.with_settings(**settings)
+        if isinstance(item, Clip)
+        else estimate_pose(item, **(further if n else settings))
+        for n, item in enumerate(videos)
+    ]
+    for clip in clips:
+        clip.settings.check_for_views()
+    first, chains = clips[0], [_chain_stages(clip) for clip in clips]
+    fused = fuse_views(
+        list(map(_make_view, clips, chains)),
+        first.settings.pose,
+        height=first.settings.height,
+        offsets=offsets,
+        calibration=known.calibration,
+    )
+    result = _measure(first, fused.refined.pose, fused.views)
+    return VideoResult(result.pose, result.comparison, result.motion, first, chains[0])
 
 
 def estimate_pose(video: File, **settings: Any) -> Clip:
@@ -250,6 +311,7 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
     estimates, as_paper = config.estimates, config.mode == "paper"
 
     sources = read_sources(estimates.pose, estimates.keypoints)
+    tracks = None
     if estimates.run_tracker:
         networks = MediaPipe(_locate(DETECTOR), _locate(config.mediapipe_model), _count_threads())
         people = find_people(video, networks, config, progress=_progress("find_people"))
@@ -274,7 +336,8 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
     # A copy, because a crop may be a view of the whole image.
     decode = cache(lambda: [frame.copy() for frame in choose_frames()])
     frames = LazyStream(lambda t: decode()[t], range(len(first.header.index)))
-    return Clip(**vars(first), video=video, settings=config, frames=frames)
+    own_tracks = None if estimates.pose or estimates.keypoints else tracks
+    return Clip(**vars(first), video=video, settings=config, frames=frames, tracks=own_tracks)
 
 
 def estimate_flow(clip: Clip, raft: Raft | None = None) -> list[FlowResult]:
@@ -325,20 +388,7 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
         >>> flowpose.refine_pose(follow_closely, flows).height
         1.7
     """
-    settings, fields, fb_errors = clip.settings, None, None
-    if flows is not None:
-        _check_flows(clip, flows)
-        fields = [result.flow for result in flows]
-        errors = [result.fb_error for result in flows if result.fb_error is not None]
-        fb_errors = errors if len(errors) == len(flows) else None
-    if settings.mode == "paper":
-        from flowpose.stages.paper_refine_pose import paper_refine_pose
-
-        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
-        return paper_refine_pose(clip, fields or [], settings.paper).pose
-    return refine_pose_stage(
-        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
-    ).pose
+    return _refine_pose(clip, flows).pose
 
 
 def adapt_flow(
@@ -430,9 +480,66 @@ def measure_motion(clip: Clip, pose: Pose) -> Result:
         >>> bool(0 < angles["left knee flexion"].mean() < 90)
         True
     """
-    comparison = compare_poses(
-        to_single_precision(clip.pose), to_single_precision(pose), clip.header
+    return _measure(clip, pose)
+
+
+def _chain_stages(clip: Clip) -> Callable[[str], Any]:
+    """Make a function that computes a result of the plan by its name, and each only once."""
+    plan = make_plan(clip.settings)
+    steps: dict[str, Callable[..., Any]] = {
+        "estimate_flow": lambda weights=None: estimate_flow(clip, weights),
+        "refine_pose": lambda flow=None: refine_pose(clip, flow),
+        "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
+        "finetune_raft": lambda weights, first_flow, teacher: finetune_raft(
+            clip, first_flow, teacher, weights
+        ),
+        "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
+        "paper_refine_pose": lambda flow: refine_pose(clip, flow),
+        "paper_finetune_raft": lambda weights, pose: _finetune_as_paper(clip, pose, weights),
+    }
+    # None stands for the weights of the settings.
+    results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
+
+    def compute(name: str) -> Any:
+        if name not in results:
+            step = plan.steps[name]
+            inputs = {role: compute(source) for role, source in step.inputs.items()}
+            results[name] = steps[step.stage](**inputs)
+        return results[name]
+
+    return compute
+
+
+def _refine_pose(clip: Clip, flows: Sequence[FlowResult] | None) -> RefinedPose:
+    """Do what `refine_pose` does, and keep the repairs."""
+    settings, fields, fb_errors = clip.settings, None, None
+    if flows is not None:
+        _check_flows(clip, flows)
+        fields = [result.flow for result in flows]
+        errors = [result.fb_error for result in flows if result.fb_error is not None]
+        fb_errors = errors if len(errors) == len(flows) else None
+    if settings.mode == "paper":
+        from flowpose.stages.paper_refine_pose import paper_refine_pose
+
+        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
+        return paper_refine_pose(clip, fields or [], settings.paper)
+    return refine_pose_stage(
+        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
     )
+
+
+def _make_view(clip: Clip, compute: Callable[[str], Any]) -> View:
+    """Run the stages of a view up to its last pose."""
+    plan = make_plan(clip.settings)
+    flow = plan.steps[plan.poses[-1]].inputs.get("flow")
+    refined = _refine_pose(clip, compute(flow) if flow else None)
+    return View(clip.video, clip.settings, clip, refined, clip.tracks)
+
+
+def _measure(clip: Clip, pose: Pose, views: Sequence[FittedView] = ()) -> Result:
+    """Do what `measure_motion` does, also for a fused pose."""
+    poses = to_single_precision(clip.pose), to_single_precision(pose)
+    comparison = compare_poses(*poses, clip.header, views)
     return Result(pose, comparison, measures.measure_motion(comparison))
 
 

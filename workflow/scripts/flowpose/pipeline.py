@@ -7,10 +7,13 @@ are the same in every cycle. `compile_raft` is no step: it gives another form of
 a stage may use in place of it.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from flowpose.settings import FlowSettings, Settings
+
+# The result of the stage `fuse_views`, which reads the last pose of each view.
+FUSED_POSE = "fused_pose"
 
 
 @dataclass(frozen=True)
@@ -64,6 +67,18 @@ def make_plan(settings: Settings) -> Plan:
         network_flow_1 = estimate_flow ['raft_1']
     """
     return _plan_paper(settings) if settings.mode == "paper" else _plan_default(settings)
+
+
+def add_fusion(plan: Plan) -> Plan:
+    """Plan a sequence with several views.
+
+    Args:
+        plan: That of its first view.
+
+    Returns:
+        The same plan, in which the fused pose is the pose of the last cycle.
+    """
+    return replace(plan, poses=[*plan.poses[:-1], FUSED_POSE])
 
 
 def _plan_default(settings: Settings) -> Plan:

@@ -26,7 +26,7 @@ from pydantic import (
 from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, expects, make_error
-from flowpose.errors import InputError
+from flowpose.errors import InputError, check
 from flowpose.formats import find_formats
 
 # Each download has a folder in here. These two are known without a config.
@@ -70,6 +70,7 @@ FocalLength = Annotated[
 Intrinsics = Annotated[
     tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
 ]
+Offset = Annotated[float | list[float | None], expects("a time in seconds, or a list of times")]
 Crop = Annotated[
     Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
     expects("[x, y, width, height] in whole px, or person"),
@@ -364,6 +365,39 @@ class VideoSettings(Model):
     estimates: EstimateSettings = Field(default_factory=EstimateSettings)
 
 
+class ViewSettings(Model):
+    """What is known of several views of one person (docs/views.md)."""
+
+    offset: Offset | None = key(
+        None,
+        "with `views`: the time in the first video at which the second one begins, in seconds. It "
+        "has to be right to 0.2 s. For more views, a list. `null` finds it",
+    )
+    calibration: File | None = key(
+        None, "with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras"
+    )
+
+    def list_offsets(self, n_views: int, where: str = "offset") -> list[float | None]:
+        """Spell out the offsets.
+
+        Args:
+            n_views: The number of views.
+            where: The name of the key, for the message.
+
+        Returns:
+            One for each view after the first; None where it is unknown. A single number is that of
+            all of them.
+
+        Raises:
+            InputError: A list has another length.
+        """
+        if not isinstance(self.offset, list):
+            return [self.offset] * (n_views - 1)
+        problem = f"expected {n_views - 1}, one for each view after the first, found {self.offset}"
+        check(len(self.offset) == n_views - 1, where, problem)
+        return self.offset
+
+
 class Settings(VideoSettings):
     """All settings of the method for one video. config/README.md lists them.
 
@@ -497,6 +531,19 @@ class Settings(VideoSettings):
             unused["person"] = "no effect with the estimates of other tools"
         return unused
 
+    def check_for_views(self) -> None:
+        """Check that the method refines a pose, which several views then improve.
+
+        Raises:
+            InputError: It does not.
+        """
+        conflicts = {
+            "mode": self.mode == "paper" and "the paper's method has only one view",
+            "cycles": self.cycles == 0 and "must be at least 1 with views",
+            "pose.smooth": self.pose.smooth and "not possible with views",
+        }
+        _raise_problems({name: problem for name, problem in conflicts.items() if problem})
+
     def list_estimates(self) -> list[EstimateSettings]:
         """List the estimates of all videos to which these settings apply."""
         return [self.estimates]
@@ -583,6 +630,20 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
         are_sections = isinstance(value, Mapping) and isinstance(merged.get(name), Mapping)
         merged[name] = merge(merged[name], value) if are_sections and name != "estimates" else value
     return merged
+
+
+def reset_for_further_view(crop: Any) -> dict[str, Any]:
+    """Reset the keys that select the person and the time, as these are meant for the first view.
+
+    Args:
+        crop: The key `crop` of the first view.
+
+    Returns:
+        The keys that the other views have in place of the first one's.
+    """
+    frames = dict.fromkeys(["start", "end", "count"])
+    changes = {"person": "largest", "estimates": {}, "frames": frames}
+    return changes | ({} if crop in (None, "person") else {"crop": "person"})
 
 
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:

@@ -62,6 +62,8 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
             inherited = without(inherited, _SCHEDULE_KEYS)
         try:
             configs[folder] = Config.parse_changed(inherited, changes)
+            if base.has_views:
+                configs[folder].check_for_views()
         except InputError as error:
             lines = (f"{where}.{line}" for line in str(error).splitlines())
             raise InputError("\n".join(lines)) from error

@@ -20,6 +20,7 @@ from flowpose.settings import (
     SourceOf,
     Text,
     VideoSettings,
+    ViewSettings,
     fill_in_step,
     key,
     merge,
@@ -41,7 +42,7 @@ def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
 DatasetName = _matching(r"^[A-Za-z0-9_][A-Za-z0-9_ -]*$", "letters, digits, dashes and spaces")
 # The table has a row `mean`.
 SequenceName = _matching(
-    r"^\w[\w. -]*$", 'a name of letters, digits, dots, dashes and spaces, but not "mean"', "mean"
+    r"^\w[\w. +-]*$", 'a name of letters, digits, dots, dashes and spaces, but not "mean"', "mean"
 )
 DownloadName = _matching(
     r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
@@ -72,6 +73,9 @@ Action = _matching(
     rf"^({'|'.join(ACTIVITIES)})( \d)?$",
     f"one of {', '.join(ACTIVITIES)}, with or without a number",
 )
+Views = Annotated[
+    list[File], Field(min_length=2), expects("a list of two or more videos, such as [a.mp4, b.mp4]")
+]
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
 
 
@@ -132,17 +136,27 @@ class Human36m(Model):
         "folder of the poses; `null` uses our network. If the default folder does not exist, the "
         "download `metro` is used",
     )
-    dcpose: File = key(
-        "dcpose_estimates_h36m", "folder of the keypoints; the same with the download `dcpose`"
+    dcpose: File | None = key(
+        "dcpose_estimates_h36m",
+        "folder of the keypoints; the same with the download `dcpose`. `null` runs MediaPipe",
     )
     subjects: Annotated[list[Subject], Field(min_length=1)] = key(["S9", "S11"], "subjects to use")
     actions: Annotated[list[Action], Field(min_length=1)] | None = key(
         None, "actions to use, if not all. `Walking` selects each take, `Walking 1` only that one"
     )
     cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "cameras to use")
+    as_views: bool = key(
+        False, "`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence"
+    )
     without_shifted: bool = key(
         False, "`true` leaves out three recordings of S9 whose labels are shifted"
     )
+
+    @model_validator(mode="after")
+    def _check_views(self) -> Self:
+        if self.as_views and len(set(self.cameras)) < 2:
+            raise make_error([(("as_views",), "needs two or more cameras in human36m.cameras")])
+        return self
 
 
 class ThreeDpw(Model):
@@ -161,10 +175,15 @@ class ThreeDpw(Model):
     )
 
 
-class SequenceEntry(VideoSettings):
+class SequenceEntry(ViewSettings, VideoSettings):
     """A video with its ground truth. The settings that it has replace those of the config."""
 
-    video: File = key(..., "a video, or a folder of numbered images")
+    video: File | None = key(None, "a video, or a folder of numbered images")
+    views: Views | None = key(
+        None,
+        "instead of `video`, [several views](../docs/views.md) of one person: videos, or the names "
+        "of other sequences",
+    )
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
         None,
         "ground truth of the joints, in one of [these formats](../docs/own-estimates.md#formats)",
@@ -174,6 +193,17 @@ class SequenceEntry(VideoSettings):
     )
     subject: Text | None = key(None, "label for the table")
     action: Text | None = key(None, "label for the table")
+
+    @model_validator(mode="after")
+    def _check_video(self) -> Self:
+        if self.video and self.views:
+            raise make_error([(("views",), "video is set, too; set only one of them")])
+        if not (self.video or self.views):
+            raise make_error([(("video",), "this key must be set")])
+        unused = [name for name in ViewSettings.model_fields if getattr(self, name) is not None]
+        if unused and not self.views:
+            raise make_error([((name,), "no effect without views") for name in unused])
+        return self
 
 
 class Variant(Model):
@@ -194,16 +224,19 @@ class Variant(Model):
         return self
 
 
-class Config(Settings):
+class Config(ViewSettings, Settings):
     """A config of flowpose. config/README.md explains its keys."""
 
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
     video: File | None = key(
         None,
-        "one video, or a folder of images. Set this, `videos`, `sequences`, `human36m` or "
-        "`threedpw`",
+        "one video, or a folder of images. Set this, `videos`, `views`, `sequences`, `human36m` "
+        "or `threedpw`",
     )
     videos: File | None = key(None, "a folder of videos")
+    views: Views | None = key(
+        None, "videos of one person from [several cameras](../docs/views.md) at rest"
+    )
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {}, "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table"
@@ -254,16 +287,27 @@ class Config(Settings):
             unused["windows"] = "no effect in mode: paper"
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
+        if not self.has_views:
+            unused |= dict.fromkeys(ViewSettings.model_fields, "no effect without views")
         return unused
 
+    @property
+    def has_views(self) -> bool:
+        """Whether any sequence has several views."""
+        of_sequences = any(entry.views for entry in self.sequences.values())
+        return of_sequences or bool(self.human36m and self.human36m.as_views)
+
     def list_estimates(self) -> list[EstimateSettings]:
-        """List the estimates of the sequences. Those of Human3.6M are not among them."""
+        """List the estimates of the sequences. Those of METRO and DCPose are not among them."""
         if self.threedpw and not self.threedpw.estimates:
             return [EstimateSettings()]
-        return [
+        if self.human36m and not self.human36m.dcpose:
+            return [EstimateSettings()]
+        own = [
             entry.estimates if "estimates" in entry.model_fields_set else self.estimates
             for entry in self.sequences.values()
         ]
+        return own + [EstimateSettings()] * self.has_views
 
     def settings_for(self, entry: Mapping[str, Any]) -> Settings:
         """Combine the config with the keys of a sequence.
@@ -307,6 +351,8 @@ def parse_config(values: Mapping[str, Any]) -> Config:
     problem = f"one of {', '.join(SOURCES)} must be set"
     has_videos = config.sequences or config.human36m or config.threedpw
     check(has_videos, "config", problem, "such as --config video=my.mp4")
+    if config.has_views:
+        config.check_for_views()
     problems = []
     for name, entry in config.sequences.items():
         own = entry.model_dump(exclude_unset=True)

@@ -4,6 +4,7 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -19,9 +20,11 @@ from planning.human36m import (
     find_missing_videos,
     find_unknown_actions,
     human36m_sequences,
+    join_cameras,
     locate_estimates,
 )
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
+from planning.views import expand_views
 
 # The inputs of a sequence that have a format.
 KINDS = ("pose", "keypoints", "truth", "true_flow")
@@ -56,7 +59,8 @@ class Dataset:
         folder: The folder of the results.
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
-        sequences: The keys that each sequence sets.
+        sequences: The keys that each sequence sets. Each view is a sequence, too.
+        views: The names of the views of each sequence that has several.
         left_out: The sequences that the data set's protocol leaves out, with the reason.
         missing: Those that `allow_missing` leaves out, with the reason.
     """
@@ -87,8 +91,22 @@ class Dataset:
             self.sequences = threedpw_sequences(
                 config["threedpw"], results=self.folder, cache=self.cache
             )
+        self._only_views: set[str] = set()
+        if base.human36m and base.human36m.as_views:
+            self._only_views = set(self.sequences)
+            self.sequences |= join_cameras(self.sequences, config["human36m"]["cameras"])
+        self.sequences, added = expand_views(base, self.sequences)
+        self._only_views |= added
+        self.views: dict[str, list[str]] = {
+            name: entry["views"] for name, entry in self.sequences.items() if entry.get("views")
+        }
         if base.allow_missing:
             self._leave_out_missing()
+
+    @cached_property
+    def reported(self) -> list[str]:
+        """The sequences that have a row in the tables: all but those that are only views."""
+        return [name for name in self.sequences if name not in self._only_views]
 
     def settings(self, name: str, variant: str = "") -> Settings:
         """Get the settings of the method for a sequence.
@@ -115,7 +133,8 @@ class Dataset:
             if there is no true flow.
         """
         if kind in ("pose", "keypoints"):
-            own = {"format": "people", "file": f"{self.folder}/{name}{self.cache}/people.h5"}
+            tracked = self.views.get(name, [name])[0]
+            own = {"format": "people", "file": f"{self.folder}/{tracked}{self.cache}/people.h5"}
             return getattr(self.settings(name).estimates, kind) or own
         return self.sequences[name].get(kind) or ({"format": "none"} if kind == "truth" else None)
 
@@ -183,6 +202,7 @@ class Dataset:
         paths = self.raft_weights()
         for name, entry in self.sequences.items():
             paths += [entry["video"], *self.source_files(name, *KINDS).values()]
+            paths += filter(None, [entry.get("calibration")])
         if any(Path(path).name == "people.h5" for path in paths):
             paths += [DETECTOR, self.config["mediapipe_model"]]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
@@ -207,7 +227,7 @@ class Dataset:
             `poses` has a file for each sequence. `flows` has all cycles of the first sequence, then
             those of the second, and so on.
         """
-        caches = [f"{self.folder}/{name}{self.cache}" for name in self.sequences]
+        caches = [f"{self.folder}/{name}{self.cache}" for name in self.reported]
         cycles = range(self.config["cycles"] + 1)
         return {
             "poses": [f"{cache}/pose_scores.h5" for cache in caches],
@@ -220,17 +240,26 @@ class Dataset:
         by_column = {"mpjpe_mm": published["mpjpe_mm"], "epe_reference": published["epe_px"]}
         return {
             "dataset": config["dataset"],
-            "sequences": list(self.sequences),
+            "sequences": self.reported,
             "missing": self.missing,
             "left_out": self.left_out,
             "recordings": {
                 name: [entry.get("subject") or "", entry.get("action") or ""]
                 for name, entry in self.sequences.items()
-                if entry.get("subject") or entry.get("action")
+                if (entry.get("subject") or entry.get("action")) and name not in self._only_views
             },
             "published": by_column if config["mode"] == "paper" else None,
             "note": ABOUT_JOINTS if config["threedpw"] else "",
         }
+
+    def pass_on_failures(self, reasons: Mapping[str, str]) -> dict[str, str]:
+        """Let a sequence with several views fail for the same reason as one of them.
+
+        Args:
+            reasons: Why sequences have no results, by their names.
+        """
+        pairs = ((name, view) for name, views in self.views.items() for view in views)
+        return {**reasons, **{name: reasons[view] for name, view in pairs if view in reasons}}
 
     def check_human36m(self) -> None:
         """Check that all files of Human3.6M exist which the workflow cannot download.
@@ -244,7 +273,7 @@ class Dataset:
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
             missing += [path for path in labels if self._is_missing(path, self.folder)]
-            for name in self.sequences:
+            for name in (name for name in self.sequences if name not in self.views):
                 paths = self.source_files(name, "pose", "keypoints").values()
                 missing += [
                     path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
@@ -263,13 +292,17 @@ class Dataset:
 
     def _leave_out_missing(self) -> None:
         """Move the sequences with missing files to `missing`."""
-        for name, entry in list(self.sequences.items()):
+        reasons = {}
+        for name, entry in self.sequences.items():
             paths = [entry["video"], *self.source_files(name, *KINDS).values()]
-            if missing := [
-                path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
-            ]:
-                self.missing[name] = f"{missing[0]}: no such file or folder"
-                del self.sequences[name]
+            results = f"{self.folder}/{self.views.get(name, [name])[0]}"
+            if missing := [path for path in paths if self._is_missing(path, results)]:
+                reasons[name] = f"{missing[0]}: no such file or folder"
+        reasons = self.pass_on_failures(reasons)
+        self.missing = {name: reasons[name] for name in reasons if name not in self._only_views}
+        for name in reasons:
+            del self.sequences[name]
+            self.views.pop(name, None)
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
@@ -291,6 +324,8 @@ class Dataset:
             text: key for key, text in _iter_texts(self.config) if Path(path).is_relative_to(text)
         }
         key = keys[max(keys, key=len)]
+        if self.config["views"] and key.startswith("sequences."):
+            return "views"
         return "video" if key.startswith("sequences.") and path == self.config["video"] else key
 
 
@@ -301,6 +336,8 @@ def _iter_texts(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[
             yield from _iter_texts(value, f"{prefix}{name}.")
         elif isinstance(value, str):
             yield prefix + name, value
+        elif name == "views" and value:
+            yield from ((prefix + name, view) for view in value)
 
 
 def any_of(names: Iterable[str]) -> str:

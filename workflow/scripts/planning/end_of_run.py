@@ -47,15 +47,15 @@ def describe_success(dataset: Dataset, jobs: Collection[Any]) -> str:
         The message. For a single video, it begins with the first lines of its motion.md.
     """
     lines = [f"Results: {dataset.folder} (what is what: docs/results.md)"]
-    if len(dataset.sequences) == 1:
-        folder = Path(dataset.folder, *dataset.sequences)
+    if len(dataset.reported) == 1:
+        folder = Path(dataset.folder, *dataset.reported)
     else:
         folder = Path(dataset.folder)
     # Other files may be out of date.
     outputs = {str(path) for job in jobs for path in job.output}
     if f"{folder}/motion.md" in outputs:
         lines.insert(0, (folder / "motion.md").read_text(encoding="utf-8").split("\n\n")[1] + "\n")
-    further = list_further_targets(dataset, next(iter(dataset.sequences), ""))
+    further = list_further_targets(dataset, next(iter(dataset.reported), ""))
     if further and f"{dataset.folder}/table.csv" not in outputs:
         lines.append("For more, put one of these into the same command, before --config:")
         width = max(map(len, further))
@@ -93,6 +93,8 @@ def describe_failure(
         The message, with a line for each failed job.
     """
     lines = sorted(f"{job.log[0]}: {error}" for job, error in errors.items())
+    if any(job.rule.name == "fuse_views" for job in errors):
+        lines.append("The results of each single view stay, in a folder with the name of the view.")
     if paths := [path for job in tables for path in job.output if path.endswith(".md")]:
         lines.append(f"These tables have only the sequences that finished: {', '.join(paths)}")
     if old:

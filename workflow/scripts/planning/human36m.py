@@ -13,6 +13,7 @@ from flowpose.datasets.h36m_names import (
     UNLABELLED_RECORDINGS,
     split_video_name,
 )
+from flowpose.errors import check
 from flowpose.settings import DOWNLOADS, FrameSettings
 from planning.given_files import was_read
 
@@ -52,24 +53,57 @@ def human36m_sequences(
             if reason:
                 left_out[name] = reason
                 continue
-            metro = f"{human36m['metro']}/{subject}/{video.stem}_results.npz"
-            dcpose = f"{human36m['dcpose']}/{subject}/result_{video.stem}.json"
             recording = {"subject": subject, "action": action}
             size, intrinsics = INTRINSICS[camera]
             sequences[name] = recording | {
                 "video": str(video),
                 "intrinsics": intrinsics,
                 "calibrated_size": size,
-                "estimates": {
-                    "pose": {"format": "metro", "file": metro}
-                    if human36m["metro"]
-                    else {"format": "none"},
-                    "keypoints": {"format": "dcpose", "file": dcpose},
-                },
+                "estimates": _list_estimates(human36m, subject, video),
                 "truth": recording
                 | {"format": "human36m", "file": labels_3d, "file_2d": labels_2d, "camera": camera},
             }
     return sequences, left_out
+
+
+def join_cameras(
+    sequences: Mapping[str, dict[str, Any]], cameras: list[str]
+) -> dict[str, dict[str, Any]]:
+    """Make a sequence of each recording, with its cameras as views.
+
+    Args:
+        sequences: The result of `human36m_sequences`.
+        cameras: The cameras, the first view first.
+
+    Returns:
+        The entry of each recording by its name.
+
+    Raises:
+        InputError: A recording lacks the video of a camera.
+    """
+    recordings = {}
+    for entry in sequences.values():
+        name = f"{entry['subject']} {entry['action']}"
+        views = {f"{name} {camera}": camera for camera in cameras}
+        for view, camera in views.items():
+            remedy = "get it, or leave out the action or the camera"
+            problem = f"{name} has no video of camera {camera} in {Path(entry['video']).parent}"
+            check(view in sequences, "human36m.as_views", problem, remedy)
+        # The cameras were synchronised.
+        recordings[name] = {"views": list(views), "offset": 0}
+    return recordings
+
+
+def _list_estimates(human36m: Mapping[str, Any], subject: str, video: Path) -> dict[str, Any]:
+    """The key `estimates` of a video. MediaPipe gives what it lacks."""
+    estimates: dict[str, Any] = {}
+    if dcpose := human36m["dcpose"]:
+        file = f"{dcpose}/{subject}/result_{video.stem}.json"
+        estimates = {"pose": {"format": "none"}, "keypoints": {"format": "dcpose", "file": file}}
+    if metro := human36m["metro"]:
+        file = f"{metro}/{subject}/{video.stem}_results.npz"
+        estimates["pose"] = {"format": "metro", "file": file}
+    return estimates
 
 
 def _is_selected(action: str, actions: Collection[str] | None) -> bool:

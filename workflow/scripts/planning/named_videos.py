@@ -10,15 +10,15 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import check
-from flowpose.io.video.file_names import is_image_file, natural_sort_key
+from flowpose.io.video.file_names import is_image_file, name_views, natural_sort_key
 from planning.given_files import VIDEO_SUFFIXES, suggest_path
 
 # A config has one of these.
-SOURCES = ("video", "videos", "sequences", "human36m", "threedpw")
+SOURCES = ("video", "videos", "views", "sequences", "human36m", "threedpw")
 
 
 def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
-    """Turn the video, the folder of videos or the table of a config into `sequences`.
+    """Turn the video, the folder of videos, the views or the table of a config into `sequences`.
 
     Args:
         config: A config as the user wrote it.
@@ -30,9 +30,9 @@ def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
         InputError: More than one source is set, there are no videos, two have the same name, or
             the table is not valid.
     """
-    sources = [key for key in SOURCES[:3] if config.get(key)]
+    sources = [key for key in SOURCES[:-2] if config.get(key)]
     # `human36m: {}` is valid: all its keys have defaults.
-    sources += [key for key in SOURCES[3:] if config.get(key) is not None]
+    sources += [key for key in SOURCES[-2:] if config.get(key) is not None]
     problem = f"only one of {', '.join(SOURCES)} may be set"
     check(len(sources) < 2, " and ".join(sources), problem)
     readers = {
@@ -45,6 +45,10 @@ def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
         if source in readers and isinstance(config[source], str):
             path = str(Path(config[source]).expanduser())
             return {**config, "sequences": readers[source](path)}
+    if isinstance(views := config.get("views"), list | tuple) and len(views) > 1:
+        paths = [str(Path(str(view)).expanduser()) for view in views]
+        name = "+".join(map(sequence_name, name_views(paths)))
+        return {**config, "sequences": {name: {"views": paths}}}
     return dict(config)
 
 

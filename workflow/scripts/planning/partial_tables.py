@@ -35,6 +35,7 @@ def write_partial_tables(
     reasons = {
         job.wildcards.get("sequence", "").rpartition("/")[2]: error for job, error in errors.items()
     }
+    reasons = dataset.pass_on_failures(reasons)
     waiting = {job.rule.name: job for job in jobs if job not in errors}
     written = {}
     # With --sdm conda, Snakemake's own environment may lack the packages that write a table. And
@@ -80,7 +81,7 @@ def _write_from_sequences(
         return (folder.parent if dataset.cache and path.endswith(".h5") else folder).name
 
     unfinished = {get_name(path) for path in job.input if path in outdated}
-    names = [name for name in dataset.sequences if name not in unfinished]
+    names = [name for name in dataset.reported if name not in unfinished]
     # A file in a remote storage is not here.
     if not names or any(path.is_storage for path in job.output):
         return False
@@ -89,7 +90,7 @@ def _write_from_sequences(
         return [str(path) for path in paths if get_name(path) not in unfinished]
 
     missing = dataset.missing | {
-        name: reasons.get(name, "not finished") for name in dataset.sequences if name in unfinished
+        name: reasons.get(name, "not finished") for name in dataset.reported if name in unfinished
     }
     contents = TableContents(**dataset.describe_tables() | {"sequences": names, "missing": missing})
     inputs, paths = job.input, list(map(str, job.output))

@@ -7,7 +7,7 @@ from typing import Any
 from snakemake.exceptions import WorkflowError
 
 from flowpose.formats import Format, find_formats
-from flowpose.pipeline import Plan, Step, make_plan
+from flowpose.pipeline import FUSED_POSE, Plan, Step, add_fusion, make_plan
 from flowpose.settings import Settings
 from planning.code_digest import code_digest
 from planning.dataset import Dataset, exit_on_input_error
@@ -55,7 +55,13 @@ class Sequence:
     @cached_property
     def plan(self) -> Plan:
         """The steps of its method."""
-        return make_plan(self.settings)
+        return add_fusion(self.views[0].plan) if self.views else make_plan(self.settings)
+
+    @cached_property
+    def views(self) -> list["Sequence"]:
+        """Its views in the same variant, if it has several."""
+        names = self.dataset.views.get(self.name, [])
+        return [Sequence(self.dataset, f"{self._variant}/{name}".lstrip("/")) for name in names]
 
     def step(self, result: str) -> Step:
         """Get the step that makes a result.
@@ -70,6 +76,8 @@ class Sequence:
     def file(self, result: str) -> str:
         """Locate a result. A variant shares those with the config that are made in the same way.
 
+        A sequence with several views has only the fused pose. The rest is that of its first view.
+
         Args:
             result: A name in the plan, or that of another HDF5 file, such as `frames`.
 
@@ -78,7 +86,9 @@ class Sequence:
         """
         if result == "raft_0":
             return self.as_input(self.settings.flow.weights)
-        folder = self._base.folder if self._shares(result) else self.folder
+        if self.views and result != FUSED_POSE:
+            return self.views[0].file(result)
+        folder = self._base.folder if not self.views and self._shares(result) else self.folder
         suffix = ".pt" if result.startswith("raft_") else ".h5"
         return f"{folder}{self.dataset.cache}/{result}{suffix}"
 
@@ -127,6 +137,8 @@ class Sequence:
 
     def video(self) -> str:
         """Locate the video. End the run if it would replace another video's results."""
+        if self.views:
+            return self.views[0].video()
         video = self.entry["video"]
         # Snakemake calls this whenever it plans a sequence, so earlier results are checked here.
         if self.name == sequence_name(video):

@@ -1,0 +1,97 @@
+"""Sequences with several views. Each view becomes a sequence of its own."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from flowpose.errors import check
+from flowpose.io.video.file_names import name_views
+from flowpose.settings import ViewSettings, merge, reset_for_further_view
+from planning.configuration import Config
+from planning.named_videos import sequence_name
+
+_VIEW_KEYS = ("views", *ViewSettings.model_fields)
+# The keys of a sequence that have an effect even if its first view is another sequence.
+_OWN_KEYS = (*_VIEW_KEYS, "height", "subject", "action")
+_TRUTH_KEYS = ("truth", "true_flow")
+
+Entries = dict[str, dict[str, Any]]
+
+
+def expand_views(config: Config, sequences: Entries) -> tuple[Entries, set[str]]:
+    """Make a sequence for each view that is given as a video.
+
+    Args:
+        config: The config, for the keys that its sequences share.
+        sequences: The keys that each sequence sets.
+
+    Returns:
+        All sequences, and the names of the new ones. A sequence with views has the keys of its
+        first view, the names of its views, their offsets and their calibration.
+
+    Raises:
+        InputError: Views have the same name, or keys have no effect or do not fit the views.
+    """
+    expanded = {}
+    for name, entry in sequences.items():
+        if not entry.get("views"):
+            expanded[name] = entry
+            continue
+        prefix = "" if config.views else f"sequences.{name}."
+        views = _list_views(config, sequences, name, prefix)
+        shared = config.model_dump(include=set(ViewSettings.model_fields))
+        known = ViewSettings(**{key: entry.get(key, value) for key, value in shared.items()})
+        own = {key: entry[key] for key in _OWN_KEYS if key in entry}
+        own["offset"] = known.list_offsets(len(views), f"{prefix}offset")
+        own |= {"views": list(views), "calibration": known.calibration}
+        expanded |= views | {name: next(iter(views.values())) | own}
+    return expanded, expanded.keys() - sequences.keys()
+
+
+def _list_views(config: Config, sequences: Entries, name: str, prefix: str) -> Entries:
+    """List the keys of each view of a sequence, by the name of the view's own sequence."""
+    entry, where = sequences[name], f"{prefix}views"
+    items = entry["views"]
+    for item in items:
+        check(not sequences.get(item, {}).get("views"), where, f"{item} has views itself")
+    names = name_views([sequences[item]["video"] if item in sequences else item for item in items])
+    inherited = {key: value for key, value in entry.items() if key not in _VIEW_KEYS}
+    of_first = inherited.keys() - _OWN_KEYS
+    if items[0] in sequences and of_first:
+        remedy = f"set it in the sequence {items[0]}"
+        check(False, prefix + min(of_first), "no effect, as the first view is a sequence", remedy)
+
+    further = {key: value for key, value in inherited.items() if key not in _TRUTH_KEYS}
+    further = merge(further, reset_for_further_view(config.settings_for(entry).crop))
+    views = {}
+    for n, (item, view_name) in enumerate(zip(items, names, strict=True)):
+        if item in sequences:
+            views[item] = sequences[item]
+            continue
+        # The views of the command line share their results with those of `video`.
+        own_name = sequence_name(view_name if config.views else f"{name} {view_name}")
+        is_new = own_name not in sequences and own_name not in views
+        check(
+            is_new, where, f"{item} would have the name of the sequence {own_name!r}", "rename it"
+        )
+        views[own_name] = (further if n else inherited) | {"video": item}
+    return views
+
+
+def check_calibration(path: str, videos: Sequence[str]) -> None:
+    """Check that a calibration has a camera for each video.
+
+    Args:
+        path: The TOML file. If a rule has yet to make or fetch it, only the job checks it.
+        videos: The videos of the views.
+
+    Raises:
+        InputError: The file is malformed, or a video has no camera.
+    """
+    # With --sdm conda, Snakemake's own environment may lack NumPy and OpenCV.
+    with suppress(ModuleNotFoundError):
+        from flowpose.io.calibration_file import read_calibration
+
+        if Path(path).exists():
+            read_calibration(path, name_views(videos))
