@@ -1,14 +1,13 @@
 """Which person of another view does what the person of the first view does, and when.
 
-The postures propose offsets. For each, the cameras are adjusted and swaps are undone. A match has
+The postures propose offsets. For each, swaps are undone and the cameras are adjusted. A match has
 to explain the motion, and to fit the keypoints. If several do, the clearly best one is taken.
 """
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
-from jaxtyping import Float
 
 from flowpose.arrays import Transform, Values
 from flowpose.errors import InputError, check
@@ -23,24 +22,20 @@ from flowpose.pose.multiview.bundle_adjustment import (
 )
 from flowpose.pose.multiview.synchronisation import (
     MIN_OVERLAP_S,
+    MIN_SEPARATION_S,
+    Candidate,
     correlate_postures,
-    measure_agreement,
+    propose_offsets,
 )
 from flowpose.pose.multiview.triangulation import SIGMA_ACROSS_M
 from flowpose.pose.multiview.view_pose import ViewPose
 from flowpose.pose.multiview.voting import Swaps, outvote_swaps
 
-# A known offset has to be right to this time.
-OFFSET_TOLERANCE_S = 0.2
-# The number of offsets that each of the two measures of `find_candidates` proposes.
-_CANDIDATES = 3
 # In rendered and real pairs of some seconds, the same motion had an agreement from 0.85, and others
 # up to 0.57. A short piece of another motion agrees better by chance, so it needs the second number
 # more, divided by its length.
 _MIN_AGREEMENT = 0.6
 _CHANCE_AGREEMENT_S = 0.45
-# Below this, not even the correction of swaps could raise it that far.
-_MIN_ROUGH_AGREEMENT = 0.25
 # A person whose joints move less than this about their mean posture does not show the time.
 _MIN_MOTION_M = 0.03
 # The keypoints of a match are on average nearer than this many sigmas to the triangulated joints.
@@ -50,7 +45,7 @@ _CLIP_SIGMAS = 5.0
 # The error of the person's distance from a camera, as a fraction of it.
 _SIGMA_DISTANCE = 0.06
 # If more frames would have to be swapped, the offset is wrong by one step of a walk.
-_MAX_SWAPPED_FRACTION = 0.4
+_MAX_SWAPPED_FRACTION = 0.5
 # By chance, the errors of two offsets differ by this fraction over one second, and less over more.
 _CHANCE_DIFFERENCE = 0.25
 _MIN_DIFFERENCE = 0.05
@@ -70,16 +65,12 @@ class Match:
         alignments: Those of the first view and of the other one.
         views: The two views, with left and right corrected.
         time: The times of the first view's frames in which both see the person, s.
-        agreement: That of the motions; see `PostureCorrelation`.
-        swapped_fraction: How many of these frames had to be swapped.
     """
 
     person: int
     alignments: Sequence[Alignment]
     views: Sequence[ViewPose]
     time: Values
-    agreement: float
-    swapped_fraction: float
 
     @property
     def offset(self) -> float:
@@ -177,11 +168,13 @@ def align_views(
             root = resample_linear(view.root, view.time, time - start.offset).mean(0)
             extrinsics[:3, 3] = root - extrinsics[:3, :3] @ first_root
         alignments.append(Alignment(start.offset, extrinsics))
-    alignments = adjust_bundle(views, alignments)
+    # Swaps would mislead the adjustment, and better cameras show them more clearly.
     corrected, swaps = outvote_swaps(views, alignments)
-    if any(swapped.any() for swapped in swaps):
+    alignments = adjust_bundle(corrected, alignments)
+    corrected, final_swaps = outvote_swaps(views, alignments)
+    if not all(map(np.array_equal, swaps, final_swaps)):
         alignments = adjust_bundle(corrected, alignments)
-    return corrected, alignments, swaps
+    return corrected, alignments, final_swaps
 
 
 def _search(
@@ -190,18 +183,17 @@ def _search(
     """Find all people and offsets at which the motion is that of the first view."""
     matches = []
     for person, other in enumerate(people):
-        correlation = correlate_postures(first, other)
-        for n in correlation.find_candidates(_CANDIDATES):
-            if correlation.agreement[n] >= _MIN_ROUGH_AGREEMENT:
-                offset, rotation = float(correlation.offsets[n]), correlation.rotations[n]
-                matches.append(_align(first, other, person, offset, rotation, extrinsics))
-    return [
-        match
-        for match in matches
-        if _is_same_motion(match.agreement, len(match.time) * first.frame_interval)
-        and match.swapped_fraction <= _MAX_SWAPPED_FRACTION
-        and _fits_keypoints(match)
-    ]
+        candidates = [
+            candidate
+            for candidate, swapped_fraction in _correct(first, other, propose_offsets(first, other))
+            if _is_same_motion(candidate) and swapped_fraction <= _MAX_SWAPPED_FRACTION
+        ]
+        distinct: list[Candidate] = []
+        for candidate in sorted(candidates, key=lambda candidate: -candidate.agreement):
+            if all(abs(candidate.offset - known.offset) > MIN_SEPARATION_S for known in distinct):
+                distinct.append(candidate)
+        matches += [_align(first, other, person, candidate, extrinsics) for candidate in distinct]
+    return list(filter(_fits_keypoints, matches))
 
 
 def _try_offset(
@@ -210,49 +202,61 @@ def _try_offset(
     """Align each person who is seen at a known offset."""
     matches = []
     for person, other in enumerate(people):
-        correlation = correlate_postures(first, other)
-        near = np.flatnonzero(np.abs(correlation.offsets - offset) <= OFFSET_TOLERANCE_S)
-        if len(near):
-            best = near[correlation.agreement[near].argmax()]
+        proposals = [
+            correlate_postures(first, other).find_near(offset),
+            *propose_offsets(first, other),
+        ]
+        near = [
+            replace(candidate, offset=offset)
+            for candidate in proposals
+            if candidate and abs(candidate.offset - offset) <= MIN_SEPARATION_S
+        ]
+        if corrected := [candidate for candidate, _ in _correct(first, other, near)]:
+            best = max(corrected, key=lambda candidate: candidate.agreement)
             # Without a motion that shows the time, the offset stays.
-            is_clear = _is_same_motion(correlation.agreement[best], correlation.overlaps[best])
-            start = float(correlation.offsets[best]) if is_clear else offset
-            rotation = correlation.rotations[best]
-            matches.append(_align(first, other, person, start, rotation, extrinsics))
+            best = best if _is_same_motion(best) else replace(best, offset=offset)
+            matches.append(_align(first, other, person, best, extrinsics))
     return matches
+
+
+def _correct(
+    first: ViewPose, other: ViewPose, candidates: Sequence[Candidate]
+) -> Iterator[tuple[Candidate, float]]:
+    """Yield each candidate as it is without swaps, and the fraction of its frames that had them."""
+    views = [first, other]
+    for candidate in candidates:
+        corrected, swaps = outvote_swaps(views, [Alignment(), _make_start(candidate)])
+        if better := correlate_postures(*corrected).find_near(candidate.offset):
+            swapped_s = sum(
+                swapped.sum(0) * view.frame_interval
+                for view, swapped in zip(views, swaps, strict=True)
+            )
+            yield better, float(np.max(swapped_s) / better.overlap)
+
+
+def _make_start(candidate: Candidate, extrinsics: Transform | None = None) -> Alignment:
+    """Convert a candidate to an alignment. Unless the extrinsics are known, it only rotates."""
+    if extrinsics is None:
+        extrinsics = np.eye(4)
+        extrinsics[:3, :3] = candidate.rotation
+    return Alignment(candidate.offset, extrinsics)
 
 
 def _align(
     first: ViewPose,
     other: ViewPose,
     person: int,
-    offset: float,
-    rotation: Float[np.ndarray, "3 3"],
+    candidate: Candidate,
     extrinsics: Transform | None,
 ) -> Match:
     """Align two views, from the offset and the rotation that their postures give."""
-    if extrinsics is None:
-        extrinsics = np.eye(4)
-        extrinsics[:3, :3] = rotation
-    views, alignments, swaps = align_views([first, other], [Alignment(offset, extrinsics)])
-    offset = alignments[1].offset
-    time = find_shared_times(first, other, offset)
-    swapped_s = sum(
-        swapped.sum(0) * view.frame_interval for view, swapped in zip(views, swaps, strict=True)
-    )
-    return Match(
-        person,
-        alignments,
-        views,
-        time,
-        agreement=measure_agreement(*views, offset),
-        swapped_fraction=float(np.max(swapped_s) / (len(time) * first.frame_interval)),
-    )
+    views, alignments, _ = align_views([first, other], [_make_start(candidate, extrinsics)])
+    return Match(person, alignments, views, find_shared_times(first, other, alignments[1].offset))
 
 
-def _is_same_motion(agreement: float, overlap_s: float) -> bool:
+def _is_same_motion(candidate: Candidate) -> bool:
     """Whether the postures agree better than those of different motions do."""
-    return bool(agreement >= _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / overlap_s)
+    return candidate.agreement >= _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / candidate.overlap
 
 
 def _fits_keypoints(match: Match) -> bool:
@@ -263,16 +267,9 @@ def _fits_keypoints(match: Match) -> bool:
 def _select_best(matches: Sequence[Match]) -> list[Match]:
     """Drop each match that is clearly worse than another, or that overlaps far less."""
     best = [match for match in matches if not any(_beats(rival, match) for rival in matches)]
-    best = sorted(best or matches, key=lambda match: -len(match.time))
-    distinct: list[Match] = []
-    for match in best:
-        is_new = not any(
-            match.person == known.person and abs(match.offset - known.offset) < OFFSET_TOLERANCE_S
-            for known in distinct
-        )
-        if is_new and len(match.time) >= _MIN_RIVAL_OVERLAP * len(best[0].time):
-            distinct.append(match)
-    return distinct
+    best = best or list(matches)
+    longest = max((len(match.time) for match in best), default=0)
+    return [match for match in best if len(match.time) >= _MIN_RIVAL_OVERLAP * longest]
 
 
 def _beats(one: Match, other: Match) -> bool:
@@ -317,12 +314,10 @@ def _explain(first: ViewPose, matches: Sequence[Match], given_offset: float | No
     motion = np.sqrt(np.nanmean(np.var(first.body[first.estimated], axis=0).sum(-1)))
     if given_offset is None and motion < _MIN_MOTION_M:
         return f"the person moves too little to show the time, and no sound shows it. {set_offset}"
-    when = (
-        f"for {MIN_OVERLAP_S:g} s or longer"
-        if given_offset is None
-        else f"at the offset {given_offset:g} s"
-    )
+    causes = "They may be of different takes or of different people, or may not overlap in time."
+    if given_offset is not None:
+        return f"the videos do not show the same motion at the offset {given_offset:g} s. {causes}"
     return (
-        f"the videos do not show the same motion {when}. They may be of different takes or of "
-        "different people, or may not overlap in time."
+        f"the videos do not show the same motion for {MIN_OVERLAP_S:g} s or longer. {causes} Or "
+        f"the poses are too inexact to show it. {set_offset}"
     )

@@ -21,7 +21,12 @@ _RATE_HZ = 30
 # Errors of a joint that change with time, even if the person stands still.
 _NOISE_M = 0.01
 # Offsets that are nearer to each other than this are the same solution.
-_MIN_SEPARATION_S = 0.2
+MIN_SEPARATION_S = 0.2
+# The number of offsets that each of the two measures of `find_candidates` proposes.
+_CANDIDATES = 3
+# The length of the pieces of a motion that propose an offset of their own, and their number.
+_PIECE_S = 1.2
+_MAX_PIECES = 8
 
 # Sounds are compared by how their loudness changes in some bands of frequencies, at this rate.
 _SOUND_RATE_HZ = 100
@@ -35,23 +40,33 @@ _MIN_SOUND_RATIO = 1.5
 
 
 @dataclass(frozen=True)
-class PostureCorrelation:
-    """How well the postures of two views agree at n offsets.
+class Candidate:
+    """How well the postures of two views agree at an offset.
 
     Attributes:
-        offsets: The time in the first video at which the other one begins, s.
-        overlaps: How long both see the person, s.
-        rotations: The best rotation from the first camera to the other one, shape (n, 3, 3).
+        offset: The time in the first video at which the other one begins, s.
+        overlap: How long both see the person, s.
+        rotation: The best rotation from the first camera to the other one, shape (3, 3).
         agreement: The logarithm of the variance of both motions over that of their difference. It
             is 0 for unrelated motions, and for people who stand still.
     """
 
+    offset: float
+    overlap: float
+    rotation: Float[np.ndarray, "3 3"]
+    agreement: float
+
+
+@dataclass(frozen=True)
+class PostureCorrelation:
+    """The attributes of a `Candidate` for each of n offsets, which increase."""
+
     offsets: Values
     overlaps: Values
     rotations: Float[np.ndarray, "n 3 3"]
-    agreement: Values
+    agreements: Values
 
-    def find_candidates(self, count: int) -> list[int]:
+    def find_candidates(self, count: int) -> list[Candidate]:
         """Find the most promising offsets.
 
         Args:
@@ -59,13 +74,29 @@ class PostureCorrelation:
                 overlap. The first finds short overlaps, and the second is less often misled.
 
         Returns:
-            The indices of local maxima.
+            Local maxima.
         """
-        padded = np.pad(self.agreement, 1, constant_values=-np.inf)
-        peaks = find_peaks(padded, distance=_MIN_SEPARATION_S * _RATE_HZ)[0] - 1
-        measures = (self.agreement * self.overlaps, self.agreement)
+        padded = np.pad(self.agreements, 1, constant_values=-np.inf)
+        peaks = find_peaks(padded, distance=MIN_SEPARATION_S * _RATE_HZ)[0] - 1
+        measures = (self.agreements * self.overlaps, self.agreements)
         best = [peaks[np.argsort(-measure[peaks])[:count]] for measure in measures]
-        return list(dict.fromkeys(np.concatenate(best).tolist()))
+        return [self._select(n) for n in dict.fromkeys(np.concatenate(best).tolist())]
+
+    def find_near(self, offset: float) -> Candidate | None:
+        """Find the best offset within MIN_SEPARATION_S of another.
+
+        Args:
+            offset: The other one, s.
+
+        Returns:
+            The offset. None if the views do not overlap there.
+        """
+        near = np.flatnonzero(np.abs(self.offsets - offset) <= MIN_SEPARATION_S)
+        return self._select(int(near[self.agreements[near].argmax()])) if len(near) else None
+
+    def _select(self, n: int) -> Candidate:
+        offset, overlap = float(self.offsets[n]), float(self.overlaps[n])
+        return Candidate(offset, overlap, self.rotations[n], float(self.agreements[n]))
 
 
 def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
@@ -105,23 +136,29 @@ def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
         offsets=first.time[0] - other.time[0] + lags / _RATE_HZ,
         overlaps=n / _RATE_HZ,
         rotations=rotations,
-        agreement=np.log((variance + noise) / (variance - 2 * covariance + noise)),
+        agreements=np.log((variance + noise) / (variance - 2 * covariance + noise)),
     )
 
 
-def measure_agreement(first: ViewPose, other: ViewPose, offset: float) -> float:
-    """Compare the postures of two views at one offset.
+def propose_offsets(first: ViewPose, other: ViewPose) -> list[Candidate]:
+    """Find offsets at which two views may show the same motion.
 
     Args:
         first: A person in the first view.
         other: A person in another view.
-        offset: The time in the first video at which the other one begins, s.
 
     Returns:
-        The `agreement` of `PostureCorrelation` at the nearest of its offsets.
+        The best offsets of the whole motion, and of some pieces of it. If a view has swapped left
+        and right for a long time, only a piece finds the right offset and rotation.
     """
-    correlation = correlate_postures(first, other)
-    return float(correlation.agreement[np.abs(correlation.offsets - offset).argmin()])
+    candidates = correlate_postures(first, other).find_candidates(_CANDIDATES)
+    time = first.time[first.estimated]
+    n_pieces = min(round(2 * np.ptp(time) / _PIECE_S) - 1, _MAX_PIECES)
+    for start in np.linspace(time[0], time[-1] - _PIECE_S, n_pieces if n_pieces > 1 else 0):
+        frames = first.time[(first.time >= start) & (first.time <= start + _PIECE_S)]
+        if len(frames) > 1:
+            candidates += correlate_postures(first.resample(frames), other).find_candidates(1)
+    return candidates
 
 
 def correlate_sounds(
@@ -145,7 +182,7 @@ def correlate_sounds(
     sigmas[overlaps < MIN_OVERLAP_S * _SOUND_RATE_HZ - 0.5] = 0
     offsets = (np.arange(len(sigmas)) - (len(b) - 1)) / _SOUND_RATE_HZ
     best = sigmas.argmax()
-    next_best = sigmas[np.abs(offsets - offsets[best]) > _MIN_SEPARATION_S].max(initial=0)
+    next_best = sigmas[np.abs(offsets - offsets[best]) > MIN_SEPARATION_S].max(initial=0)
     is_clear = sigmas[best] >= max(_MIN_SOUND_SIGMAS, _MIN_SOUND_RATIO * next_best)
     return float(offsets[best]) if is_clear else None
 

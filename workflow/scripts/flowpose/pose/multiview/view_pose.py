@@ -17,7 +17,7 @@ from flowpose.geometry.skeletons import (
     WITH_FEET,
     swap_permutations,
 )
-from flowpose.geometry.vectors import is_finite, root_relative
+from flowpose.geometry.vectors import is_finite, normalize, root_relative
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import compute_flow_weights
 from flowpose.pose.refinement.initialisation import compute_height_scale
@@ -32,7 +32,7 @@ _MIN_WEIGHT = 0.05
 _SMOOTHING_SIGMA_S = 0.03
 
 _N_JOINTS = len(METRO_14)
-_LEGS = list(LIMB_GROUPS).index("legs")
+_HIPS, _LEGS = map(list(LIMB_GROUPS).index, ("hips", "legs"))
 
 
 @dataclass(frozen=True)
@@ -234,6 +234,9 @@ class ViewPose:
     def swap_sides(self, swapped: Bool[np.ndarray, "T 3"]) -> "ViewPose":
         """Exchange left and right.
 
+        An estimator that swaps the hips or the shoulders takes the back for the front. So these
+        joints are also mirrored in depth, and so are legs that are swapped with their hips.
+
         Args:
             swapped: In which LIMB_GROUPS of each frame, shape (T, 3).
 
@@ -255,6 +258,10 @@ class ViewPose:
             ),
         )
         joints, confidence = self.joints[frames, all_order], self.confidence[frames, all_order]
+        is_mirrored = all_order != np.arange(len(WITH_FEET))
+        is_mirrored[:, [*LIMB_GROUPS["legs"], *feet]] &= swapped[:, [_HIPS]]
+        ray = normalize(self.root)[:, None]
+        joints = joints - 2 * (is_mirrored * np.vecdot(joints, ray))[..., None] * ray
         return replace(self, joints=joints, confidence=confidence, observations=observations)
 
     def _move_root(self, root: Vectors) -> "ViewPose":

@@ -1,14 +1,14 @@
 """Outvoting a view that has swapped left and right, or has put a joint in the wrong place."""
 
 from collections.abc import Sequence
-from itertools import combinations
+from itertools import permutations, product
 
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import FrameMask, Values
+from flowpose.arrays import FrameMask, Joints3D, Points3D, Values
 from flowpose.geometry.interpolation import find_runs, resample_linear
-from flowpose.geometry.skeletons import HIPS, LIMB_GROUPS, MIRRORED, SHOULDERS
+from flowpose.geometry.skeletons import HIPS, LIMB_GROUPS, SHOULDERS
 from flowpose.geometry.vectors import left_to_right, norm, normalize
 from flowpose.pose.multiview.bundle_adjustment import Alignment
 from flowpose.pose.multiview.triangulation import (
@@ -25,7 +25,7 @@ from flowpose.pose.multiview.view_pose import ViewPose
 # A larger distance between two views counts no more, so that a single joint cannot decide.
 _MAX_DISTANCE = 6.0
 # The cost of a swapped frame, so that small gains swap nothing.
-_SWAP_COST = 0.3
+_SWAP_COST = 0.15
 # The start and the end of a swap each cost as much as a distance of one sigma for this time.
 _CHANGE_COST_S = 0.05
 # The further cost of a swapped frame in a view from the front or the back, which shows the sides.
@@ -90,59 +90,67 @@ def _find_swaps(views: Sequence[ViewPose]) -> Bool[np.ndarray, "V T 3"]:
     """Find the swaps of views that have the same times."""
     swaps = np.zeros((len(views), len(views[0].time), len(LIMB_GROUPS)), bool)
     # A round corrects one view in each frame. Of V views, up to half may be wrong.
-    for _ in range(len(views) // 2):
-        current = [view.swap_sides(swapped) for view, swapped in zip(views, swaps, strict=True)]
-        gains = _measure_gains(current)
-        for group, joints in enumerate(LIMB_GROUPS.values()):
-            proposals = [
-                (score, v, run)
-                for v, view in enumerate(current)
-                for score, run in _propose_swaps(view, gains[v][:, joints].mean(1), joints)
-            ]
-            taken = np.zeros(swaps.shape[1], bool)
-            for _, v, run in sorted(proposals, key=lambda proposal: -proposal[0]):
-                if not taken[run].any():
-                    taken[run] = True
-                    swaps[v, run, group] ^= True
+    for _, (group, joints) in product(range(len(views) // 2), enumerate(LIMB_GROUPS.values())):
+        toggled = swaps ^ (np.arange(len(LIMB_GROUPS)) == group)
+        as_they_are, swapped = (
+            np.array(
+                [
+                    _apply_swaps(view, each)[:, joints]
+                    for view, each in zip(views, state, strict=True)
+                ]
+            )
+            for state in (swaps, toggled)
+        )
+        gains = _measure_gains(views, as_they_are, swapped)
+        proposals = [
+            (score, v, run)
+            for v, view in enumerate(views)
+            for score, run in _propose_swaps(view, gains[v], as_they_are[v], swapped[v])
+        ]
+        taken = np.zeros(swaps.shape[1], bool)
+        for score, v, run in sorted(proposals, key=lambda proposal: -proposal[0]):
+            if score > 0 and not taken[run].any():
+                taken[run] = True
+                swaps[v, run, group] ^= True
     return swaps
 
 
-def _measure_gains(views: Sequence[ViewPose]) -> Float[np.ndarray, "V T 14"]:
-    """Measure how much nearer to the other views each joint of a view gets if it is swapped."""
-    rotations = np.array([view.calibration.extrinsics[None, :3, :3] for view in views])
-    postures = np.array([view.body - np.nanmean(view.body, 1, keepdims=True) for view in views])
-    postures = postures @ rotations
-    rays = np.array([normalize(view.root)[:, None] for view in views]) @ rotations
+def _apply_swaps(view: ViewPose, swapped: Swaps) -> Joints3D:
+    """Return a view's joints after some swaps, relative to the hips and in the world's axes."""
+    return view.swap_sides(swapped).body @ view.calibration.extrinsics[:3, :3]
+
+
+def _measure_gains(
+    views: Sequence[ViewPose], as_they_are: ViewPoints, swapped: ViewPoints
+) -> Float[np.ndarray, "V T"]:
+    """Measure how much nearer to the other views some joints of a view get if they are swapped."""
+    rays = np.array([normalize(v.root)[:, None] @ v.calibration.extrinsics[:3, :3] for v in views])
     covariances = SIGMA_ACROSS_M**2 * np.eye(3)
     covariances = covariances + (SIGMA_ALONG_M**2 - SIGMA_ACROSS_M**2) * rays.mT @ rays
-    gains = np.zeros(postures.shape[:3])
-    for u, v in combinations(range(len(views)), 2):
-        information = np.linalg.inv(covariances[u] + covariances[v])
-        as_they_are, swapped = (
-            np.sqrt(np.vecdot(difference @ information, difference)).clip(max=_MAX_DISTANCE)
-            for difference in (postures[u] - postures[v], postures[u] - postures[v][:, MIRRORED])
-        )
-        both_see = (views[u].estimated & views[v].estimated)[:, None]
-        gains[[u, v]] += np.nan_to_num(both_see * (as_they_are - swapped))
+    gains = np.zeros(swapped.shape[:2])
+    for v, other in permutations(range(len(views)), 2):
+        differences = np.array([as_they_are[v], swapped[v]]) - as_they_are[other]
+        information = np.linalg.inv(covariances[v] + covariances[other])
+        distances = np.sqrt(np.vecdot(differences @ information, differences))
+        before, after = np.nan_to_num(distances.clip(max=_MAX_DISTANCE)).mean(-1)
+        gains[v] += (views[v].estimated & views[other].estimated) * (before - after)
     return gains
 
 
 def _propose_swaps(
-    view: ViewPose, gains: Float[np.ndarray, "T"], joints: list[int]
+    view: ViewPose, gains: Float[np.ndarray, "T"], as_it_is: Points3D, swapped: Points3D
 ) -> list[tuple[float, slice]]:
-    """List the runs of frames in which a swap of these joints pays, each with its score."""
-    interval = view.frame_interval
-    gains = interval * (gains - _SWAP_COST)
+    """List the runs of frames in which a swap of some joints pays, each with its score."""
+    gains = view.frame_interval * (gains - _SWAP_COST)
     sideways = normalize(left_to_right(view.body, HIPS) + left_to_right(view.body, SHOULDERS))
     frontal = np.nan_to_num(1 - np.vecdot(sideways, normalize(view.root)) ** 2)
     # How much farther the joints move from frame to frame, if only one of the two is swapped.
-    image = view.body[..., :2]
-    jumps = norm(image[1:, MIRRORED] - image[:-1]) - norm(np.diff(image, axis=0))
-    jumps = np.nan_to_num(jumps[:, joints]).mean(1) * (view.estimated[:-1] & view.estimated[1:])
-    jumps = np.pad(jumps, 1) / SIGMA_ACROSS_M
+    jumps = np.nan_to_num(norm(swapped[1:] - as_it_is[:-1]) - norm(np.diff(as_it_is, axis=0)))
+    is_seen = view.estimated[:-1] & view.estimated[1:]
+    jumps = np.pad(is_seen * jumps.mean(1), 1) / SIGMA_ACROSS_M
 
     def score(run: slice) -> float:
-        preference = _FRONTAL_COST * interval * frontal[run].sum()
+        preference = _FRONTAL_COST * view.frame_interval * frontal[run].sum()
         return float(gains[run].sum() - preference - _JUMP_S * jumps[[run.start, run.stop]].sum())
 
     return [(score(run), run) for run in find_runs(_select_frames(gains, _CHANGE_COST_S))]
