@@ -13,6 +13,7 @@ with job(snakemake) as provenance:
     inputs, outputs, params = snakemake.input, snakemake.output, snakemake.params
     views = [
         View(
+            params.names[n],
             inputs.videos[n],
             VideoSettings(**settings),
             read_first_estimate(inputs.estimates[n], inputs.keypoints[n]),

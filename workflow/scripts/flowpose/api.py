@@ -66,6 +66,8 @@ from flowpose.types.views import FittedView
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4
+# The keys that a clip cannot change, because they have decided its first estimate.
+_FIXED_KEYS = {*VideoSettings.model_fields, "preset", "mode", "mediapipe_model"} - {"height"}
 # RAFT in int8, by the digest of its weights. Compiling takes some seconds.
 _last_compiled: dict[bytes, Int8Raft] = {}
 
@@ -105,8 +107,7 @@ class Clip(FirstEstimate):
             >>> clip.with_settings(pose={"repair": False}).settings.pose.repair
             False
         """
-        fixed = {*VideoSettings.model_fields, "preset", "mode", "mediapipe_model"} - {"height"}
-        for name in sorted(fixed & changes.keys()):
+        for name in sorted(_FIXED_KEYS & changes.keys()):
             check(False, name, "it decides the first estimate", "give it to estimate_pose")
         values = self.settings.model_dump(exclude_unset=True)
         return replace(self, settings=Settings.parse_changed(values, changes))
@@ -233,10 +234,10 @@ def process_views(
         videos: Two or more videos. For settings of its own, give a view as the result of
             `estimate_pose`. That also keeps its work if the views do not fit.
         offset: The time in the first video at which the second one begins, s; for more views, a
-            list. It has to be right to 0.2 s. None finds it.
+            list. It must be accurate to within 0.2 s. None finds it.
         calibration: A `.toml` of Pose2Sim or Anipose. None estimates the cameras.
-        **settings: Keys of a config, as for `process_video`. Those that select the person and the
-            time apply to the first view.
+        **settings: Keys of a config, as for `process_video`. `person`, `intrinsics`, `estimates`,
+            a fixed `crop` and the part that `frames` selects are for the first view only.
 
     Returns:
         The result of `process_video`, in the frames and the axes of the first view. The flow is
@@ -253,29 +254,26 @@ def process_views(
         0.0 s, 110 degrees
         >>> result.save("calibration.toml")
     """
-    is_list = isinstance(videos, Sequence) and not isinstance(videos, str) and len(videos) > 1
-    check(is_list, "videos", "expected a list of two or more videos", "for one, use process_video")
-    # All of this before the search for people, which takes long.
+    # All checks come before the search for people, which takes long.
+    names = _name_videos(videos)
     known = ViewSettings.parse({"offset": offset, "calibration": calibration})
     offsets = known.list_offsets(len(videos))
     config = Settings.parse({"preset": "video"} | settings)
     config.check_for_views()
-    names = name_views([item.video if isinstance(item, Clip) else item for item in videos])
     if known.calibration:
         read_calibration(known.calibration, names)
 
     further = merge(settings, reset_for_further_view(config.crop))
+    later = {key: value for key, value in settings.items() if key not in _FIXED_KEYS}
     clips = [
-        item.with_settings(**settings)
+        item.with_settings(**later)
         if isinstance(item, Clip)
         else estimate_pose(item, **(further if n else settings))
         for n, item in enumerate(videos)
     ]
-    for clip in clips:
-        clip.settings.check_for_views()
     first, chains = clips[0], [_chain_stages(clip) for clip in clips]
     fused = fuse_views(
-        list(map(_make_view, clips, chains)),
+        list(map(_make_view, names, clips, chains)),
         first.settings.pose,
         height=first.settings.height,
         offsets=offsets,
@@ -528,12 +526,25 @@ def _refine_pose(clip: Clip, flows: Sequence[FlowResult] | None) -> RefinedPose:
     )
 
 
-def _make_view(clip: Clip, compute: Callable[[str], Any]) -> View:
+def _name_videos(videos: Any) -> list[str]:
+    """Check the argument of `process_views`, and name its views."""
+    is_list = isinstance(videos, list | tuple) and len(videos) > 1
+    check(is_list, "videos", "expected a list of two or more videos", "for one, use process_video")
+    files = [item.video if isinstance(item, Clip) else item for item in videos]
+    for file in files:
+        problem = f"expected a path or the result of estimate_pose, found {type(file).__name__}"
+        check(isinstance(file, str | Path), "videos", problem)
+        check(Path(file).exists(), file, "no such file or folder")
+    return name_views(files)
+
+
+def _make_view(name: str, clip: Clip, compute: Callable[[str], Any]) -> View:
     """Run the stages of a view up to its last pose."""
+    clip.settings.check_for_views()
     plan = make_plan(clip.settings)
     flow = plan.steps[plan.poses[-1]].inputs.get("flow")
     refined = _refine_pose(clip, compute(flow) if flow else None)
-    return View(clip.video, clip.settings, clip, refined, clip.tracks)
+    return View(name, clip.video, clip.settings, clip, refined, clip.tracks)
 
 
 def _measure(clip: Clip, pose: Pose, views: Sequence[FittedView] = ()) -> Result:

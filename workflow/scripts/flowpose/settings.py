@@ -371,7 +371,7 @@ class ViewSettings(Model):
     offset: Offset | None = key(
         None,
         "with `views`: the time in the first video at which the second one begins, in seconds. It "
-        "has to be right to 0.2 s. For more views, a list. `null` finds it",
+        "must be accurate to within 0.2 s. For more views, a list. `null` finds it",
     )
     calibration: File | None = key(
         None, "with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras"
@@ -393,7 +393,9 @@ class ViewSettings(Model):
         """
         if not isinstance(self.offset, list):
             return [self.offset] * (n_views - 1)
-        problem = f"expected {n_views - 1}, one for each view after the first, found {self.offset}"
+        problem = (
+            f"expected a time for each view after the first ({n_views - 1}), found {self.offset}"
+        )
         check(len(self.offset) == n_views - 1, where, problem)
         return self.offset
 
@@ -413,7 +415,7 @@ class Settings(VideoSettings):
     preset: Literal["video", "none"] = key(
         "none",
         "`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the "
-        "default with `video` or `videos`, without `dataset`, and in Python",
+        "default with `video`, `videos` or `views`, without `dataset`, and in Python",
     )
     mode: Literal["default", "paper"] = key(
         "default",
@@ -633,7 +635,7 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
 
 
 def reset_for_further_view(crop: Any) -> dict[str, Any]:
-    """Reset the keys that select the person and the time, as these are meant for the first view.
+    """Reset the keys that are meant for the first view: its person, its time and its intrinsics.
 
     Args:
         crop: The key `crop` of the first view.
@@ -641,8 +643,8 @@ def reset_for_further_view(crop: Any) -> dict[str, Any]:
     Returns:
         The keys that the other views have in place of the first one's.
     """
-    frames = dict.fromkeys(["start", "end", "count"])
-    changes = {"person": "largest", "estimates": {}, "frames": frames}
+    frames = {"first": 0, "start": None, "end": None, "count": None}
+    changes = {"person": "largest", "intrinsics": None, "estimates": {}, "frames": frames}
     return changes | ({} if crop in (None, "person") else {"crop": "person"})
 
 

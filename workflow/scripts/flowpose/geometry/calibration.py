@@ -1,16 +1,17 @@
 """A calibrated camera with lens distortion, as OpenCV, Anipose and Pose2Sim model it."""
 
 from dataclasses import dataclass, field
+from functools import cached_property
 
 import cv2
 import numpy as np
 from jaxtyping import Float
 
 from flowpose._utils.batches import in_batches
-from flowpose.arrays import Points2D, Points3D, Size, Transform
+from flowpose.arrays import JointMask, Points2D, Points3D, Size, Transform
 from flowpose.geometry.camera import MIN_DEPTH_M, get_focal_length, get_principal_point
 from flowpose.geometry.frames import VideoInfo
-from flowpose.geometry.vectors import is_finite, mask_points, transform_points
+from flowpose.geometry.vectors import is_finite, mask_points, norm, transform_points
 
 # OpenCV's default of five iterations leaves errors of several px in the corners of a wide lens.
 _UNDISTORTION_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 100, 1e-6)
@@ -63,11 +64,30 @@ class Calibration:
             Positions in px, shape (T, J, 2).
         """
         local = np.nan_to_num(transform_points(points.astype(float), self.extrinsics))
-        local[..., 2] = np.maximum(local[..., 2], MIN_DEPTH_M)
+        rays = local[..., :2] / np.maximum(local[..., 2:], MIN_DEPTH_M)
+        # Outside the image, the polynomial of the distortion may fold back, or grow without bounds.
+        excess = np.maximum(norm(rays)[..., None] / self._max_radius, 1)
+        inside = np.pad(rays / excess, ((0, 0), (0, 0), (0, 1)), constant_values=1).reshape(
+            -1, 1, 3
+        )
         project = cv2.fisheye.projectPoints if self.fisheye else cv2.projectPoints
-        origin = np.zeros(3)
-        pixels, _ = project(local.reshape(-1, 1, 3), origin, origin, self.matrix, self.distortion)
-        return mask_points(pixels.reshape(*points.shape[:2], 2), is_finite(points))
+        pixels, _ = project(inside, np.zeros(3), np.zeros(3), self.matrix, self.distortion)
+        centre = self.matrix[:2, 2]
+        return mask_points(
+            centre + excess * (pixels.reshape(rays.shape) - centre), is_finite(points)
+        )
+
+    def is_in_image(self, points: Points3D) -> JointMask:
+        """Tell which points of the world are in the field of view.
+
+        Args:
+            points: Shape (T, J, 3).
+
+        Returns:
+            The mask, shape (T, J).
+        """
+        pixels, depth = self.project(points), transform_points(points, self.extrinsics)[..., 2]
+        return ((pixels >= -0.5) & (pixels <= np.array(self.size) - 0.5)).all(-1) & (depth > 0)
 
     def unproject(self, pixels: Points2D) -> Points2D:
         """Convert pixels to normalized image coordinates, without the distortion.
@@ -82,3 +102,11 @@ class Calibration:
         distorted = np.nan_to_num(pixels).astype(float).reshape(-1, 1, 2)
         rays = undistort(distorted, self.matrix, self.distortion, criteria=_UNDISTORTION_CRITERIA)
         return mask_points(rays.reshape(pixels.shape), is_finite(pixels))
+
+    @cached_property
+    def _max_radius(self) -> float:
+        """The distance of the farthest corner from the axis, in normalized coordinates."""
+        corners = np.array([[[0, 0], [0, 1], [1, 0], [1, 1]]], float) * self.size
+        undistorted = norm((corners - self.matrix[:2, 2]) / self.matrix.diagonal()[:2]).max()
+        # The undistortion may fail in the corners of a very wide lens.
+        return float(np.clip(norm(self.unproject(corners)).max(), undistorted, 5 * undistorted))

@@ -4,6 +4,7 @@ import json
 import re
 import tomllib
 from collections.abc import Mapping, Sequence
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -27,7 +28,8 @@ def read_calibration(path: File, videos: Sequence[str]) -> list[Calibration]:
     Args:
         path: The TOML file.
         videos: The names of the videos. A camera belongs to a video if it has the same name, or
-            else if one name is a part of the other: `A` of `walk-camA`, `cam01` of `int_cam01_img`.
+            the same word after "cam" (`int_cam01_img`, `walk_cam1`), or if the video's name ends
+            with its own (`A`, `walk-A`).
 
     Returns:
         The camera of each video. Translations are in the unit of the file, which it does not name.
@@ -79,17 +81,30 @@ def write_calibration(path: File, cameras: Mapping[str, Calibration], **metadata
 def _find_camera(names: Mapping[str, str], video: str, path: File) -> str:
     """Find the key of a video's camera. The order of the cameras says nothing."""
 
-    def spell(name: str) -> str:
-        words = (word.lstrip("0").lower() or "0" for word in _WORD_PATTERN.findall(name))
-        return f" {' '.join(words)} "
-
-    own, others = spell(video), {key: spell(name) for key, name in names.items()}
-    keys = [key for key, other in others.items() if other == own]
-    keys = keys or [key for key, other in others.items() if other in own or own in other]
+    own = _split_name(video)
+    others = {key: _split_name(name) for key, name in names.items()}
+    rules = (
+        lambda other: other == own,
+        lambda other: _find_id(other) is not None and _find_id(other) == _find_id(own),
+        lambda other: other == own[-len(other) :],
+    )
+    fitting = ([key for key in others if rule(others[key])] for rule in rules)
+    keys = next(filter(None, fitting), [])
     problem = f"{'several cameras fit' if keys else 'no camera fits'} the video {video!r}"
     remedy = f"the cameras are {', '.join(names.values())}; give each the name of its video"
     check(len(keys) == 1, path, problem, remedy)
     return keys[0]
+
+
+def _split_name(name: str) -> list[str]:
+    """Split a name into words in lower case, and numbers without leading zeros."""
+    return [word.lstrip("0").lower() or "0" for word in _WORD_PATTERN.findall(name)]
+
+
+def _find_id(words: list[str]) -> str | None:
+    """Return the word after "cam" or "camera", or the only word of a name."""
+    ids = [after for word, after in pairwise(words) if word in ("cam", "camera")]
+    return ids[-1] if ids else words[0] if len(words) == 1 else None
 
 
 def _parse_camera(table: Mapping[str, Any], where: str) -> Calibration:

@@ -1,6 +1,7 @@
 """Reading and writing fused_pose.h5: a pose file with the cameras of its views."""
 
 from dataclasses import fields
+from typing import Any
 
 import h5py
 
@@ -68,7 +69,7 @@ def read_views(path: File) -> tuple[FittedView, ...]:
 def _read_view(group: h5py.Group) -> FittedView:
     """Read one view."""
     size, fisheye = tuple(read(group, "size").tolist()), bool(group.attrs["fisheye"])
-    values = {
+    values: dict[str, Any] = {
         name: read_text_attribute(group, name) if kind is str else group.attrs[name].item()
         for name, kind in _ATTRIBUTES.items()
     }

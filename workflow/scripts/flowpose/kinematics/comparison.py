@@ -13,7 +13,6 @@ from flowpose.arrays import (
     JointMask,
     Points2D,
     Points3D,
-    Size,
     Transform,
     Values,
     Weights,
@@ -273,14 +272,9 @@ def _find_joints_in_images(
     pose: VideoPose, header: FramesHeader, views: Sequence[FittedView]
 ) -> JointMask:
     """Return which joints are inside the video's images, or inside those of a further view."""
-    inside = _is_in_image(pose.joints_2d, header.video.size)
+    size = np.array(header.video.size)
+    inside = ((pose.joints_2d >= -0.5) & (pose.joints_2d <= size - 0.5)).all(-1)
     for view in views[1:]:
         is_filming = (header.time >= view.start) & (header.time <= view.end)
-        pixels = view.calibration.project(pose.joints_3d)
-        inside |= is_filming[:, None] & _is_in_image(pixels, view.calibration.size)
-    return inside
-
-
-def _is_in_image(points: Points2D, size: Size) -> JointMask:
-    """Return which points, in px, are inside an image of this size."""
-    return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))
+        inside |= is_filming[:, None] & view.calibration.is_in_image(pose.joints_3d)
+    return np.asarray(inside)

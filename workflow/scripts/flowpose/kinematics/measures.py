@@ -153,7 +153,7 @@ def _list_guessed_settings(pose: PoseComparison) -> list[str]:
     video, views = pose.header.video, pose.views
     is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
     is_known = {
-        "height": pose.height is not None or (views and views[0].is_calibrated),
+        "height": pose.height is not None,
         # A second camera sees how far the person moves in depth.
         "focal_length": video.focal_length or video.intrinsics or is_estimated_well or views,
     }

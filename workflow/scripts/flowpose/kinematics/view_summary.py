@@ -6,7 +6,11 @@ from flowpose.types.views import FittedView
 
 # Cameras that are nearer than this to one line through the person see nearly the same.
 _MIN_ANGLE_DEG = 20
-_SOURCES = {"postures": "found from the postures", "sound": "found from the sound"}
+_SOURCES = {
+    "postures": "found from the postures",
+    "sound": "found from the sound",
+    "given": "refined from the given offset",
+}
 
 
 def describe_views(views: Sequence[FittedView]) -> list[str]:
@@ -21,12 +25,12 @@ def describe_views(views: Sequence[FittedView]) -> list[str]:
     first, sentences = views[0], []
     for view in views[1:]:
         when = f"{abs(view.offset):.3f} s {'before' if view.offset < 0 else 'after'} {first.name}"
-        sentence = (
-            f"The view {view.name} begins {when} ({_SOURCES.get(view.offset_source, 'given')}), "
-            f"and its camera is {view.angle:.0f} degrees from that one. "
-            f"It sees the person from {view.start:.1f} to {view.end:.1f} s"
+        who = f"person {view.person} of its people.png" if view.person > 1 else "the person"
+        sentences.append(
+            f"The view {view.name} begins {when} ({_SOURCES[view.offset_source]}). "
+            f"It sees {who} from {view.start:.1f} to {view.end:.1f} s, "
+            f"at an angle of {view.angle:.0f} degrees to {first.name}."
         )
-        sentences.append(sentence + (f", as number {view.person}." if view.person > 1 else "."))
     errors = (
         f"{view.reprojection_error_px:.1f} px ({1000 * view.reprojection_error_m:.0f} mm) "
         f"in {view.name}"

@@ -1,7 +1,7 @@
 """The stage that makes one pose from the refined poses of several views (docs/views.md)."""
 
 import logging
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -12,10 +12,14 @@ from flowpose.arrays import File, Progress
 from flowpose.errors import InputError, check
 from flowpose.geometry.calibration import Calibration
 from flowpose.io.calibration_file import read_calibration
-from flowpose.io.video.file_names import name_views
 from flowpose.io.video.sound import read_sound
 from flowpose.kinematics.view_summary import list_warnings
-from flowpose.pose.multiview.cameras import check_camera_rests, fit_to_video, relate_cameras
+from flowpose.pose.multiview.cameras import (
+    check_camera_rests,
+    check_unit,
+    compute_relative_pose,
+    fit_to_video,
+)
 from flowpose.pose.multiview.fusion import fuse_poses
 from flowpose.pose.multiview.matching import align_views, match_view
 from flowpose.pose.multiview.results import describe_view, make_refined_pose
@@ -41,13 +45,15 @@ class View:
     """A video with the results of its own stages.
 
     Attributes:
-        video: The file, for its name and its sound.
+        name: Its name in the results and in a calibration.
+        video: The file, for its sound and for messages.
         settings: Its settings.
         first: The first estimate.
         refined: The refined pose.
         tracks: Everybody in the video. None with the estimates of another tool.
     """
 
+    name: str
     video: File
     settings: VideoSettings
     first: FirstEstimate
@@ -70,9 +76,9 @@ def fuse_views(
         views: Two or more cameras at rest. The first one selects the person.
         settings: The settings of the refinement.
         height: The height of the person, m. If None, the pose has the mean size of the views' own.
-            With a calibration, it is not used.
+            A calibration gives the size itself, and is only checked by it.
         offsets: For each view after the first, the time in the first video at which it begins, s.
-            They have to be right to 0.2 s. None searches for an offset, or for all.
+            They must be accurate to within 0.2 s. None searches for an offset, or for all.
         calibration: A TOML file of Anipose or Pose2Sim. If None, the cameras are estimated.
         progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
@@ -83,8 +89,7 @@ def fuse_views(
         InputError: A camera moves, the calibration is not valid, or a view does not show the motion
             of the first one at exactly one offset.
     """
-    names = name_views([view.video for view in views])
-    cameras = _read_cameras(views, names, calibration)
+    cameras = _read_cameras(views, calibration)
     for view in views:
         check_camera_rests(view.refined.pose, view.video)
 
@@ -92,48 +97,51 @@ def fuse_views(
     first = _convert(views[0], cameras[0])
     poses, starts, sources = [first], [], [""]
     for n, view in enumerate(views[1:], 1):
-        people = [_convert(view, cameras[n]), *_convert_others(view, cameras[n], settings)]
-        match, source = match_view(
+        people = _list_people(view, cameras[n], settings)
+        person, start, source = match_view(
             first,
-            [person.scale_to(first) for person in people],
+            [pose.scale_to(first) for pose in people],
             where=f"{views[0].video} and {view.video}",
             offset=offsets[n - 1] if offsets else None,
-            extrinsics=relate_cameras(first, people[0]) if calibration else None,
+            extrinsics=compute_relative_pose(first, people[0]) if calibration else None,
             find_sound_offset=partial(_find_sound_offset, views[0], view),
         )
-        poses.append(people[match.person])
-        starts.append(match.alignments[1])
+        poses.append(people[person])
+        starts.append(start)
         sources.append(source)
-    # The views' own sizes differ by chance, unless they were given a height.
-    height = None if calibration else height or float(np.mean([pose.height for pose in poses]))
+    height = height or next(filter(None, (view.settings.height for view in views)), None)
+    guessed_height = float(np.mean([pose.height for pose in poses]))
 
     # 2. Adjust all cameras together, and outvote the views that swap left and right.
-    poses = [pose.scale_to(first) for pose in poses]
-    poses, alignments, swaps = align_views(poses, starts)
+    poses, alignments, swaps = align_views([pose.scale_to(first) for pose in poses], starts)
     aligned = [each.apply(pose, first.time) for each, pose in zip(alignments, poses, strict=True)]
 
     # 3. Minimise the energy, with the keypoints and the flow of every camera.
-    fusion = fuse_poses(aligned, settings, height, progress)
+    fusion = fuse_poses(aligned, settings, progress)
+    if calibration:
+        check_unit(fusion.height, height, guessed_height, calibration)
+        height = None if np.isnan(fusion.height) else fusion.height
+    else:
+        fusion = fusion.scale_to(height or guessed_height)
+
     fitted = tuple(
-        describe_view(fusion, n, names[n], alignments[n].offset, sources[n], swaps[n])
-        for n in range(len(views))
+        describe_view(fusion, n, view.name, alignments[n].offset, sources[n], swaps[n])
+        for n, view in enumerate(views)
     )
     for warning in list_warnings(fitted):
         _log.warning("%s", warning)
-    return FusedPose(make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0]), fitted)
+    refined = make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0], height)
+    return FusedPose(refined, fitted)
 
 
-def _read_cameras(
-    views: Sequence[View], names: Sequence[str], calibration: File | None
-) -> Sequence[Calibration | None]:
+def _read_cameras(views: Sequence[View], calibration: File | None) -> Sequence[Calibration | None]:
     """Read the camera of each view, for the size of its video. Without a file, each is None."""
     if calibration is None:
         return [None] * len(views)
+    cameras = read_calibration(calibration, [view.name for view in views])
     return [
-        fit_to_video(camera, view.first.header.video.size, f"{calibration}: {name}")
-        for camera, view, name in zip(
-            read_calibration(calibration, names), views, names, strict=True
-        )
+        fit_to_video(camera, view.first.header.video.size, f"{calibration}: {view.name}")
+        for camera, view in zip(cameras, views, strict=True)
     ]
 
 
@@ -149,24 +157,31 @@ def _convert(view: View, camera: Calibration | None) -> ViewPose:
     return replace(pose, person=1 if view.settings.person == "largest" else view.settings.person)
 
 
-def _convert_others(
-    view: View, camera: Calibration | None, settings: PoseSettings
-) -> Iterator[ViewPose]:
-    """Refine the other people of a view. Its own stages have refined only the largest."""
-    if view.tracks is None or view.settings.person != "largest":
-        return
-    for number in np.unique(view.tracks.people.numbers)[1:_MAX_PEOPLE].tolist():
-        own = view.settings.model_copy(update={"person": number})
-        # The track of a passer-by may be too short.
-        with suppress(InputError):
-            first = assemble_estimates(Sources(view.tracks, view.tracks), own)
-            refined = refine_pose(first, settings, height=own.height)
-            yield _convert(View(view.video, own, first, refined, view.tracks), camera)
+def _list_people(view: View, camera: Calibration | None, settings: PoseSettings) -> list[ViewPose]:
+    """List the candidates of a further view. Its own stages have refined only the largest."""
+    people = []
+    if view.tracks is not None and view.settings.person == "largest":
+        for number in np.unique(view.tracks.people.numbers)[1:_MAX_PEOPLE].tolist():
+            own = view.settings.model_copy(update={"person": number})
+            # The track of a passer-by may be too short.
+            with suppress(InputError):
+                first = assemble_estimates(Sources(view.tracks, view.tracks), own)
+                refined = refine_pose(first, settings, height=own.height)
+                other = replace(view, settings=own, first=first, refined=refined)
+                people.append(_convert(other, camera))
+    try:
+        return [_convert(view, camera), *people]
+    except InputError:
+        if not people:
+            raise
+        return people
 
 
 def _find_sound_offset(first: View, other: View) -> float | None:
     """Find the offset of two videos from their sound, s. Slow motion has no usable sound."""
     if first.settings.fps or other.settings.fps:
         return None
-    sounds = read_sound(first.video), read_sound(other.video)
-    return None if sounds[0] is None or sounds[1] is None else correlate_sounds(*sounds)
+    first_sound, other_sound = read_sound(first.video), read_sound(other.video)
+    if first_sound is None or other_sound is None:
+        return None
+    return correlate_sounds(first_sound, other_sound)

@@ -44,8 +44,8 @@ class Pose:
         camera_estimate: How the camera moves, and its estimated focal length. The 3D joints are in
             the axes of the first frame's camera, and the 2D joints in the moving frames. A first
             estimate has none, and is in the axes of each frame's camera.
-        height: The person's height to which the pose was scaled, m. None if the pose has the size
-            that its estimator has guessed.
+        height: The person's height to which the pose was scaled, or which calibrated cameras have
+            measured, m. None if the pose has the size that its estimator has guessed.
         residual: How far each refined joint is from its keypoint, in m at the person, shape
             (T, 14). It is NaN without a keypoint. A first estimate has none.
         ankle_flow: The speed of the optical flow at the right and the left ankle in m/s, without

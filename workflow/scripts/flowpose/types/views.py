@@ -13,7 +13,6 @@ class FittedView:
     Attributes:
         name: The name of its video.
         calibration: The camera. Its world has the axes of the first camera, in m.
-        is_calibrated: Whether that camera was given, and not estimated.
         offset: The time in the first video at which this one begins, s.
         offset_source: "postures", "sound" or "given"; empty for the first view.
         start: The first time in the first video at which this view sees the person, s.
@@ -27,7 +26,6 @@ class FittedView:
 
     name: str
     calibration: Calibration
-    is_calibrated: bool
     offset: float
     offset_source: str
     start: float

@@ -78,7 +78,9 @@ def write_overlay(
         joints = resample_cubic(joints, header.time, time)
         visible = resample_linear(visible.astype(float), header.time, time) >= 0.5
     max_side = round(_MAX_SIDE_PX / (1 + len(further_videos)) ** _SHRINKING_EXPONENT)
-    images = _draw_frames(video, info, frames, joints, visible, max_side)
+    # A joint may be visible in another view only.
+    in_image = (np.abs(joints - (np.array(info.size) - 1) / 2) <= np.array(info.size) / 2).all(-1)
+    images = _draw_frames(video, info, frames, joints, visible & in_image, max_side)
     if further_videos:
         views = zip(further_videos, pose.views[1:], strict=True)
         others = [_draw_view(source, view, pose, time, visible, max_side) for source, view in views]
@@ -132,10 +134,10 @@ def _draw_view(
     frames = range(int(nearest[0]), int(nearest[-1]) + 1, step)
 
     frame_time = own_time[frames]
-    joints = view.calibration.project(
-        resample_linear(pose.after.joints_3d, pose.header.time, frame_time)
-    )
+    points = resample_linear(pose.after.joints_3d, pose.header.time, frame_time)
+    joints = view.calibration.project(points)
     visible = resample_linear(visible.astype(float), time, frame_time) >= 0.5
+    visible &= view.calibration.is_in_image(points)
     images = _draw_frames(
         replace(video, progress=iter), whole.video, frames, joints, visible, max_side
     )

@@ -34,7 +34,7 @@ from flowpose.pose.multiview.view_pose import ViewPose
 # The errors of neighbouring frames are nearly the same, so more frames than these add little.
 _MAX_FRAMES = 60
 # The standard deviation of a bone's length, as a fraction of it.
-_SIGMA_BONE = 0.06
+_SIGMA_BONE = 0.04
 # This fraction of a joint's mean depth error is a bias of its view, and is not penalised.
 _DEPTH_BIAS = 0.6
 # The standard deviation of the logarithm of a guessed focal length. It is wider than the spread of
@@ -133,9 +133,7 @@ def triangulate_keypoints(
         The triangulation in the axes of the first camera, and the weight of each keypoint.
     """
     bundle = _Bundle(views, alignments, np.zeros((len(views), _SCALE + 1), bool), time)
-    points = bundle.align(np.zeros(0))[1]
-    extrinsics = np.array([alignment.extrinsics for alignment in alignments])
-    return triangulate(points, bundle.weights, extrinsics), bundle.weights
+    return bundle.triangulate(np.zeros(0))[1], bundle.weights
 
 
 def find_shared_times(first: ViewPose, other: ViewPose, offset: float) -> Values:
@@ -175,10 +173,14 @@ class _Bundle:
             )
             points.append(now)
             velocities.append((after - before) / _VELOCITY_INTERVAL_S)
-            weights.append(resample_linear(view.weights, view.time, own_time, fill_value=0))
+            is_seen = view.sees_person(own_time)[:, None]
+            weights.append(is_seen * resample_linear(view.weights, view.time, own_time))
         self._points, self._velocities = np.array(points), np.array(velocities)
         self.weights = np.array(weights)
+        # A joint tells something about the cameras only if two of them see it.
+        self._shared_weights = np.sort(self.weights, axis=0)[-2]
         self._centres = self._correct(np.zeros(free.shape), start)[1]
+        self._initial_precision = self._measure_precision(self.triangulate(np.zeros(free.sum()))[1])
 
     def align(self, values: Values) -> tuple[list[Alignment], ViewPoints]:
         """Return the alignments for values of the free parameters, and the corrected keypoints."""
@@ -196,7 +198,7 @@ class _Bundle:
         points, centres = self._correct(parameters, alignments)
         # A camera turns about the person, and keeps them in place when it zooms. Otherwise, the
         # parameters would depend on each other so much that the solver crawls.
-        for v in np.flatnonzero(self._free[:, 0]):
+        for v in np.flatnonzero(self._free[:, 0]).tolist():
             old, new = self._start[v].extrinsics, np.eye(4)
             new[:3, :3] = Rotation.from_rotvec(parameters[v, _ROTATION]).as_matrix() @ old[:3, :3]
             gap = old[:3, :3] @ self._centres[0] + old[:3, 3] - self._centres[v]
@@ -204,11 +206,19 @@ class _Bundle:
             alignments[v] = replace(alignments[v], extrinsics=new)
         return alignments, points
 
+    def triangulate(self, values: Values) -> tuple[list[Alignment], Triangulation]:
+        """Return the alignments and the joints for values of the free parameters."""
+        alignments, points = self.align(values)
+        extrinsics = np.array([alignment.extrinsics for alignment in alignments])
+        return alignments, triangulate(points, self.weights, extrinsics)
+
     def compute_residuals(self, values: Values) -> Float[np.ndarray, "residuals"]:
         """Return the residuals for values of the free parameters, each divided by its sigma."""
-        alignments, points = self.align(values)
-        result = triangulate(points, self.weights, np.array([a.extrinsics for a in alignments]))
-        factors = np.sqrt(self.weights)
+        alignments, result = self.triangulate(values)
+        # Cameras at a right angle can explain away more of their depth errors. Least squares would
+        # pull them toward that angle. The determinant in the likelihood counteracts this.
+        normaliser = np.exp(self._measure_precision(result) - self._initial_precision)
+        factors, n_frames = normaliser * np.sqrt(self.weights), len(result.joints)
         bias = _DEPTH_BIAS * _average(result.along, self.weights, axis=1)
         mean_shifts = _average(result.shifts, self.weights.sum(2), axis=1)
         priors = [
@@ -223,18 +233,23 @@ class _Bundle:
             factors[..., None] * result.across / SIGMA_ACROSS_M,
             factors * (result.along - bias) / SIGMA_ALONG_M,
             result.shifts / SIGMA_DISTANCE_M,
-            np.tile(mean_shifts / _SIGMA_MEAN_DISTANCE_M, points.shape[1]),
-            self._compute_bone_residuals(result),
+            np.tile(mean_shifts / _SIGMA_MEAN_DISTANCE_M, n_frames),
+            normaliser * self._compute_bone_residuals(result),
             # The frames share most of their errors, so each has the priors.
-            np.tile(priors, points.shape[1]),
+            np.tile(priors, n_frames),
         ]
         return np.concatenate(residuals, axis=None)
+
+    def _measure_precision(self, result: Triangulation) -> float:
+        """Return the mean of -log(det(covariance)) / 2 per degree of freedom of the residuals."""
+        log_determinants = np.linalg.slogdet(result.covariance).logabsdet
+        mean = _average(log_determinants, self._shared_weights, axis=(0, 1)).item()
+        return -mean / (2 * 3 * (len(self.weights) - 1))
 
     def _compute_bone_residuals(self, result: Triangulation) -> Float[np.ndarray, "T 2 2 2"]:
         """Compare each bone of the limbs with its mean length over time and over both sides."""
         lengths = norm(np.diff(result.joints[:, LIMBS], axis=2))
-        # A length tells something about the cameras only if two of them see both ends.
-        weights = np.sort(self.weights, axis=0)[-2][:, LIMBS]
+        weights = self._shared_weights[:, LIMBS]
         weights = np.minimum(weights[:, :, 1:], weights[:, :, :-1])
         ratios = lengths / _average(np.nan_to_num(lengths), weights, axis=(0, 3)).clip(min=1e-3)
         return np.nan_to_num(np.sqrt(weights) * (ratios - 1) / _SIGMA_BONE)

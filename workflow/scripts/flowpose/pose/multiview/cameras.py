@@ -17,8 +17,13 @@ _MAX_SHAKE_DEG = 0.3
 _SHAKING_PERCENT = 10
 # Encoders pad the sides of an image to multiples of 16 px, which changes its shape this little.
 _MAX_ASPECT_CHANGE = 0.01
-# Calibration files do not name their unit. These are m, cm and mm.
-_UNITS_M = np.array([1, 0.01, 0.001])
+# Calibration files do not name their unit. These are km, m, cm and mm. Pose2Sim's converter for
+# Qualisys writes km (findings/pose2sim-qualisys-in-kilometres.sh).
+_UNITS_M = np.array([1000, 1, 0.01, 0.001])
+# With the right unit, the person's height is within this factor of the given one, or of that which
+# an estimator guesses.
+_MAX_HEIGHT_FACTOR = 1.2
+_MAX_GUESSED_HEIGHT_FACTOR = 1.4
 
 
 def check_camera_rests(pose: Pose, video: File) -> None:
@@ -69,7 +74,7 @@ def fit_to_video(camera: Calibration, size: Size, where: str) -> Calibration:
     return replace(camera, size=size, matrix=matrix)
 
 
-def relate_cameras(first: ViewPose, other: ViewPose) -> Transform:
+def compute_relative_pose(first: ViewPose, other: ViewPose) -> Transform:
     """Get the transform from one calibrated camera to another, in m.
 
     Args:
@@ -86,3 +91,26 @@ def relate_cameras(first: ViewPose, other: ViewPose) -> Transform:
     baselines = np.maximum(_UNITS_M * np.linalg.norm(relative[:3, 3]), 1e-9)
     relative[:3, 3] *= _UNITS_M[np.abs(np.log(baselines / max(baseline_m, 1e-9))).argmin()]
     return relative
+
+
+def check_unit(measured: float, given: float | None, guessed: float, calibration: File) -> None:
+    """Check that a calibration gives the person their height.
+
+    Args:
+        measured: The height of the triangulated person, m. NaN passes.
+        given: Their true height, m, if it is known.
+        guessed: The height in the views' own poses, m.
+        calibration: The file, for the message.
+
+    Raises:
+        InputError: The heights differ, so the file has another unit than m, cm or mm.
+    """
+    factor = _MAX_HEIGHT_FACTOR if given else _MAX_GUESSED_HEIGHT_FACTOR
+    is_wrong = abs(np.log(measured / (given or guessed))) > np.log(factor)
+    problem = f"with it, the person is {measured:.2f} m tall" + (
+        f", and not {given} m" if given else ""
+    )
+    remedy = "its translations have to be in m, cm or mm" + (
+        "" if given else "; if they are, set height"
+    )
+    check(not is_wrong, calibration, problem, remedy)

@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 from jaxtyping import Float
-from scipy.ndimage import uniform_filter1d
 
 from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
@@ -13,13 +12,15 @@ from flowpose.pose.multiview.triangulation import ViewWeights, triangulate
 from flowpose.pose.multiview.view_pose import ViewPose
 from flowpose.pose.multiview.voting import weigh_by_agreement
 from flowpose.pose.refinement.energy import CameraView, Observations
-from flowpose.pose.refinement.initialisation import compute_height_scale
+from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths
 from flowpose.pose.refinement.preparation import UNRELIABLE_PRIOR_WEIGHT
 from flowpose.pose.refinement.solver import minimise_energy
 from flowpose.settings import PoseSettings
 
-# Where a view begins or ends, its weight changes over this time, so that the pose does not jump.
-_FADE_S = 0.3
+# The prior is made of poses that were fitted to the same keypoints, so it must count less here.
+_PRIOR_SIGMA_FACTOR = 2.0
+# A bone that is much too short has no reliable direction. At its full length, it would flip about.
+_MAX_STRETCH = 1.3
 # The first view's interpolated pose fills the frames in which no view sees the person.
 _MIN_FIRST_WEIGHT = 1e-4
 # A camera has a say in a foot's contact if the ankle has this confidence.
@@ -45,11 +46,31 @@ class Fusion:
     energy: Values
     views: Sequence[ViewPose]
 
+    @property
+    def height(self) -> float:
+        """The person's height while several cameras see them, m; NaN without legs or trunk."""
+        is_shared = np.sum([view.estimated for view in self.views], axis=0) > 1
+        return 1 / compute_height_scale(self.joints[is_shared], 1.0)
+
+    def scale_to(self, height: float) -> "Fusion":
+        """Scale the whole scene, so that its images stay the same.
+
+        Args:
+            height: The new height of the person, m. If either height is NaN, nothing changes.
+
+        Returns:
+            The scaled pose, with the scaled positions of its cameras.
+        """
+        factor = float(np.nan_to_num(height / self.height, nan=1))
+        views = [_scale_scene(view, factor) for view in self.views]
+        return Fusion(
+            factor * self.joints, factor * self.root, factor * self.feet, self.energy, views
+        )
+
 
 def fuse_poses(
     views: Sequence[ViewPose],
     settings: PoseSettings,
-    height: float | None,
     progress: Progress = iter,
 ) -> Fusion:
     """Triangulate the poses of the views, and refine the result against all keypoints and flows.
@@ -57,38 +78,35 @@ def fuse_poses(
     Args:
         views: The same person in V views, after `Alignment.apply` and `outvote_swaps`.
         settings: The sigmas of the energy, and whether it follows the flow.
-        height: The height of the person, m, to which the scene is scaled. None keeps its size.
         progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
     Returns:
         The pose.
     """
     points, factors = _triangulate_poses(views)
-    body = points[:, :_N_JOINTS]
+    n_seeing = np.sum([view.estimated for view in views], axis=0)
+    body = equalise_bone_lengths(points[:, :_N_JOINTS], n_seeing > 1, _MAX_STRETCH)
+    # A joint that no view has leaves the lengths of its limb unknown.
+    body = np.where(np.isnan(body), points[:, :_N_JOINTS], body)
     root = np.nanmean(body[:, HIPS], axis=1)
     first, *others = (
         CameraView(_weigh(view, each, settings), view.camera, view.calibration.extrinsics)
         for view, each in zip(views, factors, strict=True)
     )
-    is_seen = np.any([view.estimated for view in views], axis=0)
+    sigma_prior_m = _PRIOR_SIGMA_FACTOR * settings.energy.sigma_prior_m
     joints, root, energy = minimise_energy(
         np.nan_to_num(body - root[:, None]),
         root,
         replace(first.observations, foot_contact=_combine_contacts(views)),
         first.camera,
-        prior_weights=np.where(is_seen[:, None], np.ones(_N_JOINTS), UNRELIABLE_PRIOR_WEIGHT),
-        config=settings.energy,
+        prior_weights=np.where(n_seeing[:, None] > 0, np.ones(_N_JOINTS), UNRELIABLE_PRIOR_WEIGHT),
+        config=settings.energy.model_copy(update={"sigma_prior_m": sigma_prior_m}),
         further_views=others,
         progress=progress,
     )
     joints = np.where(np.isnan(body), np.nan, joints)
     feet = points[:, _N_JOINTS:] - points[:, ANKLE_OF]
-
-    # Only the frames that several cameras see have the final size of the person.
-    is_shared = np.sum([view.estimated for view in views], axis=0) > 1
-    scale = float(np.nan_to_num(compute_height_scale(joints[is_shared], height or np.nan), nan=1))
-    views = [_scale_scene(view, scale) for view in views]
-    return Fusion(scale * joints, scale * root, scale * feet, energy, views)
+    return Fusion(joints, root, feet, energy, views)
 
 
 def _triangulate_poses(
@@ -97,13 +115,13 @@ def _triangulate_poses(
     """Return the triangulated joints and feet, and factors for the weights of each view."""
     points = np.array([view.joints + view.root[:, None] for view in views])
     extrinsics = np.array([view.calibration.extrinsics for view in views])
-    weights, presence = np.array([view.weights for view in views]), _fade(views)
-    agreement = weigh_by_agreement(points[:, :, :_N_JOINTS], presence * weights, extrinsics)
-    weights *= presence * agreement
+    weights = np.array([view.weights for view in views])
+    agreement = weigh_by_agreement(points[:, :, :_N_JOINTS], weights, extrinsics)
+    weights *= agreement
     weights[0] = np.maximum(weights[0], _MIN_FIRST_WEIGHT)
     # With other weights than its ankle, a foot would be stretched by the views' disagreement.
     weights = np.dstack([weights, weights[..., ANKLE_OF]])
-    return triangulate(points, weights, extrinsics).joints, presence * agreement
+    return triangulate(points, weights, extrinsics).joints, agreement
 
 
 def _scale_scene(view: ViewPose, factor: float) -> ViewPose:
@@ -111,15 +129,6 @@ def _scale_scene(view: ViewPose, factor: float) -> ViewPose:
     extrinsics = view.calibration.extrinsics.copy()
     extrinsics[:3, 3] *= factor
     return replace(view.scale(factor), calibration=replace(view.calibration, extrinsics=extrinsics))
-
-
-def _fade(views: Sequence[ViewPose]) -> Float[np.ndarray, "V T 1"]:
-    """Weigh each view by 1, but by less just before it loses the person and another one goes on."""
-    seen = np.array([view.estimated for view in views])
-    window = 2 * round(_FADE_S / views[0].frame_interval) + 1
-    ramp = (2 * uniform_filter1d(seen.astype(float), window, mode="nearest") - 1).clip(1 / window)
-    ramp *= seen
-    return (ramp / np.maximum(ramp.max(0), 1 / window))[..., None]
 
 
 def _weigh(view: ViewPose, factors: Weights, settings: PoseSettings) -> Observations:

@@ -6,8 +6,10 @@ to explain the motion, and to fit the keypoints. If several do, the clearly best
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 
 import numpy as np
+from scipy.spatial.transform import Rotation
 
 from flowpose.arrays import Transform, Values
 from flowpose.errors import InputError, check
@@ -31,23 +33,31 @@ from flowpose.pose.multiview.triangulation import SIGMA_ACROSS_M
 from flowpose.pose.multiview.view_pose import ViewPose
 from flowpose.pose.multiview.voting import Swaps, outvote_swaps
 
-# In rendered and real pairs of some seconds, the same motion had an agreement from 0.85, and others
-# up to 0.57. A short piece of another motion agrees better by chance, so it needs the second number
-# more, divided by its length.
+# The same motion has an agreement of at least _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / overlap,
+# because short pieces of different motions agree better by chance. In rendered and real pairs of
+# some seconds, different motions had up to 0.6, and the same motion mostly more than 0.85.
 _MIN_AGREEMENT = 0.6
 _CHANCE_AGREEMENT_S = 0.45
+# An offset with this fraction of the agreement of an accepted one is examined, too.
+_RIVAL_AGREEMENT = 0.7
+# No motion repeats itself faster. Offsets that are nearer to each other belong to the same cycle.
+_MIN_PERIOD_S = 0.3
 # A person whose joints move less than this about their mean posture does not show the time.
 _MIN_MOTION_M = 0.03
 # The keypoints of a match are on average nearer than this many sigmas to the triangulated joints.
-_MAX_DEVIATION = 1.4
-# A keypoint that is farther away counts no more.
+_MAX_DEVIATION = 1.8
+# A given calibration may raise that deviation by this factor, because it may be a little off.
+_MAX_CALIBRATION_FACTOR = 2.0
+# An offset is wrong if, with the calibration, it has this many times the deviation of another.
+_WRONG_PATH_FACTOR = 1.5
+# A keypoint that is more sigmas away than these counts no more.
 _CLIP_SIGMAS = 5.0
 # The error of the person's distance from a camera, as a fraction of it.
 _SIGMA_DISTANCE = 0.06
 # If more frames would have to be swapped, the offset is wrong by one step of a walk.
 _MAX_SWAPPED_FRACTION = 0.5
 # By chance, the errors of two offsets differ by this fraction over one second, and less over more.
-_CHANCE_DIFFERENCE = 0.25
+_CHANCE_DIFFERENCE = 0.3
 _MIN_DIFFERENCE = 0.05
 # Any periodic motion also fits where the videos barely overlap. Such an offset is no rival unless
 # it fits clearly better, or has at least this fraction of the overlap.
@@ -76,6 +86,11 @@ class Match:
     def offset(self) -> float:
         """The time in the first video at which the other one begins, s."""
         return self.alignments[1].offset
+
+    @cached_property
+    def deviation(self) -> float:
+        """The result of `measure_deviation` in the whole overlap."""
+        return self.measure_deviation(self.time)
 
     def measure_deviation(self, time: Values, *, of_motion: bool = False) -> float:
         """Measure how far the keypoints and the paths of the two views are from each other.
@@ -108,7 +123,7 @@ def match_view(
     offset: float | None,
     extrinsics: Transform | None,
     find_sound_offset: Callable[[], float | None],
-) -> tuple[Match, str]:
+) -> tuple[int, Alignment, str]:
     """Find the person of the first view in another one, with its offset and its camera.
 
     Args:
@@ -120,30 +135,42 @@ def match_view(
         find_sound_offset: Gives the offset from the sound, or None. It is called only if needed.
 
     Returns:
-        The match, and where its offset comes from: "given", "postures" or "sound".
+        The index of the person, their alignment, and where its offset comes from: "given",
+        "postures" or "sound".
 
     Raises:
         InputError: The views do not overlap, do not show the same motion, or do not show which of
-            several offsets or people is right.
+            several offsets or people is right. Or the calibration does not fit them.
     """
+    # A calibration that is a little off must not decide which offsets are tried.
+    free_first, *free = (replace(view, is_calibrated=False) for view in (first, *people))
+
+    def select(matches: Sequence[Match]) -> list[Match]:
+        if extrinsics is not None and matches:
+            matches = _apply_calibration(matches, extrinsics, where)
+        # The limit comes last. Otherwise, a wrong cycle could outlive the right one.
+        best = _select_best(matches)
+        return best if any(match.deviation <= _MAX_DEVIATION for match in best) else []
+
     source, matches = "given", []
     if offset is None:
-        source, matches = "postures", _select_best(_search(first, people, extrinsics))
+        source, matches = "postures", select(_search(free_first, free))
         if len(matches) != 1 and (offset := find_sound_offset()) is not None:
             source = "sound"
     if offset is not None:
-        at_offset = _try_offset(first, people, offset, extrinsics)
+        at_offset = _try_offset(free_first, free, offset)
         problem = f"with the offset {offset:g} s, they share less than {MIN_OVERLAP_S:g} s"
         remedy = "offset is the time in the first video at which the other one begins"
         check(at_offset or source == "sound", where, f"{problem} with the person", remedy)
-        fitting = [match for match in at_offset if _fits_keypoints(match)]
-        matches = _select_best(fitting) or matches
+        matches = (
+            select([each for each in at_offset if each.deviation <= _MAX_DEVIATION]) or matches
+        )
     if len(matches) != 1:
         problem = _explain(first, matches, offset if source == "given" else None)
-        if extrinsics is not None and not matches:
-            problem += " Or the calibration is of another arrangement, or not in m, cm or mm."
         raise InputError(f"{where}: {problem}")
-    return matches[0], source
+    start = matches[0].alignments[1]
+    start = start if extrinsics is None else replace(start, extrinsics=extrinsics)
+    return matches[0].person, start, source
 
 
 def align_views(
@@ -177,28 +204,33 @@ def align_views(
     return corrected, alignments, final_swaps
 
 
-def _search(
-    first: ViewPose, people: Sequence[ViewPose], extrinsics: Transform | None
-) -> list[Match]:
+def _search(first: ViewPose, people: Sequence[ViewPose]) -> list[Match]:
     """Find all people and offsets at which the motion is that of the first view."""
-    matches = []
-    for person, other in enumerate(people):
-        candidates = [
-            candidate
-            for candidate, swapped_fraction in _correct(first, other, propose_offsets(first, other))
-            if _is_same_motion(candidate) and swapped_fraction <= _MAX_SWAPPED_FRACTION
-        ]
-        distinct: list[Candidate] = []
-        for candidate in sorted(candidates, key=lambda candidate: -candidate.agreement):
-            if all(abs(candidate.offset - known.offset) > MIN_SEPARATION_S for known in distinct):
-                distinct.append(candidate)
-        matches += [_align(first, other, person, candidate, extrinsics) for candidate in distinct]
-    return list(filter(_fits_keypoints, matches))
+    found = [
+        (person, candidate)
+        for person, other in enumerate(people)
+        for candidate, swapped_fraction in _correct(first, other, propose_offsets(first, other))
+        if swapped_fraction <= _MAX_SWAPPED_FRACTION
+    ]
+    agreements = [candidate.agreement for _, candidate in found if _is_same_motion(candidate)]
+    # If one cycle of a motion just passes the limit, those that just miss it are its rivals.
+    min_agreement = _RIVAL_AGREEMENT * min(agreements, default=np.inf)
+    matches: list[Match] = []
+    for person, candidate in sorted(found, key=lambda pair: -pair[1].agreement):
+        if candidate.agreement >= min_agreement and _is_new(candidate.offset, person, matches):
+            match = _align(first, people[person], person, _make_start(candidate))
+            # In a slow motion, the adjustment may lead to an offset that is known already.
+            matches += [match] if _is_new(match.offset, person, matches) else []
+    return matches
 
 
-def _try_offset(
-    first: ViewPose, people: Sequence[ViewPose], offset: float, extrinsics: Transform | None
-) -> list[Match]:
+def _is_new(offset: float, person: int, matches: Sequence[Match]) -> bool:
+    """Whether no match of a person has about this offset."""
+    known = (match.offset for match in matches if match.person == person)
+    return all(abs(offset - other) > _MIN_PERIOD_S for other in known)
+
+
+def _try_offset(first: ViewPose, people: Sequence[ViewPose], offset: float) -> list[Match]:
     """Align each person who is seen at a known offset."""
     matches = []
     for person, other in enumerate(people):
@@ -215,7 +247,7 @@ def _try_offset(
             best = max(corrected, key=lambda candidate: candidate.agreement)
             # Without a motion that shows the time, the offset stays.
             best = best if _is_same_motion(best) else replace(best, offset=offset)
-            matches.append(_align(first, other, person, best, extrinsics))
+            matches.append(_align(first, other, person, _make_start(best)))
     return matches
 
 
@@ -234,34 +266,44 @@ def _correct(
             yield better, float(np.max(swapped_s) / better.overlap)
 
 
-def _make_start(candidate: Candidate, extrinsics: Transform | None = None) -> Alignment:
-    """Convert a candidate to an alignment. Unless the extrinsics are known, it only rotates."""
-    if extrinsics is None:
-        extrinsics = np.eye(4)
-        extrinsics[:3, :3] = candidate.rotation
+def _make_start(candidate: Candidate) -> Alignment:
+    """Convert a candidate to an alignment that only rotates."""
+    extrinsics = np.eye(4)
+    extrinsics[:3, :3] = candidate.rotation
     return Alignment(candidate.offset, extrinsics)
 
 
-def _align(
-    first: ViewPose,
-    other: ViewPose,
-    person: int,
-    candidate: Candidate,
-    extrinsics: Transform | None,
-) -> Match:
-    """Align two views, from the offset and the rotation that their postures give."""
-    views, alignments, _ = align_views([first, other], [_make_start(candidate, extrinsics)])
+def _align(first: ViewPose, other: ViewPose, person: int, start: Alignment) -> Match:
+    """Align two views."""
+    views, alignments, _ = align_views([first, other], [start])
     return Match(person, alignments, views, find_shared_times(first, other, alignments[1].offset))
+
+
+def _apply_calibration(matches: Sequence[Match], extrinsics: Transform, where: str) -> list[Match]:
+    """Keep the matches whose two paths are the same with these cameras. Raise if none fits."""
+    deviations = []
+    for match in matches:
+        first, other = (replace(view, is_calibrated=True) for view in match.views)
+        deviations.append(_align(first, other, 0, Alignment(match.offset, extrinsics)).deviation)
+    best = matches[int(np.argmin(deviations))]
+    rotation = Rotation.from_matrix(best.alignments[1].extrinsics[:3, :3] @ extrinsics[:3, :3].T)
+    fits = min(deviations) <= _MAX_CALIBRATION_FACTOR * best.deviation
+    # Views that do not even fit each other get another message.
+    check(
+        fits or best.deviation > _MAX_DEVIATION,
+        where,
+        f"the videos fit each other, but not the calibration: their keypoints are "
+        f"{min(deviations) / best.deviation:.1f} times as far apart with it, and its rotation "
+        f"differs by {np.degrees(rotation.magnitude()):.0f} degrees from the estimated one",
+        "was a camera moved, or are the names mixed up? Leave out calibration, or set offset",
+    )
+    limit = _WRONG_PATH_FACTOR * min(deviations)
+    return [match for match, value in zip(matches, deviations, strict=True) if value <= limit]
 
 
 def _is_same_motion(candidate: Candidate) -> bool:
     """Whether the postures agree better than those of different motions do."""
     return candidate.agreement >= _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / candidate.overlap
-
-
-def _fits_keypoints(match: Match) -> bool:
-    """Whether two cameras at rest can have seen these keypoints."""
-    return match.measure_deviation(match.time) <= _MAX_DEVIATION
 
 
 def _select_best(matches: Sequence[Match]) -> list[Match]:
@@ -319,5 +361,5 @@ def _explain(first: ViewPose, matches: Sequence[Match], given_offset: float | No
         return f"the videos do not show the same motion at the offset {given_offset:g} s. {causes}"
     return (
         f"the videos do not show the same motion for {MIN_OVERLAP_S:g} s or longer. {causes} Or "
-        f"the poses are too inexact to show it. {set_offset}"
+        f"the poses may be too inexact to show the time. {set_offset}"
     )

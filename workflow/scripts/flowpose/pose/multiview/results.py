@@ -16,12 +16,16 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import Pose, RefinedPose, Repairs
 from flowpose.types.views import FittedView
 
-# The reprojection error leaves out the keypoints that their detector has only guessed.
+# The reprojection error leaves out guessed keypoints: those below this part of the top confidence.
 _MIN_CONFIDENCE = 0.5
 
 
 def make_refined_pose(
-    fusion: Fusion, first: FirstEstimate, own: RefinedPose, swapped: Bool[np.ndarray, "T 3"]
+    fusion: Fusion,
+    first: FirstEstimate,
+    own: RefinedPose,
+    swapped: Bool[np.ndarray, "T 3"],
+    height: float | None,
 ) -> RefinedPose:
     """Put the fused joints in place of the first view's own.
 
@@ -30,6 +34,7 @@ def make_refined_pose(
         first: The first estimate of the first view.
         own: That view's own refined pose.
         swapped: In which LIMB_GROUPS the other views have swapped its sides, shape (T, 3).
+        height: The height of the person, m, if it was given or measured.
 
     Returns:
         The pose with its world frame. A joint has the confidence and the residual of its best view.
@@ -53,8 +58,8 @@ def make_refined_pose(
         feet=None if pose.feet is None else fusion.feet,
         confidence=confidence,
         camera_estimate=CameraEstimate(focal_length_px=float(camera.matrix.diagonal()[:2].max())),
-        height=None if views[0].is_calibrated else pose.height,
-        residual=np.fmin.reduce([each.residual for each in in_views]),
+        height=height,
+        residual=np.fmin.reduce(np.array([each.residual for each in in_views])),
         ankle_flow=ankle_flow,
     )
     repairs = _add_swaps(own.repairs, swapped)
@@ -87,7 +92,9 @@ def describe_view(
     view = fusion.views[index]
     pose, seen = _move_to_view(fusion, view), view.estimated
     errors = pose.joints_2d - view.observations.keypoints
-    is_detected = (view.observations.confidence >= _MIN_CONFIDENCE) & np.isfinite(norm(errors))
+    confidence = np.where(np.isfinite(norm(errors)), view.observations.confidence, 0)
+    is_detected = confidence >= _MIN_CONFIDENCE * confidence.max()
+    is_detected &= confidence > 0
     errors_px = norm(errors * view.calibration.matrix.diagonal()[:2])
     errors_m = norm(errors) * pose.root_translation[:, 2:]
     root = fusion.root[seen]
@@ -95,7 +102,6 @@ def describe_view(
     return FittedView(
         name=name,
         calibration=view.calibration,
-        is_calibrated=view.is_calibrated,
         offset=offset,
         offset_source=offset_source,
         start=float(view.time[seen][0]),

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
+from scipy.ndimage import maximum_filter1d
 from scipy.signal import fftconvolve, find_peaks
 
 from flowpose.arrays import Values
@@ -23,7 +24,7 @@ _NOISE_M = 0.01
 # Offsets that are nearer to each other than this are the same solution.
 MIN_SEPARATION_S = 0.2
 # The number of offsets that each of the two measures of `find_candidates` proposes.
-_CANDIDATES = 3
+_CANDIDATES = 4
 # The length of the pieces of a motion that propose an offset of their own, and their number.
 _PIECE_S = 1.2
 _MAX_PIECES = 8
@@ -33,6 +34,8 @@ _SOUND_RATE_HZ = 100
 _SOUND_BANDS = 16
 # Quieter than any microphone's noise. It keeps the logarithm of digital silence finite.
 _SILENCE = 1e-10
+# A recording takes up to this time to reach its loudness.
+_ONSET_S = 0.15
 # The best offset of two sounds has to be this many standard deviations above chance,
 _MIN_SOUND_SIGMAS = 7.0
 # and this many times as good as the next one. Otherwise, it may be one beat of a rhythm.
@@ -109,7 +112,7 @@ def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
     Returns:
         The results for the offsets with an overlap of at least MIN_OVERLAP_S, in steps of 1/30 s.
     """
-    joints = is_finite(first.body).all(0) & is_finite(other.body).all(0)
+    joints = np.all(is_finite(first.body), axis=0) & np.all(is_finite(other.body), axis=0)
     (a, a_seen), (b, b_seen) = (_sample_postures(view, joints) for view in (first, other))
 
     def correlate(x: np.ndarray, y: np.ndarray) -> np.ndarray:
@@ -122,7 +125,7 @@ def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
     sum_a, sum_b = correlate(a, b_seen)[valid], correlate(a_seen, b)[valid]
     squares = correlate((a**2).sum((1, 2), keepdims=True), b_seen)
     squares += correlate(a_seen, (b**2).sum((1, 2), keepdims=True))
-    products = sum(correlate(a[:, j, None], b[:, j, :, None]) for j in range(a.shape[1]))[valid]
+    products = sum(correlate(a[:, j, None], b[:, j, :, None])[valid] for j in range(a.shape[1]))
 
     u, _, vt = np.linalg.svd(products)
     u[..., 2] *= np.linalg.det(u @ vt)[:, None]
@@ -175,9 +178,17 @@ def correlate_sounds(
     """
     if min(len(first), len(other)) < MIN_OVERLAP_S * SAMPLE_RATE_HZ:
         return None
-    a, b = _compute_spectral_flux(first), _compute_spectral_flux(other)
+    fluxes = _compute_spectral_flux(first), _compute_spectral_flux(other)
+    # A clap raises all bands at once. If such changes are everywhere, the rest is more distinct.
+    rests = (_standardise(flux - flux.mean(1, keepdims=True)) for flux in fluxes)
+    offset = _find_clear_peak(*fluxes)
+    return _find_clear_peak(*rests) if offset is None else offset
+
+
+def _find_clear_peak(a: np.ndarray, b: np.ndarray) -> float | None:
+    """Find the offset at which two spectral fluxes correlate best, s, if it stands out."""
     overlaps = fftconvolve(np.ones(len(a)), np.ones(len(b)))
-    # For unrelated sounds, this has the standard deviation 1.
+    # For unrelated noise, this has the standard deviation 1.
     sigmas = fftconvolve(a, b[::-1], axes=0).sum(1) / np.sqrt(_SOUND_BANDS * overlaps)
     sigmas[overlaps < MIN_OVERLAP_S * _SOUND_RATE_HZ - 0.5] = 0
     offsets = (np.arange(len(sigmas)) - (len(b) - 1)) / _SOUND_RATE_HZ
@@ -193,7 +204,14 @@ def _compute_spectral_flux(sound: np.ndarray) -> Float[np.ndarray, "_ bands"]:
     windows = np.lib.stride_tricks.sliding_window_view(sound, 2 * hop)[::hop]
     power = np.abs(np.fft.rfft(windows * np.hanning(2 * hop).astype(sound.dtype))[:, 1:]) ** 2
     bands = np.log(power.reshape(len(power), _SOUND_BANDS, -1).mean(2) + _SILENCE)
-    flux = np.diff(bands, axis=0)
+    # Every recording begins with silence, and these beginnings must not be matched.
+    is_silent = np.pad(power.sum(1) < _SILENCE, 1, constant_values=True)
+    is_near_silence = maximum_filter1d(is_silent, 2 * round(_ONSET_S * _SOUND_RATE_HZ))[2:-1]
+    return _standardise(np.diff(bands, axis=0) * ~is_near_silence[:, None])
+
+
+def _standardise(flux: np.ndarray) -> np.ndarray:
+    """Give each band the standard deviation 1."""
     return np.asarray(flux / np.maximum(flux.std(0), _SILENCE))
 
 

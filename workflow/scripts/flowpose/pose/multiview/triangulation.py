@@ -32,12 +32,14 @@ class Triangulation:
 
     Attributes:
         joints: In the world, m, shape (T, J, 3); NaN if no camera has a weight.
+        covariance: Their covariance without the shifts, m², shape (T, J, 3, 3).
         across: The residual of each camera across its ray, m, shape (V, T, J, 3).
         along: That along its ray, after the shift, m, shape (V, T, J).
         shifts: The correction of the person's distance from each camera, m, shape (V, T).
     """
 
     joints: Points3D
+    covariance: Float[np.ndarray, "T J 3 3"]
     across: ViewPoints
     along: ViewWeights
     shifts: Float[np.ndarray, "V T"]
@@ -85,6 +87,7 @@ def triangulate(points: ViewPoints, weights: ViewWeights, extrinsics: Extrinsics
     depth = np.vecdot(errors, rays)
     return Triangulation(
         mask_points(joints, np.any(weights > 0, axis=0)),
+        covariance,
         errors - depth[..., None] * rays,
         np.where(known, depth - shifts[..., None], 0),
         shifts,

@@ -27,9 +27,11 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import RefinedPose
 
 # The weight of a joint that is not detected: the pose still has a guess for it.
-_MIN_WEIGHT = 0.05
+_MIN_WEIGHT = 0.15
 # Takes the jitter out of keypoints, and keeps motion of up to 5 Hz.
 _SMOOTHING_SIGMA_S = 0.03
+# The first and the last frame also stand for this time before and after them.
+_END_TOLERANCE_S = 0.01
 
 _N_JOINTS = len(METRO_14)
 _HIPS, _LEGS = map(list(LIMB_GROUPS).index, ("hips", "legs"))
@@ -153,7 +155,7 @@ class ViewPose:
         Returns:
             A flag for each.
         """
-        return np.interp(time, self.time, self.estimated, left=0, right=0) > 0.5
+        return np.interp(self._snap_to_ends(time), self.time, self.estimated, left=0, right=0) > 0.5
 
     def scale(self, factor: float) -> "ViewPose":
         """Make the person larger and move them away, so that the image stays the same.
@@ -201,10 +203,10 @@ class ViewPose:
         Returns:
             The pose at these times. Outside of its own, nothing is estimated or observed.
         """
-        old = self.observations
-        confidence = resample_linear(self.confidence, old.time, time, fill_value=0)
-        keypoints = resample_linear(old.keypoints, old.time, time, fill_value=np.nan)
-        weights = resample_linear(old.confidence, old.time, time, fill_value=0)
+        old, snapped = self.observations, self._snap_to_ends(time)
+        confidence = resample_linear(self.confidence, old.time, snapped, fill_value=0)
+        keypoints = resample_linear(old.keypoints, old.time, snapped, fill_value=np.nan)
+        weights = resample_linear(old.confidence, old.time, snapped, fill_value=0)
 
         def resample_pairs(values: np.ndarray) -> np.ndarray:
             """Average values that hold from frame to frame over the new intervals."""
@@ -263,6 +265,11 @@ class ViewPose:
         ray = normalize(self.root)[:, None]
         joints = joints - 2 * (is_mirrored * np.vecdot(joints, ray))[..., None] * ray
         return replace(self, joints=joints, confidence=confidence, observations=observations)
+
+    def _snap_to_ends(self, time: Values) -> Values:
+        """Move the times that just miss the first or the last frame onto it."""
+        inside = time.clip(self.time[0], self.time[-1])
+        return np.where(np.abs(time - inside) <= _END_TOLERANCE_S, inside, time)
 
     def _move_root(self, root: Vectors) -> "ViewPose":
         """Put the person elsewhere, and turn them so that the camera sees the same side."""

@@ -30,7 +30,7 @@ _SWAP_COST = 0.15
 _CHANGE_COST_S = 0.05
 # The further cost of a swapped frame in a view from the front or the back, which shows the sides.
 _FRONTAL_COST = 0.3
-# The same for joints that jump by one sigma.
+# Joints that jump by one sigma there cost as much as a distance of one sigma for this time.
 _JUMP_S = 0.03
 
 # A joint that is this many sigmas from the triangulated one has half of its weight (Cauchy).

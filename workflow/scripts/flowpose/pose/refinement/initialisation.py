@@ -73,7 +73,7 @@ def initialise_pose(
         joints = regress_joint_centres(joints)
     # In a long gap, the interpolated bones shrink. So only the other frames tell their lengths.
     if estimate.needs_lifting:
-        joints = _equalise_bone_lengths(joints, estimate.estimated)
+        joints = equalise_bone_lengths(joints, estimate.estimated)
     if height is not None:
         joints = joints * compute_height_scale(joints[estimate.estimated], height)
     return joints, fit_root(joints, fallback=root)
@@ -127,10 +127,17 @@ def compute_height_scale(joints: Joints3D, height: float) -> float:
     return _LEG_AND_TRUNK_PER_HEIGHT * height / float(np.median(leg_length + trunk_length))
 
 
-def _equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
+def equalise_bone_lengths(
+    joints: Joints3D, estimated: FrameMask, max_stretch: float = np.inf
+) -> Joints3D:
     """Give the limbs constant lengths, and the hips and the shoulders constant widths.
 
     Estimators make people smaller when they sit, which would look like a change of distance.
+
+    Args:
+        joints: The pose, m, shape (T, 14, 3).
+        estimated: The frames that tell the lengths, shape (T,).
+        max_stretch: A bone is made at most this many times as long.
 
     Returns:
         The joints. Each bone has its old direction, and its median length over both sides in the
@@ -144,6 +151,7 @@ def _equalise_bone_lengths(joints: Joints3D, estimated: FrameMask) -> Joints3D:
             bones = joints[:, right_and_left] - old_parents
             lengths = np.maximum(np.linalg.norm(bones, axis=-1, keepdims=True), _MIN_BONE_LENGTH_M)
             old_parents = joints[:, right_and_left]
-            new_parents = new_parents + bones * np.median(lengths[estimated]) / lengths
+            new_lengths = np.minimum(np.median(lengths[estimated]), max_stretch * lengths)
+            new_parents = new_parents + bones * new_lengths / lengths
             equalised[:, right_and_left] = new_parents
     return equalised
