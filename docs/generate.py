@@ -36,8 +36,8 @@ def make_schema() -> str:
     # The model sees a config after its table of sequences was read, and its preset was applied.
     sequences = schema["properties"]["sequences"]
     schema["properties"]["sequences"] = {"anyOf": [sequences, {"type": "string"}]}
-    # A config may be added to another one, which has these keys.
-    del schema["required"], schema["$defs"]["SequenceEntry"]["required"]
+    # A config may be added to another one, which has the required keys.
+    del schema["required"]
     header = "# `make docs` generates this file from workflow/scripts/planning/configuration.py.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     return header + yaml.safe_dump(dialect | schema, sort_keys=False, width=100)

@@ -385,8 +385,10 @@ def calibration(w):
     if not entry["calibration"]:
         return []
     file = sequence(w).as_input(entry["calibration"])
+    if Path(file).resolve() == Path(sequence(w).folder, "calibration.toml").resolve():
+        sys.exit(f"calibration: {file}: this run would replace it (give a copy of it)")
     with exit_on_input_error():
-        check_calibration(entry["calibration"], [v.entry["video"] for v in views(w)])
+        check_calibration(entry["calibration"], entry["names"])
     return file
 
 

@@ -28,6 +28,7 @@ rule fuse_views:
     resources:
         mem_mb=lambda w, input, attempt: attempt * 1000 * len(input.videos),
     params:
+        names=lambda w: sequence(w).entry["names"],
         views=lambda w: [view.select(*ASSEMBLY_KEYS, "height") for view in views(w)],
         settings=lambda w: sequence(w).select("pose", "height"),
         offsets=lambda w: sequence(w).entry["offset"],

@@ -712,11 +712,13 @@ $defs:
           the download `metro` is used
         title: Metro
       dcpose:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
         default: dcpose_estimates_h36m
-        description: folder of the keypoints; the same with the download `dcpose`
-        pattern: ^[^{}]+$
+        description: folder of the keypoints; the same with the download `dcpose`. `null` runs MediaPipe
         title: Dcpose
-        type: string
       subjects:
         default:
         - S9
@@ -761,6 +763,11 @@ $defs:
         minItems: 1
         title: Cameras
         type: array
+      as_views:
+        default: false
+        description: '`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence'
+        title: As Views
+        type: boolean
       without_shifted:
         default: false
         description: '`true` leaves out three recordings of S9 whose labels are shifted'
@@ -1012,11 +1019,47 @@ $defs:
         $ref: '#/$defs/FrameSettings'
       estimates:
         $ref: '#/$defs/EstimateSettings'
+      offset:
+        anyOf:
+        - type: number
+        - items:
+            anyOf:
+            - type: number
+            - type: 'null'
+          type: array
+        - type: 'null'
+        default: null
+        description: 'with `views`: the time in the first video at which the second one begins, in seconds.
+          It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
+        title: Offset
+      calibration:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
+        default: null
+        description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
+        title: Calibration
       video:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
+        default: null
         description: a video, or a folder of numbered images
-        pattern: ^[^{}]+$
         title: Video
-        type: string
+      views:
+        anyOf:
+        - items:
+            pattern: ^[^{}]+$
+            type: string
+          minItems: 2
+          type: array
+        - type: 'null'
+        default: null
+        description: 'instead of `video`, [several views](../docs/views.md) of one person: videos, or
+          the names of other sequences'
+        title: Views
       truth:
         anyOf:
         - additionalProperties: false
@@ -1358,7 +1401,7 @@ properties:
   preset:
     default: none
     description: '`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the default
-      with `video` or `videos`, without `dataset`, and in Python'
+      with `video`, `videos` or `views`, without `dataset`, and in Python'
     enum:
     - video
     - none
@@ -1402,6 +1445,27 @@ properties:
     $ref: '#/$defs/PoseSettings'
   paper:
     $ref: '#/$defs/PaperSettings'
+  offset:
+    anyOf:
+    - type: number
+    - items:
+        anyOf:
+        - type: number
+        - type: 'null'
+      type: array
+    - type: 'null'
+    default: null
+    description: 'with `views`: the time in the first video at which the second one begins, in seconds.
+      It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
+    title: Offset
+  calibration:
+    anyOf:
+    - pattern: ^[^{}]+$
+      type: string
+    - type: 'null'
+    default: null
+    description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
+    title: Calibration
   dataset:
     description: name of the data set; results are in `results/<dataset>/`
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
@@ -1413,7 +1477,8 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: one video, or a folder of images. Set this, `videos`, `sequences`, `human36m` or `threedpw`
+    description: one video, or a folder of images. Set this, `videos`, `views`, `sequences`, `human36m`
+      or `threedpw`
     title: Video
   videos:
     anyOf:
@@ -1423,12 +1488,23 @@ properties:
     default: null
     description: a folder of videos
     title: Videos
+  views:
+    anyOf:
+    - items:
+        pattern: ^[^{}]+$
+        type: string
+      minItems: 2
+      type: array
+    - type: 'null'
+    default: null
+    description: videos of one person from [several cameras](../docs/views.md) at rest
+    title: Views
   sequences:
     anyOf:
     - default: {}
       description: the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table
       patternProperties:
-        ^\w[\w. -]*$:
+        ^\w[\w. +-]*$:
           $ref: '#/$defs/SequenceEntry'
       title: Sequences
       type: object

@@ -42,7 +42,9 @@ def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
 DatasetName = _matching(r"^[A-Za-z0-9_][A-Za-z0-9_ -]*$", "letters, digits, dashes and spaces")
 # The table has a row `mean`.
 SequenceName = _matching(
-    r"^\w[\w. +-]*$", 'a name of letters, digits, dots, dashes and spaces, but not "mean"', "mean"
+    r"^\w[\w. +-]*$",
+    'a name of letters, digits, dots, dashes, + and spaces, but not "mean"',
+    "mean",
 )
 DownloadName = _matching(
     r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
@@ -376,5 +378,5 @@ def spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
     Raises:
         InputError: The videos cannot be listed.
     """
-    is_own = values.get("video") or values.get("videos") or "dataset" not in values
+    is_own = any(map(values.get, ("video", "videos", "views"))) or "dataset" not in values
     return {"preset": "video" if is_own else "none"} | expand_sequences(values)

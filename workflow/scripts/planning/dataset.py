@@ -92,9 +92,11 @@ class Dataset:
                 config["threedpw"], results=self.folder, cache=self.cache
             )
         self._only_views: set[str] = set()
+        self._missing_views: dict[str, str] = {}
         if base.human36m and base.human36m.as_views:
             self._only_views = set(self.sequences)
-            self.sequences |= join_cameras(self.sequences, config["human36m"]["cameras"])
+            recordings, self._missing_views = join_cameras(self.sequences, base.human36m.cameras)
+            self.sequences |= recordings
         self.sequences, added = expand_views(base, self.sequences)
         self._only_views |= added
         self.views: dict[str, list[str]] = {
@@ -268,7 +270,7 @@ class Dataset:
             InputError: Files are missing, or an action has no video. The message names them all.
         """
         human36m = self.config["human36m"]
-        missing = find_missing_videos(human36m)
+        missing = find_missing_videos(human36m) or list(self._missing_views.values())
         # In a module, the user's own rules may make the other files.
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
@@ -292,17 +294,19 @@ class Dataset:
 
     def _leave_out_missing(self) -> None:
         """Move the sequences with missing files to `missing`."""
-        reasons = {}
+        reasons = {name: f"{path}: no such file" for name, path in self._missing_views.items()}
         for name, entry in self.sequences.items():
             paths = [entry["video"], *self.source_files(name, *KINDS).values()]
+            paths += filter(None, [entry.get("calibration")])
             results = f"{self.folder}/{self.views.get(name, [name])[0]}"
             if missing := [path for path in paths if self._is_missing(path, results)]:
                 reasons[name] = f"{missing[0]}: no such file or folder"
         reasons = self.pass_on_failures(reasons)
         self.missing = {name: reasons[name] for name in reasons if name not in self._only_views}
-        for name in reasons:
-            del self.sequences[name]
-            self.views.pop(name, None)
+        self.views = {name: views for name, views in self.views.items() if name not in reasons}
+        unused = self._only_views.difference(*self.views.values())
+        for name in unused | reasons.keys():
+            self.sequences.pop(name, None)
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""

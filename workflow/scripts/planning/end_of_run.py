@@ -94,7 +94,7 @@ def describe_failure(
     """
     lines = sorted(f"{job.log[0]}: {error}" for job, error in errors.items())
     if any(job.rule.name == "fuse_views" for job in errors):
-        lines.append("The results of each single view stay, in a folder with the name of the view.")
+        lines.append("Each view keeps its own pose, in a folder with its name (docs/views.md).")
     if paths := [path for job in tables for path in job.output if path.endswith(".md")]:
         lines.append(f"These tables have only the sequences that finished: {', '.join(paths)}")
     if old:

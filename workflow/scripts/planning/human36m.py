@@ -13,7 +13,6 @@ from flowpose.datasets.h36m_names import (
     UNLABELLED_RECORDINGS,
     split_video_name,
 )
-from flowpose.errors import check
 from flowpose.settings import DOWNLOADS, FrameSettings
 from planning.given_files import was_read
 
@@ -68,7 +67,7 @@ def human36m_sequences(
 
 def join_cameras(
     sequences: Mapping[str, dict[str, Any]], cameras: list[str]
-) -> dict[str, dict[str, Any]]:
+) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
     """Make a sequence of each recording, with its cameras as views.
 
     Args:
@@ -76,22 +75,20 @@ def join_cameras(
         cameras: The cameras, the first view first.
 
     Returns:
-        The entry of each recording by its name.
-
-    Raises:
-        InputError: A recording lacks the video of a camera.
+        The entry of each complete recording by its name, and a missing video of each other one.
     """
-    recordings = {}
+    recordings, missing = {}, {}
     for entry in sequences.values():
         name = f"{entry['subject']} {entry['action']}"
         views = {f"{name} {camera}": camera for camera in cameras}
-        for view, camera in views.items():
-            remedy = "get it, or leave out the action or the camera"
-            problem = f"{name} has no video of camera {camera} in {Path(entry['video']).parent}"
-            check(view in sequences, "human36m.as_views", problem, remedy)
-        # The cameras were synchronised.
-        recordings[name] = {"views": list(views), "offset": 0}
-    return recordings
+        if absent := [camera for view, camera in views.items() if view not in sequences]:
+            missing[name] = str(
+                Path(entry["video"]).with_suffix("").with_suffix(f".{absent[0]}.mp4")
+            )
+        else:
+            # The cameras were synchronised.
+            recordings[name] = {"views": list(views), "offset": 0}
+    return recordings, missing
 
 
 def _list_estimates(human36m: Mapping[str, Any], subject: str, video: Path) -> dict[str, Any]:

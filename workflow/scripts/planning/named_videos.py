@@ -47,8 +47,7 @@ def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
             return {**config, "sequences": readers[source](path)}
     if isinstance(views := config.get("views"), list | tuple) and len(views) > 1:
         paths = [str(Path(str(view)).expanduser()) for view in views]
-        name = "+".join(map(sequence_name, name_views(paths)))
-        return {**config, "sequences": {name: {"views": paths}}}
+        return {**config, "sequences": {_join_names(paths): {"views": paths}}}
     return dict(config)
 
 
@@ -66,6 +65,11 @@ def sequence_name(video: str) -> str:
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
     # The table has a row `mean`.
     return f"video {name}".rstrip() if name in ("", "mean") else name
+
+
+def _join_names(views: list[str]) -> str:
+    """Name a sequence after its views."""
+    return "+".join(map(sequence_name, name_views(views)))
 
 
 def _sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
@@ -105,16 +109,18 @@ def _sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:
         rows = csv.DictReader(file, dialect="excel-tab")
         remedy = "save it as text in UTF-8, with tabs between the columns"
-        check("video" in (rows.fieldnames or ()), table, "no column video", remedy)
+        check({"video", "views"} & set(rows.fieldnames or ()), table, "no column video", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
             check(None not in row, where, "more cells than the first line has columns")
             cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
             if not cells:
                 continue
-            name = cells.pop("sequence", "") or sequence_name(cells.get("video", ""))
+            views = [view.strip(" \"'") for view in cells.pop("views", "").strip("[]").split(",")]
+            own_name = _join_names(views) if any(views) else sequence_name(cells.get("video", ""))
+            name = cells.pop("sequence", "") or own_name
             check(name not in sequences, where, f"a second sequence {name!r}", "rename one")
-            sequences[name] = {}
+            sequences[name] = {"views": views} if any(views) else {}
             for column, cell in cells.items():
                 update_config(sequences[name], _nested(column, cell))
     check(bool(sequences), table, "a table without sequences")

@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from flowpose.errors import check
+from flowpose.errors import InputError, check
 from flowpose.io.video.file_names import name_views
 from flowpose.settings import ViewSettings, merge, reset_for_further_view
 from planning.configuration import Config
@@ -28,7 +28,7 @@ def expand_views(config: Config, sequences: Entries) -> tuple[Entries, set[str]]
 
     Returns:
         All sequences, and the names of the new ones. A sequence with views has the keys of its
-        first view, the names of its views, their offsets and their calibration.
+        first view, and `views` (their sequences), `names`, `offset` and `calibration`.
 
     Raises:
         InputError: Views have the same name, or keys have no effect or do not fit the views.
@@ -45,6 +45,7 @@ def expand_views(config: Config, sequences: Entries) -> tuple[Entries, set[str]]
         own = {key: entry[key] for key in _OWN_KEYS if key in entry}
         own["offset"] = known.list_offsets(len(views), f"{prefix}offset")
         own |= {"views": list(views), "calibration": known.calibration}
+        own["names"] = _name_in_results(views)
         expanded |= views | {name: next(iter(views.values())) | own}
     return expanded, expanded.keys() - sequences.keys()
 
@@ -55,7 +56,9 @@ def _list_views(config: Config, sequences: Entries, name: str, prefix: str) -> E
     items = entry["views"]
     for item in items:
         check(not sequences.get(item, {}).get("views"), where, f"{item} has views itself")
-    names = name_views([sequences[item]["video"] if item in sequences else item for item in items])
+    check(len(set(items)) == len(items), where, "a view is listed twice")
+    paths = [item for item in items if item not in sequences]
+    names = dict(zip(paths, name_views(paths), strict=True))
     inherited = {key: value for key, value in entry.items() if key not in _VIEW_KEYS}
     of_first = inherited.keys() - _OWN_KEYS
     if items[0] in sequences and of_first:
@@ -65,12 +68,12 @@ def _list_views(config: Config, sequences: Entries, name: str, prefix: str) -> E
     further = {key: value for key, value in inherited.items() if key not in _TRUTH_KEYS}
     further = merge(further, reset_for_further_view(config.settings_for(entry).crop))
     views = {}
-    for n, (item, view_name) in enumerate(zip(items, names, strict=True)):
+    for n, item in enumerate(items):
         if item in sequences:
             views[item] = sequences[item]
             continue
         # The views of the command line share their results with those of `video`.
-        own_name = sequence_name(view_name if config.views else f"{name} {view_name}")
+        own_name = sequence_name(names[item] if config.views else f"{name} {names[item]}")
         is_new = own_name not in sequences and own_name not in views
         check(
             is_new, where, f"{item} would have the name of the sequence {own_name!r}", "rename it"
@@ -79,12 +82,21 @@ def _list_views(config: Config, sequences: Entries, name: str, prefix: str) -> E
     return views
 
 
-def check_calibration(path: str, videos: Sequence[str]) -> None:
+def _name_in_results(views: Entries) -> list[str]:
+    """Name views after their videos, as calibrations do, or else after their sequences."""
+    try:
+        return name_views([entry["video"] for entry in views.values()])
+    except InputError:
+        # Such as two crops of one video.
+        return list(views)
+
+
+def check_calibration(path: str, names: Sequence[str]) -> None:
     """Check that a calibration has a camera for each video.
 
     Args:
         path: The TOML file. If a rule has yet to make or fetch it, only the job checks it.
-        videos: The videos of the views.
+        names: The names of the views.
 
     Raises:
         InputError: The file is malformed, or a video has no camera.
@@ -94,4 +106,4 @@ def check_calibration(path: str, videos: Sequence[str]) -> None:
         from flowpose.io.calibration_file import read_calibration
 
         if Path(path).exists():
-            read_calibration(path, name_views(videos))
+            read_calibration(path, names)
