@@ -1,6 +1,6 @@
 """A small synthetic data set in the formats of Human3.6M, to test and to measure.
 
-    python tests/helpers/mini_human36m.py
+    PYTHONPATH=workflow/scripts python tests/helpers/mini_human36m.py
     snakemake --cores 2 ablation --configfile data/mini-human36m/config.yaml config/ablation.yaml
 
 The folder data/mini-human36m gets videos, labels, and estimates of METRO and DCPose for the
@@ -18,6 +18,7 @@ are the ground truth with noise. The files are the same in every run.
 import zlib
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,8 @@ import mini_human36m_render as render
 import numpy as np
 import yaml
 from jaxtyping import Float
+
+from flowpose.datasets.h36m_cameras import H36mCamera
 
 FOLDER = Path("data", "mini-human36m")
 CAMERA, OTHER_CAMERA = "60457274", "54138969"
@@ -54,6 +57,7 @@ class Recording:
         motion: how the person moves.
         device: device from which METRO's tensors are saved.
         amiss: irregularity of its estimates; empty if there is none.
+        camera: the camera that films it.
     """
 
     subject: str
@@ -61,11 +65,12 @@ class Recording:
     motion: body.Motion
     device: str = "cpu"
     amiss: str = ""
+    camera: str = CAMERA
 
     @property
     def name(self) -> str:
         """Name of the recording's video."""
-        return f"{self.action}.{CAMERA}"
+        return f"{self.action}.{self.camera}"
 
 
 @dataclass(frozen=True)
@@ -85,7 +90,7 @@ class Truth:
     @classmethod
     def of(cls, recording: Recording, n_frames: int) -> "Truth":
         """Compute the joints in every frame of a recording."""
-        camera = body.CAMERAS[recording.subject]
+        camera = _camera(recording.subject, recording.camera)
         world = recording.motion.joints_world(n_frames)
         points = camera.to_camera(world)
         return cls(world, points, camera.to_pixels(points))
@@ -131,9 +136,9 @@ def write_data_set(
     folder, errors = Path(folder), {}
     for subject in dict.fromkeys(recording.subject for recording in recordings):
         _make_folders(folder, subject)
-        doll = _doll(subject)
         for recording in recordings:
             if recording.subject == subject:
+                doll = _doll(subject, recording.camera)
                 errors[recording] = _write(folder, recording, n_frames, doll)
     return errors
 
@@ -157,8 +162,17 @@ def _videos(folder: Path, subject: str) -> Path:
     return folder / "data" / "h36m" / subject / "Videos"
 
 
-def _doll(subject: str) -> render.Doll:
-    return render.Doll(body.CAMERAS[subject], np.random.default_rng(_seed(subject)))
+def _camera(subject: str, name: str) -> body.Camera:
+    """The paper's camera, or another one in its true place but with the same lens."""
+    if name == CAMERA:
+        return body.CAMERAS[subject]
+    true = H36mCamera(subject, name)
+    return body.Camera(tuple(true.orientation.tolist()), tuple(true.position.tolist()))
+
+
+@cache
+def _doll(subject: str, camera: str = CAMERA) -> render.Doll:
+    return render.Doll(_camera(subject, camera), np.random.default_rng(_seed(subject)))
 
 
 def _seed(name: str) -> int:

@@ -41,12 +41,25 @@ def demo(tmp_path_factory, downloads, shared_folder):
         clip = flowpose.estimate_pose(video, frames=FRAMES)
         flows = flowpose.estimate_flow(clip)
         names = {"flowpose": flowpose, "video": video, "weights": folder / "raft.pth"}
+        names["other_video"] = downloads(CLIP.replace("cam01", "cam04"))
         yield names | {"clip": clip, "flows": flows, "pose": flowpose.refine_pose(clip, flows)}
 
 
 def test_the_examples_run(demo):
     result = doctest.testmod(api, extraglobs=demo, optionflags=doctest.ELLIPSIS)
     assert result.attempted and not result.failed
+
+
+@pytest.mark.parametrize(
+    ("videos", "message"),
+    [
+        ("a.mp4", "expected a list of two or more"),
+        ([__file__, "b.mp4"], "b.mp4: no such file"),
+    ],
+)
+def test_process_views_checks_all_videos_first(videos, message):
+    with pytest.raises(flowpose.InputError, match=message):
+        flowpose.process_views(videos)
 
 
 def assert_same(result, folder: Path, cycle: int) -> None:

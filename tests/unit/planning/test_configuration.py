@@ -132,11 +132,20 @@ def test_all_errors_of_sequences_are_named(config):
         1: {"video": "a.mp4"},
         "mean": {"video": "a.mp4"},
         "a/b": {"video": "a.mp4"},
+        "run": {"height": 1.7},
         "walk": {"vidoe": 1, "height": 172, "true_flow": {"mask": "masks"}},
     }
     assert [line.partition(": ")[0].removeprefix("sequences.") for line in problems(config)] == [
-        *("1", "a/b", "mean", "walk.height", "walk.true_flow.folder", "walk.true_flow.mask"),
-        *("walk.video", "walk.vidoe"),
+        *(
+            "1",
+            "a/b",
+            "mean",
+            "run.video",
+            "walk.height",
+            "walk.true_flow.folder",
+            "walk.true_flow.mask",
+        ),
+        "walk.vidoe",
     ]
 
 
@@ -195,7 +204,7 @@ def test_datasets_that_cannot_be_folders_are_refused(config, name):
 
 @pytest.mark.parametrize("others", [{"human36m": {}}, {"video": "a.mp4"}])
 def test_only_one_thing_says_what_to_work_on(config, others):
-    (other,), sources = others, "video, videos, sequences, human36m, threedpw"
+    (other,), sources = others, "video, videos, views, sequences, human36m, threedpw"
     both = "sequences and human36m" if other == "human36m" else f"{other} and sequences"
     assert problems(config | others) == [f"{both}: only one of {sources} may be set"]
     del config["sequences"]

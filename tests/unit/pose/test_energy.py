@@ -6,7 +6,7 @@ from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.refinement.energy import Observations, PoseEnergy
+from flowpose.pose.refinement.energy import CameraView, Observations, PoseEnergy
 from flowpose.pose.refinement.solver import _compute_step
 from flowpose.settings import EnergySettings
 
@@ -16,8 +16,8 @@ TIME = np.array([0, 0.1, 0.14, 0.3])
 TERMS = ("prior", "keypoints", "flow", "bones", "contact", "acceleration", "rotation")
 
 
-@pytest.fixture
-def energy(rng, body):
+@pytest.fixture(params=[1, 2], ids=["one camera", "two cameras"])
+def energy(request, rng, body):
     """An energy in which nothing fits, so that some residuals of each term are beyond 1."""
     camera = PinholeCamera(rng.uniform(300, 320, (T, 2)), rng.uniform(90, 110, (T, 2)))
     joints = body + 0.1 * rng.normal(size=(T, 14, 3))
@@ -32,7 +32,10 @@ def energy(rng, body):
         rng.uniform(0, 1, (T - 1, 14)),
         rng.uniform(0, 1, (T - 1, 2)),
     )
-    return PoseEnergy(joints, root, observations, camera, rng.uniform(0.3, 1, (T, 14)), CONFIG)
+    weights, extrinsics = rng.uniform(0.3, 1, (T, 14)), np.eye(4)
+    extrinsics[:3] = np.c_[Rotation.from_rotvec([0.1, 1.2, 0]).as_matrix(), [-2.5, 0, 3]]
+    further = [CameraView(observations, camera, extrinsics)] * (request.param - 1)
+    return PoseEnergy(joints, root, observations, camera, weights, CONFIG, further)
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
 from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import solver
-from flowpose.pose.refinement.initialisation import _equalise_bone_lengths, compute_height_scale
+from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths
 from flowpose.pose.refinement.smoothing import FILTERS
 from flowpose.settings import EnergySettings
 from flowpose.types.pose import Keypoints
@@ -128,7 +128,7 @@ def test_limbs_that_shrink_for_a_while_get_their_length_back(body):
     body[[5, 4, 3, 9, 10, 11]] = body[[0, 1, 2, 8, 7, 6]] * [-1, 1, 1]
     joints = np.tile(body, (5, 1, 1))
     joints[:2, :6] *= 0.8
-    equalised = _equalise_bone_lengths(joints, np.ones(5, bool))
+    equalised = equalise_bone_lengths(joints, np.ones(5, bool))
     np.testing.assert_allclose(equalised, np.tile(body, (5, 1, 1)), atol=1e-12)
 
 
@@ -546,7 +546,7 @@ def test_the_network_and_the_regressor_can_be_left_out_or_stay_near_a_right_pose
     unlifted = walk.estimate(needs_lifting=True)
     regressed = walk.refined(
         walk.estimate(
-            lambda joints: _equalise_bone_lengths(regress_joint_centres(joints), np.ones(T, bool))
+            lambda joints: equalise_bone_lengths(regress_joint_centres(joints), np.ones(T, bool))
         )
     ).pose
     assert distance(walk.refined(unlifted, network=False).pose, regressed) < 0.002
