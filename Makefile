@@ -11,8 +11,8 @@ INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(P
 # One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table paper h36m pose test test-slow test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes gpu-check docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-scenes
+.PHONY: table paper h36m pose test test-slow test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes takes gpu-check docs api-docs lock
+.PHONY: results-demo results-paper results-clips results-scenes results-views
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
@@ -95,6 +95,10 @@ endif
 scenes: .venv/scenes/installed
 	PYTHONPATH=.venv/scenes $(BIN)/python benchmarks/scenes/render.py
 
+# Render motions that three cameras film to data/takes.
+takes: .venv/scenes/installed
+	PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/scenes/render_takes.py
+
 # Check flowpose on a GPU. DEVICE=cpu tries the checks without one.
 gpu-check: DEVICE = cuda
 gpu-check: .venv/dev
@@ -122,6 +126,14 @@ results-scenes: data/scenes
 	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
+
+results-views: data/takes
+	$(BIN)/snakemake --cores $(CORES) --configfile config/demo_views.yaml
+	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_views.py
+	$(WRITE_TABLES) views
+
+data/takes:
+	$(MAKE) takes
 
 data/scenes:
 	$(MAKE) scenes

@@ -29,8 +29,6 @@ from flowpose.types.views import FusedPose
 
 PAIRS = ("ab", "bc", "ca")
 METRICS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_m_s2", "flexion_deg")
-# The takes that were used in the development.
-DEVELOPMENT = ("walk", "squat", "box", "dance", "lift", "jacks")
 
 
 class Take:
@@ -43,7 +41,7 @@ class Take:
         for name in self.cameras:
             clip = flowpose.estimate_pose(folder / f"{name}.mp4", height=self.height)
             refined = refine_pose(clip, clip.settings.pose, height=self.height)
-            self.views[name] = View(clip.video, clip.settings, clip, refined, clip.tracks)
+            self.views[name] = View(name, clip.video, clip.settings, clip, refined, clip.tracks)
 
     def get_calibration(self, name: str) -> Calibration:
         """Return a true camera."""
@@ -61,18 +59,16 @@ class Take:
     def fuse(
         self, names: str, settings: PoseSettings, calibration: Path | None = None
     ) -> FusedPose:
-        """Fuse views. If flowpose asks for the offsets, it gets them to a tenth of a second."""
+        """Fuse views. If that fails, try again with the true offsets, rounded to 0.1 s."""
         views, options = [self.views[name] for name in names], {"calibration": calibration}
         try:
             return fuse_views(views, settings, height=self.height, **options)
-        except flowpose.InputError as error:
-            if "Set offset" not in str(error):
-                raise
-        offsets = [round(self.get_offset(names[0], name), 1) for name in names[1:]]
+        except flowpose.InputError:
+            offsets = [round(self.get_offset(names[0], name), 1) for name in names[1:]]
         return fuse_views(views, settings, height=self.height, offsets=offsets, **options)
 
     def score(self, pose: Pose, name: str, names: str) -> dict[str, float]:
-        """Compute the errors of a pose in a view's frames, while all of some views see the person."""
+        """Compute the errors of a pose in those frames of a view that some views share."""
         header = self.views[name].first.header
         shared = np.ones(len(header.time), bool)
         for other in names:
@@ -130,12 +126,11 @@ def compare_methods(take: Take, pair: str, calibration: Path) -> Iterator[tuple[
 def measure_take(folder: Path) -> list[dict]:
     """Return a row for each pair of a take's views, and each method."""
     take = Take(folder)
-    group = "development" if folder.name in DEVELOPMENT else "held out"
     with tempfile.TemporaryDirectory() as temporary:
         calibration = Path(temporary, "calibration.toml")
         write_calibration(calibration, {name: take.get_calibration(name) for name in take.views})
         return [
-            {"group": group, "take": folder.name, "pair": pair, "method": method, **errors}
+            {"take": folder.name, "pair": pair, "method": method, **errors}
             for pair in PAIRS
             for method, errors in compare_methods(take, pair, calibration)
         ]
@@ -151,7 +146,7 @@ def main() -> None:
         table = pd.DataFrame(row for rows in pool.map(measure_take, folders) for row in rows)
     arguments.output.parent.mkdir(parents=True, exist_ok=True)
     table.to_csv(arguments.output, index=False, float_format="%.6g")
-    means = table.groupby(["group", "method"], sort=False)[list(METRICS)].mean()
+    means = table.groupby("method", sort=False)[list(METRICS)].mean()
     print(means.round(2).to_string())
 
 

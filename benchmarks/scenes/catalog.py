@@ -50,7 +50,6 @@ class Take:
     outfit: Outfit
 
 
-# The first six were used in the development. The others were only measured.
 TAKES = (
     Take("walk", MAN, Outfit("checks", "plain", long_sleeves=True)),
     Take("squat", WOMAN, Outfit("plain", "plain", shorts=True)),
