@@ -10,7 +10,7 @@ from jaxtyping import Float
 from flowpose._utils.batches import in_batches
 from flowpose.arrays import JointMask, Points2D, Points3D, Size, Transform
 from flowpose.geometry.camera import MIN_DEPTH_M, get_focal_length, get_principal_point
-from flowpose.geometry.frames import VideoInfo
+from flowpose.geometry.frames import VideoInfo, is_in_image
 from flowpose.geometry.vectors import is_finite, mask_points, norm, transform_points
 
 # OpenCV's default of five iterations leaves errors of several px in the corners of a wide lens.
@@ -87,7 +87,7 @@ class Calibration:
             The mask, shape (T, J).
         """
         pixels, depth = self.project(points), transform_points(points, self.extrinsics)[..., 2]
-        return ((pixels >= -0.5) & (pixels <= np.array(self.size) - 0.5)).all(-1) & (depth > 0)
+        return is_in_image(pixels, self.size) & (depth > 0)
 
     def unproject(self, pixels: Points2D) -> Points2D:
         """Convert pixels to normalized image coordinates, without the distortion.

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import cv2
 import numpy as np
-from jaxtyping import Float, Int
+from jaxtyping import Bool, Float, Int
 
 from flowpose.arrays import Box, Frame, Pixels, RgbImage, Size, Times, VideoTimes
 
@@ -265,6 +265,19 @@ def frame_rate(times: Times) -> float:
     """
     duration = float(times[-1] - times[0]) if len(times) else 0
     return (len(times) - 1) / duration if duration else 0.0
+
+
+def is_in_image(points: Pixels, size: Size) -> Bool[np.ndarray, "*n"]:
+    """Tell which points are inside an image.
+
+    Args:
+        points: Positions in px, shape (..., 2).
+        size: Width and height of the image, px.
+
+    Returns:
+        The mask, shape (...). It is false for NaN.
+    """
+    return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))
 
 
 def warp_affine(image: RgbImage, to_image: Float[np.ndarray, "2 3"], size: Size) -> Frame:

@@ -1,7 +1,6 @@
 """The calibration files of Anipose and Pose2Sim: TOML, with a table for each camera."""
 
 import json
-import re
 import tomllib
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
@@ -14,12 +13,11 @@ import numpy as np
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.calibration import Calibration
+from flowpose.geometry.skeletons import WORD_PATTERN
 from flowpose.io.atomic import write_text
 
 # The numbers of coefficients that OpenCV's two models of a lens take.
 _DISTORTION_LENGTHS = {False: (4, 5, 8, 12, 14), True: (4,)}
-# Splits a name into words and numbers: "trial_camA02" into "trial", "cam", "A" and "02".
-_WORD_PATTERN = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![a-z])|\d+")
 
 
 def read_calibration(path: File, videos: Sequence[str]) -> list[Calibration]:
@@ -98,7 +96,7 @@ def _find_camera(names: Mapping[str, str], video: str, path: File) -> str:
 
 def _split_name(name: str) -> list[str]:
     """Split a name into words in lower case, and numbers without leading zeros."""
-    return [word.lstrip("0").lower() or "0" for word in _WORD_PATTERN.findall(name)]
+    return [word.lstrip("0").lower() or "0" for word in WORD_PATTERN.findall(name)]
 
 
 def _find_id(words: list[str]) -> str | None:

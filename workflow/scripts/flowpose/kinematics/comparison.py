@@ -20,7 +20,7 @@ from flowpose.arrays import (
 from flowpose.errors import check
 from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.frames import FramesHeader, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skeleton
 from flowpose.geometry.vectors import is_finite, mask_points, transform_points
@@ -272,9 +272,8 @@ def _find_joints_in_images(
     pose: VideoPose, header: FramesHeader, views: Sequence[FittedView]
 ) -> JointMask:
     """Return which joints are inside the video's images, or inside those of a further view."""
-    size = np.array(header.video.size)
-    inside = ((pose.joints_2d >= -0.5) & (pose.joints_2d <= size - 0.5)).all(-1)
+    inside = is_in_image(pose.joints_2d, header.video.size)
     for view in views[1:]:
         is_filming = (header.time >= view.start) & (header.time <= view.end)
         inside |= is_filming[:, None] & view.calibration.is_in_image(pose.joints_3d)
-    return np.asarray(inside)
+    return inside

@@ -10,7 +10,7 @@ import numpy as np
 from jaxtyping import Bool
 
 from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage, Size, Times
-from flowpose.geometry.frames import CropTransform, VideoInfo
+from flowpose.geometry.frames import CropTransform, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
 from flowpose.io.video.decoding import probe_video
@@ -79,7 +79,7 @@ def write_overlay(
         visible = resample_linear(visible.astype(float), header.time, time) >= 0.5
     max_side = round(_MAX_SIDE_PX / (1 + len(further_videos)) ** _SHRINKING_EXPONENT)
     # A joint may be visible in another view only.
-    in_image = (np.abs(joints - (np.array(info.size) - 1) / 2) <= np.array(info.size) / 2).all(-1)
+    in_image = is_in_image(joints, info.size)
     images = _draw_frames(video, info, frames, joints, visible & in_image, max_side)
     if further_videos:
         views = zip(further_videos, pose.views[1:], strict=True)

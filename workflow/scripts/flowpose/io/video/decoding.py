@@ -141,7 +141,7 @@ class Video:
         if not is_progressive_mp4 or self._stream.codec_context.name not in ("h264", "hevc"):
             return False
         n_packets = 0
-        with suppress(av.error.FFmpegError), _open_container(self._path) as container:
+        with suppress(av.error.FFmpegError), open_container(self._path) as container:
             for packet in container.demux(video=0):
                 if packet.pts is not None and packet.size and not packet.is_corrupt:
                     n_packets += 1
@@ -293,7 +293,7 @@ def open_video(
         return
     check(Path(path).is_file(), path, "no such video")
     try:
-        container = _open_container(path)
+        container = open_container(path)
     except av.error.FFmpegError as error:
         check_readable(path)
         raise InputError(
@@ -303,8 +303,15 @@ def open_video(
         yield Video(path, container, threads, fps)
 
 
-def _open_container(path: File) -> InputContainer:
-    """Return a video file, opened with PyAV."""
+def open_container(path: File) -> InputContainer:
+    """Open a video file with PyAV.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The open file, which the caller must close.
+    """
     # Without `file:`, a name with a colon would be taken for a protocol.
     return av.open(f"file:{path}", metadata_errors="replace")
 

@@ -7,6 +7,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File
+from flowpose.io.video.decoding import open_container
 
 SAMPLE_RATE_HZ = 8000
 
@@ -24,7 +25,7 @@ def read_sound(path: File) -> Float[np.ndarray, "samples"] | None:
         return None
     resampler = av.AudioResampler(format="flt", layout="mono", rate=SAMPLE_RATE_HZ)
     try:
-        with av.open(f"file:{path}", metadata_errors="replace") as container:
+        with open_container(path) as container:
             if not container.streams.audio:
                 return None
             video = container.streams.video[0]
