@@ -20,7 +20,7 @@ from flowpose.pose.multiview.cameras import (
     compute_relative_pose,
     fit_to_video,
 )
-from flowpose.pose.multiview.fusion import fuse_poses
+from flowpose.pose.multiview.fusion import Fusion, fuse_poses
 from flowpose.pose.multiview.matching import align_views, match_view
 from flowpose.pose.multiview.results import describe_view, make_refined_pose
 from flowpose.pose.multiview.synchronisation import MIN_OVERLAP_S, correlate_sounds
@@ -109,20 +109,15 @@ def fuse_views(
         poses.append(people[person])
         starts.append(start)
         sources.append(source)
-    height = height or next(filter(None, (view.settings.height for view in views)), None)
-    guessed_height = float(np.mean([pose.height for pose in poses]))
 
     # 2. Adjust all cameras together, and outvote the views that swap left and right.
-    poses, alignments, swaps = align_views([pose.scale_to(first) for pose in poses], starts)
-    aligned = [each.apply(pose, first.time) for each, pose in zip(alignments, poses, strict=True)]
+    fixed, alignments, swaps = align_views([pose.scale_to(first) for pose in poses], starts)
+    aligned = [each.apply(pose, first.time) for each, pose in zip(alignments, fixed, strict=True)]
 
     # 3. Minimise the energy, with the keypoints and the flow of every camera.
     fusion = fuse_poses(aligned, settings, progress)
-    if calibration:
-        check_unit(fusion.height, height, guessed_height, calibration)
-        height = None if np.isnan(fusion.height) else fusion.height
-    else:
-        fusion = fusion.scale_to(height or guessed_height)
+    height = height or next(filter(None, (view.settings.height for view in views)), None)
+    fusion, height = _settle_size(fusion, height, poses, calibration)
 
     fitted = tuple(
         describe_view(fusion, n, view.name, alignments[n].offset, sources[n], swaps[n])
@@ -132,6 +127,17 @@ def fuse_views(
         _log.warning("%s", warning)
     refined = make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0], height)
     return FusedPose(refined, fitted)
+
+
+def _settle_size(
+    fusion: Fusion, height: float | None, poses: Sequence[ViewPose], calibration: File | None
+) -> tuple[Fusion, float | None]:
+    """Return the fusion in its final size, and the person's height if it is not a guess."""
+    guessed = float(np.mean([pose.height for pose in poses]))
+    if calibration is None:
+        return fusion.scale_to(height or guessed), height
+    check_unit(fusion.height, height, guessed, calibration)
+    return fusion, None if np.isnan(fusion.height) else fusion.height
 
 
 def _read_cameras(views: Sequence[View], calibration: File | None) -> Sequence[Calibration | None]:

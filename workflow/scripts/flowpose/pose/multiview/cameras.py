@@ -107,10 +107,10 @@ def check_unit(measured: float, given: float | None, guessed: float, calibration
     """
     factor = _MAX_HEIGHT_FACTOR if given else _MAX_GUESSED_HEIGHT_FACTOR
     is_wrong = abs(np.log(measured / (given or guessed))) > np.log(factor)
-    problem = f"with it, the person is {measured:.2f} m tall" + (
-        f", and not {given} m" if given else ""
-    )
-    remedy = "its translations have to be in m, cm or mm" + (
-        "" if given else "; if they are, set height"
-    )
+    problem = f"with it, the person is {measured:.2f} m tall"
+    remedy = "its translations have to be in m, cm or mm"
+    if given:
+        problem += f", and not {given} m"
+    else:
+        remedy += "; if they are, set height"
     check(not is_wrong, calibration, problem, remedy)

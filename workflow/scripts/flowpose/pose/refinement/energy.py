@@ -96,6 +96,7 @@ _Accelerations = Float[np.ndarray, "T-2 45"]
 # `_BONE_MATRIX @ joints` are the vectors of the 15 bones: each row is 1 and -1 at a bone's ends.
 _BONE_MATRIX = np.array([np.eye(_N_JOINTS)[a] - np.eye(_N_JOINTS)[b] for a, b in LENGTH_BONES])
 _TRUNK_BONES = METRO_14.bones("r_hip r_shoulder", "l_hip l_shoulder")
+_IS_TRUNK = [bone in _TRUNK_BONES for bone in LENGTH_BONES]
 
 # Where the features of a frame are in their vector. The variables come first.
 _JOINTS = slice(0, 3 * _N_JOINTS)
@@ -267,12 +268,7 @@ class PoseEnergy:
             strict=True,
         )
         contact_sigma = _compute_contact_sigma(observations, config)
-        bone_sigma = np.array(
-            [
-                config.sigma_trunk_m if bone in _TRUNK_BONES else config.sigma_bone_m
-                for bone in LENGTH_BONES
-            ]
-        )
+        bone_sigma = np.where(_IS_TRUNK, config.sigma_trunk_m, config.sigma_bone_m)
         self._second_derivative = _build_second_derivative(inv_dt)
         self._expected_acceleration = _compute_expected_acceleration(
             self.initial_variables,
