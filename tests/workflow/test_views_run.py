@@ -97,12 +97,15 @@ def test_a_run_does_not_replace_its_own_calibration(project):
 
 
 def test_the_views_keep_their_own_poses_if_they_do_not_fit(project):
-    before = (project.folder / "results/video/cam04/pose.csv").read_bytes()
+    own = project.folder / "results/video/cam04/pose.csv"
+    before = own.read_bytes()
+    # The run that fails has to write it again.
+    own.unlink()
     keys = ["views=[cam04.mp4, cam01.mp4]", CONFIG[2], "offset=1.5"]
     run = project.snakemake("--config", *keys, target="all")
     assert not run.ok
     assert "cam04.mp4 and cam01.mp4: with the offset 1.5 s, they share less than 1 s" in run.text
-    assert (project.folder / "results/video/cam04/pose.csv").read_bytes() == before
+    assert own.read_bytes() == before
 
 
 def test_two_views_of_the_demo_are_better_than_either(tmp_path, downloads, shared_folder):

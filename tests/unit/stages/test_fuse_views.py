@@ -1,6 +1,6 @@
 """Several views of motion capture, with simulated errors."""
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import numpy as np
 import pytest
@@ -111,8 +111,7 @@ def test_the_file_keeps_the_pose_and_the_views(fused, tmp_path, provenance):
     np.testing.assert_array_equal(pose.joints_camera, fused.refined.pose.joints_camera)
     for read, written in zip(read_views(tmp_path / "fused.h5"), fused.views, strict=True):
         assert replace(read, calibration=written.calibration) == written
-        np.testing.assert_equal(vars(read.calibration)["matrix"], written.calibration.matrix)
-        np.testing.assert_equal(read.calibration.extrinsics, written.calibration.extrinsics)
+        np.testing.assert_equal(asdict(read.calibration), asdict(written.calibration))
 
 
 def test_a_third_view_helps(views, fused):
