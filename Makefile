@@ -2,9 +2,12 @@
 # Comments below explain the other targets.
 
 PYTHON ?= python3
-DEVICE ?= cpu
+# cpu or cuda. Without it, the config decides.
+DEVICE ?=
 CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
+SNAKEMAKE = $(BIN)/snakemake --cores $(CORES)
+CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
 PIP := $(BIN)/python -m pip install --disable-pip-version-check
 # uv takes half of pip's time.
 INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(PIP)) --require-hashes
@@ -16,17 +19,16 @@ PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadsco
 .DELETE_ON_ERROR:
 
 table: .venv/workflow
-	$(BIN)/snakemake --cores $(CORES) results/table.csv
+	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG)
 
-# The paper's method and ours on a part of the demo, side by side in results/all_runs.md.
+# The paper's exact finetuning against the fast one, in results/demo-paper/ablation.md.
 paper: .venv/workflow
-	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/demo_paper.yaml
-	$(BIN)/snakemake --cores $(CORES) all_runs --configfile config/demo_paper.yaml --config dataset=demo-ours mode=default
+	$(SNAKEMAKE) ablation --configfile config/demo_paper.yaml $(CONFIG)
 
-# The same on Human3.6M. README.md lists the licensed files that it needs.
+# Both methods on Human3.6M, in results/all_runs.md. README.md lists the licensed files that it needs.
 h36m: .venv/workflow
-	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/h36m.yaml
-	$(BIN)/snakemake --cores $(CORES) all_runs --configfile config/h36m.yaml config/h36m_ours.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/h36m.yaml $(CONFIG)
+	$(SNAKEMAKE) all_runs --configfile config/h36m.yaml config/h36m_ours.yaml $(CONFIG)
 
 # Install only what the pose of your own videos needs: a tenth of the download, without PyTorch.
 pose: .venv/pose
@@ -80,7 +82,8 @@ golden: .venv/workflow
 faults: .venv/dev
 	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
 
-# Compare speeds with the authors' code. BASELINE=<commit> compares the demo, VIDEO=<file> or SCENES="walk run" with
+# Compare the fast finetuning with the exact one, and other speeds with the authors' code.
+# BASELINE=<commit> compares the demo, VIDEO=<file> or SCENES="walk run" with
 # that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
 BASELINE_PRECISION ?= auto
 bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES),data/scenes)
@@ -88,7 +91,7 @@ ifdef BASELINE
 	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
 	  --baseline-precision $(BASELINE_PRECISION)
 else
-	$(BIN)/python benchmarks/bench.py --device $(DEVICE)
+	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
 endif
 
 # Render the scenes of config/scenes.yaml to data/scenes.
@@ -118,17 +121,17 @@ results-paper: paper
 	$(WRITE_TABLES) paper
 
 results-clips: .venv/pose
-	$(BIN)/snakemake --cores $(CORES) results/table.csv ablation --configfile config/evidence.yaml
+	$(SNAKEMAKE) results/table.csv ablation --configfile config/evidence.yaml
 	$(WRITE_TABLES) clips
 
 results-scenes: data/scenes
-	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml --config "finetuning={steps: 200}"
-	$(BIN)/snakemake --cores $(CORES) results/table.csv --configfile config/scenes.yaml \
+	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml --config "flow={adaptation: finetune}"
+	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes
 
 results-views: data/takes
-	$(BIN)/snakemake --cores $(CORES) --configfile config/demo_views.yaml
+	$(SNAKEMAKE) --configfile config/demo_views.yaml
 	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_views.py
 	$(WRITE_TABLES) views
 

@@ -1,5 +1,6 @@
-"""Compare the speed of flowpose with that of the authors' code. Writes results/bench.csv.
+"""Compare the fast finetuning with the exact one, and flowpose with the authors' code.
 
+This writes results/bench.csv.
 The code that stands for the authors' is in reference_flow.py and reference_pose.py. Both run
 alternately in one process, so that changes in the speed of the machine affect both. The table has
 the medians.
@@ -20,8 +21,9 @@ import numpy as np
 import torch
 
 ROOT = Path(__file__).parents[1]
-sys.path.insert(0, str(ROOT / "workflow" / "scripts"))
+sys.path[:0] = [str(ROOT / "workflow" / "scripts"), str(ROOT / "tests" / "helpers")]
 
+from bench_finetuning import finetuning_rows  # noqa: E402
 from bench_flow import flow_rows  # noqa: E402
 from measure import make_row, time_alternately, write_rows  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
@@ -93,6 +95,7 @@ def time_pose_step(n_frames: int) -> dict[str, object]:
 def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]:
     """Yield the rows of the table that the command line asks for."""
     torch.set_num_threads(1)
+    yield from finetuning_rows()
     yield from map(time_pose_step, arguments.frames)
     torch.set_num_threads(len(os.sched_getaffinity(0)))
     for side in arguments.sides:
@@ -103,8 +106,8 @@ def main() -> None:
     """Run the benchmarks, and print and write their table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
-    parser.add_argument("--frames", type=int, nargs="+", default=[50, 1000], help="of the pose")
-    parser.add_argument("--sides", type=int, nargs="+", default=[256, 512], help="of the flow, px")
+    parser.add_argument("--frames", type=int, nargs="*", default=[50, 1000], help="of the pose")
+    parser.add_argument("--sides", type=int, nargs="*", default=[256, 512], help="of the flow, px")
     arguments = parser.parse_args()
     rows = []
     for row in run_benchmarks(arguments):

@@ -7,16 +7,15 @@ from unittest.mock import patch
 import cv2
 import numpy as np
 import torch
+from exact_raft import finetune_toward
 from measure import make_row, time_alternately
 from reference_flow import UPDATES, estimate_pair_by_pair, finetune_step_by_step
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
-from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.weights import LoadedRaft, move_raft
-from flowpose.paper.adapt import finetune_toward
 from flowpose.stages.compile_raft import compile_raft
 from flowpose.stages.estimate_flow import estimate_flow
 
@@ -30,7 +29,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
     for precision in sorted({"exact", resolve_precision(device, "auto")}):
         flow_s, authors_flow_s = time_alternately(
             partial(run_inference, make_model(precision, device), frames, precision),
-            partial(call_with_torch_defaults, estimate_pair_by_pair, authors_model, frames[:2]),
+            partial(estimate_pair_by_pair, authors_model, frames[:2]),
         )
         yield make_row(
             f"flow of a pair, {side}x{side}, {precision}", flow_s / N_PAIRS, "s", authors_flow_s
@@ -39,7 +38,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
         int8 = OpenVinoEstimator(parts, UPDATES, torch.get_num_threads())
         flow_s, authors_flow_s = time_alternately(
             lambda: list(estimate_flow(frames, int8, range(N_PAIRS))),
-            partial(call_with_torch_defaults, estimate_pair_by_pair, authors_model, frames[:2]),
+            partial(estimate_pair_by_pair, authors_model, frames[:2]),
         )
         yield make_row(
             f"flow of a pair, {side}x{side}, int8", flow_s / N_PAIRS, "s", authors_flow_s
@@ -49,7 +48,6 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
         partial(train_step, model, frames, recompute=False),
         partial(train_step, model, frames, recompute=True),
         partial(
-            call_with_torch_defaults,
             finetune_step_by_step,
             authors_model,
             frames[:2],
@@ -64,28 +62,20 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     """Estimate the flows as the default method does, px."""
-    configure_torch(torch.get_num_threads(), fast=precision == "fast")
-    estimator = TorchEstimator(LoadedRaft(model, UPDATES, precision), torch.get_num_threads())
-    flows = estimate_flow(frames, estimator, range(len(frames) - 1))
-    return np.stack([flow for flow, _ in flows])
+    with configure_torch(torch.get_num_threads(), fast=precision == "fast"):
+        estimator = TorchEstimator(LoadedRaft(model, UPDATES, precision), torch.get_num_threads())
+        flows = estimate_flow(frames, estimator, range(len(frames) - 1))
+        return np.stack([flow for flow, _ in flows])
 
 
 def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
-    """Take one step as `mode: paper` does, toward a flow of zeros. Returns the loss."""
-    configure_torch(torch.get_num_threads())
-    with patch("flowpose.paper.adapt.should_recompute", return_value=recompute):
-        target = zero_flows(frames).__getitem__
-        return finetune_toward(
-            model, frames[:2], target, TrainingOptions(), epochs=1, updates=UPDATES
-        ).item()
-
-
-def call_with_torch_defaults(function, *arguments) -> None:
-    """Call a function with the default settings of PyTorch."""
-    torch.backends.cudnn.deterministic = False
-    torch.backends.cudnn.allow_tf32 = True
-    torch.backends.cuda.matmul.allow_tf32 = False
-    function(*arguments)
+    """Take one step of the exact finetuning, toward a flow of zeros. Returns the loss."""
+    with (
+        configure_torch(torch.get_num_threads()),
+        patch("flowpose.flow.raft.training.should_recompute", return_value=recompute),
+    ):
+        targets = zero_flows(frames)
+        return finetune_toward(model, frames[:2], targets, epochs=1, updates=UPDATES).item()
 
 
 def make_model(precision: str, device: torch.device) -> RAFT:

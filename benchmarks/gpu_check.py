@@ -28,7 +28,7 @@ from random_raft import write_random_raft  # noqa: E402
 from toy import CONFIG, TABLE, new_project, write_inputs  # noqa: E402
 
 from flowpose._utils.devices import configure_torch  # noqa: E402
-from flowpose.flow.raft.finetuning import TrainingOptions  # noqa: E402
+from flowpose.flow.checkpoints import TrainingOptions  # noqa: E402
 from flowpose.flow.raft.weights import LoadedRaft  # noqa: E402
 from flowpose.settings import FinetuningSettings  # noqa: E402
 from flowpose.stages.finetune_raft import finetune_raft  # noqa: E402
@@ -55,8 +55,7 @@ def tests(device: torch.device) -> Iterator[Check]:
 
 def golden(device: torch.device) -> Iterator[Check]:
     """`mode: paper` gives the results of the authors' code."""
-    configure_torch(torch.get_num_threads())
-    with tempfile.TemporaryDirectory() as folder:
+    with configure_torch(torch.get_num_threads()), tempfile.TemporaryDirectory() as folder:
         weights = Path(folder, "raft-random.pth")
         write_random_raft(weights)
         rows = check_all(ROOT / "tests" / "golden", weights, device)
@@ -68,11 +67,11 @@ def golden(device: torch.device) -> Iterator[Check]:
 
 
 def finetune(precision: str, side: int, device: torch.device) -> np.ndarray:
-    """RAFT's flow after two steps of flowpose's own finetuning."""
-    configure_torch(torch.get_num_threads(), fast=precision == "fast")
+    """RAFT's flow after two steps of the fast finetuning."""
     model, scene = make_model(precision, device), make_scene(3, (side, side))
-    flows, settings = scene.true_flows, FinetuningSettings(steps=2)
-    finetune_raft(scene.frames, 0 * flows, flows, LoadedRaft(model, 6), settings, TrainingOptions())
+    raft, settings = LoadedRaft(model, 6, precision), FinetuningSettings(epochs=2)
+    with configure_torch(torch.get_num_threads(), fast=precision == "fast"):
+        finetune_raft(scene.frames, scene.true_flows, raft, settings, TrainingOptions())
     return run_inference(model, scene.frames, precision)
 
 
@@ -103,7 +102,7 @@ def workflow(device: torch.device) -> Iterator[Check]:
     """The toy project of the tests has the same errors as on a CPU."""
     percent = 100 * (toy_errors(device.type) / toy_errors("cpu") - 1).abs()
     for cycle, difference in percent.iterrows():
-        # Finetuning amplifies rounding, and takes larger batches on a GPU.
+        # Finetuning amplifies rounding.
         yield at_most(
             f"EPE of cycle {cycle}, difference in %", difference["epe_px"], 1 if cycle else 0.05
         )
@@ -130,7 +129,7 @@ def memory(device: torch.device) -> Iterator[Check]:
     frames = moving_frames((side, side), 3)
     runs = {
         "inference": lambda: run_inference(make_model("exact", device), frames, "exact"),
-        "our finetuning": lambda: finetune("exact", side, device),
+        "the fast finetuning": lambda: finetune("exact", side, device),
         "the paper's step": lambda: train_step(make_model("exact", device), frames, recompute=True),
     }
     for name, run in runs.items():

@@ -13,7 +13,7 @@ ablation:
     <<: *smoothed
     pose: {smooth: savitzky_golay}
   "mode: paper": {mode: paper, flow: {model: raft_large}}
-  no finetuning: {flow: {adaptation: fuse}}
+  finetuned, two cycles: {cycles: 2, flow: {model: raft_large, adaptation: finetune}}
 
   # To save time, the rows that change only the pose keep the first flow, and are compared with this first row.
   flow not adapted: &pose {cycles: 1, flow: {adaptation: none}}

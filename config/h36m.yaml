@@ -5,6 +5,8 @@
 dataset: h36m
 # All of RAFT is finetuned, in 2 cycles of 8 epochs with 20 updates. The pose is refined with the paper's energy.
 mode: paper
+# As in the authors' code. `mode: fast` takes a small part of the time: see docs/paper.md.
+finetuning: {mode: exact, limb_width: 30 px}
 
 human36m:
   folder: data/h36m

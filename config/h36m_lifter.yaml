@@ -5,5 +5,6 @@
 # Cycle 1 of the table is the result. Cycle 0 is the pose of the network that comes with flowpose.
 dataset: h36m-lifter
 mode: default
+finetuning: null
 human36m: {metro: null}
 pose: {network: data/h36m/lifter.npz}

@@ -3,3 +3,4 @@
 # It needs no GPU (docs/benchmarks.md). `make h36m` runs both methods, and puts them into one table.
 dataset: h36m-ours
 mode: default
+finetuning: null

@@ -7,7 +7,8 @@
 dataset: sintel-paper
 mode: paper
 
-paper: {epochs: 50, learning_rate: 0.1, weights: {flow: 300, prior: 400}}
+finetuning: {mode: exact, epochs: 50, limb_width: 6 px}
+paper: {learning_rate: 0.1, weights: {flow: 300, prior: 400}}
 
 sequences:
   alley_2: {estimates: &joints_2d {pose: {format: none}}}

@@ -115,11 +115,12 @@ def describe_metrics() -> str:
 def plan_jobs(mode: str) -> list[tuple[str, list[str], list[str]]]:
     """Ask Snakemake for the jobs of one sequence. Each has its rule, its inputs and its outputs."""
     command = [sys.executable, "-m", "snakemake", "--dry-run", "--snakefile", ROOT / "Snakefile"]
-    command += ["results/table.csv", "--configfile", ROOT / "config/demo_paper.yaml"]
+    command += ["results/table.csv", "--configfile", "one_view.yaml"]
+    config = yaml.safe_load((ROOT / "config/config.yaml").read_text()) | {"mode": mode}
+    del config["sequences"]["cam04"]
     with tempfile.TemporaryDirectory() as folder:
-        plan = subprocess.check_output(
-            [*command, "--config", f"mode={mode}"], cwd=folder, stderr=subprocess.STDOUT, text=True
-        )
+        Path(folder, "one_view.yaml").write_text(yaml.safe_dump(config))
+        plan = subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
     jobs = re.findall(r"^(?:local)?rule (\w+):\n    input: (.*)\n    output: (.*)", plan, re.M)
     return [
         (rule, inputs.split(", "), outputs.replace(" (update)", "").split(", "))

@@ -42,18 +42,22 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
 
 
 def describe_demo() -> Iterator[Part]:
-    """Our method on the demo."""
+    """Both methods on the demo."""
     means = read_table("demo").loc["mean"]
-    rows = {"before (cycle 0)": means.loc[0], "after (cycle 1)": means.loc[1]}
+    paper, ours = (means[means["method"] == name] for name in ("paper (fast)", "ours"))
+    rows = {"first estimate": paper.loc[0]}
+    rows |= {f"the paper's method (fast), cycle {k}": paper.loc[k] for k in (1, 2)}
+    rows |= {"our first estimate": ours.loc[0], "our method": ours.loc[1]}
     yield "README.md", "errors", tabulate_metrics(rows, _MAIN_METRICS)
 
 
 def describe_paper() -> Iterator[Part]:
-    """Both methods on a part of the demo."""
-    paper, ours = (read_table(name).loc["mean"] for name in ("demo-paper", "demo-ours"))
-    rows = {"first estimate": paper.iloc[0], "the paper's method": paper.iloc[-1]}
-    rows |= {"our first estimate": ours.iloc[0], "our method": ours.iloc[-1]}
-    yield "README.md", "errors", tabulate_metrics(rows, [*_MAIN_METRICS, "photometric_error"])
+    """The fast and the exact finetuning on four views."""
+    ablation = pd.read_csv(ROOT / "results/demo-paper/ablation.csv")
+    titles = "first estimate", "fast finetuning", "exact finetuning"
+    rows = {title: row for title, (_, row) in zip(titles, ablation.iterrows(), strict=True)}
+    names = "mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px", "epe_reference", "photometric_error"
+    yield "docs/paper.md", "errors", tabulate_metrics(rows, names)
 
 
 def describe_scenes() -> Iterator[Part]:

@@ -1,4 +1,5 @@
-# Settings for one machine. Every call of snakemake reads them.
+# Settings for one machine. Snakemake reads them unless it gets --workflow-profile.
+# They override those of --profile, so they must have no default-resources.
 __use_yte__: true
 __definitions__:
   - import os
@@ -19,11 +20,6 @@ keep-going: true
 show-failed-logs: false
 # The default scheduler starts a solver whenever a job has ended.
 scheduler: greedy
-# MB of memory that a job needs, unless its rule says otherwise.
-default-resources:
-  mem_mb: 1000
-  # Snakemake's default depends on the size of all inputs, which takes time. No job uses this value.
-  disk_mb: 1000
 # One flow job at a time on the GPU. Without a GPU, flow jobs run in parallel on the cores.
 # All jobs together use at most the memory of this machine.
 resources:

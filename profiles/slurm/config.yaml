@@ -1,4 +1,4 @@
-# Settings for a SLURM cluster, see docs/cluster.md. This profile replaces profiles/default.
+# Settings for a SLURM cluster, see docs/cluster.md.
 executor: slurm
 # Maximum number of jobs that are queued or running, and of cores per job.
 jobs: 100
@@ -21,15 +21,15 @@ set-resources:
     gpu: "1 if input.get('weights') else 0"
     runtime: 60 * attempt
   adapt_flow: *flow
-  finetune_raft: &raft
+  paper_estimate_flow:
     slurm_partition: gpu
     gpu: 1
     runtime: 60 * attempt
-  paper_estimate_flow: *raft
-  paper_finetune_raft:
+  paper_finetune_raft: &finetuning
     slurm_partition: gpu
     gpu: 1
     runtime: 480 * attempt
+  finetune_raft: *finetuning
 
 # All steps before the flows of a sequence are one SLURM job, and all steps after them another one.
 groups:

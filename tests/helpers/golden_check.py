@@ -15,6 +15,7 @@ from pathlib import Path
 
 import numpy as np
 import torch
+from exact_raft import estimate_flow, finetune_toward
 from torch.nn.functional import smooth_l1_loss
 
 sys.path.insert(0, str(Path(__file__).parents[2] / "workflow" / "scripts"))
@@ -45,15 +46,13 @@ from golden_labels import check_labels
 
 from flowpose._utils.devices import configure_torch
 from flowpose.errors import FlowposeError
-from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.weights import _convert_key, load_raft
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.io.readers.paper import DCPOSE_17
-from flowpose.paper.adapt import _sample_bones, finetune_toward
 from flowpose.paper.energy import PaperEnergy, _compute_bone_lengths
-from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.paper.sampling import FlowSampler
+from flowpose.paper.targets import _sample_bones
 from flowpose.settings import PaperWeights
 from flowpose.types.pose import Keypoints, Pose
 
@@ -185,9 +184,7 @@ def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> It
     other = load_raft(weights, "raft_large").to(device)
     trained = next(estimate_flow(other.train(), frames, updates=20))
     yield absolute("train_up_20 (px)", trained, case["train_up_20"], RAFT_PX)
-    loss = finetune_toward(
-        model, frames, lambda _: case["target"], TrainingOptions(), epochs=1, updates=20
-    )
+    loss = finetune_toward(model, frames, [case["target"]], epochs=1, updates=20)
     yield relative("loss", loss[0, 0], case["loss"], LOSS_EARLY)
     yield from compare_parameters(model, case)
     stepped = next(estimate_flow(model, frames, updates=20))
@@ -245,13 +242,13 @@ def main() -> int:
     parser.add_argument("--weights", type=Path, metavar="FILE", help="RAFT, if DIR has none")
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     arguments = parser.parse_args()
-    configure_torch(threads=1)
     print(f"{'quantity':52} {'largest':>9} {'allowed':>9}")
     rows = []
     try:
-        for row in check_all(arguments.folder, arguments.weights, arguments.device):
-            rows.append(row)
-            print(row, flush=True)
+        with configure_torch(threads=1):
+            for row in check_all(arguments.folder, arguments.weights, arguments.device):
+                rows.append(row)
+                print(row, flush=True)
     except FlowposeError as error:
         print(error)
         return 1

@@ -12,7 +12,7 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.metrics.flow import PAPER_N_JOINTS, paper_end_point_errors
 from flowpose.metrics.pose import mpjpe
-from flowpose.paper.adapt import draw_skeleton_target
+from flowpose.paper.targets import draw_skeleton_target
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 # Tolerances. tests/golden/README.md gives the reasons.
@@ -119,7 +119,7 @@ def compare_refined(refined, loss, joints, camera, prefix: str = "") -> Iterator
 def draw_targets(flow: np.ndarray, pixels: np.ndarray) -> np.ndarray:
     """Draw the motion of the joints over each flow."""
     return np.stack(
-        [draw_skeleton_target(field, pixels[t], pixels[t + 1]) for t, field in enumerate(flow)]
+        [draw_skeleton_target(field, pixels[t], pixels[t + 1], 15) for t, field in enumerate(flow)]
     )
 
 

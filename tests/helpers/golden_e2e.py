@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 import torch
+from exact_raft import estimate_flow, finetune_toward
 from golden_compare import (
     CPU,
     EPE_RELATIVE,
@@ -29,14 +30,11 @@ from golden_compare import (
 )
 from video_files import decode
 
-from flowpose.flow.raft.finetuning import TrainingOptions
 from flowpose.flow.raft.weights import load_raft
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.io.npz import read_pickled
 from flowpose.io.readers.paper import read_dcpose, read_metro
 from flowpose.io.video.frame_extraction import jpeg_round_trip
-from flowpose.paper.adapt import finetune_toward
-from flowpose.paper.estimate_flow import estimate_flow
 from flowpose.pose.assembly import assemble_pose
 from flowpose.types.pose import Pose, RefinedPose
 
@@ -121,9 +119,7 @@ class Run:
         targets = draw_targets(base, pose.joints_2d)
         golden_loss = self._golden(f"flow{cycle}/loss")
         schedule = {"epochs": len(golden_loss), "updates": UPDATES}
-        loss = finetune_toward(
-            model, self._frames, targets.__getitem__, TrainingOptions(), **schedule
-        )
+        loss = finetune_toward(model, self._frames, targets, **schedule)
         tolerance = FLOW_PX[cycle + 1]
         yield relative(f"{self._prefix}flow{cycle}/loss", loss, golden_loss, tolerance)
         flow = self._flows(model)

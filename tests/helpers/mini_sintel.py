@@ -65,13 +65,7 @@ def mini_config(scenes: Sequence[str] = SCENES) -> dict[str, Any]:
         "frames": given["frames"] | {"width": _Camera.size[0] // 2},
         "flow": {},
         "downloads": {},
-        "ablation": {
-            "no finetuning": {"flow": {"adaptation": "fuse"}},
-            "the same, flow not in the energy": {
-                "flow": {"adaptation": "fuse"},
-                "pose": {"follow_flow": False},
-            },
-        },
+        "ablation": {"flow not in the energy": {"pose": {"follow_flow": False}}},
     }
 
 

@@ -48,14 +48,16 @@ CONFIG = {
         "weights": "inputs/raft.pth",
         "updates": 2,
         "precision": "exact",
+        "adaptation": "finetune",
     },
-    "finetuning": {"steps": 2},
+    "finetuning": {"epochs": 1},
 }
 
 # The same sequences with the paper's method.
-PAPER_CONFIG = {name: value for name, value in CONFIG.items() if name != "finetuning"} | {
+PAPER_CONFIG = CONFIG | {
     "mode": "paper",
-    "paper": {"epochs": 1, "steps": 20},
+    "flow": {name: value for name, value in CONFIG["flow"].items() if name != "adaptation"},
+    "paper": {"steps": 20},
 }
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.

@@ -41,8 +41,8 @@ def two_threads():
 @pytest.fixture(scope="session")
 def device():
     """The device for computations, which are in full float32 and repeatable."""
-    configure_torch(threads=1)
-    return torch.device(DEVICE or "cpu")
+    with configure_torch(threads=1):
+        yield torch.device(DEVICE or "cpu")
 
 
 @pytest.fixture

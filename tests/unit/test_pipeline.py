@@ -5,6 +5,8 @@ import pytest
 from flowpose.pipeline import make_plan
 from flowpose.settings import Settings
 
+FINETUNED = {"flow": {"adaptation": "finetune"}}
+
 
 def plan(**values):
     return make_plan(Settings.parse(values))
@@ -15,11 +17,12 @@ def inputs(**values):
 
 
 def test_the_next_cycle_takes_the_adapted_flow_and_the_finetuned_network():
-    found = inputs(cycles=2)
+    found = inputs(cycles=2, **FINETUNED)
     assert found["pose_2"] == ["flow_1"] and found["flow_2"] == ["flow_1", "pose_2", "raft_1"]
     # The adapted flow does not wait for the finetuning of its own cycle.
     assert found["flow_1"] == ["flow_0", "pose_1", "raft_0"]
-    assert plan(cycles=2).network_flows == ["flow_0", "network_flow_1", "network_flow_2"]
+    assert plan(**FINETUNED).network_flows == ["flow_0", "network_flow_1"]
+    assert set(plan().steps) == {"flow_0", "pose_1", "flow_1"}
 
 
 def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
@@ -48,11 +51,11 @@ def test_without_adaptation_all_cycles_have_the_first_flow():
     ("method", "change", "steps"),
     [
         ({}, {"pose": {"energy": {"sigma_bone_m": 1}}}, {"pose_1"}),
-        ({}, {"finetuning": {"steps": 9}}, {"raft_1"}),
-        ({}, {"flow": {"updates": 9}}, {"flow_0", "flow_1", "raft_1", "network_flow_1"}),
+        (FINETUNED, {"finetuning": {"epochs": 9}}, {"raft_1"}),
+        ({}, {"flow": {"updates": 9}}, {"flow_0", "flow_1"}),
         ({}, {"flow": {"adaptation": "fuse"}, "device": "cpu"}, set()),
         ({"mode": "paper"}, {"paper": {"weights": {"flow": 1}}}, {"pose_1"}),
-        ({"mode": "paper"}, {"paper": {"epochs": 1}}, {"raft_1", "raft_2"}),
+        ({"mode": "paper"}, {"finetuning": {"epochs": 1}}, {"raft_1", "raft_2"}),
     ],
 )
 def test_a_key_belongs_only_to_the_steps_that_use_it(method, change, steps):

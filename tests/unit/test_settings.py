@@ -14,6 +14,8 @@ RECORDING = {"file": "recording.npz", "camera": "cam01"}
 MEDIAPIPE = RECORDING | {"format": "mediapipe"}
 METRO, DCPOSE = {"format": "metro", "file": "m.npz"}, {"format": "dcpose", "file": "d.json"}
 
+EXACT = {"mode": "paper", "finetuning": {"mode": "exact"}}
+
 
 def problems(**values):
     with pytest.raises(InputError) as error:
@@ -28,10 +30,10 @@ def nested(name, value):
 
 
 def test_paper_mode_has_the_papers_settings():
-    settings = Settings.parse({"mode": "paper", "paper": {"weights": {"flow": 3}}})
+    settings = Settings.parse(EXACT | {"paper": {"weights": {"flow": 3}}})
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "keypoints": 0.01}
     assert settings.paper.weights.model_dump() == weights | {"flow": 3}
-    assert (settings.cycles, settings.paper.epochs, settings.flow.updates) == (2, 8, 20)
+    assert (settings.cycles, settings.finetuning.epochs, settings.flow.updates) == (2, 8, 20)
     assert (settings.frames.first, settings.frames.step, settings.flow.precision) == (1, 5, "exact")
 
 
@@ -53,8 +55,13 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
         ({"mode": "paper"}, "height", 1.7, "height: no effect in mode: paper"),
         ({"mode": "paper"}, "pose.repair", True, "pose: no effect in mode: paper"),
         ({"mode": "paper"}, "flow.adaptation", "none", "flow.adaptation: no effect in mode: paper"),
-        ({"mode": "paper"}, "flow.precision", "fast", "flow.precision: no effect in mode: paper"),
-        ({"mode": "paper"}, "finetuning.steps", 9, "finetuning: no effect in mode: paper"),
+        (EXACT, "flow.precision", "fast", "flow.precision: no effect with finetuning.mode: exact"),
+        (
+            {"flow": {"adaptation": "finetune"}},
+            "finetuning.limb_width",
+            "2 %",
+            "finetuning.limb_width: no effect without mode: paper",
+        ),
         ({"mode": "paper"}, "flow.model", "dis", "flow.model: must be RAFT's with mode: paper"),
         ({"mode": "paper", "cycles": 1}, "paper.steps", 9, "paper.steps: no effect with cycles: 1"),
         (
@@ -71,9 +78,9 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
             "mediapipe_m",
         ),
         ({}, "mode", "reference", "mode: reference was replaced by paper"),
-        ({}, "paper.epochs", 9, "paper: no effect without mode: paper"),
-        ({"flow": {"adaptation": "fuse"}}, "finetuning.steps", 9, "finetuning: no effect without"),
-        ({"flow": {"model": "dis"}}, "finetuning.steps", 9, "finetuning: no effect without"),
+        ({}, "paper.steps", 9, "paper: no effect without mode: paper"),
+        ({"flow": {"adaptation": "fuse"}}, "finetuning.epochs", 9, "finetuning: no effect without"),
+        ({"flow": {"model": "dis"}}, "finetuning.epochs", 9, "finetuning: no effect without"),
         ({"flow": {"model": "dis"}}, "flow.weights", "a.pth", "flow.weights: no effect with flow"),
         ({"flow": {"model": "dis"}}, "flow.adaptation", "finetune", "flow.adaptation: only RAFT"),
         ({"pose": {"smooth": "gaussian"}}, "pose.repair", False, "pose.repair: no effect with"),
@@ -111,7 +118,7 @@ def test_one_key_gives_raft_on_the_person_of_an_own_video_and_keeps_the_first_fl
 
 
 def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
-    raft = {"flow": {"weights": "raft.pth", "updates": 3}, "finetuning": {"steps": 9}}
+    raft = {"flow": {"weights": "raft.pth", "updates": 3}}
     assert Settings.parse_changed(raft, {"flow": {"model": "dis"}}).flow.adaptation == "fuse"
     with pytest.raises(InputError, match=r"^flow.updates: no effect with flow.model: dis$"):
         Settings.parse_changed(raft, {"flow": {"model": "dis", "updates": 4}})
@@ -120,9 +127,9 @@ def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
 @pytest.mark.parametrize(
     ("name", "value", "new"),
     [
-        ("flow.passes", 3, "paper.epochs"),
-        ("flow.passes", 3, "finetuning.steps"),
-        ("flow.adaptation", "finetune_all", "replaced by finetune,"),
+        ("paper.epochs", 3, "finetuning.epochs"),
+        ("finetuning.steps", 3, "finetuning.epochs"),
+        ("flow.adaptation", "finetune_all", "replaced by finetune"),
         ("pose_first", False, "pose.flow: sparse"),
         ("onnx_model", "a.onnx", "estimates"),
         ("reference.steps", 9, "paper"),

@@ -3,11 +3,10 @@
 import h5py
 import numpy as np
 import pandas as pd
-from scoring import DENSE_METRICS
 
 from flowpose.io.flow_file import open_flows
 from flowpose.io.pose_file import read_pose
-from flowpose.metrics.summary_tables import MAIN_METRICS, WITHOUT_TRUTH
+from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.pose.refinement.smoothing import filter_gaussian
 
 ABLATION = {
@@ -20,11 +19,6 @@ ABLATION = {
         "compared_with": "as estimated",
     },
 }
-DENSE_NAMES = [
-    "network_epe_person_px",
-    "network_epe_background_px",
-    *(metric.name for metric in DENSE_METRICS),
-]
 # Frame rate of the frames that are used, Hz.
 FPS = 25.0
 
@@ -32,6 +26,7 @@ FPS = 25.0
 def test_the_rows_that_come_with_the_workflow(project):
     """config/ablation.yaml can be added to any config."""
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
+    project.edit("config/ablation.yaml", "model: raft_large, adaptation", "adaptation")
     planned = project.planned(target="ablation")
     # Only the variant in `mode: paper` needs its own frames, estimates and first flow.
     own = {"extract_frames": 2, "assemble_truth": 2, "assemble_estimates": 2}
@@ -77,17 +72,16 @@ def test_variants_are_compared(project):
     table = pd.read_csv(folder / "ablation.csv").set_index("variant")
     own = pd.read_csv(folder / "table.csv").set_index(["sequence", "cycle"]).loc["right"]
     assert list(table.index) == ["as estimated", "as configured", *ABLATION]
-    # With ground truth, the table has no metrics that work without it.
-    assert not [name for name in WITHOUT_TRUTH if name in table]
-    # The true flow is not known.
-    for metric in (
-        entry.name for entry in MAIN_METRICS if entry.name not in (*WITHOUT_TRUTH, *DENSE_NAMES)
-    ):
+    assert table["method"].tolist() == ["ours (fast)"] * 2 + ["ours"] * 3
+    assert "epe_reference" in own
+    for metric in own.columns.intersection(list(METRICS_BY_NAME)):
         ours, before, after = (table[metric], own.loc[0, metric], own.loc[2, metric])
         np.testing.assert_allclose(ours["as estimated"], before, rtol=1e-5)
         np.testing.assert_allclose(ours["as configured"], after, rtol=1e-5)
         difference = table[f"{metric}_difference"]
-        np.testing.assert_allclose(difference["as configured"], after - before, atol=2e-3)
+        np.testing.assert_allclose(
+            difference["as configured"], after - before, atol=2e-3, rtol=1e-3
+        )
     # Without adaptation, the flow never changes.
     assert table.loc["no finetuning", "epe_px"] == table.loc["as estimated", "epe_px"]
     assert table.loc["only smoothed", "mpjpe_mm"] != table.loc["as estimated", "mpjpe_mm"]

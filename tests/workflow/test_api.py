@@ -111,14 +111,15 @@ def test_the_adapted_flow_explains_the_images_better(demo):
 
 
 def test_a_finetuned_raft_is_nearer_to_its_teacher_and_the_given_one_stays(demo):
-    flow = {"model": "raft_small", "weights": demo["weights"], "updates": 1}
+    flow = {"model": "raft_small", "weights": demo["weights"], "updates": 4}
     clip = demo["clip"].with_settings(
-        flow=flow | {"adaptation": "finetune"}, finetuning={"steps": 8, "learning_rate": 1e-3}
+        flow=flow | {"adaptation": "finetune"},
+        finetuning={"mode": "exact", "epochs": 3, "learning_rate": 1e-4},
     )
     raft = flowpose.load_raft(demo["weights"], "raft_small")
     first = flowpose.estimate_flow(clip, raft)
     teacher = [flowpose.FlowResult(result.flow + np.float32([2, -1])) for result in first]
-    finetuned = flowpose.finetune_raft(clip, first, teacher, raft)
+    finetuned = flowpose.finetune_raft(clip, teacher, raft)
 
     def distance(network):
         pairs = zip(flowpose.estimate_flow(clip, network), teacher, strict=True)
@@ -157,8 +158,8 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
         (lambda demo: demo["clip"].with_settings(crop=None), "crop: it decides the first estimate"),
         (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),
         (
-            lambda demo: flowpose.finetune_raft(demo["clip"], demo["flows"], demo["flows"]),
-            "only RAFT can be finetuned",
+            lambda demo: flowpose.finetune_raft(demo["clip"], demo["flows"]),
+            "its settings have no finetuning",
         ),
     ],
 )

@@ -65,9 +65,12 @@ def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m
     assert steps == 2 * 8 * N_PAIRS and 70e9 < n_bytes < 100e9
     assert not run.ok and not run.jobs() and not list(h36m.folder.glob("results/**/*.*"))
     assert re.search(r"would take about [\d,]+ hours \(\d{3} days\).*allow_long_run=true", run.text)
+    modes = re.findall(r"mode: (\w+).* perhaps (\d+ hours).* with ([\d.]+ GB) of temp", run.text)
+    assert [mode for mode, *_ in modes] == ["exact", "fast"] and "exact (chosen)" in run.text
     # The README has the same figures.
     readme = " ".join((ROOT / "README.md").read_text().split())
     assert f"{round(steps, -3):,} training steps" in readme and f"{n_bytes / 1e9:.0f} GB" in readme
+    assert all(hours in readme and disk in readme for _, hours, disk in modes), modes
 
 
 def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
@@ -78,15 +81,15 @@ def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
 
 
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
-    """Each of five rows repeats the second finetuning. The row with one cycle needs none."""
+    """Five rows repeat the second finetuning, and three both. That with one cycle needs none."""
     project = Project(h36m.folder, [*PAPER, "config/ablation_paper.yaml"])
     planned = project.planned(
         "--config", "human36m={actions: [Sitting, Photo 1]}", target="ablation"
     )
     n = 6
     assert planned["extract_frames"] == planned["assemble_estimates"] == n
-    assert planned["paper_finetune_raft"] == n * (2 + 5)
-    assert planned["paper_estimate_flow"] == n * (3 + 5) and planned["check_data"] == 1
+    assert planned["paper_finetune_raft"] == n * (2 + 5 + 2 * 3)
+    assert planned["paper_estimate_flow"] == n * (3 + 5 + 2 * 3) and planned["check_data"] == 1
 
 
 def test_an_action_without_a_video_is_named(h36m):
@@ -137,7 +140,7 @@ def test_real_files_are_as_large_as_announced(tmp_path, downloads):
     )
     # The announcement is rounded to whole MB.
     assert read_cost(run.text)[1] == pytest.approx(3 * frame + 2 * flow, abs=0.5e6)
-    lasting = N_PAIRS * frame + 2 * 59 * weights.stat().st_size
+    lasting = N_PAIRS * frame + 4 * 59 * weights.stat().st_size
     scratch = LONGEST_PAIRS * 1002 * 1000 * 2 * 4
-    assert lasting + scratch + 3 * N_PAIRS * flow == pytest.approx(87e9, rel=0.13)
+    assert lasting + scratch + 3 * N_PAIRS * flow == pytest.approx(90e9, rel=0.13)
     assert lasting + scratch + 3 * LONGEST_PAIRS * flow < 20e9

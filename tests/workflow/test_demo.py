@@ -45,7 +45,9 @@ def test_demo_gets_better(tmp_path):
     weights = DEFAULT_DOWNLOADS["raft-sintel"]
     config["downloads"]["raft-sintel"] = {key: weights[key] for key in weights.keys() - {"url"}}
     # Smaller frames take a third of the time.
-    config["frames"] |= {"first": 30, "width": 224}
+    config["frames"] |= {"first": 30, "count": None, "width": 224}
+    # test_both_methods.py runs the paper's method, too.
+    config["mode"] = "default"
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text

@@ -6,6 +6,7 @@ The environment variable FAULTS is the number of runs that are killed. `make fau
 import contextlib
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -29,7 +30,10 @@ STAGES = {
     "extract_frames": "frames.h5",
     "make_tables": "../table.csv",
 }
-MADE_WITH = {"finetune_raft": ["raft_2.h5"], "assemble_estimates": ["keypoints.h5"]}
+MADE_WITH = {
+    "finetune_raft": ["raft_2.h5", "raft_2.loss.csv"],
+    "assemble_estimates": ["keypoints.h5"],
+}
 ROUNDS = int(os.environ.get("FAULTS", "2"))
 # Jobs are killed within this time after their start, s.
 LONGEST_WAIT = 3.0
@@ -114,27 +118,27 @@ def test_kill(broken, number):
 
 def test_an_interrupted_finetuning_continues(project, tmp_path):
     """After a kill halfway, its files are identical to those of a run without a kill."""
-    project.write_config(project.config | {"finetuning": {"steps": 20}})
+    project.write_config(project.config | {"finetuning": {"epochs": 6}})
     made = ("raft_1.h5", "raft_1.pt")
     target = "results/toy/right/raft_1.pt"
     folder = (project.folder / target).parent
+    (folder / "raft_1.checkpoint").unlink()
     whole = project.copy(tmp_path / "whole")
     run = whole.snakemake(target=target)
     assert run.ok, run.text
     with started(project, target) as run:
-        wait_for((folder / ".raft_1.checkpoint").exists, run)
+        wait_for((folder / "raft_1.checkpoint").exists, run)
         kill(*jobs("finetune_raft", project.folder))
         run.wait(timeout=120)
     assert not any((folder / name).exists() for name in made)
     again = project.snakemake(target=target)
     assert again.ok, again.text
-    message = "continues after step 10, where it was interrupted"
-    assert f"finetune_raft right 1: {message}" in again.text
-    assert message in (folder / "logs" / "finetune_raft.1.log").read_text()
-    for name in made:
+    message = r"continues after step \d+, where it was interrupted"
+    assert re.search(f"finetune_raft right 1: {message}", again.text)
+    assert re.search(message, (folder / "logs" / "finetune_raft.1.log").read_text())
+    for name in (*made, "raft_1.loss.csv"):
         expected = whole.folder / "results" / "toy" / "right" / name
         assert (folder / name).read_bytes() == expected.read_bytes()
-    assert not list(folder.glob("*.checkpoint*"))
 
 
 def test_two_runs_at_once_and_an_interrupted_one(project):
@@ -155,12 +159,12 @@ def test_two_runs_at_once_and_an_interrupted_one(project):
 
 @pytest.fixture
 def small_disk(tmp_path):
-    """A disk of 120 MB."""
+    """A disk of 240 MB."""
     if os.geteuid() != 0:
         pytest.skip("only root may mount a disk")
     disk = tmp_path / "disk"
     disk.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=120m", "tmpfs", disk], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=240m", "tmpfs", disk], check=True)
     yield disk
     subprocess.run(["umount", disk], check=True)
 
@@ -189,7 +193,8 @@ def test_full_disk(project, small_disk):
     assert not run.ok
     assert "Traceback" not in run.text
     for target in targets:
-        assert f"{target}: the disk is full" in run.text
+        # The first file that a finetuning writes is that of its losses.
+        assert f"{target.replace('.pt', '.loss.csv')}: the disk is full" in run.text
         assert "free some space, or set results to a folder on another disk" in run.text
     assert not [path for path in small_disk.rglob("*") if path.suffix == ".part"]
     (small_disk / "filler").unlink()

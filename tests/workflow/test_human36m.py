@@ -37,7 +37,7 @@ def project(tmp_path_factory) -> Project:
     config["human36m"]["raw"] = {subject: f"data/h36m/{subject}" for subject in ("S9", "S11")}
     config |= {"mode": "default", "device": "cpu", "cycles": 1, "frames": {"width": 128}}
     config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2}
-    config["finetuning"] = {"steps": 1}
+    del config["finetuning"]
     torch.manual_seed(0)
     torch.save(raft_small().state_dict(), folder / "raft.pth")
     project = Project(folder)

@@ -143,7 +143,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
 
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
-    paper = run(folder, PAPER, *small, "paper={epochs: 1}")
+    paper = run(folder, PAPER, *small, "finetuning={epochs: 1}")
     assert paper.ok and paper.jobs()["paper_finetune_raft"] == 4, paper.text
     trained = torch.load(folder / "results/h36m/S9 Walking 1/raft_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
@@ -151,7 +151,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     assert not torch.equal(trained[first_layer], initial[first_layer])
 
     server.requests.clear()
-    ours = run(folder, OURS, *small, "finetuning={steps: 2}")
+    ours = run(folder, OURS, *small)
     assert ours.ok and not server.requests, ours.text
     assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")

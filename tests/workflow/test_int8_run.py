@@ -14,7 +14,7 @@ WEIGHTS = {"weights": "inputs/raft.pth", "updates": 2}
 
 def test_each_checkpoint_is_compiled_once(project):
     """All sequences share `flow.weights`. Each of the two has two finetuned checkpoints."""
-    config = project.config | {"flow": {"model": "raft_small", **WEIGHTS}}
+    config = project.config | {"flow": {"model": "raft_small", "adaptation": "finetune", **WEIGHTS}}
     project.write_config(config)
     assert project.planned()["compile_raft"] == 5
     for variant, n_jobs in (({"updates": 1}, 1), ({"weights": "inputs/other.pth"}, 2)):
@@ -57,9 +57,9 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
         assert whole.shape == (128, 128, 2) and (row.x0, row.y0, row.dx, row.dy) == (0, 0, 1, 1)
         np.testing.assert_allclose(whole[14:114, 18:110], flows[0][10:-10, 10:-10], atol=1e-3)
 
-    # Neither another device nor other updates compile again. Other weights do.
+    # A GPU computes in another precision. Neither it nor other updates compile again.
     project.write_config(config | {"device": "cuda"})
-    assert project.planned(target=target) == {}
+    assert project.planned(target=target) == {"adapt_flow": 1, "export_whole_flow": 1}
     project.write_config(config | {"flow": config["flow"] | {"updates": 3}})
     assert project.planned(target=target) == {"adapt_flow": 1, "export_whole_flow": 1}
     with Path("inputs/raft.pth").open("ab") as weights:

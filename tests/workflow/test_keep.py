@@ -31,7 +31,6 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
     results = lean.folder / "results"
     gone = {"frames.h5", "crops.h5", "flow_0.h5"}
     gone |= {f"{name}_{k}.h5" for name in ("flow", "network_flow") for k in (1, 2)}
-    gone |= {"raft_1.pt", "raft_2.pt"}
     left = {path.name for path in results.glob("toy/right/*.*")}
     all_of_it = {path.name for path in (finished.folder / "results").glob("toy/right/*.*")}
     assert left == all_of_it - gone | {

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from planning.memory import FINETUNING_MB, flow_job_mb
+from planning.memory import flow_job_mb
 
 ADAPTED = [f"results/toy/{sequence}/flow_1.h5" for sequence in ("Walking 1", "right")]
 
@@ -44,7 +44,7 @@ def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project)
 def test_jobs_ask_for_what_they_may_hold(project):
     expected = {
         "pose_1.h5": {"refine_pose": 1000},
-        "raft_2.pt": {"finetune_raft": FINETUNING_MB},
+        "raft_2.pt": {"finetune_raft": asked(project)},
         "flow_2.h5": {"adapt_flow": asked(project)},
         "flow_0.h5": {"estimate_flow": asked(project)},
     }

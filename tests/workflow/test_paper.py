@@ -27,7 +27,7 @@ CONFIG = {
         "subjects": ["S9"],
     },
     "flow": {"weights": "raft-random.pth"},
-    "paper": {"epochs": 2},
+    "finetuning": {"mode": "exact", "epochs": 2, "limb_width": "30 px"},
 }
 
 

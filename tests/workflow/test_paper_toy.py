@@ -50,6 +50,12 @@ def test_the_api_finds_the_same_pose_and_flow(paper, monkeypatch):
         sequence["video"], estimates=sequence["estimates"], preset="none", **config
     )
     pose = read_pose(f"{RESULTS}/pose_1.h5")
+    raft = flowpose.finetune_raft(result.clip, result.clip.pose)
+    torch.testing.assert_close(
+        raft.state_dict(), torch.load(f"{RESULTS}/raft_1.pt"), check_stride=False
+    )
+    with pytest.raises(flowpose.InputError, match="teacher: expected a pose with mode: paper"):
+        flowpose.finetune_raft(result.clip, result.flows)
     np.testing.assert_allclose(result.pose.joints_3d, pose.joints_3d, atol=1e-6)
     with open_flows(f"{RESULTS}/flow_2.h5") as flows:
         np.testing.assert_allclose([item.flow for item in result.flows], list(flows), atol=1e-4)
@@ -72,6 +78,11 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
         "flow/dis.py",
         "stages/adapt_flow.py",
         "api.py",
+        # What a finetuning uses, apart from its own mathematics.
+        "_utils/devices.py",
+        "flow/checkpoints.py",
+        "flow/loss_log.py",
+        "flow/raft/weights.py",
     ]
     for pattern in patterns:
         files = list(library.glob(pattern))
@@ -81,8 +92,34 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
                 stream.write(b"\nEDITED = True\n")
     planned = project.planned()
     assert "score_poses" in planned and not planned.keys() & {*RAFT_RULES, "paper_refine_pose"}
-    project.edit(f"{LIBRARY}/paper/adapt.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23")
-    assert project.planned()["paper_finetune_raft"] == 2
+    for file, old, new in (
+        ("paper/targets.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23"),
+        ("../planning/code_digest.py", "\nVERSION = ", "\nVERSION = 1"),
+    ):
+        project.edit(f"{LIBRARY}/{file}", old, new)
+        assert project.planned()["paper_finetune_raft"] == 2
+        project.edit(f"{LIBRARY}/{file}", new, old)
+
+
+def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
+    table = (project.folder / TABLE).read_text()
+    project.edit(f"{LIBRARY}/io/hdf5.py", "no such dataset", "the dataset is missing")
+    run = project.snakemake()
+    assert run.ok and run.jobs()["extract_frames"] == 1, run.text
+    assert run.text.count("is not trained again") == 2
+    assert (project.folder / TABLE).read_text() == table
+    # Another pose is the input of the second finetuning only.
+    run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/raft_2.pt")
+    assert run.jobs()["paper_finetune_raft"] == 1 and "is not trained again" not in run.text
+
+
+def test_a_finetuning_that_diverges_caches_nothing(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
+    run = project.snakemake("--config", "finetuning={learning_rate: 1e30}")
+    assert not run.ok and "the training has diverged" in run.text
+    (left,) = (project.folder / RESULTS).glob("raft_1.*")
+    assert not np.isfinite(pd.read_csv(left)["loss"].iloc[-1])
 
 
 @pytest.fixture(scope="module")
@@ -102,7 +139,7 @@ def lean(tmp_path_factory):
 def test_the_announced_steps_are_taken_and_the_first_finetuning_tells_the_time(lean):
     project, run = lean
     losses = [h5py.File(path)["loss"] for path in project.folder.glob("results/toy/*/raft_?.h5")]
-    assert read_cost(run.text)[0] == sum(map(len, losses)) == 2 * (2 + 4)
+    assert read_cost(run.text)[0] == sum(loss.size for loss in losses) == 2 * (2 + 4)
     forecast = r"the first job of paper_finetune_raft took .* for each step. .* rest takes about"
     assert len(re.findall(forecast, run.text)) == 1
 

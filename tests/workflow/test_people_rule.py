@@ -114,6 +114,7 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     config = yaml.safe_load(path.read_text())
     sequence = config["sequences"]["cam04"]
     together = sequence["video"].replace("Single", "Multi").replace("cam04", "cam03")
+    config["frames"] |= {"count": None, "width": 432}
     config["sequences"] = {"cam04": {"video": sequence["video"]}, "two": {"video": together}}
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(target=["results/demo/cam04/pose_0.h5", "results/demo/two/people.h5"])

@@ -49,7 +49,7 @@ def set_key(project, path: str, value) -> None:
         ("pose.energy.sigma_bone_m", 0.02, ALL_POSES),
         # The second pose is refined against the first adapted flow, which has the old weights.
         (
-            "finetuning.steps",
+            "finetuning.epochs",
             3,
             {"finetune_raft": 4, "estimate_flow": 4, "adapt_flow": 2, "score_flow": 4, **TABLES},
         ),
@@ -150,7 +150,8 @@ def test_edits_that_change_no_result(project):
     for file, old, new, _ in EDITS:
         project.edit(f"{LIBRARY}/{file}", old, new)
         project.edit(f"{LIBRARY}/{file}", new, old)
-    set_key(project, "device", "auto")
+    # In float32, a GPU computes the same.
+    set_key(project, "device", "cuda")
     set_key(project, "allow_missing", True)
     # The order of keys in the config.
     truth = project.config["sequences"]["right"]["truth"]
@@ -278,7 +279,7 @@ def test_removed_file_that_is_needed_again(project):
     """A deleted file is made again if a job that must run needs it."""
     (project.folder / "results" / "toy" / "right" / "flow_0.h5").unlink()
     set_key(project, "sequences.right.truth.camera", "left")
-    set_key(project, "finetuning.steps", 3)
+    set_key(project, "finetuning.epochs", 3)
     planned = project.planned()
     # The first flow, and those of the four finetuned networks.
     assert (planned["assemble_truth"], planned["estimate_flow"]) == (1, 5)

@@ -42,7 +42,15 @@ NAMES = [metric.name for metric in METRICS if metric.name not in LEFT_OUT]
 
 def test_table(finished):
     table = pd.read_csv(finished.folder / "results" / "table.csv")
-    assert list(table.columns) == ["dataset", "sequence", "cycle", "n_frames", "n_scored", *NAMES]
+    assert list(table.columns) == [
+        "dataset",
+        "method",
+        "sequence",
+        "cycle",
+        "n_frames",
+        "n_scored",
+        *NAMES,
+    ]
     assert list(table["sequence"]) == ["Walking 1"] * 3 + ["right"] * 3 + ["mean"] * 3
     assert list(table["cycle"]) == [0, 1, 2] * 3
     for counts in ("n_frames", "n_scored"):
@@ -79,7 +87,7 @@ def test_every_stage_explains_itself(finished):
                 assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
     with h5py.File(folder / "raft_1.h5") as h5:
         settings = json.loads(read_text_attribute(h5, "parameters"))["settings"]
-    assert (settings["flow"]["updates"], settings["finetuning"]["steps"]) == (2, 2)
+    assert (settings["flow"]["updates"], settings["finetuning"]["epochs"]) == (2, 1)
 
 
 def test_figures_and_report(project):

@@ -41,8 +41,9 @@ def project(tmp_path_factory) -> Project:
         "weights": "raft.pth",
         "updates": 2,
         "precision": "exact",
+        "adaptation": "finetune",
     }
-    config["finetuning"] = {"steps": 1}
+    config["finetuning"] = {"epochs": 1}
     project = new_project(tmp_path_factory.mktemp("sintel") / "project", config)
     mini_sintel.write_scenes(project.folder / mini_sintel.FOLDER, N_FRAMES, [SCENE])
     hide_person(project.folder / mini_sintel.FOLDER / "estimates" / f"{SCENE}.npz")
@@ -133,11 +134,13 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
 @pytest.mark.slow
 def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     paper = yaml.safe_load((project.folder / "config" / "sintel_paper.yaml").read_text())
-    config = project.config | {key: paper[key] for key in ("dataset", "mode", "paper")}
+    config = project.config | {
+        key: paper[key] for key in ("dataset", "mode", "paper", "finetuning")
+    }
     pose = paper["sequences"][SCENE]["estimates"]["pose"]
     assert pose == config["sequences"][IN_2D]["estimates"]["pose"]
-    config["paper"]["epochs"] = 1
-    del config["finetuning"]
+    config["finetuning"]["epochs"] = 1
+    del config["flow"]["adaptation"]
     project.write_config(config)
     project.keep_only(IN_2D)
     run = project.snakemake()

@@ -36,7 +36,12 @@ rule ablation:
     params:
         contents=dataset.describe_tables(),
         rows=[
-            {"name": row.name, "compared_with": row.compared_with, "cycle": row.cycle}
+            {
+                "name": row.name,
+                "method": name_method(dataset.variants[row.variant]),
+                "compared_with": row.compared_with,
+                "cycle": row.cycle,
+            }
             for row in dataset.ablation_rows
         ],
         code=code_digest("ablation.py"),

@@ -2,15 +2,16 @@
 # A rule, its script and its log have one name.
 import importlib.util
 import json
-import shutil
 from functools import cache
 
 from flowpose._utils.memory import PROCESS_MB
+from flowpose.pipeline import name_method
 from flowpose.settings import DETECTOR, DOWNLOADS
 from planning.code_digest import code_digest
 from planning.cost import Cost
 from planning.dataset import Dataset, any_of, exit_on_input_error
 from planning.end_of_run import list_further_targets
+from planning.gpus import has_gpu
 from planning.human36m import (
     compare_with_test_set,
     locate_raw_positions,
@@ -24,7 +25,7 @@ from planning.internals import (
     list_jobs,
     list_planned_jobs,
 )
-from planning.memory import FINETUNING_MB, flow_job_mb
+from planning.memory import flow_job_mb
 from planning.sequence import Sequence
 from planning.views import check_calibration
 
@@ -56,8 +57,8 @@ POSE_PRIORITY = 10
 # The ground truth comes next, so that bad labels are found before RAFT runs.
 TRUTH_PRIORITY = 1
 # Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all of the resource
-# `raft_slots`, of which a job with RAFT needs one. An input would do the same, but then a new check
-# would repeat every finetuning.
+# `raft_slots`, of which a job with RAFT needs one. If the check were an input of these jobs, each new
+# check would start them again.
 CHECK_PRIORITY = 100
 ALL_SLOTS = 10_000
 # The check is for the estimates of the paper, and not for those of MediaPipe.
@@ -69,8 +70,8 @@ if config["human36m"]:
 ASSEMBLY_KEYS = ("fps", "frames", "crop", "person", "focal_length", "intrinsics")
 # The GPUs of a job with RAFT. On a cluster, the profile sets this resource.
 GPUS = int(
-    config["device"] == "cuda"
-    or (config["device"] == "auto" and shutil.which("nvidia-smi") is not None)
+    bool(dataset.raft_weights())
+    and has_gpu(config["device"], uses_conda=deploys_software(workflow))
 )
 
 if dataset.raft_weights() and not deploys_software(workflow):
@@ -95,11 +96,14 @@ def list_targets():
         "table.csv": f"{FOLDER}/table.csv",
         "motion.csv": f"{TABLES}/motion.csv",
     }
+    has_both = len(dataset.methods) > 1
     return [
         *(path for name, path in of_dataset.items() if name in exports),
+        *([f"{TABLES}/figure.png"] if has_both and "figure.png" in exports else []),
         *(
-            f"{TABLES}/{s}/{name}"
+            f"{folder}/{name}"
             for s in dataset.sequences
+            for folder in dataset.folders(s)
             for name in exports
             if name not in of_dataset
             # A view gets its own pose, which is of use if the views do not fit.
@@ -166,6 +170,10 @@ def flow_scores(w):
     return [f"{sequence(w).folder}{dataset.cache}/flow_scores_{k}.h5" for k in cycles]
 
 
+def losses(w):
+    return sequence(w).loss_files()
+
+
 def first_and_last(files):
     return files if len(files) == 1 else [files[0], files[-1]]
 
@@ -203,6 +211,16 @@ def in_order(w):
 def step_settings(name):
     """A parameter with the settings on which the step of this result depends."""
     return lambda w: sequence(w).step(name.format(**w)).settings
+
+
+def step_device(name):
+    """A parameter that changes with the device, unless the step computes in float32 on both."""
+
+    def choose(w):
+        precision = step_settings(name)(w)["flow"].get("precision", "exact")
+        return None if precision == "exact" else "cuda" if GPUS else "cpu"
+
+    return choose
 
 
 def content(*inputs):
@@ -361,10 +379,10 @@ def network_weights(w):
 
 
 def training_mem_mb(w, input, attempt):
-    """The memory for training all of RAFT on whole frames. It grows with each attempt."""
-    return attempt * flow_job_mb(
-        input.frames, sequence(w).settings.flow.updates, gpu=GPUS > 0
-    )
+    """The memory for a finetuning. It grows with each attempt."""
+    settings = sequence(w).settings
+    updates = settings.flow.updates if settings.finetuning.mode == "exact" else None
+    return attempt * flow_job_mb(input.frames, updates, gpu=GPUS > 0)
 
 
 # --- Several views ---

@@ -1,5 +1,21 @@
 # Figures, videos and pages of sequences. They read copies of a few frames and flows (moment.h5,
 # small_frames.h5), as frames.h5 and the flows may be deleted.
+
+
+def example_of_methods(w):
+    """Of the first sequence: the paper's first results, then the last ones of each method."""
+    name = dataset.reported[0]
+    paper, ours = get_sequence(f"paper/{name}"), get_sequence(name)
+    shown = (paper, 0), (paper, -1), (ours, -1)
+    return {
+        "frames": paper.file("frames"),
+        "truth": paper.file("truth"),
+        "example_poses": [s.file(s.plan.poses[k]) for s, k in shown],
+        "example_flows": [s.file(s.plan.flows[k]) for s, k in shown],
+        "losses": paper.loss_files(),
+    }
+
+
 rule extract_preview:
     """The pair of frames that the figure shows, with its flows."""
     input:
@@ -28,6 +44,7 @@ rule draw_figures:
         preview=f"{CACHE}/moment.h5",
         pose_scores=f"{CACHE}/pose_scores.h5",
         flow_scores=flow_scores,
+        losses=losses,
     output:
         figure=report(
             f"{RESULTS}/figure.png",
@@ -51,6 +68,32 @@ rule draw_figures:
         code=code_digest("draw_figures.py"),
     script:
         "../scripts/draw_figures.py"
+
+
+if len(dataset.methods) > 1:
+
+    rule draw_methods:
+        """The first estimate and both methods in one figure."""
+        input:
+            unpack(example_of_methods),
+            **dataset.score_files(),
+        output:
+            report(
+                f"{TABLES}/figure.png",
+                caption="../report/methods.rst",
+                category="Data set",
+                labels={"shows": "the first estimate and both methods"},
+            ),
+            f"{TABLES}/figure.pdf",
+        log:
+            f"{FOLDER}/logs/{DATASET}/draw_methods.log",
+        conda:
+            ENVIRONMENT
+        params:
+            contents=dataset.describe_tables(),
+            code=code_digest("draw_methods.py"),
+        script:
+            "../scripts/draw_methods.py"
 
 
 rule shrink_frames:

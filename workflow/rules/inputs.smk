@@ -2,7 +2,9 @@
 
 FRAMES = f"{CACHE}/frames.h5"
 # If frames are made again, so is all that follows from them. The paper's are small, as they are JPEGs.
-KEEPS_FRAMES = config["keep"]["frames"] or config["mode"] == "paper"
+KEEPS_FRAMES = config["keep"]["frames"] or any(
+    method.mode == "paper" for method in dataset.methods.values()
+)
 
 
 rule find_people:

@@ -1,4 +1,4 @@
-# Our method: estimate the flow, refine the pose, adapt the flow to it, and teach RAFT the result.
+# Our method: estimate the flow, refine the pose, and adapt the flow to it. RAFT may learn the result.
 # workflow/scripts/flowpose/pipeline.py says which flow, pose and weights each cycle reads.
 
 OURS = dataset.sequence_pattern("default")
@@ -55,6 +55,7 @@ rule estimate_flow:
         mem_mb=flow_mem_mb,
     params:
         settings=step_settings("{flow}"),
+        device=step_device("{flow}"),
         held_out=lambda w: w.flow != "flow_0",
         content=content(step_inputs("{flow}")),
         code=code("estimate_flow.py"),
@@ -115,6 +116,7 @@ rule adapt_flow:
         mem_mb=flow_mem_mb,
     params:
         settings=step_settings("flow_{cycle}"),
+        device=step_device("flow_{cycle}"),
         content=content(step_inputs("flow_{cycle}")),
         code=code("adapt_flow.py"),
     script:
@@ -127,10 +129,11 @@ rule finetune_raft:
         unpack(step_inputs("raft_{cycle}")),
         frames=result("frames"),
     output:
-        weights=kept("flows", f"{CACHE}/raft_{{cycle}}.pt"),
+        weights=f"{CACHE}/raft_{{cycle}}.pt",
         loss=f"{CACHE}/raft_{{cycle}}.h5",
     log:
         f"{LOGS}/finetune_raft.{{cycle}}.log",
+        loss=f"{CACHE}/raft_{{cycle}}.loss.csv",
     benchmark:
         f"{LOGS}/finetune_raft.{{cycle}}.benchmark.tsv"
     wildcard_constraints:
@@ -138,13 +141,14 @@ rule finetune_raft:
     priority: in_order
     conda:
         TORCH_ENVIRONMENT
-    # A patch is too small to share: more threads would mostly wait for each other.
-    threads: 1
+    threads: 4
     resources:
+        raft_slots=1,
         gpu=GPUS,
-        mem_mb=lambda w, attempt: attempt * FINETUNING_MB,
+        mem_mb=training_mem_mb,
     params:
         settings=step_settings("raft_{cycle}"),
+        device=step_device("raft_{cycle}"),
         content=content(step_inputs("raft_{cycle}")),
         code=code_digest("finetune_raft.py"),
     script:

@@ -15,6 +15,7 @@ rule paper_finetune_raft:
         loss=f"{CACHE}/raft_{{cycle}}.h5",
     log:
         f"{LOGS}/paper_finetune_raft.{{cycle}}.log",
+        loss=f"{CACHE}/raft_{{cycle}}.loss.csv",
     benchmark:
         f"{LOGS}/paper_finetune_raft.{{cycle}}.benchmark.tsv"
     wildcard_constraints:
@@ -29,6 +30,7 @@ rule paper_finetune_raft:
         mem_mb=training_mem_mb,
     params:
         settings=step_settings("raft_{cycle}"),
+        device=step_device("raft_{cycle}"),
         content=content(step_inputs("raft_{cycle}")),
         code=code_digest("paper_finetune_raft.py"),
     script:
@@ -62,6 +64,7 @@ rule paper_estimate_flow:
         mem_mb=flow_mem_mb,
     params:
         settings=step_settings("flow_{cycle}"),
+        device=step_device("flow_{cycle}"),
         has_true_flow=lambda w: sequence(w).has_true_flow,
         content=content(step_inputs("flow_{cycle}")),
         code=code_digest("paper_estimate_flow.py"),

@@ -1,6 +1,7 @@
 """Draw the figures of a sequence, before and after the method."""
 
 from jobs import job
+from flowpose.io.loss_file import read_loss
 from flowpose.io.pose_comparison import read_pose_comparison
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.viz.figures import draw_angle_curves, draw_figure
@@ -12,7 +13,10 @@ with job(snakemake):
     metrics = read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores))
     scene = read_scene(inputs.poses, inputs.truth)
     preview = read_preview(inputs.preview)
-    draw_figure(preview, scene, metrics, output.figure, output.figure_pdf, title=title)
+    losses = [read_loss(path) for path in inputs.losses]
+    draw_figure(
+        preview, scene, metrics, output.figure, output.figure_pdf, title=title, losses=losses
+    )
     draw_angle_curves(
         read_pose_comparison(inputs.poses[0], inputs.poses[-1]),
         scene.truth.joints_3d,

@@ -17,8 +17,14 @@ with (
     open_frames(inputs.frames) as frames,
 ):
     first = read_first_estimate(inputs.estimate, inputs.keypoints)
-    flows = paper_estimate_flow(
-        frames, raft, first, exact_everywhere=snakemake.params.has_true_flow
-    )
+    mode, has_true_flow = settings["finetuning"]["mode"], snakemake.params.has_true_flow
+    flows = paper_estimate_flow(frames, raft, mode, None if has_true_flow else first)
     bar = progress(snakemake, "pair", len(frames) - 1)
-    write_flows(snakemake.output[0], bar(flows), provenance, lossless=True, device=raft.device)
+    write_flows(
+        snakemake.output[0],
+        bar(flows),
+        provenance,
+        lossless=True,
+        precision=raft.precision,
+        device=raft.device,
+    )

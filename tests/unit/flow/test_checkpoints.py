@@ -9,34 +9,33 @@ import torch
 from guided_scene import make_scene
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.flow.raft import finetuning
-from flowpose.flow.raft.finetuning import (
+from flowpose.flow import checkpoints
+from flowpose.flow.checkpoints import (
     Checkpoint,
     CheckpointFile,
+    DivergenceError,
     TrainingOptions,
+    compute_fingerprint,
     resumable_training,
 )
 from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.settings import FinetuningSettings
-from flowpose.stages import finetune_raft as ours
+from flowpose.stages.finetune_raft import finetune_raft
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
 N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)
-FINGERPRINT = {"threads": 1, "inputs": {"frames.h5": "d1gest"}}
+FINGERPRINT = "d1gest"
 
 
 class InterruptionError(Exception):
     """Stands for a job that is killed."""
 
 
-def finetune(method, model, options):
+def finetune(mode, model, options):
     """Take six steps, with a checkpoint after every second one. Returns the losses."""
-    raft, flows = LoadedRaft(model, 1), SCENE.true_flows
-    if method == "paper":
-        return paper_finetune_raft(SCENE.frames, SCENE.pose, raft, 3, options)
-    settings = FinetuningSettings(steps=6)
-    return ours.finetune_raft(SCENE.frames, 0 * flows, flows, raft, settings, options)
+    settings = FinetuningSettings(mode=mode, epochs=3)
+    return paper_finetune_raft(SCENE.frames, SCENE.pose, LoadedRaft(model, 1), settings, options)
 
 
 class Steps:
@@ -47,7 +46,7 @@ class Steps:
 
     def __call__(self, loop):
         for n in loop:
-            # The paper's method also loops over the pairs, before its training.
+            # It also loops over the pairs, before its training.
             if loop.stop > N_PAIRS:
                 if n == self.interrupted:
                     raise InterruptionError
@@ -55,19 +54,18 @@ class Steps:
             yield n
 
 
-@pytest.mark.parametrize("method", ["ours", "paper"])
+@pytest.mark.parametrize("mode", ["fast", "exact"])
 # Only the large RAFT has BatchNorm, whose statistics the paper's method changes.
 @pytest.mark.parametrize("build", [raft_small, pytest.param(raft_large, marks=pytest.mark.slow)])
-def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, monkeypatch, device, method, build):
+def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build):
     """Interrupted between the first checkpoint and the second."""
-    monkeypatch.setattr(ours, "_CHECKPOINT_INTERVAL_STEPS", 2)
     # On a GPU, the gradients of RAFT's lookups are summed in any order.
     tolerance = 0.02 if device.type == "cuda" else 0
 
     def run(steps, **options):
         torch.manual_seed(0)
         model = build().eval().to(device)
-        losses = finetune(method, model, TrainingOptions(progress=steps, **options))
+        losses = finetune(mode, model, TrainingOptions(progress=steps, **options))
         return model.state_dict(), losses
 
     whole = run(Steps())
@@ -75,7 +73,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, monkeypatch, device
     with pytest.raises(InterruptionError):
         run(Steps(interrupted=3), save=file.write)
     checkpoint = file.read()
-    assert checkpoint.losses.shape == (2,)
+    assert len(checkpoint.losses) == 2
     remaining = Steps()
     resumed = run(remaining, resume_from=checkpoint, save=file.write)
     assert remaining.n == 4
@@ -86,20 +84,59 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, monkeypatch, device
         np.testing.assert_allclose(losses, whole[1], rtol=tolerance)
 
 
-def test_a_job_resumes_only_on_the_same_hardware_and_cleans_up(tmp_path, provenance, caplog):
-    output = tmp_path / "raft_1.pt"
-    with pytest.raises(InterruptionError), resumable_training(output, provenance, "cpu") as options:
-        options.save(Checkpoint({}, {}, torch.ones(7)))
-        raise InterruptionError
+def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
+    def run(steps):
+        torch.manual_seed(0)
+        with resumable_training(tmp_path / "raft_1.pt", FINGERPRINT, progress=steps) as options:
+            return finetune("fast", raft_small(), options)
+
+    with pytest.raises(InterruptionError):
+        run(Steps(interrupted=3))
+    torch.set_num_threads(1)
+    assert len(run(remaining := Steps())) == 6 and remaining.n == 4
+    assert "continues after step 2" in caplog.text
+
+
+def test_only_settings_code_and_arrays_make_the_fingerprint():
+    model, arrays = torch.nn.Linear(2, 2), [np.zeros(3)]
+    flow = {"weights": "a.pth", "updates": 2}
+    parameters = {"settings": {"flow": flow}, "device": None, "code": "c0de", "content": "a"}
+    fingerprints = [
+        compute_fingerprint(parameters, model, arrays),
+        compute_fingerprint(parameters | {"code": "other"}, model, arrays),
+        compute_fingerprint(parameters | {"device": "cuda"}, model, arrays),
+        compute_fingerprint(parameters | {"settings": {"flow": {"updates": 3}}}, model, arrays),
+        compute_fingerprint(parameters, torch.nn.Linear(2, 2), arrays),
+        compute_fingerprint(parameters, model, [np.array([0, 0, 1e-9])]),
+    ]
+    assert len(set(fingerprints)) == len(fingerprints)
+    moved = {"settings": {"flow": flow | {"weights": "b.pth"}}, "content": "b"}
+    assert compute_fingerprint(parameters | moved, model, arrays) == fingerprints[0]
+
+
+@pytest.mark.parametrize(
+    ("broken", "message"), [("loss", "the loss of step 2 is nan"), ("gradient", "after step 2")]
+)
+def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broken, message):
+    """It breaks in the second epoch, when there is a checkpoint already."""
+    model, output = raft_small(), tmp_path / "raft_1.pt"
+    bias = model.update_block.flow_head.conv2.bias
+
+    def break_second_step(steps):
+        for step in steps:
+            if step == 1 and broken == "loss":
+                bias.data.fill_(np.nan)
+            elif step == 1:
+                bias.register_hook(lambda gradient: gradient * np.nan)
+            yield step
+
+    raft, settings = LoadedRaft(model, 1), FinetuningSettings(epochs=3)
     with (
-        pytest.raises(InterruptionError),
-        resumable_training(output, provenance, "A100") as options,
+        pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
+        resumable_training(output, FINGERPRINT, progress=break_second_step) as options,
     ):
-        assert options.resume_from is None
-        raise InterruptionError
-    with resumable_training(output, provenance, "cpu") as options:
-        assert len(options.resume_from.losses) == 7
-    assert "continues after step 7" in caplog.text and not list(tmp_path.iterdir())
+        finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, options)
+    assert not list(tmp_path.iterdir())
 
 
 @pytest.fixture
@@ -110,16 +147,15 @@ def checkpoint_path(tmp_path):
     weight.sum().backward()
     adam.step()
     file = CheckpointFile(tmp_path / "raft_1.pt", FINGERPRINT)
-    file.write(Checkpoint({"weight": weight.detach()}, adam.state_dict(), torch.rand(6)))
+    file.write(Checkpoint({"weight": weight.detach()}, [0.5, 0.25], adam.state_dict()))
     return file.path
 
 
 def test_a_checkpoint_with_another_fingerprint_is_ignored(checkpoint_path, caplog):
     assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read() is not None
     with caplog.at_level(logging.INFO):
-        for other in ({**FINGERPRINT, "threads": 2}, {"threads": 1}, {}):
-            assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), other).read() is None
-            assert "was made with other inputs, settings or code" in caplog.messages[-1]
+        assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), "other").read() is None
+    assert "was made with other inputs, settings or code" in caplog.messages[-1]
 
 
 def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
@@ -142,7 +178,7 @@ def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
             assert str(checkpoint_path) in caplog.messages[-1]
         else:
             assert torch.equal(checkpoint.weights["weight"], expected.weights["weight"])
-            assert torch.equal(checkpoint.losses, expected.losses)
+            assert checkpoint.losses == expected.losses
             assert checkpoint.optimizer["param_groups"] == expected.optimizer["param_groups"]
             for name, value in expected.optimizer["state"][0].items():
                 assert torch.equal(checkpoint.optimizer["state"][0][name], value)
@@ -169,9 +205,9 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
     def refuse(*_):
         raise error
 
-    monkeypatch.setattr(finetuning.torch, "save", refuse)
+    monkeypatch.setattr(checkpoints.torch, "save", refuse)
     file.write(checkpoint)
     assert "an interruption would lose the steps so far" in caplog.text
     # The previous checkpoint is still there.
-    assert torch.equal(file.read().losses, checkpoint.losses)
+    assert file.read().losses == checkpoint.losses
     assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]

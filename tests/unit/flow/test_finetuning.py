@@ -1,25 +1,28 @@
 """Adapting RAFT's flow to a pose, and teaching RAFT the result."""
 
 import copy
+import io
 import time
 
 import numpy as np
+import pandas as pd
 import psutil
 import pytest
 import torch
+from exact_raft import estimate_flow as estimate_exactly
 from guided_scene import make_scene
-from torch.optim.optimizer import register_optimizer_step_pre_hook
 from torchvision.models.optical_flow import raft_large, raft_small
+from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
-from flowpose.flow.raft.finetuning import TrainingOptions
-from flowpose.flow.raft.patches import PatchSampler, choose_region
-from flowpose.flow.raft.tensors import as_images
+from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import DiskCache
+from flowpose.flow.raft import training
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.weights import LoadedRaft, load_raft, save_raft
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune_raft import finetune_raft, predict_patches
+from flowpose.stages.finetune_raft import finetune_raft
 
 SCENE = make_scene()
 
@@ -30,21 +33,16 @@ def model(device):
     return raft_small().eval().to(device)
 
 
-def finetune(model, steps, *, scene=SCENE, teacher=None, updates=1, progress=iter, **settings):
-    """Train toward the true flow, from a first flow of zeros. Returns the losses."""
-    first, teacher = (
-        np.zeros_like(scene.true_flows),
-        scene.true_flows if teacher is None else teacher,
-    )
-    settings = FinetuningSettings(steps=steps, **settings)
-    options = TrainingOptions(progress=progress)
-    return finetune_raft(
-        scene.frames, first, teacher, LoadedRaft(model, updates), settings, options
-    )
+def finetune(model, epochs, *, scene=SCENE, teacher=None, updates=1, options=None, **settings):
+    """Train toward the true flow. Returns the losses."""
+    teacher = scene.true_flows if teacher is None else teacher
+    settings = FinetuningSettings(**{"epochs": epochs, "learning_rate": 1e-4} | settings)
+    raft = LoadedRaft(model, updates)
+    return finetune_raft(scene.frames, teacher, raft, settings, options or TrainingOptions())
 
 
 def estimate(model, pairs=range(2)):
-    estimator = TorchEstimator(LoadedRaft(model, 1))
+    estimator = TorchEstimator(LoadedRaft(model, 4))
     return np.stack([flow for flow, _ in estimate_flow(SCENE.frames, estimator, pairs)])
 
 
@@ -58,14 +56,15 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
     np.testing.assert_allclose(result.flow[108, 128], [6, -4], atol=0.1)
 
 
-def test_the_network_learns_its_teacher_also_for_the_pair_that_is_held_out(model):
+@pytest.mark.parametrize("mode", ["exact", "fast"])
+def test_the_network_learns_its_teacher_also_for_the_pair_that_is_held_out(model, mode):
     teacher = np.full_like(SCENE.true_flows, np.float32([2, -1]))
 
     def error():
         return np.linalg.norm(estimate(model, range(1, 2)) - teacher[1], axis=-1).mean()
 
     before = error()
-    losses = finetune(model, 12, teacher=teacher, learning_rate=1e-3)
+    losses = finetune(model, 12, teacher=teacher, updates=4, mode=mode)
     assert losses.shape == (12,) and losses[-1] < losses[0]
     assert error() < before / 2
 
@@ -73,11 +72,11 @@ def test_the_network_learns_its_teacher_also_for_the_pair_that_is_held_out(model
 def test_the_held_out_pairs_are_never_read(model):
     scene, read = make_scene(7), set()
     teacher = LazyStream(lambda t: read.add(t) or scene.true_flows[t], range(6))
-    finetune(model, 14, scene=scene, teacher=teacher)
+    finetune(model, 1, scene=scene, teacher=teacher)
     assert read == {0, 2, 3, 4}
 
 
-def test_all_weights_change_but_not_the_feature_encoder_and_the_statistics_of_batch_norm(device):
+def test_the_fast_mode_changes_all_but_the_encoders_and_the_statistics_of_batch_norm(device):
     """The large RAFT's context encoder has BatchNorm."""
     torch.manual_seed(0)
     model = raft_large().to(device)
@@ -86,7 +85,9 @@ def test_all_weights_change_but_not_the_feature_encoder_and_the_statistics_of_ba
     finetune(model.train(), 1, updates=2)
     for name, value in model.named_parameters():
         if name.endswith("weight"):
-            assert torch.equal(value, before[name]) == name.startswith("feature_encoder"), name
+            assert torch.equal(value, before[name]) == name.startswith(("feature_", "context_")), (
+                name
+            )
     for name, value in model.named_buffers():
         assert torch.equal(value, before[name]), name
 
@@ -100,73 +101,58 @@ def test_the_result_is_an_ordinary_checkpoint(model, device, tmp_path):
     assert np.abs(flows - before).mean() > 0.01
 
 
-def test_frames_may_be_smaller_than_a_patch(model):
+def test_frames_may_be_smaller_than_raft_accepts(model):
     assert np.isfinite(finetune(model, 1, scene=make_scene(3, (70, 150)))).all()
 
 
-def test_three_quarters_of_the_patches_are_where_the_teacher_differs(rng):
-    difference = np.zeros((300, 1000), np.float32)
-    difference[290, 500] = 1
-    regions = [choose_region(difference, 128, rng) for _ in range(100)]
-    patches = [difference[y : y + height, x : x + width] for y, x, height, width in regions]
-    assert {patch.shape for patch in patches} == {(128, 128)}
-    assert 0.65 < np.mean([patch.any() for patch in patches]) < 0.9
+def test_a_fast_step_continues_the_flow_of_its_pair(model, monkeypatch):
+    """The first one gives RAFT's flow after further updates. The next starts from that flow."""
+    monkeypatch.setattr(training, "FAST_UPDATES", 3)
+    frames = make_scene(3, (122, 134)).frames[[0, 2, 1]]
+    first, later = (list(estimate_exactly(model, frames, updates=n)) for n in (2, 2 + 3))
+    forward, starts = training.FastPass(LoadedRaft(model, 2), frames), []
+    with DiskCache() as cache:
+        np.testing.assert_allclose(list(forward.prepare([0, 1], cache)), first, atol=0.005)
+        flow = forward.predict(1, forward.load(1, cache))[0].permute(1, 2, 0).detach().cpu()
+        np.testing.assert_allclose(flow, later[1], atol=0.005)
+        ended_at = forward.state[1] - forward.state[1].new_tensor(np.indices((16, 17))[::-1].copy())
+        model.update_block.register_forward_pre_hook(lambda _, inputs: starts.append(inputs[3]))
+        forward.predict(1, forward.load(1, cache))
+    assert np.abs(later[1] - first[1]).mean() > 0.1 and len(starts) == 3
+    torch.testing.assert_close(starts[0], ended_at)
 
 
-def test_a_patch_is_matched_with_the_whole_next_frame_at_its_own_place(model):
-    """It gets the correlation features that torchvision finds there in the whole frame."""
-    scene = make_scene(3, (192, 256))
-    sampler = PatchSampler(scene.frames, scene.true_flows, scene.true_flows, model.feature_encoder)
-    patches = sampler.draw(step=0, batch_size=3)
-    inputs = []
-    model.update_block.register_forward_pre_hook(lambda _, arguments: inputs.append(arguments))
-    images = as_images(torch.as_tensor(scene.frames).permute(0, 3, 1, 2)).to(patches.corners.device)
-    with torch.no_grad():
-        model(images[:1], images[1:2], num_flow_updates=1)
-        predict_patches(model, patches, 1, n_results=1)
-    of_frame, of_patches = (correlation for _, _, correlation, _ in inputs)
-    assert patches.corners.any()
-    for n, (x, y) in enumerate(patches.corners.flatten(1).int().tolist()):
-        expected = of_frame[0, :, y : y + 16, x : x + 16]
-        torch.testing.assert_close(of_patches[n], expected, atol=1e-3, rtol=0)
-        expected = scene.frames[0, 8 * y : 8 * y + 128, 8 * x : 8 * x + 128]
-        np.testing.assert_array_equal(patches.images[n].permute(1, 2, 0).cpu(), expected)
+def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
+    types, raft = set(), LoadedRaft(model, 1, "fast")
+    model.update_block.register_forward_hook(
+        lambda _, inputs, outputs: types.add((inputs[2].dtype, inputs[3].dtype, outputs[1].dtype))
+    )
+    exact = finetune(copy.deepcopy(model), 1)
+    types.clear()
+    settings = FinetuningSettings(epochs=1)
+    losses = finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, TrainingOptions())
+    assert types == {(torch.float32, torch.float32, torch.bfloat16)}
+    np.testing.assert_allclose(losses, exact, rtol=0.05)
+
+    estimator = TorchEstimator(raft)
+    image = estimator.encode(SCENE.frames[0])
+    assert image.hidden_state.dtype == torch.bfloat16
+    pyramid = estimator.parts.correlate(image.features, image.features)
+    assert {level.dtype for level in pyramid} == {torch.float32}
 
 
-def test_where_the_teacher_is_the_first_flow_the_network_keeps_its_own(model):
-    """Here these are zero, and the network's own flow is not."""
-    before = estimate(model)
-    losses = finetune(model, 2, teacher=np.zeros_like(SCENE.true_flows))
-    assert np.abs(before).mean() > 0.05 and losses[0] < 1e-5
-
-
-def test_the_work_does_not_grow_with_the_length_or_the_size_of_the_video():
-    """The features take all of the time that could: 100 steps need at most 24 windows."""
-    encoder, shapes = torch.nn.Conv2d(3, 1, 1, stride=8), []
-    encoder.register_forward_pre_hook(lambda _, inputs: shapes.append(inputs[0].shape))
-    frame, flow, read = np.zeros((600, 900, 3), np.uint8), np.zeros((600, 900, 2), "f4"), []
-    flows = LazyStream(lambda t: read.append(t) or flow, range(100_000))
-    sampler = PatchSampler(LazyStream(lambda _: frame, range(100_001)), flows, flows, encoder)
-    for step in range(100):
-        sampler.draw(step, batch_size=1)
-    assert shapes == [(1, 3, 512, 512)] * 24 and len(read) == 24
-    sampler.draw(100, batch_size=1)
-    assert len(set(read)) == 13
-
-
-def test_the_learning_rate_falls_to_zero_and_the_gradients_are_clipped(model):
-    rates, norms = [], []
-
-    def record(adam, *_):
-        (group,) = adam.param_groups
-        rates.append(group["lr"])
-        gradients = [weight.grad for weight in group["params"] if weight.grad is not None]
-        norms.append(torch.nn.utils.get_total_norm(gradients).item())
-
-    with register_optimizer_step_pre_hook(record):
-        finetune(model, 4, teacher=np.full_like(SCENE.true_flows, 5))
-    np.testing.assert_allclose(rates, 2e-4 * np.array([1, 0.75, 0.5, 0.25]) ** 2)
-    np.testing.assert_allclose(norms, 1, rtol=1e-3)
+def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(model, tmp_path):
+    csv, screen, n_lines = tmp_path / "loss.csv", io.StringIO(), []
+    options = TrainingOptions(
+        save=lambda _: n_lines.append(len(pd.read_csv(csv))),
+        progress=lambda steps: tqdm(steps, file=screen),
+        loss_csv=csv,
+    )
+    losses = finetune(model, 2, scene=make_scene(4), options=options)
+    table = pd.read_csv(csv)
+    assert n_lines == [2, 4] and f"loss={losses[2:].mean():.4g}" in screen.getvalue()
+    assert table.iloc[:, :3].to_numpy().tolist() == [[1, 1, 0], [2, 1, 2], [3, 2, 0], [4, 2, 2]]
+    np.testing.assert_allclose(table["loss"], losses, rtol=1e-5)
 
 
 def test_only_one_thread_reads_ahead(model, two_threads):
@@ -183,5 +169,5 @@ def test_only_one_thread_reads_ahead(model, two_threads):
         time.sleep(0.2)
         counted.clear()
         before = process.num_threads()
-        finetune(model, 3, progress=count)
+        finetune(model, 3, options=TrainingOptions(progress=count))
     assert max(counted) <= before + 1

@@ -9,7 +9,7 @@ import pytest
 from guided_scene import make_pose, make_scene
 
 from flowpose.flow.dis import DenseInverseSearch, search_flow
-from flowpose.flow.guidance import GuidedPair
+from flowpose.flow.guidance import FusedFlow, GuidedPair
 from flowpose.flow.limbs import RenderedLimbs
 from flowpose.geometry.frames import CropTransform
 from flowpose.pose.assembly import make_empty_estimates
@@ -107,6 +107,16 @@ def test_the_pose_replaces_a_flow_only_on_evidence(rng, options, backward_px, is
     assert np.abs(fused.flow[middle] - is_replaced * BAR_MOTION).max() < 1
     assert np.abs(fused.flow[:, :30]).max() < 0.1
     np.testing.assert_allclose(fused.fb_error[middle], abs(backward_px), atol=1e-4)
+
+
+def test_the_forward_backward_error_is_converted_to_px_of_the_frames(rng):
+    """The crops show the whole frames, twice as large."""
+    pair, crop = make_pair(rng), CropTransform((0, 0, 128, 128))
+    old = np.zeros((64, 64, 2), np.float32), np.zeros((8, 8), np.float32)
+    frame = CropTransform((0, 0, 128, 128), (0.5, 0.5))
+    zoomed = GuidedPair(pair.images, pair._limbs, old, views=(frame,) * 2, crop_views=(crop,) * 2)
+    fused = FusedFlow(np.zeros((128, 128, 2), np.float32), np.full((128, 128), 6, np.float32))
+    assert zoomed.paste_result(fused).fb_error[4, 3] == pytest.approx(3)
 
 
 def test_the_proposal_reaches_as_far_as_the_old_flow_shows_the_body(rng):

@@ -4,27 +4,25 @@ This shows on which device each tensor is, and how much memory frames of the pap
 cannot show that CUDA's kernels work, or how much memory they need besides.
 """
 
-import weakref
+from copy import deepcopy
 
 import numpy as np
 import pytest
 import torch
 from guided_scene import make_scene
-from torch.utils._python_dispatch import TorchDispatchMode
-from torch.utils._pytree import tree_leaves
+from meta_device import Audit, audit_finetuning
 from torchvision.models.optical_flow import raft_large
 
-from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_training_mb
-from flowpose.flow.raft.finetuning import Checkpoint, TrainingOptions
+from flowpose._utils.memory import estimate_inference_mb, estimate_training_mb
+from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.raft.recomputation import should_recompute
 from flowpose.flow.raft.tensors import upload
 from flowpose.flow.raft.torch_estimator import TorchEstimator
-from flowpose.flow.raft.training import predict_flow, should_recompute
+from flowpose.flow.raft.training import predict_flow
 from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune_raft import finetune_raft
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
-from planning.memory import FINETUNING_MB
 
 # These use the large RAFT.
 pytestmark = pytest.mark.slow
@@ -32,56 +30,14 @@ pytestmark = pytest.mark.slow
 PAPER_SHAPE = 1002, 1000
 
 
-class Audit(TorchDispatchMode):
-    """Records the peak memory of the device, MB, and operations that mix two devices."""
-
-    def __init__(self):
-        super().__init__()
-        self.storages, self.live_mb, self.peak_mb, self.mixed = weakref.WeakSet(), 0, 0, set()
-
-    def __torch_dispatch__(self, operation, _, args=(), kwargs=None):
-        tensors = [leaf for leaf in tree_leaves(args) if torch.is_tensor(leaf) and leaf.ndim]
-        # A copy may go from one device to another.
-        if len({tensor.device for tensor in tensors}) > 1 and "copy_" not in str(operation):
-            self.mixed.add(str(operation))
-        result = operation(*args, **kwargs or {})
-        for tensor in tree_leaves(result):
-            if torch.is_tensor(tensor) and tensor.is_meta:
-                self.count(tensor.untyped_storage())
-        return result
-
-    def count(self, storage):
-        if storage not in self.storages:
-            self.storages.add(storage)
-            self.add(storage.nbytes() / 1e6)
-            weakref.finalize(storage, self.add, -storage.nbytes() / 1e6)
-
-    def add(self, mb):
-        self.live_mb += mb
-        self.peak_mb = max(self.peak_mb, self.live_mb)
-
-
 @pytest.fixture
-def model(monkeypatch):
-    """RAFT on the meta device, which has no values to copy back, and no fused Adam."""
-    adam = torch.optim.Adam
-    monkeypatch.setattr(torch.Tensor, "cpu", lambda self: torch.zeros(self.shape, dtype=self.dtype))
-    monkeypatch.setattr(torch.optim, "Adam", lambda *arguments, fused: adam(*arguments))
+def model():
     return raft_large().eval().to("meta")
 
 
 @pytest.fixture(scope="module")
 def scene():
     return make_scene(2, PAPER_SHAPE)
-
-
-def finetune(method, model, scene, options, *, steps=1, updates=1):
-    raft = LoadedRaft(model, updates)
-    if method == "paper":
-        return paper_finetune_raft(scene.frames, scene.pose, raft, steps, options)
-    # The only pair is given twice, because one is held out.
-    frames, flows = scene.frames[[0, 1, 1]], scene.true_flows[[0, 0]]
-    return finetune_raft(frames, flows, flows, raft, FinetuningSettings(steps=steps), options)
 
 
 def test_inference(model, scene):
@@ -99,38 +55,41 @@ def test_adaptation(model, scene):
 
 
 @pytest.mark.parametrize("updates", [2, 20])
-def test_the_papers_finetuning_fits_into_5_gb_if_memory_is_short(model, scene, updates):
-    with Audit() as audit:
-        losses = finetune("paper", model, scene, TrainingOptions(memory_mb=8000), updates=updates)
-    assert losses.shape == (1,) and not audit.mixed
-    assert 100 < audit.peak_mb < 5000
+def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(updates):
+    audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, updates, memory_mb=8000)
+    assert 100 < audit.peak_mb < 5000 and not audit.mixed and n_waits == 0
     assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, updates=updates, recompute=True)
 
 
-def test_our_finetuning_takes_batches_and_needs_little_memory_even_for_large_frames(model, scene):
-    shapes = set()
-    model.context_encoder.register_forward_pre_hook(lambda _, inputs: shapes.add(inputs[0].shape))
+def test_the_fast_finetuning_needs_a_third_of_the_memory_and_never_waits():
+    audit, n_waits = audit_finetuning("fast", PAPER_SHAPE, updates=20)
+    assert 1000 < audit.peak_mb < min(13_600 / 3, estimate_inference_mb(*PAPER_SHAPE))
+    assert not audit.mixed and n_waits == 0
+
+
+def test_the_audit_counts_the_waits_of_torchvision(model):
+    images = torch.empty(1, 3, 128, 128, device="meta")
     with Audit() as audit:
-        losses = finetune("ours", model, scene, TrainingOptions(), updates=6)
-    assert losses.shape == (1,) and not audit.mixed
-    assert shapes == {(8, 3, 128, 128)}
-    assert 50 < audit.peak_mb < FINETUNING_MB - PROCESS_MB
+        model(images, images, num_flow_updates=3)
+    assert audit.n_waits >= 3
 
 
 @pytest.mark.filterwarnings("ignore:.*copying from a non-meta parameter")
-@pytest.mark.parametrize("method", ["paper", "ours"])
-def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, monkeypatch, method):
+@pytest.mark.parametrize("mode", ["exact", "fast"])
+def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
     """Files are loaded to the CPU. The checkpoint is that of a real step there."""
-    monkeypatch.setattr("flowpose.stages.finetune_raft._CHECKPOINT_INTERVAL_STEPS", 1)
     scene, saved = make_scene(2), []
-    finetune(method, raft_large().eval(), scene, TrainingOptions(save=saved.append))
+
+    def finetune(model, epochs, options):
+        settings = FinetuningSettings(mode=mode, epochs=epochs)
+        paper_finetune_raft(scene.frames, scene.pose, LoadedRaft(model, 1), settings, options)
+
+    finetune(raft_large(), 2, TrainingOptions(save=lambda item: saved.append(deepcopy(item))))
     with Audit() as audit:
-        finetune(method, model, scene, TrainingOptions(saved.pop(), saved.append), steps=2)
-    (checkpoint,) = saved
-    assert isinstance(checkpoint, Checkpoint) and not audit.mixed
-    states = checkpoint.optimizer["state"].values()
-    assert all(state["exp_avg"].is_meta and state["step"] == 2 for state in states)
-    assert checkpoint.losses.is_meta and checkpoint.losses.shape == (2,)
+        finetune(model, 3, TrainingOptions(saved[0], saved.append))
+    assert [len(item.losses) for item in saved[:2]] == [1, 2] and not audit.mixed
+    assert all(state["exp_avg"].is_meta for state in saved[2].optimizer["state"].values())
+    assert len(saved[3].losses) == 3
 
 
 def test_storing_all_activations_takes_13_6_gb_as_estimated(model):

@@ -2,6 +2,7 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from exact_raft import estimate_flow as estimate_paper_flow
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torchvision.models.optical_flow import raft as torchvision_raft
 from torchvision.models.optical_flow import raft_large, raft_small
@@ -14,7 +15,6 @@ from flowpose.flow.raft.tensors import as_images
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.training import predict_flow
 from flowpose.flow.raft.weights import LoadedRaft, _convert_key, load_raft, save_raft
-from flowpose.paper.estimate_flow import estimate_flow as estimate_paper_flow
 
 BUILDERS = {"raft_large": raft_large, "raft_small": raft_small}
 MODELS = [pytest.param("raft_large", marks=pytest.mark.slow), "raft_small"]

@@ -6,8 +6,8 @@ import pytest
 from scipy.stats import t
 
 from flowpose.errors import InputError
+from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.metrics.summary_tables import (
-    MAIN_METRICS,
     WITHOUT_TRUTH,
     Variant,
     _format_latex_table,
@@ -15,7 +15,6 @@ from flowpose.metrics.summary_tables import (
     write_ablation_table,
 )
 
-WITH_TRUTH = [metric.name for metric in MAIN_METRICS if metric.name not in WITHOUT_TRUTH]
 SUFFIXES = ("_low", "_high", "_difference")
 
 
@@ -53,7 +52,7 @@ def variants(metric_files, rng):
         }
         cycle = min(k, 1)
         files = {sequence: select_cycle(files[sequence], cycle) for sequence in files}
-        variant_list.append(Variant(name, None if k == 0 else names[k - 1], cycle, files))
+        variant_list.append(Variant(name, "ours", None if k == 0 else names[k - 1], cycle, files))
     means = [
         np.mean([(values + offset).mean() for values, offset in zip(baselines, c, strict=True)])
         for c in changes
@@ -66,7 +65,7 @@ def test_means_are_over_sequences_and_differences_on_the_same_frames(variants):
     table = build_ablation_table(variant_list).set_index("variant")
     assert list(table.index) == ["as estimated", "with flow_1", "worse"]
     assert list(table["n_sequences"]) == [3] * 3 and list(table["n_frames"]) == [80] * 3
-    for name in WITH_TRUTH:
+    for name in METRICS_BY_NAME:
         np.testing.assert_allclose(table[name], means, rtol=1e-12)
         assert (table[f"{name}_low"] < table[name]).all()
         assert (table[f"{name}_high"] > table[name]).all()
@@ -77,7 +76,6 @@ def test_means_are_over_sequences_and_differences_on_the_same_frames(variants):
         np.testing.assert_allclose(difference[1:], np.diff(means), rtol=1e-9)
         # The intervals of the means overlap, but the paired difference is significant.
         assert table[f"{name}_high"].iloc[1] > means[0] and high[1] < -2 and low[1] > -4
-    assert "missing" not in table and not any(name in table for name in WITHOUT_TRUTH)
 
 
 def difference(metric_files, changes):
@@ -89,7 +87,9 @@ def difference(metric_files, changes):
         }
         for name, offsets in (("before", [0] * len(changes)), ("after", changes))
     )
-    table = build_ablation_table([Variant("a", None, 0, before), Variant("b", "a", 0, after)])
+    table = build_ablation_table(
+        [Variant("a", "ours", None, 0, before), Variant("b", "ours", "a", 0, after)]
+    )
     return table.loc[
         1, [f"mpjpe_mm_difference{suffix}" for suffix in ("", "_low", "_high")]
     ].tolist()
@@ -120,8 +120,8 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
         return {"walk": metric_files(name, poses=[means], flows=[means], n_frames=12, n_scored=12)}
 
     variant_list = [
-        Variant("a", None, 0, files("a", 0)),
-        Variant("b", "a", 0, files("b", -2)),
+        Variant("a", "ours", None, 0, files("a", 0)),
+        Variant("b", "ours", "a", 0, files("b", -2)),
     ]
     table = build_ablation_table(variant_list)
     assert {
@@ -130,12 +130,13 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
         "pose_accel_m_s2",
         "pose_flow_px",
         "photometric_error",
+        "pose_jerk_m_s3",
     } == {name for name in table.select_dtypes(float) if not name.endswith(SUFFIXES)}
     assert table.loc[1, "pose_flow_px_difference"] == pytest.approx(-2)
     paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
     write_ablation_table(table, "mine", paths)
-    lines = paths[1].read_text().splitlines()
-    rows = [[cell.strip() for cell in line.split("|")] for line in lines if "|" in line]
+    lines = paths[1].read_text().partition("## Further")[0].splitlines()
+    rows = [[cell.strip() for cell in line.split("|")[1:]] for line in lines if "|" in line]
     bones = rows[0].index("Bone variation (mm)")
     mean_row, difference_row = (row for row in rows if row[1] == "b")
     assert mean_row[bones] == "**3.0**"
@@ -149,7 +150,7 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
 def test_variants_without_any_value_are_refused(metric_files):
     files = {"walk": metric_files("walk", poses=[np.nan], flows=[np.nan])}
     with pytest.raises(InputError, match="no metric has a value for any variant of walk"):
-        build_ablation_table([Variant("a", None, 0, files)])
+        build_ablation_table([Variant("a", "ours", None, 0, files)])
 
 
 @pytest.fixture
@@ -168,8 +169,8 @@ def test_files_have_rounded_numbers_and_the_best_in_bold(written):
         pd.read_csv(csv), table, check_dtype=False, check_exact=False, rtol=1e-5
     )
     rows = [
-        [cell.strip() for cell in line.split("|")[1:-1]]
-        for line in markdown.read_text().splitlines()
+        [cell.strip() for cell in line.split("|")[2:-1]]
+        for line in markdown.read_text().partition("## Further")[0].splitlines()
         if line.startswith("| ")
     ]
     heads = [row for row in rows if row[0] == "variant"]
@@ -185,7 +186,9 @@ def test_files_have_rounded_numbers_and_the_best_in_bold(written):
     assert differences["with flow_1"][1] == "as estimated"
     significant = f"**−{means[0] - means[1]:.1f}** [−"
     assert differences["with flow_1"][2].startswith(significant)
+    assert all(metric.heading in markdown.read_text() for metric in METRICS_BY_NAME.values())
     tex = latex.read_text()
+    assert METRICS_BY_NAME["epe_reference"].heading in tex and "Jerk" not in tex
     assert tex.count(r"\toprule") == tex.count(r"\bottomrule") == 2
     cell = rf"\textbf{{{means[1]:.1f}}} {{\scriptsize $\pm$ {halves[1]:.1f}}}"
     assert rf"with flow\_1 & {cell} &" in tex

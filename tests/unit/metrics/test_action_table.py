@@ -22,11 +22,11 @@ def table(metric_files):
         "sit": metric_files("sit", poses=[1], flows=[1, 0.5]),
         "fall": metric_files("fall", poses=[4], flows=[4, 2]),
     }
-    return build_action_table(files, ACTIVITIES, ORDER)
+    return build_action_table("ours", files, ACTIVITIES, ORDER)
 
 
 def test_means_are_over_frames_and_over_activities(table):
-    rows = table.set_index(["metric", "when"])
+    rows = table.drop(columns="method").set_index(["metric", "when"])
     walking = (10 * 4 + 30 * 8) / 40
     over_frames = (10 * 4 + 30 * 8 + 10 * 1 + 10 * 4) / 60
     expected = np.array([4, 1, walking, over_frames, (4 + 1 + walking) / 3])
@@ -41,7 +41,7 @@ def test_an_activity_without_values_has_an_empty_cell(metric_files, tmp_path):
         "walk": metric_files("walk", poses=[np.nan], flows=[4]),
         "sit": metric_files("sit", poses=[1], flows=[1]),
     }
-    table = build_action_table(files, ACTIVITIES, ORDER)
+    table = build_action_table("ours", files, ACTIVITIES, ORDER)
     poses, flows = ({metric.name for metric in metrics} for metrics in (POSE_METRICS, FLOW_METRICS))
     assert set(table["metric"]) == poses | flows - {"pose_flow_height_percent"}
     assert set(table["metric"][table["Walking"].isna()]) == poses
@@ -63,9 +63,9 @@ def test_files_have_headings_and_digits_of_the_metrics(table, tmp_path):
     assert before > 0.1
     # Both poses are alike: both are best.
     names = ["**4.0**", "**1.0**", "**7.0**", "**5.5**", f"**4.0** ± {before:.1f}"]
-    assert ["MPJPE (mm)", "before", *names] in rows
+    assert ["ours", "MPJPE (mm)", "before", *names] in rows
     names = ["**2.000**", "**0.500**", "**3.500**", "**2.750**", f"**2.000** ± {after:.3f}"]
-    assert ["EPE (px)", "after", *names] in rows
+    assert ["ours", "EPE (px)", "after", *names] in rows
     tex = latex.read_text()
     assert r"EPE (px) & after & \textbf{2.000} & \textbf{0.500}" in tex
     assert rf"\textbf{{2.000}} {{\scriptsize $\pm$ {after:.3f}}} \\" in tex

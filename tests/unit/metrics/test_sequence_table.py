@@ -5,18 +5,34 @@ import pandas as pd
 import pytest
 
 from flowpose.errors import InputError
+from flowpose.metrics import sequence_table
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR, MetricFiles, read_sequence_metrics
 from flowpose.metrics.sequence_table import (
-    build_table,
+    POOLED,
+    join_methods,
     join_tables,
     write_table,
 )
 
-COUNTED = ["dataset", "sequence", "cycle", "n_frames", "n_scored"]
+COUNTED = ["dataset", "method", "sequence", "cycle", "n_frames", "n_scored"]
 # The metrics that get a column if all have values: the substitutes do not.
 SHOWN = [metric for metric in METRICS if metric.name not in SUBSTITUTE_FOR]
 COLUMNS = [*COUNTED, *(metric.name for metric in SHOWN)]
+
+
+def build_table(*arguments, **options):
+    return join_methods({"ours": sequence_table.build_table(*arguments, **options)})
+
+
+def test_the_authors_numbers_are_pooled_over_frames(metric_files):
+    files = {
+        "short": metric_files("short", poses=[4], flows=[4]),
+        "long": metric_files("long", poses=[8], flows=[8], n_frames=30, n_scored=30),
+    }
+    table = build_table("mine", files, published={}).set_index("sequence")
+    assert table.loc[POOLED, ["mpjpe_mm", "epe_reference"]].tolist() == [7, 7]
+    assert table.loc["mean", "mpjpe_mm"] == 6
 
 
 def test_there_is_a_row_per_sequence_and_cycle_and_their_mean(metric_files):
@@ -111,7 +127,7 @@ def test_tables_of_data_sets_with_and_without_truth_are_joined(metric_files, tmp
         pd.testing.assert_frame_equal(rows, table, check_dtype=False)
     readable = (tmp_path / "table.md").read_text()
     assert "| known" in readable and "| unknown" not in readable
-    heads = [line for line in readable.splitlines() if line.startswith("| sequence")]
+    heads = [line for line in readable.splitlines() if line.startswith("| method")]
     assert ["MPJPE (mm)" in head for head in heads] == [True, False]
     assert ["Jerk (m/s³)" in head for head in heads] == [False, True]
 
@@ -182,8 +198,8 @@ def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(metric_files,
     ]
     write_table(pd.concat(tables, ignore_index=True), tmp_path / "table.csv", tmp_path / "table.md")
     head, _, *rows = parse_rows((tmp_path / "table.md").read_text().partition("\n# paper\n")[0])
-    assert head[:3] == ["dataset", "cycle", "MPJPE (mm)"] and head[7:] == ["EPE (px)"]
-    assert [row[:3] for row in rows] == [
+    assert head[:4] == ["dataset", "method", "cycle", "MPJPE (mm)"] and head[8:] == ["EPE (px)"]
+    assert [[row[0], *row[2:4]] for row in rows] == [
         ["paper", "0", "9.0"],
         ["paper", "1", "5.0"],
         ["ours", "0", "9.0"],
@@ -193,6 +209,8 @@ def test_markdown_begins_with_the_six_main_errors_of_all_data_sets(metric_files,
 
 def test_markdown_has_titles_units_and_rounded_numbers(written):
     rows = parse_rows((written / "table.md").read_text().partition("\n# mine\n")[2])
+    assert (rows[0][0], rows[2][0]) == ("method", "ours")
+    rows = [row[1:] for row in rows]
     assert rows[0][:4] == ["sequence", "cycle", "n_frames", "n_scored"]
     assert rows[0][4:-1] == [metric.heading for metric in SHOWN]
     assert rows[2][:4] == ["walk", "0", "10", "8"]

@@ -13,8 +13,8 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.io.pose_file import read_pose, write_pose
 from flowpose.io.readers.paper import DCPOSE_17, read_dcpose
-from flowpose.paper.adapt import _draw_keypoint_target
 from flowpose.paper.energy import PaperEnergy2D
+from flowpose.paper.targets import _draw_keypoint_target
 from flowpose.pose.assembly import assemble_pose
 from flowpose.pose.refinement.smoothing import FILTERS
 from flowpose.settings import PaperWeights
@@ -126,10 +126,10 @@ def test_confident_bones_are_drawn_as_blocks_of_6_px():
     for column in (*range(14, 35), *range(35, WIDTH, 8)):
         drawn[37:43, column - 3 : column + 3] = True
     flow = np.ones((HEIGHT, WIDTH, 2), np.float32)
-    target = _draw_keypoint_target(flow, joints, joints + [5, -2, 0])
+    target = _draw_keypoint_target(flow, joints, joints + [5, -2, 0], 3)
     np.testing.assert_allclose(target, np.where(drawn[..., None], [5, -2], 1), atol=1e-5)
     less_confident = joints - [0, 0, 0.02]
-    np.testing.assert_array_equal(_draw_keypoint_target(flow, joints, less_confident), flow)
+    np.testing.assert_array_equal(_draw_keypoint_target(flow, joints, less_confident, 3), flow)
 
 
 @pytest.fixture

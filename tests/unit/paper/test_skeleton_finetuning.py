@@ -3,17 +3,18 @@ import copy
 import numpy as np
 import pytest
 import torch
+from exact_raft import estimate_flow, finetune_toward
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import raft_large, raft_small
 
-from flowpose.flow.raft.finetuning import TrainingOptions
+from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.tensors import as_images
 from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
-from flowpose.paper.adapt import draw_skeleton_target, finetune_toward
-from flowpose.paper.estimate_flow import estimate_flow
+from flowpose.paper.targets import draw_skeleton_target, draw_target
+from flowpose.settings import FinetuningSettings
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 from flowpose.types.pose import Pose
 
@@ -108,7 +109,7 @@ def test_bones_of_an_unknown_joint_are_left_out(frame):
 
 def test_drawing_leaves_the_estimated_flow_alone():
     flow, joints = flow_field().astype(np.float32), np.tile([20.0, 20.0], (14, 1))
-    assert draw_skeleton_target(flow, joints, joints + 1).dtype == np.float64
+    assert draw_skeleton_target(flow, joints, joints + 1, 15).dtype == np.float64
     np.testing.assert_array_equal(flow, flow_field().astype(np.float32))
 
 
@@ -132,28 +133,59 @@ def test_finetuning_takes_one_step_of_adam_per_pair(frames, device):
         loss.backward()
         adam.step()
         losses.append(loss.item())
-    finetuned = finetune_toward(
-        model, frames, targets.__getitem__, TrainingOptions(), epochs=2, updates=2
-    )
+    finetuned = finetune_toward(model, frames, targets, epochs=2, updates=2)
     np.testing.assert_allclose(finetuned.ravel(), losses, rtol=1e-3)
 
 
-def test_the_pose_is_drawn_over_the_flow_in_training(frames, device):
-    """The first loss is the distance of that flow from itself with the skeleton over it.
-
-    BatchNorm learns in a forward pass to estimate the flow, and in one for each epoch.
-    """
-    torch.manual_seed(0)
-    model = raft_large().eval().to(device)
-    joints = np.random.default_rng(0).uniform(40, 90, (14, 2)).astype(np.float32)
-    joints = np.stack([joints, joints + np.float32([2, 1])])
+@pytest.mark.parametrize(
+    ("shape", "width", "expected_px"),
+    [((1002, 1000), "3 %", 30), ((200, 320), "3 %", 10), ((200, 320), "30 px", 30)],
+)
+def test_the_limbs_scale_with_the_frame(shape, width, expected_px):
+    joints = np.stack([np.full((14, 2), 100.0), np.full((14, 2), 101.0)])
     pose = Pose(np.zeros((2, 14, 3)), np.zeros((2, 3)), joints)
-    other = copy.deepcopy(model).train()
-    losses = paper_finetune_raft(frames[:2], pose, LoadedRaft(model, 1), 2, TrainingOptions())
-    (flow,) = estimate_flow(other, frames[:2], updates=1)
-    distance = np.abs(draw_skeleton_target(flow, *joints) - flow)
-    expected = np.where(distance < 1, 0.5 * distance**2, distance - 0.5).mean()
-    assert losses.shape == (2,)
-    assert losses[0] == pytest.approx(expected, rel=1e-3)
-    batch_counts = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
-    assert batch_counts == {1 + 2}
+    assert draw_target(np.zeros((*shape, 2)), pose, 0, width)[..., 0].sum() == expected_px**2
+
+
+LOSSES = {
+    "smooth_l1": lambda distance: np.where(distance < 1, 0.5 * distance**2, distance - 0.5),
+    "l1": lambda distance: distance,
+    "l2": lambda distance: distance**2,
+}
+
+
+@pytest.mark.parametrize("loss", LOSSES)
+def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
+    """The first losses are the distances of the flows from themselves with the skeleton over it."""
+    torch.manual_seed(0)
+    model = raft_small().to(device)
+    frames = rng.integers(0, 255, (4, SIDE, SIDE, 3), np.uint8)
+    joints = rng.uniform(40, 90, (14, 2)) + np.array([[0, 0], [2, 1], [-3, 6], [9, -4]])[:, None]
+    pose = Pose(np.zeros((4, 14, 3)), np.zeros((4, 3)), joints)
+    expected = [
+        LOSSES[loss](np.abs(draw_skeleton_target(flow, *joints[t : t + 2], 4) - flow)).mean()
+        for t, flow in enumerate(estimate_flow(model, frames, updates=1))
+    ]
+    settings = FinetuningSettings(
+        mode="exact", epochs=1, learning_rate=1e-12, loss=loss, limb_width="8 px"
+    )
+    losses = paper_finetune_raft(frames, pose, LoadedRaft(model, 1), settings, TrainingOptions())
+    np.testing.assert_allclose(losses, expected, rtol=1e-3)
+
+
+def test_batch_norm_ends_with_the_statistics_of_the_video_in_both_modes(frames, device):
+    """In the exact mode, it learns in a pass for the targets, and in one for each epoch."""
+    pose = Pose(np.zeros((3, 14, 3)), np.zeros((3, 3)), np.full((3, 14, 2), 50.0))
+    norms = {}
+    for mode in ("exact", "fast"):
+        torch.manual_seed(0)
+        raft, settings = (
+            LoadedRaft(raft_large().to(device), 1),
+            FinetuningSettings(mode=mode, epochs=1),
+        )
+        paper_finetune_raft(frames, pose, raft, settings, TrainingOptions())
+        norms[mode] = raft.model.context_encoder.convnormrelu[1]
+    assert norms["exact"].num_batches_tracked == 2 + 2 and norms["fast"].momentum == 0.1
+    # After four passes, the exact mode has come this part of the way from its initial mean of 0.
+    expected = norms["exact"].running_mean / (1 - 0.9**4)
+    torch.testing.assert_close(norms["fast"].running_mean, expected, atol=0.005, rtol=0)

@@ -59,7 +59,8 @@ def test_the_row_of_the_paper_is_the_paper_whatever_the_config_says_of_our_metho
 
 
 def test_a_variant_does_not_inherit_keys_that_it_makes_useless(raw_config):
-    raw_config |= {"finetuning": {"steps": 9}, "pose": {"repair": False}}
+    raw_config |= {"finetuning": {"epochs": 9}, "pose": {"repair": False}}
+    raw_config["flow"]["adaptation"] = "finetune"
     changes = {"flow": {"adaptation": "none"}, "pose": {"smooth": "gaussian"}}
     assert expand_rows(raw_config, {"smoothed": changes})["smoothed"][1].pose.smooth == "gaussian"
 
@@ -69,6 +70,16 @@ def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(raw_config):
     rows = expand_rows(raw_config, {"own": {"mode": "default"}, "short": {"paper": {"steps": 3}}})
     assert rows["own"][1].flow.updates == 6 and rows["own"][0].cycle == 1
     assert [rows[name][1].paper.steps for name in (CONFIGURED, "short")] == [9, 3]
+
+
+def test_of_both_methods_each_takes_its_own_keys(raw_config):
+    raw_config |= {"mode": "both", "height": 1.7, "finetuning": {"epochs": 3}}
+    configs, _ = expand_variants(raw_config)
+    ours, paper = configs[""], configs["paper"]
+    assert (ours.mode, ours.height, ours.cycles, ours.flow.updates) == ("default", 1.7, 1, 6)
+    assert (paper.mode, paper.finetuning.epochs, paper.cycles) == ("paper", 3, 2)
+    with pytest.raises(InputError, match=r"paper.steps: no effect with cycles: 1"):
+        expand_variants(raw_config | {"cycles": 1, "paper": {"steps": 9}})
 
 
 def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):

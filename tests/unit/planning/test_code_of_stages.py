@@ -22,21 +22,18 @@ POSE_FILE = f"""{HDF5} _utils.batches geometry.camera geometry.skeletons geometr
     geometry.weak_perspective io.background_flow io.pose_file types.camera types.first_estimate
     types.flow types.pose"""
 RAFT = "_utils.devices flow.raft.padding flow.raft.tensors flow.raft.weights"
-FORWARD_PASS = f"{RAFT} _utils.memory flow.raft.training"
 INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
     flow.raft.openvino_estimator flow.raft.torch_estimator io.int8_file types.int8_raft"""
 FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening flow.pairs geometry.warping"
-TRAINING = f"{RAFT} flow.raft.finetuning io.loss_file"
+TRAINING = "flow.finetuning flow.raft.training"
 MODULES = {
-    "paper_finetune_raft": f"""{POSE_FILE} {FORWARD_PASS} {TRAINING} paper.adapt
-        paper.estimate_flow""",
-    "paper_estimate_flow": f"""{FLOW_FILE} {POSE_FILE} {FORWARD_PASS} paper.compact_flow
-        paper.estimate_flow""",
+    "paper_finetune_raft": f"{TRAINING} paper.targets",
+    "paper_estimate_flow": "flow.raft.training paper.compact_flow",
     "compile_raft": f"{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization io.hdf5",
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
-    "finetune_raft": f"{FLOW_FILE} {TRAINING} flow.pairs flow.raft.correlation flow.raft.patches",
+    "finetune_raft": TRAINING,
 }
 
 

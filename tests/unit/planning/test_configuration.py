@@ -57,19 +57,18 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
         jsonschema.validate(load(name) | {"pose": {"energy": {"sigma_flow_m": 0}}}, schema)
 
 
-@pytest.mark.parametrize(
-    ("name", "epochs"), [("h36m.yaml", 8), ("demo_paper.yaml", 8), ("sintel_paper.yaml", 50)]
-)
+@pytest.mark.parametrize(("name", "epochs"), [("h36m.yaml", 8), ("sintel_paper.yaml", 50)])
 def test_the_papers_experiments_have_its_schedule(name, epochs):
     full = parse_config(load(name))
     assert (full.mode, full.cycles, full.flow.model) == ("paper", 2, "raft_large")
-    assert (full.paper.epochs, full.flow.updates) == (epochs, 20)
+    assert (full.finetuning.epochs, full.flow.updates) == (epochs, 20)
+    assert (full.finetuning.mode, full.flow.precision) == ("exact", "exact")
 
 
 @pytest.mark.parametrize("name", ["config.yaml", "scenes.yaml"])
 def test_the_remedy_for_a_missing_pytorch_works(name):
     values = load(name)
-    update_config(values, {"flow": {"model": "dis"}})
+    update_config(values, {"mode": "default", "flow": {"model": "dis"}})
     assert Dataset(values).raft_weights() == []
 
 

@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from flowpose.flow.raft.training import should_recompute
+from flowpose.flow.raft.recomputation import should_recompute
 from planning.memory import flow_job_mb
 
 

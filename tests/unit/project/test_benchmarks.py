@@ -7,6 +7,7 @@ from pathlib import Path
 import golden_check
 import numpy as np
 import torch
+from exact_raft import finetune_toward
 from torchvision.models.optical_flow import raft_small
 
 ROOT = Path(__file__).parents[3]
@@ -16,9 +17,6 @@ import gpu_check  # noqa: E402
 import reference_flow  # noqa: E402
 from bench_flow import moving_frames  # noqa: E402
 from reference_pose import refine_frame_by_frame  # noqa: E402
-
-from flowpose.flow.raft.finetuning import TrainingOptions  # noqa: E402
-from flowpose.paper.adapt import finetune_toward  # noqa: E402
 
 
 def test_baseline_gives_the_golden_losses():
@@ -32,10 +30,7 @@ def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
     torch.manual_seed(0)
     model = raft_small().eval()
     frames, targets = moving_frames((128, 128), 3), np.zeros((2, 128, 128, 2), np.float32)
-    target = targets.__getitem__
-    ours = finetune_toward(
-        copy.deepcopy(model), frames, target, TrainingOptions(), epochs=1, updates=3
-    )
+    ours = finetune_toward(copy.deepcopy(model), frames, targets, epochs=1, updates=3)
     theirs = reference_flow.finetune_step_by_step(model, frames, targets)
     np.testing.assert_allclose(ours[0], theirs, rtol=1e-3)
 

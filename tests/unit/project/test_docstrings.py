@@ -17,6 +17,8 @@ def test_every_public_function_describes_its_parameters():
     for path in Path(flowpose.__path__[0]).rglob("*.py"):
         for function in find_public_functions(ast.parse(path.read_text())):
             names = {node.arg for node in ast.walk(function.args) if isinstance(node, ast.arg)}
-            if names - {"self", "cls"} and "Args:" not in (ast.get_docstring(function) or ""):
+            docstring = ast.get_docstring(function) or ""
+            # One line may say all, as ruff allows it for the other sections.
+            if names - {"self", "cls"} and "\n" in docstring and "Args:" not in docstring:
                 lacking.append(f"{path.name}: {function.name}")
     assert not lacking

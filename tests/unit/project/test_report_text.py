@@ -20,7 +20,7 @@ CONFIG = {
         "weights": "raft.pth",
         "updates": 8,
     },
-    "finetuning": {"steps": 3},
+    "finetuning": {"mode": "fast", "epochs": 3},
 }
 
 

@@ -1,6 +1,7 @@
 import multiprocessing
 import os
 import time
+from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -20,7 +21,7 @@ def two_gpus(monkeypatch):
     """Make PyTorch report two GPUs."""
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
-    monkeypatch.setattr(torch.cuda, "set_device", lambda index: None)
+    monkeypatch.setattr(torch.cuda, "device", lambda index: nullcontext())
     monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_100", "compute_120"])
     gpus = [
         SimpleNamespace(uuid=f"{os.getpid()}-{index}", name="Tesla T4", major=7, minor=5)
@@ -53,7 +54,7 @@ def test_the_cpu_is_used_without_a_gpu(monkeypatch):
     ("cuda", "message"),
     [
         ("13.0", r"too old for CUDA 13.0 .*update the driver or install .* CUDA 12.6.*to cpu"),
-        (None, r"built without CUDA \(install a build with CUDA; or set device to cpu"),
+        (None, r"built without CUDA \(install a build with CUDA\); or set device to cpu"),
     ],
 )
 def test_a_gpu_that_is_asked_for_or_reserved_must_work(
@@ -71,11 +72,13 @@ def test_the_config_can_choose_the_cpu_although_a_gpu_is_reserved():
 
 
 @pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
-def test_a_gpu_without_kernels_is_an_error(two_gpus, name, major):
+def test_a_gpu_without_kernels_is_an_error_unless_the_device_is_auto(two_gpus, name, major):
     vars(two_gpus[0]).update(name=name, major=major, minor=0)
     message = rf"{name} has the compute capability {major}.0, .* at least 7.5 .* CUDA 12.6"
-    with pytest.raises(FlowposeError, match=message), compute_device("auto"):
+    with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         pass
+    with compute_device("auto") as device:
+        assert device == torch.device("cpu")
 
 
 def hold_both(held):
@@ -101,11 +104,17 @@ def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 
 
-def test_tf32_is_allowed_only_in_fast_mode():
-    for fast in (True, False):
-        configure_torch(torch.get_num_threads(), fast=fast)
-        assert torch.backends.cuda.matmul.allow_tf32 == fast
-        assert torch.backends.cudnn.allow_tf32 == fast
+@pytest.mark.parametrize(("fast", "precision"), [(True, "tf32"), (False, "ieee")])
+def test_tf32_is_allowed_only_in_fast_mode_and_the_callers_settings_return(fast, precision):
+    def read_settings():
+        cudnn, matmul = torch.backends.cudnn, torch.backends.cuda.matmul
+        precisions = cudnn.conv.fp32_precision, matmul.fp32_precision
+        return torch.get_num_threads(), cudnn.benchmark, cudnn.deterministic, *precisions
+
+    before = read_settings()
+    with configure_torch(3, fast=fast):
+        assert read_settings() == (3, False, True, precision, precision)
+    assert read_settings() == before
 
 
 @pytest.mark.parametrize(("capability", "expected"), [((7, 5), "exact"), ((8, 0), "fast")])
@@ -117,8 +126,13 @@ def test_auto_precision_is_fast_on_gpus_with_bfloat16(monkeypatch, capability, e
 
 
 @pytest.mark.parametrize("requested", ["auto", "exact", "fast"])
-def test_pytorch_computes_in_float32_on_a_cpu(requested):
-    assert resolve_precision(torch.device("cpu"), requested) == "exact"
+@pytest.mark.parametrize("has_bfloat16", [False, True])
+def test_a_cpu_computes_in_bfloat16_only_if_it_has_the_instructions(
+    monkeypatch, requested, has_bfloat16
+):
+    monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: {"avx512_bf16": has_bfloat16})
+    is_fast = resolve_precision(torch.device("cpu"), requested) == "fast"
+    assert is_fast == (has_bfloat16 and requested != "exact")
 
 
 def choose_device(configured, reserved):

@@ -359,8 +359,9 @@ def estimate_flow(clip: Clip, raft: Raft | None = None) -> list[FlowResult]:
     if clip.settings.mode == "paper":
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
-        with _open_raft(clip, raft) as loaded:
-            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded, clip)]
+        with _open_raft(clip, "flow_0", raft) as loaded:
+            flows = paper_estimate_flow(clip.frames, loaded, clip.settings.finetuning.mode, clip)
+            return [FlowResult(flow) for flow in flows]
     with _open_estimator(clip, clip.settings.flow, raft) as estimator:
         return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
 
@@ -414,7 +415,7 @@ def adapt_flow(
         True
     """
     _check_flows(clip, flows)
-    check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
+    _check_pose(clip, pose)
     extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
     crops, pairs = [crop.copy() for crop in extraction], range(len(flows))
     with _open_estimator(clip, clip.settings.flow.for_crops, raft) as estimator:
@@ -424,42 +425,50 @@ def adapt_flow(
 
 
 def finetune_raft(
-    clip: Clip,
-    flows: Sequence[FlowResult],
-    adapted: Sequence[FlowResult],
-    raft: Raft | None = None,
+    clip: Clip, teacher: Pose | Sequence[FlowResult], raft: Raft | None = None
 ) -> Raft:
-    """Teach RAFT the adapted flow, as the clip's settings `finetuning` say (docs/method.md).
+    """Finetune RAFT on a clip, as its settings `mode` and `finetuning` say.
 
     Args:
-        clip: The result of `estimate_pose`. Its `flow.model` must be RAFT.
-        flows: The result of `estimate_flow`.
-        adapted: The result of `adapt_flow`.
+        clip: The result of `estimate_pose`, with `mode: paper` or `flow.adaptation: finetune`.
+        teacher: With `mode: paper`, the pose whose motion RAFT learns (docs/paper.md), such as
+            `clip.pose`. Otherwise, the result of `adapt_flow` (docs/method.md).
         raft: The network to start from, in place of `flow.weights`. It is not changed.
 
     Returns:
         The finetuned network. `torch.save` of its `state_dict()` is a file for `flow.weights`.
 
     Raises:
-        InputError: The model is not RAFT, or the flows are of another clip.
+        InputError: The settings have no finetuning, or the teacher does not fit the mode or the
+            clip.
+        FlowposeError: The training has diverged.
 
     Examples:
         >>> flow = {"model": "raft_small", "weights": weights, "adaptation": "finetune"}
-        >>> with_raft = clip.with_settings(flow=flow, finetuning={"steps": 1})
-        >>> raft = flowpose.finetune_raft(with_raft, flows, flowpose.adapt_flow(clip, flows, pose))
+        >>> with_raft = clip.with_settings(flow=flow, finetuning={"epochs": 1})
+        >>> raft = flowpose.finetune_raft(with_raft, flowpose.adapt_flow(clip, flows, pose))
         >>> type(raft).__name__
         'RAFT'
     """
-    check(clip.settings.flow.model != "dis", "flow.model", "only RAFT can be finetuned")
-    for results in (flows, adapted):
-        _check_flows(clip, results)
-    from flowpose.flow.raft.finetuning import TrainingOptions
+    settings = clip.settings
+    remedy = "use mode: paper, or flow.model: raft_large with flow.adaptation: finetune"
+    check("raft_1" in make_plan(settings).steps, "clip", "its settings have no finetuning", remedy)
+    expected = "a pose" if settings.mode == "paper" else "the result of adapt_flow"
+    is_expected = isinstance(teacher, Pose) == (settings.mode == "paper")
+    check(is_expected, "teacher", f"expected {expected} with mode: {settings.mode}")
+    from flowpose.flow.checkpoints import TrainingOptions
     from flowpose.stages.finetune_raft import finetune_raft as finetune_raft_stage
+    from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
-    first, teacher = ([result.flow for result in results] for results in (flows, adapted))
     options = TrainingOptions(progress=_progress("finetune_raft"))
-    with _open_raft(clip, raft) as loaded:
-        finetune_raft_stage(clip.frames, first, teacher, loaded, clip.settings.finetuning, options)
+    with _open_raft(clip, "raft_1", raft) as loaded:
+        if isinstance(teacher, Pose):
+            _check_pose(clip, teacher)
+            paper_finetune_raft(clip.frames, teacher, loaded, settings.finetuning, options)
+        else:
+            _check_flows(clip, teacher)
+            flows = [result.flow for result in teacher]
+            finetune_raft_stage(clip.frames, flows, loaded, settings.finetuning, options)
         return loaded.model
 
 
@@ -488,12 +497,10 @@ def _chain_stages(clip: Clip) -> Callable[[str], Any]:
         "estimate_flow": lambda weights=None: estimate_flow(clip, weights),
         "refine_pose": lambda flow=None: refine_pose(clip, flow),
         "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
-        "finetune_raft": lambda weights, first_flow, teacher: finetune_raft(
-            clip, first_flow, teacher, weights
-        ),
+        "finetune_raft": lambda weights, teacher: finetune_raft(clip, teacher, weights),
         "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
         "paper_refine_pose": lambda flow: refine_pose(clip, flow),
-        "paper_finetune_raft": lambda weights, pose: _finetune_as_paper(clip, pose, weights),
+        "paper_finetune_raft": lambda weights, pose: finetune_raft(clip, pose, weights),
     }
     # None stands for the weights of the settings.
     results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
@@ -554,22 +561,11 @@ def _measure(clip: Clip, pose: Pose, views: Sequence[FittedView] = ()) -> Result
     return Result(pose, comparison, measures.measure_motion(comparison))
 
 
-def _finetune_as_paper(clip: Clip, pose: Pose, raft: Raft | None) -> Raft:
-    """Finetune a copy of RAFT toward the motion of a pose."""
-    from flowpose.flow.raft.finetuning import TrainingOptions
-    from flowpose.stages.paper_finetune_raft import paper_finetune_raft
-
-    options = TrainingOptions(progress=_progress("paper_finetune_raft"))
-    with _open_raft(clip, raft) as loaded:
-        paper_finetune_raft(clip.frames, pose, loaded, clip.settings.paper.epochs, options)
-        return loaded.model
-
-
-def _open_raft(clip: Clip, raft: Raft | None) -> AbstractContextManager[Any]:
-    """Load the RAFT of a clip's settings in PyTorch, or a copy of this network."""
+def _open_raft(clip: Clip, result: str, raft: Raft | None) -> AbstractContextManager[Any]:
+    """Load RAFT in PyTorch, or a copy of this network, for the step that makes a result."""
     from flowpose.flow.raft.weights import open_raft
 
-    flow = clip.settings.flow
+    flow = FlowSettings(**make_plan(clip.settings).steps[result].settings["flow"])
     weights = _locate(flow.weights) if raft is None else raft
     return open_raft(flow, weights, clip.settings.device, _count_threads())
 
@@ -630,6 +626,11 @@ def _count_threads() -> int:
 def _progress(stage: str) -> Progress:
     """Make a progress bar that is left out if the output is a file."""
     return partial(tqdm, desc=stage, disable=None, leave=False)
+
+
+def _check_pose(clip: Clip, pose: Pose) -> None:
+    """Raise an InputError unless a pose has as many frames as the clip."""
+    check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
 
 
 def _check_flows(clip: Clip, flows: Sequence[FlowResult]) -> None:

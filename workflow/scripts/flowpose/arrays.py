@@ -32,6 +32,7 @@ Points2D = Float[np.ndarray, "T J 2"]
 JointMask = Bool[np.ndarray, "T J"]
 Pixels = Float[np.ndarray, "*n 2"]  # any number of 2D points
 Values = Float[np.ndarray, "n"]
+Losses = Float[np.ndarray, "_epochs _pairs"]  # of the steps of a finetuning
 Indices = Int[np.ndarray, "n"]
 
 File = Path | str  # the path of a file or folder

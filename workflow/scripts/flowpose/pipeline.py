@@ -63,10 +63,22 @@ def make_plan(settings: Settings) -> Plan:
         flow_0 = estimate_flow ['raft_0']
         pose_1 = refine_pose ['flow_0']
         flow_1 = adapt_flow ['flow_0', 'pose_1', 'raft_0']
-        raft_1 = finetune_raft ['raft_0', 'flow_0', 'flow_1']
-        network_flow_1 = estimate_flow ['raft_1']
     """
     return _plan_paper(settings) if settings.mode == "paper" else _plan_default(settings)
+
+
+def name_method(settings: Settings) -> str:
+    """Name the method that the settings choose, for tables and figures.
+
+    Args:
+        settings: The settings of a video.
+
+    Returns:
+        "paper" or "ours". If it finetunes RAFT, "(fast)" or "(exact)" follows.
+    """
+    name = "paper" if settings.mode == "paper" else "ours"
+    is_finetuned = settings.mode == "paper" or settings.flow.adaptation == "finetune"
+    return f"{name} ({settings.finetuning.mode})" if is_finetuned else name
 
 
 def add_fusion(plan: Plan) -> Plan:
@@ -85,7 +97,9 @@ def _plan_default(settings: Settings) -> Plan:
     """Our method. A cycle begins with the pose, because the refined pose is the better guide."""
     estimator, crop_estimator = map(_select_estimator, (settings.flow, settings.flow.for_crops))
     refinement = settings.model_dump(include={"pose", "height"})
-    finetuning = estimator | settings.model_dump(include={"finetuning"})
+    finetuning = estimator | {"finetuning": settings.finetuning.model_dump(exclude={"limb_width"})}
+    if settings.finetuning.mode == "exact":
+        finetuning["flow"] = finetuning["flow"] | {"precision": "exact"}
     weights = {"weights": "raft_0"}
     inputs = {} if settings.flow.model == "dis" else weights
     plan = Plan({"flow_0": Step("estimate_flow", inputs, estimator)})
@@ -102,8 +116,7 @@ def _plan_default(settings: Settings) -> Plan:
             flow = f"flow_{k}"
             plan.steps[flow] = Step("adapt_flow", inputs, crop_estimator)
         if settings.flow.adaptation == "finetune":
-            examples = {"first_flow": "flow_0", "teacher": flow}
-            plan.steps[raft] = Step("finetune_raft", weights | examples, finetuning)
+            plan.steps[raft] = Step("finetune_raft", weights | {"teacher": flow}, finetuning)
             weights = {"weights": raft}
             plan.steps[f"network_flow_{k}"] = Step("estimate_flow", weights, estimator)
             plan.network_flows.append(f"network_flow_{k}")
@@ -114,9 +127,11 @@ def _plan_default(settings: Settings) -> Plan:
 
 def _plan_paper(settings: Settings) -> Plan:
     """The paper's method. A cycle begins with the finetuning, and the last one refines no pose."""
-    estimator = _select_estimator(settings.flow)
-    finetuning = estimator | {"epochs": settings.paper.epochs}
-    refinement = {"paper": settings.paper.model_dump(exclude={"epochs"})}
+    estimator = _select_estimator(settings.flow) | {
+        "finetuning": {"mode": settings.finetuning.mode}
+    }
+    finetuning = estimator | settings.model_dump(include={"finetuning"})
+    refinement = settings.model_dump(include={"paper"})
     plan = Plan({"flow_0": Step("paper_estimate_flow", {"weights": "raft_0"}, estimator)})
 
     for k in range(1, settings.cycles + 1):

@@ -59,13 +59,20 @@ Folder = Annotated[
     str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder, without braces and a final slash")
 ]
 FlowModel = Literal["raft_large", "raft_small", "dis"]
+FinetuningMode = Literal["fast", "exact"]
 Person = Annotated[Count | Literal["largest"], expects("largest, or a number from 1")]
 Side = Annotated[int, Field(ge=16), expects("a whole number from 16")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
+_ABOVE_0 = r"(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*)"
 FocalLength = Annotated[
     str,
-    Field(pattern=r"^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|mm)$"),
+    Field(pattern=rf"^{_ABOVE_0} ?(px|mm)$"),
     expects("a length with its unit, such as 1500 px or 26 mm"),
+]
+Width = Annotated[
+    str,
+    Field(pattern=rf"^{_ABOVE_0} ?(px|%)$"),
+    expects("a width with its unit, such as 3 % or 30 px"),
 ]
 Intrinsics = Annotated[
     tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
@@ -217,15 +224,14 @@ class FlowSettings(Model):
     updates: Count = key(6, "RAFT's updates for each pair of frames; 20 with `mode: paper`")
     precision: Literal["auto", "exact", "fast"] = key(
         "auto",
-        "`exact` is float32. `fast` is bfloat16 on a GPU. On a CPU, it is "
-        "[int8](../docs/method.md#raft-in-int8) if that is faster and accurate. `auto` is `fast`, "
-        "except on a GPU without bfloat16. `mode: paper` is always exact",
+        "`exact` is float32, and `fast` is bfloat16. On a CPU, our method estimates its flows in "
+        "[int8](../docs/method.md#raft-in-int8) instead, if that is faster and accurate. `auto` is "
+        "`fast` where the hardware supports it. The exact finetuning is always in float32",
     )
-    adaptation: Literal["finetune", "fuse", "none"] = key(
-        "finetune",
+    adaptation: Literal["fuse", "finetune", "none"] = key(
+        "fuse",
         "`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow)"
-        ". `finetune` then also trains RAFT toward the result. `none` keeps the first flow. The "
-        "default with `model: dis` is `fuse`",
+        ". `finetune` then also trains RAFT toward the result. `none` keeps the first flow",
     )
 
     @property
@@ -243,14 +249,23 @@ class FlowSettings(Model):
 
 
 class FinetuningSettings(Model):
-    """How our method finetunes RAFT."""
+    """How RAFT is finetuned. The defaults of these fields are those of the paper's method."""
 
-    steps: Count = key(
-        20,
-        "training steps of [our finetuning](../docs/method.md#finetuning). Each takes one patch on "
-        "a CPU, and eight on a GPU. The default is short: use 200 if you want the network itself",
+    mode: FinetuningMode = key(
+        "fast",
+        "`exact` trains all of RAFT, as the paper's authors do. [`fast`]"
+        "(../docs/paper.md#the-fast-finetuning) approximates that in a small part of the time",
     )
-    learning_rate: Positive = key(2e-4, "Adam's highest learning rate, which then falls to 0")
+    epochs: Count = key(8, "passes over the pairs of frames, with one step of Adam for each")
+    learning_rate: Positive = key(1e-5, "Adam's learning rate")
+    loss: Literal["smooth_l1", "l1", "l2"] = key(
+        "smooth_l1", "the distance from the target: `smooth_l1`, `l1`, or `l2` for its square"
+    )
+    limb_width: Width = key(
+        "3 %",
+        "how wide `mode: paper` draws the limbs into the target, in % of the frame's longer side "
+        "or in px. The authors use `30 px` in frames of 1000 px",
+    )
 
 
 class EnergySettings(Model):
@@ -328,10 +343,9 @@ class PaperWeights(Model):
 
 
 class PaperSettings(Model):
-    """How `mode: paper` finetunes RAFT and refines the pose. The defaults are the authors'."""
+    """How `mode: paper` refines the pose. The defaults are the authors'."""
 
-    epochs: Count = key(8, "passes over the sequence in each finetuning of `mode: paper`")
-    steps: Count = key(1500, "maximum number of Adam's steps for its pose")
+    steps: Count = key(1500, "maximum number of Adam's steps for the pose of `mode: paper`")
     learning_rate: Positive = key(1e-3, "their learning rate")
     weights: PaperWeights = Field(default_factory=PaperWeights)
 
@@ -419,7 +433,7 @@ class Settings(VideoSettings):
     )
     mode: Literal["default", "paper"] = key(
         "default",
-        "`paper` computes what [the authors' code](../docs/paper.md) computes, with its errors",
+        "`default` is our method, and `paper` that of [the authors' code](../docs/paper.md)",
     )
     cycles: Index = key(
         1,
@@ -491,6 +505,9 @@ class Settings(VideoSettings):
         Raises:
             InputError: Keys are unknown, or values are not allowed.
         """
+        # With null, a config undoes the section of the file that it is added to.
+        if values.get("finetuning", {}) in (None, "null"):
+            values = without(values, ["finetuning"])
         return super().parse(fill_in_step(merge(cls.choose_defaults(values), values)))
 
     @classmethod
@@ -509,12 +526,15 @@ class Settings(VideoSettings):
             # Steps and jumps are short, so they need a high rate.
             defaults = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
         if values.get("mode") == "paper":
-            defaults |= {"cycles": 2, "flow": {"updates": 20, "precision": "exact"}}
-        elif is_video:
+            is_exact = _get(values, "finetuning.mode") == "exact"
+            flow = {"updates": 20} | ({"precision": "exact"} if is_exact else {})
+            return defaults | {"cycles": 2, "flow": flow}
+        if is_video:
             # Fast, and without PyTorch.
-            defaults |= {"flow": {"model": "dis", "adaptation": "fuse"}, "pose": {"flow": "sparse"}}
-        elif _get(values, "flow.model") == "dis":
-            defaults |= {"flow": {"adaptation": "fuse"}}
+            defaults |= {"flow": {"model": "dis"}, "pose": {"flow": "sparse"}}
+        if _get(values, "flow.adaptation") == "finetune":
+            # Its target is more accurate than the paper's.
+            defaults |= {"finetuning": {"epochs": 4, "learning_rate": 1e-4, "loss": "l1"}}
         return defaults
 
     def find_unused_keys(self) -> dict[str, str]:
@@ -552,9 +572,10 @@ class Settings(VideoSettings):
 
     def _find_unused_in_paper(self) -> dict[str, str]:
         """List the keys that the paper's method does not use, with the reasons."""
-        names = ["height", "pose", "finetuning", "flow.adaptation", "flow.crop_model"]
-        names += ["flow.precision"] if self.flow.precision != "exact" else []
+        names = ["height", "pose", "flow.adaptation", "flow.crop_model"]
         unused = dict.fromkeys(names, "no effect in mode: paper")
+        if self.finetuning.mode == "exact" and self.flow.precision != "exact":
+            unused["flow.precision"] = "no effect with finetuning.mode: exact"
         poses = [item.pose for item in self.list_estimates()]
         if self.cycles == 1:
             names = ["paper.steps", "paper.learning_rate", "paper.weights"]
@@ -568,7 +589,7 @@ class Settings(VideoSettings):
 
     def _find_unused_in_ours(self) -> dict[str, str]:
         """List the keys that our method does not use, with the reasons."""
-        unused = {"paper": "no effect without mode: paper"}
+        unused = dict.fromkeys(["paper", "finetuning.limb_width"], "no effect without mode: paper")
         if self.flow.raft_model is None:
             names = ["flow.weights", "flow.updates", "flow.precision"]
             unused |= dict.fromkeys(names, "no effect with flow.model: dis")
@@ -602,7 +623,9 @@ class Settings(VideoSettings):
 _ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
 # The keys of earlier versions, and what to write instead.
 _REPLACED_KEYS = {
-    "flow.passes": "paper.epochs with mode: paper, and else finetuning.steps",
+    "flow.passes": "finetuning.epochs",
+    "paper.epochs": "finetuning.epochs",
+    "finetuning.steps": "finetuning.epochs",
     "pose_first": "preset: video, or by its parts pose.flow: sparse, exports and cache_folder",
     "onnx_model": "estimates, which reads the results of any network (docs/own-estimates.md)",
     "reference": "paper",
@@ -676,7 +699,9 @@ def without(values: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
     others = copy.deepcopy(dict(values))
     for name in names:
         *sections, last = name.split(".")
-        reduce(lambda parent, section: parent.get(section, {}), sections, others).pop(last, None)
+        section = reduce(lambda parent, key: parent.get(key, {}), sections, others)
+        if isinstance(section, dict):
+            section.pop(last, None)
     return others
 
 
@@ -688,7 +713,7 @@ def _find_replaced_keys(values: Mapping[str, Any]) -> dict[str, str]:
         if _get(values, name) is not None
     }
     if _get(values, "flow.adaptation") == "finetune_all":
-        problems["flow.adaptation"] = "finetune_all was replaced by finetune, with finetuning.steps"
+        problems["flow.adaptation"] = "finetune_all was replaced by finetune"
     if values.get("mode") == "reference":
         problems["mode"] = "reference was replaced by paper"
     return problems

@@ -1,4 +1,4 @@
-"""The variants of a config that an ablation compares, and the rows of its table."""
+"""The variants of a config: the two methods of `mode: both`, and the rows of an ablation."""
 
 import re
 from collections.abc import Mapping
@@ -13,7 +13,9 @@ from planning.configuration import Config, parse_config, spell_out
 ESTIMATED = "as estimated"
 CONFIGURED = "as configured"
 # A variant with another mode is that method as it is defined, so it has its own values of these.
-_SCHEDULE_KEYS = ("cycles", "flow.updates", "flow.precision")
+_SCHEDULE_KEYS = ("cycles", "flow.updates", "flow.precision", "finetuning")
+# With `mode: both`, the config itself is our method, and the paper's is the variant in this folder.
+PAPER = "paper"
 
 
 @dataclass(frozen=True)
@@ -34,7 +36,7 @@ class Row:
 
 
 def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[Row]]:
-    """Make a config for each variant, from the changes that the key `ablation` lists.
+    """Make a config for each variant, from the keys `mode` and `ablation`.
 
     Args:
         values: The config without defaults, because these depend on the `mode` of a variant.
@@ -45,8 +47,15 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
     Raises:
         InputError: The config, or a variant, is not valid.
     """
-    base = parse_config(values)
-    configs = {"": base}
+    if values.get("mode") == "both":
+        paper = Config.parse(spell_out(_select_keys(values, "paper", other="default")))
+        if paper.has_views:
+            paper.check_for_views()
+        values = _select_keys(values, "default", other="paper")
+        configs = {"": parse_config(values), PAPER: paper}
+    else:
+        configs = {"": parse_config(values)}
+    base = configs[""]
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
     rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED)
     for name, variant in base.ablation.items():
@@ -69,3 +78,13 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
             raise InputError("\n".join(lines)) from error
         rows[name] = Row(name, folder, configs[folder].cycles, baseline)
     return configs, list(rows.values())
+
+
+def _select_keys(values: Mapping[str, Any], mode: str, other: str) -> dict[str, Any]:
+    """Give one of both methods its keys. One that neither of them uses stays, to be refused."""
+    unused, unused_by_other = (
+        Config.complete(spell_out(values) | {"mode": name}).find_unused_keys()
+        for name in (mode, other)
+    )
+    of_other = [name for name in unused if not unused_by_other.keys() & {name, name.split(".")[0]}]
+    return without(values, of_other) | {"mode": mode}

@@ -1,7 +1,8 @@
 """Digests of the code of a rule, so that the rule runs again when its code changes.
 
 Snakemake itself looks only at a script's date: it misses edits of imported modules, and re-runs
-rules whose script was only touched.
+rules whose script was only touched. Most rules hash all that their script imports. Those that can
+take days hash only their own mathematics, and a version number stands for the rest.
 """
 
 import ast
@@ -12,6 +13,17 @@ from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).parents[1]
+# Raise this if an edit outside OWN_MATHEMATICS changes the results of those rules. That repeats all
+# finetunings. tests/unit/planning/test_version.py fails if the results change and this does not.
+VERSION = 1
+_TRAINING = ("flow/finetuning.py", "flow/raft/training.py")
+# The modules of the library that count for a script, beside its stage.
+OWN_MATHEMATICS = {
+    "finetune_raft.py": _TRAINING,
+    "paper_finetune_raft.py": (*_TRAINING, "paper/targets.py"),
+    "paper_estimate_flow.py": ("flow/raft/training.py", "paper/compact_flow.py"),
+    "paper_refine_pose.py": ("paper/energy.py", "paper/refine.py", "paper/sampling.py"),
+}
 # These files change no result. They only log, check and define types, or their values are among a
 # job's parameters. They are ignored, and so is what only they import.
 _IGNORED_FILES = (
@@ -40,7 +52,7 @@ def code_digest(script: str, *readers: str, without: tuple[str, ...] = ()) -> st
     Returns:
         12 hexadecimal digits.
     """
-    digest = hashlib.sha256()
+    digest = hashlib.sha256(b"%d" % VERSION if script in OWN_MATHEMATICS else b"")
     for path in list_code(script, *readers, without=without):
         digest.update(_content(path))
     return digest.hexdigest()[:12]
@@ -56,8 +68,11 @@ def list_code(script: str, *readers: str, without: tuple[str, ...] = ()) -> list
             They are left out, and so is what only they import.
 
     Returns:
-        The sorted files.
+        The sorted files. For a script of OWN_MATHEMATICS, only its stage and those modules.
     """
+    if script in OWN_MATHEMATICS:
+        names = f"stages/{script}", *OWN_MATHEMATICS[script]
+        return sorted(SCRIPTS / "flowpose" / name for name in names)
     ignored = {SCRIPTS / name for name in _IGNORED_FILES}
     ignored |= {SCRIPTS.joinpath(*module.split(".")).with_suffix(".py") for module in without}
     files = [SCRIPTS / script, *(file for module in readers for file in _module_files(module))]

@@ -109,8 +109,8 @@ class Keep(Model):
     frames: bool = key(True, "`false` deletes `frames.h5` and `crops.h5` after their last use")
     flows: bool = key(
         True,
-        "the same for flows and finetuned weights. `mode: paper` always keeps its frames and "
-        "weights, so that no later run repeats its first finetuning",
+        "the same for flows. Finetuned weights are always kept, and so are the frames of "
+        "`mode: paper`, which are small",
     )
 
 
@@ -229,6 +229,11 @@ class Variant(Model):
 class Config(ViewSettings, Settings):
     """A config of flowpose. config/README.md explains its keys."""
 
+    mode: Literal["default", "paper", "both"] = key(
+        "default",
+        "`default` is our method, and `paper` that of [the authors' code](../docs/paper.md). "
+        "[`both`](#both-methods) runs them on the same frames, into one table",
+    )
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
     video: File | None = key(
         None,

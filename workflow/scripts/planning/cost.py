@@ -6,10 +6,11 @@ tests/workflow/test_cost.py compares them with real files.
 
 import csv
 import math
+import re
 import shutil
 import sys
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
@@ -18,9 +19,9 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import FlowposeError, InputError
-from flowpose.flow.pairs import select_pairs
+from flowpose.flow.pairs import select_held_out, select_pairs
 from flowpose.io.video.file_names import is_image_file
-from flowpose.settings import FlowSettings, Settings
+from flowpose.settings import FinetuningMode, FlowSettings, Settings
 from planning.dataset import Dataset
 from planning.internals import Capacity
 from planning.sequence import Sequence
@@ -29,7 +30,10 @@ from planning.sequence import Sequence
 _FRAME_BYTES = 1.3
 _JPEG_BYTES = 0.08
 _FLOW_BYTES = {"raft": 1.0, "dis": 1.6, "paper": 0.9, "float32": 6.3, "uncompressed": 8.0}
-_WEIGHTS_BYTES = 21e6
+# A finetuning keeps its first flows in a temporary file, and the fast one also its features.
+_SCRATCH_BYTES = {"exact": 8.0, "fast": 24.0}
+# The finetuned weights, and their last checkpoint.
+_WEIGHTS_BYTES = 2 * 21e6
 # Seconds of one core for the flow of a pair. RAFT takes the first number for each update and
 # megapixel, and its encoders count as five updates. Its correlation takes the second number for
 # each megapixel squared.
@@ -38,16 +42,20 @@ _ENCODER_UPDATES = 5
 _DIS_S_PER_MEGAPIXEL = 0.35
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
 _CROP_FRACTION = 1 / 3
-# A training step on a whole frame takes as long as this many estimates. One on a patch takes 0.7 s.
+# An exact training step takes as long as this many estimates.
 _ESTIMATES_PER_STEP = 3.5
-_PATCH_STEP_S = 0.7
+# A fast one in float32 takes these seconds for each megapixel, and for each megapixel squared.
+_FAST_STEP_S = (7.0, 4.0)
+# A guess, which assumes 0.75 s for an exact step on a megapixel.
+_CORES_PER_GPU = 165
 
 _MAX_CPU_S = 24 * 3600
 # The time of a shorter job is mostly its start, and says little of the other jobs.
 _MIN_TIMED_S = 60
 _FRAME_RULES = ("extract_frames", "extract_crops")
 _FLOW_RULES = ("estimate_flow", "adapt_flow", "join_flow", "paper_estimate_flow")
-_RULES = (*_FRAME_RULES, *_FLOW_RULES, "finetune_raft", "paper_finetune_raft", "export_flow")
+_TRAINING_RULES = ("finetune_raft", "paper_finetune_raft")
+_RULES = (*_FRAME_RULES, *_FLOW_RULES, *_TRAINING_RULES, "export_flow")
 
 
 @dataclass(frozen=True)
@@ -100,6 +108,9 @@ class Cost:
         self._dataset, self._capacity = dataset, capacity
         self.pairs: dict[str, int] = {}
         self.work: dict[Any, Work] = {}
+        # What the finetunings would cost in each mode.
+        self._finetunings: dict[FinetuningMode, dict[Any, Work]] = {"exact": {}, "fast": {}}
+        self._chosen_modes: set[FinetuningMode] = set()
         jobs = [job for job in jobs if job.rule.name in _RULES]
         self.is_unknown = bool(jobs) and find_spec("av") is None
         for job in jobs:
@@ -107,9 +118,19 @@ class Cost:
             video = dataset.sequences.get(sequence.name, {}).get("video")
             if video and (extent := measure_frames(video, sequence.settings)):
                 self.pairs[sequence.name] = extent.n_pairs
-                self.work[job] = _estimate_work(job, sequence, extent)
+                self._add(job, sequence, extent)
         self._on_gpu = {job for job in self.work if job.resources.get("gpu")}
         self._unfinished = {job.jobid: job for job in self.work}
+
+    def _add(self, job: Any, sequence: Sequence, extent: Extent) -> None:
+        """Estimate the cost of a job."""
+        if job.rule.name not in _TRAINING_RULES:
+            self.work[job] = _estimate_work(job, sequence, extent)
+            return
+        for mode, work in self._finetunings.items():
+            work[job] = _estimate_finetuning(sequence, extent, mode)
+        self._chosen_modes.add(sequence.settings.finetuning.mode)
+        self.work[job] = self._finetunings[sequence.settings.finetuning.mode][job]
 
     @property
     def steps(self) -> int:
@@ -147,26 +168,45 @@ class Cost:
     @property
     def cpu_s(self) -> float:
         """The time until the jobs that have no GPU are finished, s."""
+        return self._time_on_cpus({job: self.work[job] for job in self.work.keys() - self._on_gpu})
+
+    def _time_on_cpus(self, work: Mapping[Any, Work]) -> float:
+        """Estimate the time of some jobs on the cores of this run, s."""
         by_part = defaultdict[tuple[str, str], float](float)
-        for job in self.work.keys() - self._on_gpu:
-            by_part[job.wildcards.sequence, job.wildcards.get("window")] += self.work[job].core_s
+        for job, item in work.items():
+            by_part[job.wildcards.sequence, job.wildcards.get("window")] += item.core_s
         cores = self._capacity.cores * (self._capacity.cluster_jobs or 1)
         # The jobs of a sequence, or of one of its windows, mostly wait for each other.
         longest_s = max(by_part.values(), default=0) / self._threads
         return max(sum(by_part.values()) / cores, longest_s)
 
     def describe(self) -> str:
-        """Say what the run costs, in three lines."""
+        """Say what the run costs, and what its finetunings cost in both modes."""
         cores = "the cluster's CPUs" if self._is_cluster else _count(self._capacity.cores, "core")
         time = f"about {_format_time(self.cpu_s)} for flows and finetunings, on {cores}"
         if self._on_gpu:
             time = f"the first job of {self._slowest_rule} will tell, as it depends on the GPU"
-        return (
+        lines = [
             f"Work: {_count(len(self.pairs), 'sequence')}, {sum(self.pairs.values()):,} pairs of "
-            f"frames, {self.steps:,} training steps\n"
+            f"frames, {self.steps:,} training steps",
             f"Disk: about {_format_gb(self.disk_bytes)} at the peak, "
-            f"and {_format_gb(self.free_bytes)} are free\nTime: {time}"
-        )
+            f"and {_format_gb(self.free_bytes)} are free",
+            f"Time: {time}",
+        ]
+        for mode, work in self._finetunings.items() if self._chosen_modes else ():
+            chosen = " (chosen)" if self._chosen_modes == {mode} else ""
+            gpu_s = sum(item.core_s for item in work.values()) / _CORES_PER_GPU
+            scratch_bytes = max(item.scratch_bytes for item in work.values())
+            lines.append(
+                f"  finetuning.mode: {mode}{chosen} trains for about "
+                f"{_format_time(self._time_on_cpus(work))} on {cores}, or perhaps "
+                f"{_format_time(gpu_s)} on a GPU, "
+                f"with {_format_gb(scratch_bytes)} of temporary disk"
+            )
+        outputs = (Path(job.output[0]) for job in self._finetunings["exact"])
+        if any(output.with_suffix(".checkpoint").exists() for output in outputs):
+            lines.append("  Steps of earlier runs are not repeated if their inputs are the same.")
+        return "\n".join(lines)
 
     def find_obstacles(self) -> list[str]:
         """Say why the run should not start, and what allows it."""
@@ -202,7 +242,7 @@ class Cost:
             return
         work, rest = self.work[job], [self.work[other] for other in self._unfinished.values()]
         self._unfinished.clear()
-        if rest and (job.rule.name == "paper_finetune_raft" or took_s >= _MIN_TIMED_S):
+        if rest and (job.rule.name in _TRAINING_RULES or took_s >= _MIN_TIMED_S):
             rest_s = took_s / work.core_s * sum(other.core_s for other in rest)
             speed = f", {took_s / work.steps:.2g} s for each step" if work.steps else ""
             device = "one GPU" if job in self._on_gpu else _count(job.threads, "core")
@@ -308,7 +348,7 @@ def _read_header(video: str) -> tuple[int, float, tuple[int, int]]:
 
 
 def _estimate_work(job: Any, sequence: Sequence, extent: Extent) -> Work:
-    """Estimate the cost of a job."""
+    """Estimate the cost of a job that trains nothing."""
     rule, settings = job.rule.name, sequence.settings
     is_held_out = job.wildcards.get("flow", "").startswith("network_")
     n_pairs = len(select_pairs(extent.n_pairs, job.wildcards.get("window"), held_out=is_held_out))
@@ -323,21 +363,25 @@ def _estimate_work(job: Any, sequence: Sequence, extent: Extent) -> Work:
     if rule == "export_flow":
         kind = "uncompressed" if job.wildcards.format == "flo" else "dis"
         return Work(output_bytes=total_px * _FLOW_BYTES[kind])
-    if rule == "finetune_raft":
-        steps = settings.finetuning.steps
-        return Work(steps, steps * _PATCH_STEP_S, _WEIGHTS_BYTES)
 
     flow = settings.flow.for_crops if rule == "adapt_flow" else settings.flow
     core_s = n_pairs * _estimate_pair_s(flow, input_px / 1e6, sequence.is_paper)
-    if rule == "paper_finetune_raft":
-        # It first estimates the flows on which it draws its targets, and keeps them in a file.
-        epochs, scratch_bytes = settings.paper.epochs, total_px * _FLOW_BYTES["uncompressed"]
-        core_s *= 1 + epochs * _ESTIMATES_PER_STEP
-        return Work(epochs * n_pairs, core_s, _WEIGHTS_BYTES, scratch_bytes)
     kind = "dis" if settings.flow.model == "dis" else "raft"
     if sequence.is_paper:
         kind = "float32" if sequence.has_true_flow else "paper"
     return Work(0, 0 if rule == "join_flow" else core_s, total_px * _FLOW_BYTES[kind])
+
+
+def _estimate_finetuning(sequence: Sequence, extent: Extent, mode: FinetuningMode) -> Work:
+    """Estimate the cost of a finetuning. It first estimates the flow of each of its pairs."""
+    n_pairs = extent.n_pairs - (0 if sequence.is_paper else len(select_held_out(extent.n_pairs)))
+    steps, megapixels = sequence.settings.finetuning.epochs * n_pairs, extent.frame_px / 1e6
+    pair_s = _estimate_pair_s(sequence.settings.flow, megapixels, is_paper=True)
+    step_s = _ESTIMATES_PER_STEP * pair_s
+    if mode == "fast":
+        step_s = _FAST_STEP_S[0] * megapixels + _FAST_STEP_S[1] * megapixels**2
+    scratch_bytes = n_pairs * extent.frame_px * _SCRATCH_BYTES[mode]
+    return Work(steps, n_pairs * pair_s + steps * step_s, _WEIGHTS_BYTES, scratch_bytes)
 
 
 def _estimate_pair_s(flow: FlowSettings, megapixels: float, is_paper: bool) -> float:
@@ -352,7 +396,7 @@ def _estimate_pair_s(flow: FlowSettings, megapixels: float, is_paper: bool) -> f
 def _read_time(job: Any) -> float | None:
     """Read how long a job took, s. None if that is not known, or if it did only a part."""
     with suppress(OSError, KeyError, ValueError, StopIteration):
-        if "continues after" not in Path(job.log[0]).read_text():
+        if not re.search("continues after|is not trained again", Path(job.log[0]).read_text()):
             with Path(job.benchmark).open() as file:
                 return float(next(csv.DictReader(file, dialect="excel-tab"))["s"])
     return None

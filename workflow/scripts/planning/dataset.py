@@ -13,8 +13,9 @@ from snakemake.io import ancient, local
 from flowpose.errors import InputError, check
 from flowpose.formats import Source, find_formats
 from flowpose.io.manifest import FOLDER_MANIFEST
+from flowpose.pipeline import name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, Settings
-from planning.ablation import expand_variants
+from planning.ablation import PAPER, expand_variants
 from planning.given_files import digest_files, suggest_path, was_read
 from planning.human36m import (
     find_missing_videos,
@@ -54,6 +55,8 @@ class Dataset:
 
     Attributes:
         variants: The config of each variant by its folder; "" is the config itself.
+        methods: The variants that the table has: the config itself, and before it the paper's
+            method of `mode: both`.
         config: The config itself as a dictionary, with all defaults.
         ablation_rows: The rows of the ablation table.
         folder: The folder of the results.
@@ -71,8 +74,11 @@ class Dataset:
         self.is_module, self.has_storage = is_module, has_storage
         self.variants, self.ablation_rows = expand_variants(values)
         base = self.variants[""]
+        self.methods = {name: self.variants[name] for name in (PAPER, "") if name in self.variants}
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
+        config["with_paper"] = PAPER in self.methods
         self.folder = f"{base.results}/{base.dataset}"
+        self._check_weights()
         self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
         self.sequences = config["sequences"] = {
@@ -222,19 +228,28 @@ class Dataset:
         names = [name for name, config in self.variants.items() if config.mode in modes]
         return f"(?:{any_of(f'{name}/' if name else '' for name in names)})[^/]+"
 
+    def folders(self, name: str) -> list[str]:
+        """List the folders of a sequence, one for each method.
+
+        Args:
+            name: The name of the sequence.
+        """
+        return [Path(self.folder, variant, name).as_posix() for variant in self.methods]
+
     def score_files(self) -> dict[str, list[str]]:
         """List the scores that the table reads.
 
         Returns:
-            `poses` has a file for each sequence. `flows` has all cycles of the first sequence, then
-            those of the second, and so on.
+            `poses` has a file for each sequence of the first method, then for those of the second.
+            `flows` has the same order, with all cycles of a sequence in a row.
         """
-        caches = [f"{self.folder}/{name}{self.cache}" for name in self.reported]
-        cycles = range(self.config["cycles"] + 1)
-        return {
-            "poses": [f"{cache}/pose_scores.h5" for cache in caches],
-            "flows": [f"{cache}/flow_scores_{k}.h5" for cache in caches for k in cycles],
-        }
+        poses, flows = [], []
+        for variant, config in self.methods.items():
+            for name in self.reported:
+                cache = Path(self.folder, variant, name + self.cache).as_posix()
+                poses.append(f"{cache}/pose_scores.h5")
+                flows += [f"{cache}/flow_scores_{k}.h5" for k in range(config.cycles + 1)]
+        return {"poses": poses, "flows": flows}
 
     def describe_tables(self) -> dict[str, Any]:
         """List what the tables show apart from the scores: the fields of `TableContents`."""
@@ -242,6 +257,7 @@ class Dataset:
         by_column = {"mpjpe_mm": published["mpjpe_mm"], "epe_reference": published["epe_px"]}
         return {
             "dataset": config["dataset"],
+            "methods": {name_method(method): method.cycles for method in self.methods.values()},
             "sequences": self.reported,
             "missing": self.missing,
             "left_out": self.left_out,
@@ -250,7 +266,7 @@ class Dataset:
                 for name, entry in self.sequences.items()
                 if (entry.get("subject") or entry.get("action")) and name not in self._only_views
             },
-            "published": by_column if config["mode"] == "paper" else None,
+            "published": by_column,
             "note": ABOUT_JOINTS if config["threedpw"] else "",
         }
 
@@ -291,6 +307,14 @@ class Dataset:
         unknown = ", ".join(find_unknown_actions(human36m, found))
         problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
         check(not unknown, "human36m.actions", problem, "take it out, or leave out its number")
+
+    def _check_weights(self) -> None:
+        """Refuse weights that this run may write: Snakemake would drop their finetuning."""
+        for weights in self.raft_weights():
+            is_inside = Path(weights).resolve().is_relative_to(Path(self.folder).resolve())
+            problem = f"{weights} is among the results of this data set, in {self.folder}"
+            remedy = "copy it to another folder, or set another dataset"
+            check(not is_inside, "flow.weights", problem, remedy)
 
     def _leave_out_missing(self) -> None:
         """Move the sequences with missing files to `missing`."""

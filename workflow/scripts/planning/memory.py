@@ -8,8 +8,6 @@ from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_t
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
-# Our finetuning trains on small patches, so it needs the same for all frames.
-FINETUNING_MB = 2000
 # A guess for jobs whose tensors are on a GPU.
 _GPU_JOB_MB = 8000
 # Height and width of frames whose logs were deleted, px: those of Human3.6M.
@@ -21,7 +19,8 @@ def flow_job_mb(frames: str, training_updates: int | None = None, *, gpu: bool) 
 
     Args:
         frames: Its frames.h5 or crops.h5. Crops have about as many px as frames.
-        training_updates: RAFT's number of updates, if it is trained on whole frames.
+        training_updates: RAFT's number of updates in an exact finetuning. A step of the fast one
+            needs less memory than the estimate of a flow.
         gpu: Whether its tensors are on a GPU.
 
     Returns:

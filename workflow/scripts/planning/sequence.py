@@ -9,6 +9,7 @@ from snakemake.exceptions import WorkflowError
 from flowpose.formats import Format, find_formats
 from flowpose.pipeline import FUSED_POSE, Plan, Step, add_fusion, make_plan
 from flowpose.settings import Settings
+from planning.ablation import PAPER
 from planning.code_digest import code_digest
 from planning.dataset import Dataset, exit_on_input_error
 from planning.given_files import check_same_video
@@ -100,6 +101,11 @@ class Sequence:
         """
         return {role: self.file(name) for role, name in self.step(result).inputs.items()}
 
+    def loss_files(self) -> list[str]:
+        """Locate the raft_k.h5 of each finetuning."""
+        weights = (self.file(name) for name in self.plan.steps if name.startswith("raft_"))
+        return [path.removesuffix(".pt") + ".h5" for path in weights]
+
     def int8_file(self, checkpoint: str) -> str:
         """Locate the result of `compile_raft`. All sequences share that of `flow.weights`.
 
@@ -114,8 +120,11 @@ class Sequence:
 
     @cached_property
     def _base(self) -> "Sequence":
-        """The same sequence with the config itself."""
-        return Sequence(self.dataset, self.name) if self._variant else self
+        """The same sequence with the config itself; of `mode: both`, with the same method."""
+        variant = PAPER if self.is_paper and PAPER in self.dataset.methods else ""
+        if variant == self._variant:
+            return self
+        return Sequence(self.dataset, f"{variant}/{self.name}".lstrip("/"))
 
     def _shares(self, result: str) -> bool:
         """Whether the config itself makes a result from the same inputs and settings."""

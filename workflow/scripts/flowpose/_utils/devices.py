@@ -8,7 +8,7 @@ import re
 import socket
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from typing import Literal
 
 import torch
@@ -16,11 +16,10 @@ import torch
 from flowpose.errors import FlowposeError
 
 Device = Literal["auto", "cpu", "cuda"]
-# In PyTorch, RAFT computes in float32 (exact), or on a GPU in bfloat16 (fast).
+# In PyTorch, RAFT computes in float32 (exact), or in bfloat16 (fast).
 Precision = Literal["exact", "fast"]
 
 _OLDER_BUILD_REMEDY = "install PyTorch's build for CUDA 12.6, as docs/cluster.md describes"
-_CPU_REMEDY = "or set device to cpu"
 # How often a waiting job asks for a free GPU.
 _POLL_INTERVAL_S = 5
 # Parameters of mallopt, from malloc.h.
@@ -40,7 +39,7 @@ def compute_device(device: Device) -> Iterator[torch.device]:
     clusters set, limits the choice.
 
     Args:
-        device: `auto` is a GPU if PyTorch finds one.
+        device: `auto` is a GPU if PyTorch can use it.
 
     Yields:
         The device to compute on.
@@ -49,16 +48,17 @@ def compute_device(device: Device) -> Iterator[torch.device]:
         FlowposeError: PyTorch finds no GPU for `cuda`, or has no kernels for the GPU, or the GPU's
             memory is too small.
     """
-    if device == "cpu" or (device == "auto" and not torch.cuda.is_available()):
+    problem = "" if device == "cpu" else find_gpu_problem()
+    if device == "cuda" and problem:
+        raise FlowposeError(f"this job needs a GPU, but {problem}; or set device to cpu")
+    if device == "cpu" or problem:
         yield torch.device("cpu")
         return
-    _check_driver()
     with socket.socket(socket.AF_UNIX) as lock:
         index = _reserve_gpu(lock)
-        _check_architecture(index)
-        torch.cuda.set_device(index)
         try:
-            yield torch.device("cuda", index)
+            with torch.cuda.device(index):
+                yield torch.device("cuda", index)
         except torch.OutOfMemoryError as error:
             raise FlowposeError(
                 f"the GPU's memory is too small: {str(error).splitlines()[0]} "
@@ -66,33 +66,28 @@ def compute_device(device: Device) -> Iterator[torch.device]:
             ) from error
 
 
-def _check_driver() -> None:
-    """Raise a FlowposeError if PyTorch cannot start CUDA."""
-    if torch.cuda.is_available():
-        return
-    if torch.version.cuda is None:
-        reason = "it was built without CUDA"
-        remedy = "install a build with CUDA"
-    else:
+def find_gpu_problem() -> str:
+    """Check that PyTorch can start CUDA, and has kernels for the GPUs.
+
+    Returns:
+        What is wrong, with a remedy. It is empty if the GPUs can be used.
+    """
+    if not torch.cuda.is_available():
+        if torch.version.cuda is None:
+            return "PyTorch finds no GPU: it was built without CUDA (install a build with CUDA)"
         reason = f"there is none, or the driver is too old for CUDA {torch.version.cuda}"
         remedy = f"see what nvidia-smi says, then update the driver or {_OLDER_BUILD_REMEDY}"
-    raise FlowposeError(
-        f"this job needs a GPU, but PyTorch finds no GPU: {reason} ({remedy}; {_CPU_REMEDY})"
-    )
-
-
-def _check_architecture(index: int) -> None:
-    """Raise a FlowposeError if a GPU is older than all for which PyTorch has kernels."""
+        return f"PyTorch finds no GPU: {reason} ({remedy})"
     # Such as sm_75, for the compute capability 7.5. AMD's architectures have other names.
     supported = re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))
     oldest = min(map(int, supported), default=0)
-    gpu = torch.cuda.get_device_properties(index)
-    if 10 * gpu.major + gpu.minor < oldest:
-        raise FlowposeError(
-            f"{gpu.name} has the compute capability {gpu.major}.{gpu.minor}, but this build of "
-            f"PyTorch needs at least {oldest / 10} "
-            f"(use a newer GPU, or {_OLDER_BUILD_REMEDY}; {_CPU_REMEDY})"
-        )
+    for gpu in map(torch.cuda.get_device_properties, range(torch.cuda.device_count())):
+        if 10 * gpu.major + gpu.minor < oldest:
+            return (
+                f"{gpu.name} has the compute capability {gpu.major}.{gpu.minor}, and this build of "
+                f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD_REMEDY})"
+            )
+    return ""
 
 
 def _reserve_gpu(lock: socket.socket) -> int:
@@ -115,8 +110,9 @@ def _reserve_gpu(lock: socket.socket) -> int:
         time.sleep(_POLL_INTERVAL_S)
 
 
-def configure_torch(threads: int, *, fast: bool = False) -> None:
-    """Set PyTorch's threads and precision, and select deterministic algorithms.
+@contextmanager
+def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
+    """Set PyTorch's threads and precision, and select deterministic algorithms, within a `with`.
 
     The same input then gives the same result on the same machine with the same number of threads.
     The exception is the training of RAFT on a GPU, which sums some gradients in any order.
@@ -124,18 +120,29 @@ def configure_torch(threads: int, *, fast: bool = False) -> None:
     Args:
         threads: Number of CPU threads.
         fast: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
+
+    Yields:
+        Nothing. Afterwards, PyTorch has the caller's settings again.
     """
-    torch.set_num_threads(threads)
-    torch.backends.cudnn.benchmark = False
-    torch.backends.cudnn.deterministic = True
-    torch.backends.cudnn.allow_tf32 = fast
-    torch.backends.cuda.matmul.allow_tf32 = fast
     # Let glibc keep the memory of freed tensors. Otherwise, the system clears every page for the
     # next tensor, which takes a tenth of RAFT's time. Other C libraries have no mallopt.
     with suppress(AttributeError):
         libc = ctypes.CDLL(None)
         libc.mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
         libc.mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
+    cudnn, precision = torch.backends.cudnn, "tf32" if fast else "ieee"
+    with ExitStack() as restore:
+        restore.callback(torch.set_num_threads, torch.get_num_threads())
+        torch.set_num_threads(threads)
+        for backend, name, value in (
+            (cudnn, "benchmark", False),
+            (cudnn, "deterministic", True),
+            (cudnn.conv, "fp32_precision", precision),
+            (torch.backends.cuda.matmul, "fp32_precision", precision),
+        ):
+            restore.callback(setattr, backend, name, getattr(backend, name))
+            setattr(backend, name, value)
+        yield
 
 
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
@@ -146,12 +153,13 @@ def resolve_precision(device: torch.device, requested: Precision | Literal["auto
         requested: A precision, or `auto`.
 
     Returns:
-        On a GPU the requested precision, and for `auto`, `fast` if it supports bfloat16. On a CPU
-        always `exact`, because there `fast` is int8, which OpenVINO runs.
+        The requested precision. `auto` is `fast` if the device has instructions for bfloat16. So
+        is `fast` on a CPU, where bfloat16 would otherwise be slower than float32.
     """
-    if device.type != "cuda":
-        return "exact"
-    if requested != "auto":
+    if requested == "exact" or (requested == "fast" and device.type == "cuda"):
         return requested
-    # NVIDIA GPUs support bfloat16 since Ampere.
-    return "fast" if torch.cuda.get_device_capability(device) >= (8, 0) else "exact"
+    if device.type == "cuda":
+        # NVIDIA GPUs support bfloat16 since Ampere.
+        return "fast" if torch.cuda.get_device_capability(device) >= (8, 0) else "exact"
+    features = torch.cpu.get_capabilities()
+    return "fast" if features.get("avx512_bf16") or features.get("amx_bf16") else "exact"

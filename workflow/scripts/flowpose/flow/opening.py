@@ -55,6 +55,7 @@ def open_estimator(
             yield OpenVinoEstimator(int8.parts, settings.updates, threads)
             return
         logging.info("int8 is not used: %s", int8.problem)
+        settings = settings.model_copy(update={"precision": "exact"})
     from flowpose.flow.raft.torch_estimator import TorchEstimator
     from flowpose.flow.raft.weights import open_raft
 
@@ -71,10 +72,10 @@ def uses_gpu(device: Device) -> bool:
         device: The kind of device.
 
     Returns:
-        For `auto`, whether PyTorch finds one. It is asked only if a driver is installed.
+        For `auto`, whether PyTorch can use one. It is asked only if a driver is installed.
     """
     if device != "auto" or not (shutil.which("nvidia-smi") or shutil.which("rocm-smi")):
         return device == "cuda"
-    import torch
+    from flowpose._utils.devices import find_gpu_problem
 
-    return torch.cuda.is_available()
+    return not find_gpu_problem()

@@ -5,12 +5,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import pandas as pd
+
 from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.io.atomic import write_text
 from flowpose.io.tables import mark_incomplete, read_missing
 from flowpose.metrics.sequence import group_metric_files
-from flowpose.metrics.sequence_table import build_table, join_tables, write_table
+from flowpose.metrics.sequence_table import build_table, join_methods, join_tables, write_table
 from flowpose.metrics.summary_tables import (
     build_ablation_table,
     build_action_table,
@@ -27,6 +29,7 @@ class TableContents:
 
     Attributes:
         dataset: Its name.
+        methods: The number of cycles of each method, by the name that `name_method` gives it.
         sequences: The names of the sequences that have scores.
         missing: Why each sequence that should have scores has none. Each table names them first.
         left_out: Why other sequences do not belong to the experiment.
@@ -36,11 +39,12 @@ class TableContents:
     """
 
     dataset: str
+    methods: Mapping[str, int]
     sequences: Sequence[str]
     missing: Mapping[str, str] = field(default_factory=dict)
     left_out: Mapping[str, str] = field(default_factory=dict)
     recordings: Mapping[str, tuple[str, str]] = field(default_factory=dict)
-    published: Mapping[str, Sequence[float] | None] | None = None
+    published: Mapping[str, Sequence[float] | None] = field(default_factory=dict)
     note: str = ""
 
 
@@ -51,8 +55,8 @@ def make_tables(
 
     Args:
         contents: The sequences, and what else the tables show.
-        poses: The pose_scores.h5 of each sequence.
-        flows: The flow_scores_k.h5 of all cycles of the first sequence, then of the second, etc.
+        poses: The pose_scores.h5 of all methods and sequences; see `group_metric_files`.
+        flows: Their flow_scores_k.h5.
         paths: table.csv and table.md; summary.csv, .md and .tex; and for Human3.6M by_action.csv,
             .md and .tex.
 
@@ -63,20 +67,29 @@ def make_tables(
         [path for path in paths if Path(path).stem == name]
         for name in ("table", "summary", "by_action")
     )
-    dataset, files = contents.dataset, group_metric_files(contents.sequences, poses, flows)
-    table = build_table(
-        dataset,
-        files,
-        left_out={**contents.left_out, **contents.missing},
-        recordings=contents.recordings,
-        published=contents.published,
+    dataset = contents.dataset
+    by_method = group_metric_files(contents.methods, contents.sequences, poses, flows)
+    tables = {
+        method: build_table(
+            dataset,
+            files,
+            left_out={**contents.left_out, **contents.missing},
+            recordings=contents.recordings,
+            published=contents.published if method.startswith("paper") else None,
+        )
+        for method, files in by_method.items()
+    }
+    write_table(join_methods(tables), csv, markdown, contents.note)
+    cycles = [build_ablation_table(list_cycles(*item)) for item in by_method.items()]
+    write_ablation_table(
+        pd.concat(cycles, ignore_index=True), dataset, summary, "Summary", contents.note
     )
-    write_table(table, csv, markdown, contents.note)
-    cycles = build_ablation_table(list_cycles(files))
-    write_ablation_table(cycles, dataset, summary, "Summary", contents.note)
     if by_action:
-        activities = {name: get_activity(contents.recordings[name][1]) for name in files}
-        write_action_table(build_action_table(files, activities, ACTIVITIES), dataset, by_action)
+        activities = {
+            name: get_activity(contents.recordings[name][1]) for name in contents.sequences
+        }
+        actions = [build_action_table(*item, activities, ACTIVITIES) for item in by_method.items()]
+        write_action_table(pd.concat(actions, ignore_index=True), dataset, by_action)
     mark_incomplete(paths, contents.missing)
 
 

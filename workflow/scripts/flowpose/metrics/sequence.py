@@ -2,8 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-
-import numpy as np
+from itertools import islice
 
 from flowpose.arrays import File, FrameMask
 from flowpose.io import hdf5
@@ -64,22 +63,26 @@ class MetricFiles:
 
 
 def group_metric_files(
-    names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
-) -> dict[str, MetricFiles]:
-    """Group the flat lists of a rule's input files by sequence.
+    methods: Mapping[str, int], names: Sequence[str], poses: Sequence[str], flows: Sequence[str]
+) -> dict[str, dict[str, MetricFiles]]:
+    """Group the flat lists of a rule's input files by method and sequence.
 
     Args:
+        methods: The number of cycles of each method, by its name.
         names: The names of the sequences.
-        poses: The pose_scores.h5 of each sequence.
-        flows: The flow_scores_k.h5 of all cycles of the first sequence, then of the second, etc.
+        poses: The pose_scores.h5 of each sequence of the first method, then those of the second.
+        flows: The flow_scores_k.h5 in the same order, with all cycles of a sequence in a row.
 
     Returns:
-        The files of each sequence, by its name.
+        The files by the name of their method, and then by that of their sequence.
     """
-    rows = np.column_stack([poses, np.reshape(flows, (len(poses), -1))]).tolist() if poses else []
+    pose_files, flow_files = iter(poses), iter(flows)
     return {
-        name: MetricFiles(pose_file, flow_files)
-        for name, (pose_file, *flow_files) in zip(names, rows, strict=True)
+        method: {
+            name: MetricFiles(next(pose_files), list(islice(flow_files, cycles + 1)))
+            for name in names
+        }
+        for method, cycles in methods.items()
     }
 
 

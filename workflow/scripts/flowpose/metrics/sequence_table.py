@@ -33,8 +33,9 @@ _COLUMN_DESCRIPTIONS = COUNTS | {
 }
 _HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
-_COLUMNS = ("dataset", "sequence", "subject", "action", "cycle", *_COLUMN_DESCRIPTIONS, "missing")
-_TEXT_COLUMNS = ("dataset", "sequence", "subject", "action", "missing")
+_LABELS = ("dataset", "method", "sequence", "subject", "action")
+_COLUMNS = (*_LABELS, "cycle", *_COLUMN_DESCRIPTIONS, "missing")
+_TEXT_COLUMNS = (*_LABELS, "missing")
 # table.md begins with the means of these metrics.
 _MAIN_COLUMNS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
 # The rows for the numbers that the authors' code prints. No sequence can have such a name.
@@ -46,7 +47,7 @@ _ABOUT_POOLED = (
 )
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
-    "and the last pose that was refined by then.",
+    "and the last pose that was refined by then. A method's finetuning is named in brackets.",
 )
 
 
@@ -96,6 +97,19 @@ def build_table(
     return _tidy(table.drop(columns=hidden_columns))
 
 
+def join_methods(tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
+    """Join the tables of the methods of a data set.
+
+    Args:
+        tables: The result of `build_table` for each method, by its name.
+
+    Returns:
+        All their rows, with the column `method`.
+    """
+    named = (table.assign(method=method) for method, table in tables.items())
+    return _tidy(pd.concat(named, ignore_index=True))
+
+
 def join_tables(paths: Sequence[File]) -> pd.DataFrame:
     """Join the tables of several data sets.
 
@@ -116,6 +130,8 @@ def join_tables(paths: Sequence[File]) -> pd.DataFrame:
         lacking = [name for name in ("dataset", "sequence", "cycle") if name not in tables[-1]]
         problem = f"not a table of flowpose: it lacks the columns {', '.join(lacking)}"
         check(not lacking, path, problem, "move it out of the results, or delete it")
+    # Tables of earlier versions do not name their method.
+    tables = [table if "method" in table else table.assign(method="") for table in tables]
     return _tidy(pd.concat(tables, ignore_index=True).replace({"missing": {"": None}}))
 
 
@@ -127,7 +143,7 @@ def write_table(table: pd.DataFrame, csv: File, markdown: File, note: str = "") 
     each data set.
 
     Args:
-        table: The result of `build_table` or `join_tables`.
+        table: The result of `join_methods` or `join_tables`.
         csv: The CSV file to write.
         markdown: The Markdown file to write.
         note: What a reader has to know about the main errors.
@@ -143,7 +159,7 @@ def write_table(table: pd.DataFrame, csv: File, markdown: File, note: str = "") 
     table = table[~is_lead]
     if main_columns := [name for name in _MAIN_COLUMNS if name in table]:
         means = table[table["sequence"] == "mean"].dropna(subset=main_columns, how="all")
-        summary = _format_rows(means[["dataset", "cycle", *main_columns]])
+        summary = _format_rows(means[["dataset", "method", "cycle", *main_columns]])
         about = f"Means over the sequences; lower is better. {note}".strip()
         sections.append(f"# Main errors\n\n{about}\n\n{summary}\n")
     for dataset, rows in table.groupby("dataset", sort=False):
@@ -189,15 +205,16 @@ def _list_paper_rows(
 
 def _format_paper_numbers(table: pd.DataFrame) -> str:
     """Format the rows of `_list_paper_rows` as Markdown, with one line for all cycles."""
-    table = table.reindex(columns=["dataset", "sequence", "cycle", "mpjpe_mm", "epe_reference"])
+    labels = ["dataset", "method", "sequence"]
+    table = table.reindex(columns=[*labels, "cycle", "mpjpe_mm", "epe_reference"])
     lines = []
-    for (dataset, kind), rows in table.groupby(["dataset", "sequence"], sort=False):
-        line = {"dataset": f"{dataset}, published" if kind == PUBLISHED else dataset}
+    for (dataset, method, kind), rows in table.groupby(labels, sort=False):
+        line = {"dataset": dataset, "method": "published" if kind == PUBLISHED else method}
         mpjpe, epe = (rows.set_index("cycle")[name].dropna() for name in table.columns[-2:])
         for k, value in mpjpe.items():
             line[f"MPJPE {'after' if k else 'before'} (mm)"] = f"{value:.2f}"
         lines.append(line | {f"EPE, cycle {k} (px)": f"{value:.3f}" for k, value in epe.items()})
-    return format_markdown_table(pd.DataFrame(lines).fillna(""), 1)
+    return format_markdown_table(pd.DataFrame(lines).fillna(""), 2)
 
 
 def _tidy(table: pd.DataFrame) -> pd.DataFrame:
@@ -213,4 +230,4 @@ def _format_rows(table: pd.DataFrame) -> str:
     for metric in METRICS:
         if metric.name in table:
             cells[metric.name] = [f"{value:.{metric.digits}f}" for value in table[metric.name]]
-    return format_markdown_table(cells.where(table.notna(), "").rename(columns=_HEADINGS), 1)
+    return format_markdown_table(cells.where(table.notna(), "").rename(columns=_HEADINGS), 2)

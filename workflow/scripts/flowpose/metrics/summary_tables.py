@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import chain, product
 from typing import Any
 
@@ -18,26 +19,29 @@ from flowpose.io.atomic import write_text
 from flowpose.io.tables import format_markdown_table, write_csv
 from flowpose.metrics.metric import Metric, pooled_mean
 from flowpose.metrics.sequence import (
+    METRICS,
     METRICS_BY_NAME,
     MetricFiles,
     read_sequence_metrics,
     select_table_metrics,
 )
 
-# The metrics in the table of variants, if there is ground truth.
+# The main metrics in the table of variants, if there is ground truth.
 _WITH_TRUTH = (
     "mpjpe_mm",
     "pa_mpjpe_mm",
+    "path_mm",
     "accel_mm",
     "pck_150_percent",
     "motion_px",
     "epe_px",
+    "epe_reference",
     "epe_person_px",
     "epe_border_px",
     "epe_background_px",
     "network_epe_person_px",
 )
-# Its metrics if none of those has a value.
+# Its main metrics if none of those has a value.
 WITHOUT_TRUTH = (
     "pose_detections_px",
     "bone_sd_mm",
@@ -45,7 +49,6 @@ WITHOUT_TRUTH = (
     "pose_flow_px",
     "photometric_error",
 )
-MAIN_METRICS = tuple(METRICS_BY_NAME[name] for name in (*_WITH_TRUTH, *WITHOUT_TRUTH))
 # Suffixes of a metric's columns: for the mean or difference, and for the bounds of its interval.
 _MEAN_SUFFIXES = ("", "_low", "_high")
 _DIFFERENCE_SUFFIXES = ("_difference", "_difference_low", "_difference_high")
@@ -124,21 +127,24 @@ class Variant:
 
     Attributes:
         name: The name of the row.
+        method: The name of its method.
         compared_with: The name of the variant that is its baseline, or None.
         cycle: The number of the cycle whose pose and flow are evaluated.
         files: The files of each sequence. Their `flows` have only the file of this cycle.
     """
 
     name: str
+    method: str
     compared_with: str | None
     cycle: int
     files: Mapping[str, MetricFiles]
 
 
-def list_cycles(files: Mapping[str, MetricFiles]) -> list[Variant]:
+def list_cycles(method: str, files: Mapping[str, MetricFiles]) -> list[Variant]:
     """Make each cycle a row of a table, to compare it with cycle 0.
 
     Args:
+        method: The name of the method.
         files: The files of each sequence, by its name.
 
     Returns:
@@ -147,6 +153,7 @@ def list_cycles(files: Mapping[str, MetricFiles]) -> list[Variant]:
     return [
         Variant(
             name=f"cycle {k}",
+            method=method,
             compared_with="cycle 0" if k else None,
             cycle=k,
             files={name: MetricFiles(item.poses, [item.flows[k]]) for name, item in files.items()},
@@ -164,7 +171,7 @@ def list_variants(
     """Group the flat lists of a rule's input files by row and sequence.
 
     Args:
-        rows: The `name`, `compared_with` and `cycle` of each row.
+        rows: The `name`, `method`, `compared_with` and `cycle` of each row.
         sequences: The names of the sequences.
         poses: The pose_scores.h5 of all sequences of a row, then those of the next one. The first
             two rows share theirs, which are listed once.
@@ -193,14 +200,14 @@ def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
     """
     means = {variant.name: _read_sequence_means(variant) for variant in variants}
     available = pd.concat(means).notna().any()
-    shown = [name for name in _WITH_TRUTH if available[name]]
-    shown = shown or [name for name in WITHOUT_TRUTH if available[name]]
+    shown = [metric.name for metric in METRICS if available[metric.name]]
     problem = f"no metric has a value for any variant of {', '.join(variants[0].files)}"
     check(shown, "scores", problem, "add 2D keypoints or ground truth for the frames that are used")
     rows = []
     for variant in variants:
         variant_means = means[variant.name]
         row: dict[str, object] = {
+            "method": variant.method,
             "variant": variant.name,
             "compared_with": variant.compared_with,
             "n_sequences": len(variant_means),
@@ -225,7 +232,10 @@ def write_ablation_table(
     title: str = "Ablation",
     note: str = "",
 ) -> None:
-    """Write the table of variants. Markdown and LaTeX get means and differences as two tables.
+    """Write the table of variants. The CSV and the Markdown file have all metrics.
+
+    LaTeX gets the means of the main metrics and their differences, as two tables. The Markdown
+    begins with the same.
 
     Args:
         table: The result of `build_ablation_table`.
@@ -243,34 +253,40 @@ def write_ablation_table(
         f"{source}: mean over sequences ± half the width of its 95 % interval. "
         f"The best value is bold. {note}"
     ).strip()
-    if not any(name in table for name in _WITH_TRUTH):
+    main = [name for name in _WITH_TRUTH if name in table]
+    if not main:
+        main = [name for name in WITHOUT_TRUTH if name in table]
         means_caption += " Without ground truth, the metrics say only how plausible the poses are."
+    others = [metric.name for metric in METRICS if metric.name not in main]
     differences_caption = (
-        f"{source}: difference to the variant in the second column on the same frames, and its "
+        f"{source}: difference to the variant in the third column on the same frames, and its "
         "95 % interval. It is bold if the interval does not contain 0."
     )
     table = table.rename(columns={"compared_with": "compared with"})
     paragraphs = [f"# {title} of {dataset}"]
-    latex_tables = []
+    further_tables, latex_tables = ["## Further metrics"], []
+    labels = ["method", "variant"]
     for kind, suffixes, text_columns, caption in (
-        ("means", _MEAN_SUFFIXES, ["variant"], means_caption),
-        ("differences", _DIFFERENCE_SUFFIXES, ["variant", "compared with"], differences_caption),
+        ("means", _MEAN_SUFFIXES, labels, means_caption),
+        ("differences", _DIFFERENCE_SUFFIXES, [*labels, "compared with"], differences_caption),
     ):
-        cells = _format_variant_cells(table, text_columns, suffixes, _MARKDOWN)
-        paragraphs += [format_markdown_table(cells, len(text_columns)), caption]
-        cells = _format_variant_cells(table, text_columns, suffixes, _LATEX)
-        label = f"tab:{title.lower()}-{kind}"
+        format_cells = partial(_format_variant_cells, table, text_columns, suffixes)
+        n_texts, label = len(text_columns), f"tab:{title.lower()}-{kind}"
+        paragraphs += [format_markdown_table(format_cells(main, _MARKDOWN), n_texts), caption]
+        further_tables.append(format_markdown_table(format_cells(others, _MARKDOWN), n_texts))
+        cells = format_cells(main, _LATEX)
         latex_tables.append(_format_latex_table(cells, text_columns, caption, label))
-    write_text(markdown, "\n\n".join(paragraphs) + "\n")
+    write_text(markdown, "\n\n".join(paragraphs + further_tables) + "\n")
     write_text(latex, "\n".join(latex_tables))
 
 
 def build_action_table(
-    files: Mapping[str, MetricFiles], actions: Mapping[str, str], order: Sequence[str]
+    method: str, files: Mapping[str, MetricFiles], actions: Mapping[str, str], order: Sequence[str]
 ) -> pd.DataFrame:
     """Tabulate each metric by action, as papers on Human3.6M do.
 
     Args:
+        method: The name of the method.
         files: The files of each sequence, by its name.
         actions: The action of each sequence.
         order: All actions, in the order of the columns.
@@ -298,7 +314,8 @@ def build_action_table(
                 means[column] = pooled_mean(cycles[name][k][metric.name] for name in sequences)
             action_means = [mean for column, mean in means.items() if column != _OVER_FRAMES]
             means[_OVER_ACTIONS], low, high = _mean_with_interval(np.array(action_means))
-            rows.append({"metric": metric.name, "when": when, **means, "low": low, "high": high})
+            labels = {"method": method, "metric": metric.name, "when": when}
+            rows.append({**labels, **means, "low": low, "high": high})
     return pd.DataFrame(rows)
 
 
@@ -316,7 +333,7 @@ def write_action_table(table: pd.DataFrame, dataset: str, paths: Sequence[File])
         f"{dataset}, flowpose {__version__}: means by action before and after the method. The mean "
         "over actions has ± half the width of its 95 % interval. The better value is bold."
     )
-    text_columns = ["metric", "when"]
+    text_columns = ["method", "metric", "when"]
     rows = format_markdown_table(_format_action_cells(table, _MARKDOWN), len(text_columns))
     write_text(markdown, f"{rows}\n\n{caption}\n")
     cells = _format_action_cells(table, _LATEX)
@@ -341,18 +358,22 @@ def _read_sequence_means(variant: Variant) -> pd.DataFrame:
     for files in variant.files.values():
         metrics = read_sequence_metrics(files)
         cycle = {**metrics.poses[metrics.pose_index(variant.cycle)], **metrics.flows[0]}
-        means = {metric.name: cycle[metric.name].mean() for metric in MAIN_METRICS}
+        means = {metric.name: cycle[metric.name].mean() for metric in METRICS}
         rows.append({"n_frames": len(metrics.scored), **means})
     return pd.DataFrame(rows, index=list(variant.files))
 
 
 def _format_variant_cells(
-    table: pd.DataFrame, text_columns: list[str], suffixes: tuple[str, ...], markup: _Markup
+    table: pd.DataFrame,
+    text_columns: list[str],
+    suffixes: tuple[str, ...],
+    names: Sequence[str],
+    markup: _Markup,
 ) -> pd.DataFrame:
     """Format the means or the differences of an ablation table, whichever `suffixes` selects."""
     cells = table[text_columns].dropna()
     format_rows = markup.format_means if suffixes == _MEAN_SUFFIXES else markup.format_differences
-    for metric in MAIN_METRICS:
+    for metric in map(METRICS_BY_NAME.__getitem__, names):
         columns = [metric.name + suffix for suffix in suffixes]
         if columns[0] in table:
             cells[metric.heading] = format_rows(table.loc[cells.index, columns].to_numpy(), metric)
@@ -365,7 +386,7 @@ def _format_action_cells(table: pd.DataFrame, markup: _Markup) -> pd.DataFrame:
     for name, rows in table.groupby("metric", sort=False):
         metric = METRICS_BY_NAME[name]
         cells.loc[rows.index, "metric"] = metric.heading
-        for column in cells.columns.drop(["metric", "when"]):
+        for column in cells.columns.drop(["method", "metric", "when"]):
             numbers = rows[[column, "low", "high"]]
             if column != _OVER_ACTIONS:
                 numbers = numbers.assign(low=np.nan, high=np.nan)

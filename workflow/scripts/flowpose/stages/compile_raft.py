@@ -4,7 +4,6 @@ import logging
 import time
 
 import numpy as np
-import torch
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Flow, Frame
@@ -40,7 +39,7 @@ def compile_raft(weights: File | RAFT, model: Model) -> Int8Raft:
         InputError: The checkpoint cannot be loaded.
     """
     settings = FlowSettings(model=model, updates=_UPDATES, precision="exact")
-    threads, pair = torch.get_num_threads(), draw_pair(_TEST_SEED)
+    pair = draw_pair(_TEST_SEED)
     # With one thread, the result is the same for any number of cores.
     with open_raft(settings, weights, "cpu", threads=1) as raft:
         try:
@@ -54,8 +53,6 @@ def compile_raft(weights: File | RAFT, model: Model) -> Int8Raft:
             logging.info("the conversion has failed", exc_info=True)
             remedy = "install the package openvino, and give Snakemake --forcerun compile_raft"
             return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
-        finally:
-            torch.set_num_threads(threads)
 
     deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
     logging.info("int8 is %.1f times as fast, and %.3f px off", exact_s / seconds, deviation_px)

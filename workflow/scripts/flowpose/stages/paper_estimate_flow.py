@@ -2,27 +2,35 @@
 
 from collections.abc import Iterator
 
+import torch
+
 from flowpose.arrays import Flow, Frames
+from flowpose.flow.raft.torch_estimator import TorchEstimator
+from flowpose.flow.raft.training import ExactPass
 from flowpose.flow.raft.weights import LoadedRaft
 from flowpose.paper.compact_flow import round_far_from_person
-from flowpose.paper.estimate_flow import estimate_flow
+from flowpose.settings import FinetuningMode
 from flowpose.types.first_estimate import FirstEstimate
 
 
 def paper_estimate_flow(
-    frames: Frames, raft: LoadedRaft, first: FirstEstimate, *, exact_everywhere: bool = False
+    frames: Frames, raft: LoadedRaft, mode: FinetuningMode, first: FirstEstimate | None = None
 ) -> Iterator[Flow]:
-    """Estimate the flow from each frame to the next, as the authors' code does.
+    """Estimate the flow from each frame to the next.
 
     Args:
         frames: The T frames of the sequence, RGB.
-        raft: RAFT in float32, before or after a finetuning.
-        first: Says where the person is. Far from them, the flow is rounded to 1/32 px.
-        exact_everywhere: Whether nothing is rounded, because every pixel will be scored.
+        raft: RAFT, before or after a finetuning.
+        mode: "exact" rounds like the authors' code. "fast" is the same up to rounding.
+        first: Says where the person is. Far from them, the flow is rounded to 1/32 px. None keeps
+            all digits, for a sequence in which every pixel is scored.
 
     Returns:
         The T-1 flows, px, without forward-backward errors. They are computed while they are read.
     """
-    assert raft.precision == "exact"
-    flows = estimate_flow(raft.model, frames, updates=raft.updates)
-    return flows if exact_everywhere else round_far_from_person(flows, first)
+    if mode == "exact":
+        flows = ExactPass(raft, frames).prepare(range(len(frames) - 1))
+    else:
+        estimator = TorchEstimator(raft, torch.get_num_threads())
+        flows = estimator.map_pairs(lambda _, *pair: estimator.run(*pair, raft.updates), frames)
+    return flows if first is None else round_far_from_person(flows, first)

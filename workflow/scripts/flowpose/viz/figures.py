@@ -1,35 +1,39 @@
 """Matplotlib's figures of a sequence: what the method has changed, and the joint angles."""
 
 import math
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from pathlib import Path
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 import numpy as np
 from jaxtyping import Float
-from matplotlib import rc_context
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 
-from flowpose.arrays import Angle, File, Flow, Frame, Joints3D, Pixels, Values
+from flowpose.arrays import Angle, File, Frame, Joints3D, Losses, Pixels, Values
 from flowpose.geometry.sampling import sample_flow
-from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.atomic import atomic_write
 from flowpose.kinematics.comparison import PoseComparison
 from flowpose.kinematics.joint_angles import angle_differences, joint_angles, unwrap_degrees
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import PANEL_METRICS, SequenceMetrics
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, LINE_WIDTHS, SKY_BLUE, format_series
+from flowpose.viz.panels import (
+    create_figure,
+    draw_curve,
+    draw_flows,
+    draw_image,
+    draw_losses,
+    draw_skeleton,
+    find_person_crop,
+    zoom_to,
+)
 from flowpose.viz.previews import PreviewPair
 from flowpose.viz.scene import Scene
 
-# The side of the square that is shown of a frame, relative to the extent of the person.
-_CROP_MARGIN = 1.35
 # Arrows are enlarged by one of these factors, because joints move only a few px.
 _ARROW_FACTORS = (1, 2, 5, 10, 20, 50, 100)
 # An enlarged arrow is at most this long, relative to the side of the square.
@@ -49,23 +53,15 @@ _LIMB_ANGLES = (
     ("flexion", "knee"),
     ("flexion", "ankle"),
 )
-_STYLE: dict[Any, Any] = {
-    "font.size": 13,
-    "axes.titlesize": 14,
-    "axes.titlelocation": "left",
-    "axes.edgecolor": "0.5",
-    "axes.spines.top": False,
-    "axes.spines.right": False,
-    "legend.frameon": False,
-    "figure.constrained_layout.h_pad": 0.1,
-    "figure.constrained_layout.w_pad": 0.1,
-    # Text in a PDF stays text.
-    "pdf.fonttype": 42,
-}
 
 
 def draw_figure(
-    preview: PreviewPair, scene: Scene, metrics: SequenceMetrics, *paths: File, title: str
+    preview: PreviewPair,
+    scene: Scene,
+    metrics: SequenceMetrics,
+    *paths: File,
+    title: str,
+    losses: Sequence[Losses] = (),
 ) -> None:
     """Draw the poses and flows of one pair of frames, and below them the metrics over time.
 
@@ -75,6 +71,7 @@ def draw_figure(
         metrics: The metrics of the sequence.
         *paths: The files to write, in the formats of their suffixes.
         title: The beginning of the title.
+        losses: Those of each finetuning, if the method has any.
     """
     image, t, index = preview.image, preview.pair, scene.header.index
     title += f": {scene.header.time[t]:.2f} s, frames {index[t]} to {index[t + 1]}"
@@ -92,16 +89,19 @@ def draw_figure(
     elif not np.array_equal(preview.flow_before, preview.flow_after):
         title += ", where the flow's error changed most"
 
-    with _create_figure(paths, title, (16, 10)) as figure:
+    with create_figure(paths, title, (16, 10)) as figure:
         upper, lower = figure.subfigures(2, 1, squeeze=False).flat
         pose_panel, arrow_panel, *flow_panels = upper.subplots(1, 4)
-        *metric_panels, change_panel = lower.subplots(1, len(PANEL_METRICS) + 1)
-        rows, columns = crop = _find_person_crop(image, poses)
+        *metric_panels, change_panel = lower.subplots(1, len(PANEL_METRICS) + 1 + bool(losses))
+        if losses:
+            draw_losses(metric_panels.pop(), losses)
+        crop = find_person_crop(image, list(poses.values()))
         _draw_poses(pose_panel, image, poses)
         _draw_arrows(arrow_panel, image, poses[baseline], displacements, max(image[crop].shape))
         for panel in (pose_panel, arrow_panel):
-            panel.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
-        _draw_flows(flow_panels, preview.flow_before[crop], preview.flow_after[crop])
+            zoom_to(panel, crop)
+        flows = {"Flow before": preview.flow_before[crop], "Flow after": preview.flow_after[crop]}
+        draw_flows(flow_panels, flows)
         _draw_change(change_panel, preview, crop)
         for panel, candidates in zip(metric_panels, PANEL_METRICS, strict=True):
             _draw_metric(panel, candidates, metrics, scene.header.time, preview.pair)
@@ -129,7 +129,7 @@ def draw_angle_curves(
         angles = {"truth": true_angles} | angles
     shown = [("lean_forward", "neck"), ("lean_right", "neck")]
     shown += [(angle, f"{side}_{joint}") for angle, joint in _LIMB_ANGLES for side in "rl"]
-    with _create_figure(paths, f"{title}: joint angles (degrees)", (16, 15)) as figure:
+    with create_figure(paths, f"{title}: joint angles (degrees)", (16, 15)) as figure:
         # An automatic layout of so many panels is slow.
         figure.set_layout_engine("none")
         margins = {"left": 0.05, "right": 0.98, "bottom": 0.06, "top": 0.94}
@@ -148,30 +148,6 @@ def draw_angle_curves(
         _add_legend(figure, angles, cycles)
 
 
-@contextmanager
-def _create_figure(
-    paths: Sequence[File], title: str, size_inches: tuple[float, float]
-) -> Iterator[Figure]:
-    """Yield a figure with 100 px per inch, and save it afterwards."""
-    with rc_context(_STYLE):
-        figure = Figure(size_inches, dpi=100, layout="constrained")
-        figure.suptitle(title, x=0.008, ha="left", fontsize=18, wrap=True)
-        yield figure
-        _save_figure(figure, *paths)
-
-
-def _save_figure(figure: Figure, *paths: File) -> None:
-    """Write a figure to files, in the formats of their suffixes."""
-    for path in paths:
-        file_format = Path(path).suffix[1:]
-        # Without a date, the same figure gives identical files.
-        metadata = {"CreationDate": None} if file_format == "pdf" else None
-        with atomic_write(path) as temporary:
-            figure.savefig(temporary, format=file_format, metadata=metadata)
-        # Keep the layout of the first file.
-        figure.set_layout_engine("none")
-
-
 def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
     """Add a legend of the series that are shown below the figure."""
     ordered = [series for series in COLOURS if series in shown]
@@ -180,32 +156,11 @@ def _add_legend(figure: Figure, shown: Collection[str], cycles: int) -> None:
     figure.legend(lines, labels, loc="outside lower center", ncols=3)
 
 
-def _find_person_crop(image: Frame, poses: Mapping[str, Pixels]) -> tuple[slice, slice]:
-    """Find the rows and columns of a square around the poses, clipped to the image."""
-    points = np.concatenate(list(poses.values()))
-    size = np.array(image.shape[1::-1])
-    if not is_finite(points).any():
-        return slice(0, size[1]), slice(0, size[0])
-    low, high = np.nanmin(points, axis=0), np.nanmax(points, axis=0)
-    sides = np.clip(np.ceil(_CROP_MARGIN * (high - low).max()), 2, size).astype(int)
-    left, top = np.clip((low + high - sides) / 2, 0, size - sides).astype(int)
-    return slice(top, top + sides[1]), slice(left, left + sides[0])
-
-
-def _draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
-    """Show an image with a thin frame and no ticks."""
-    axes.imshow(image, alpha=opacity)
-    axes.set(title=title, xticks=[], yticks=[], anchor="N")
-    axes.spines[:].set(visible=True, color="0.8")
-
-
 def _draw_poses(axes: Axes, image: Frame, poses: Mapping[str, Pixels]) -> None:
     """Draw the skeleton of each series on the image."""
-    _draw_image(axes, "Poses", image, opacity=0.7)
+    draw_image(axes, "Poses", image, opacity=0.7)
     for series, joints in poses.items():
-        x, y = joints[np.array(FLOW_BONES)].T
-        colour, width = COLOURS[series], LINE_WIDTHS[series]
-        axes.plot(x, y, color=colour, linewidth=width, solid_capstyle="round")
+        draw_skeleton(axes, joints, COLOURS[series], LINE_WIDTHS[series])
 
 
 def _draw_arrows(
@@ -215,7 +170,7 @@ def _draw_arrows(
     longest = max(np.nanmax(norm(vectors), initial=0) for vectors in displacements.values())
     max_length = _MAX_ARROW_FRACTION * crop_side
     factor = max((f for f in _ARROW_FACTORS if 0 < f * longest <= max_length), default=1)
-    _draw_image(axes, f"Motion of the joints, drawn {factor}x", image, opacity=0.35)
+    draw_image(axes, f"Motion of the joints, drawn {factor}x", image, opacity=0.35)
     style: dict[str, Any] = {
         "angles": "xy",
         "scale_units": "xy",
@@ -228,24 +183,15 @@ def _draw_arrows(
         axes.quiver(*arrows.T, color=COLOURS[series], width=LINE_WIDTHS[series], **style)
 
 
-def _draw_flows(panels: Sequence[Axes], before: Flow, after: Flow) -> None:
-    """Draw both flows with the same colour scale, and the colour wheel."""
-    max_magnitude = float(norm(np.array([before, after])).max()) or 1
-    _draw_image(panels[0], "Flow before", palette.flow_to_rgb(before / max_magnitude))
-    _draw_image(panels[1], "Flow after", palette.flow_to_rgb(after / max_magnitude))
-    _draw_image(panels[1].inset_axes((0.78, 0, 0.22, 0.22)), "", palette.render_colour_wheel(201))
-    panels[1].set_xlabel(f"rim of the wheel: {max_magnitude:.1f} px", loc="right")
-
-
 def _draw_change(axes: Axes, preview: PreviewPair, crop: tuple[slice, slice]) -> None:
     """Draw how the error of each pixel has changed; without a true flow, how much its flow has."""
     before, after, true = preview.flow_before, preview.flow_after, preview.true_flow
     if true is None:
         change = norm(after - before)[crop]
-        _draw_image(axes, "Change of the flow", change)
+        draw_image(axes, "Change of the flow", change)
     else:
         change = (norm(after - true) - norm(before - true))[crop]
-        _draw_image(axes, "Error change (blue: better)", change)
+        draw_image(axes, "Error change (blue: better)", change)
     axes.set_facecolor("0.85")
     # The 0 keeps the array from being empty.
     magnitudes = np.append(np.abs(change[np.isfinite(change)]), 0)
@@ -288,7 +234,7 @@ def _draw_metric(
             label = f"{series}: mean {values.mean():.{metric.digits}f}"
         means = values.frame_means()
         times = time[first_frame : first_frame + len(means)]
-        _draw_curve(axes, _bin_means(times, bin_size), _bin_means(means, bin_size), colour, label)
+        draw_curve(axes, _bin_means(times, bin_size), _bin_means(means, bin_size), colour, label)
     axes.set_xlabel("time (s)" if bin_size == 1 else f"time (s), means of {bin_size} frames")
     # Leave room for the legend above the curves.
     axes.set(ylabel=f"mean over joints ({metric.unit})", ylim=(0, 1.4 * (axes.dataLim.y1 or 1)))
@@ -303,17 +249,11 @@ def _bin_means(values: Values, bin_size: int) -> Float[np.ndarray, "m"]:
     return np.ma.masked_invalid(padded.reshape(-1, bin_size)).mean(1).filled(np.nan)
 
 
-def _draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, label: str = "") -> None:
-    """Draw a line with dots, so that a value between two gaps is visible."""
-    line_width, dot_size = (1.8, 3) if len(x) <= 100 else (1, 0.9)
-    axes.plot(x, y, "o-", color=colour, label=label, linewidth=line_width, markersize=dot_size)
-
-
 def _draw_angle(axes: Axes, time: np.ndarray, curves: Mapping[str, Angle]) -> None:
     """Draw an angle for each series, with the mean errors as the title on the right."""
     for series, values in curves.items():
         # Averaging over frames would lower the peaks.
-        _draw_curve(axes, time, values, COLOURS[series])
+        draw_curve(axes, time, values, COLOURS[series])
     if np.isnan(curves["after"]).all():
         axes.text(0.5, 0.5, "not seen", ha="center", transform=axes.transAxes)
     if "truth" in curves:

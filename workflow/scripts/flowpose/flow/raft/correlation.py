@@ -1,6 +1,6 @@
 """RAFT's correlation pyramid, and the lookup in it. Both equal torchvision's up to rounding.
 
-Unlike there, the first image may be a patch of the second one, and the code can be traced.
+They are faster than those, and can be traced.
 """
 
 from collections.abc import Sequence

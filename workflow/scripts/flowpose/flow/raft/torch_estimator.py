@@ -1,4 +1,4 @@
-"""RAFT's inference in PyTorch: in float32, or on a GPU also in bfloat16."""
+"""RAFT's inference in PyTorch: in float32 or in bfloat16."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

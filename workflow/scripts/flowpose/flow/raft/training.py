@@ -1,49 +1,175 @@
-"""RAFT's forward pass for training, which can trade time for memory."""
+"""RAFT's exact and fast forward pass for training. An edit here repeats all finetunings."""
 
-import logging
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from copy import copy
+from functools import partial
 from typing import Any
 
+import numpy as np
 import torch
 from jaxtyping import Float
 from torch import Tensor, nn
-from torch.utils.checkpoint import checkpoint
 from torchvision.models.optical_flow import RAFT
-from torchvision.models.optical_flow._utils import make_coords_grid, upsample_flow
+from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid, upsample_flow
 
-from flowpose._utils.memory import PROCESS_MB, estimate_training_mb
+from flowpose.arrays import Flow, Frames
+from flowpose.flow.disk_cache import DiskCache
+from flowpose.flow.finetuning import ForwardPass
+from flowpose.flow.raft.correlation import build_pyramid, look_up
+from flowpose.flow.raft.recomputation import call, should_recompute
+from flowpose.flow.raft.tensors import as_array, as_images, pad_image, unpad, upload
+from flowpose.flow.raft.weights import LoadedRaft
+from flowpose.settings import FinetuningMode
 
-# Of a GPU's free memory, the rest is left for cuDNN's workspaces and for fragmentation.
-_USABLE_GPU_FRACTION = 0.8
+# The recurrent updates in a step of the fast finetuning.
+FAST_UPDATES = 2
+
+# These have a row and a column for each cell of 8 x 8 px.
+Features = Float[Tensor, "1 _ rows columns"]
+Positions = Float[Tensor, "1 2 rows columns"]  # x and y of each cell in the next frame, in cells
 
 
-def should_recompute(
-    device: torch.device, image_shape: tuple[int, int], *, updates: int, memory_mb: float | None
-) -> bool:
-    """Decide whether memory is too short to store all activations of a training step.
+def make_forward_pass(
+    raft: LoadedRaft, frames: Frames, mode: FinetuningMode, memory_mb: float | None = None
+) -> ForwardPass:
+    """Choose how RAFT is finetuned.
 
     Args:
-        device: Where RAFT is trained. On a GPU, its free memory decides.
-        image_shape: Height and width of the images, px.
-        updates: Number of recurrent updates.
+        raft: RAFT, with BatchNorm in the mode in which it is trained.
+        frames: The T frames of the sequence, RGB.
+        mode: The key `finetuning.mode`.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
 
     Returns:
-        The value of `recompute` for `predict_flow`.
+        The argument for `finetune`.
     """
-    if device.type == "cuda":
-        torch.cuda.empty_cache()
-        available_mb = _USABLE_GPU_FRACTION * torch.cuda.mem_get_info(device)[0] / 1e6
-    elif memory_mb is not None:
-        available_mb = memory_mb - PROCESS_MB
-    else:
-        return False
-    needed_mb = estimate_training_mb(*image_shape, updates=updates, recompute=False)
-    if needed_mb > available_mb:
-        logging.info("recomputes activations: %.0f of %.0f MB are free", available_mb, needed_mb)
-    return needed_mb > available_mb
+    return ExactPass(raft, frames, memory_mb) if mode == "exact" else FastPass(raft, frames)
+
+
+class ExactPass(ForwardPass):
+    """All of RAFT from the frames, as in the authors' code.
+
+    Args:
+        raft: RAFT in float32.
+        frames: The T frames of the sequence, RGB.
+        memory_mb: The memory that the process may use on a CPU. None is no limit.
+    """
+
+    dtype = np.float64
+
+    def __init__(self, raft: LoadedRaft, frames: Frames, memory_mb: float | None = None) -> None:
+        self.model: RAFT = raft.model
+        self.state = {}
+        self._updates, self._frames = raft.updates, frames
+        self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
+        self._recompute = should_recompute(
+            self._device, self._shape, updates=raft.updates, memory_mb=memory_mb
+        )
+
+    @torch.no_grad()
+    def prepare(self, pairs: Sequence[int], cache: DiskCache | None = None) -> Iterator[Flow]:
+        """Yield the flow of each pair, px. It needs no cache."""
+        for t in pairs:
+            yield as_array(self.predict(t, self.load(t)))
+
+    def load(self, t: int, cache: DiskCache | None = None) -> tuple[Tensor, ...]:
+        """Load the two frames of pair t."""
+        return tuple(pad_image(self._frames[n], self._device) for n in (t, t + 1))
+
+    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+        """Run the encoders and all updates."""
+        images = as_images(torch.stack(inputs))
+        recompute = self._recompute and torch.is_grad_enabled()
+        flow = predict_flow(self.model, images, updates=self._updates, recompute=recompute)
+        return unpad(flow, self._shape)
+
+
+class FastPass(ForwardPass):
+    """A few updates from stored features (docs/paper.md, "The fast finetuning").
+
+    The encoders are not trained, so they run only once. A step does not start from zero flow, but
+    from the flow with which its pair ended in the epoch before.
+
+    Args:
+        raft: RAFT. With the precision "fast", its layers run in bfloat16.
+        frames: The T frames of the sequence, RGB.
+    """
+
+    dtype = np.float32
+
+    def __init__(self, raft: LoadedRaft, frames: Frames) -> None:
+        self.model: RAFT = raft.model.to(memory_format=torch.channels_last)
+        self.state = {}
+        self._updates, self._frames = raft.updates, frames
+        self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
+        self._in_bfloat16 = raft.precision == "fast"
+
+    @torch.no_grad()
+    def prepare(self, pairs: Sequence[int], cache: DiskCache) -> Iterator[Flow]:
+        """Run the encoders and all updates, store their results, and yield the flows, px."""
+        norms = [layer for layer in self.model.modules() if isinstance(layer, nn.BatchNorm2d)]
+        momenta = [norm.momentum for norm in norms]
+        for n, t in enumerate(pairs):
+            # The exact finetuning shows BatchNorm each frame in every epoch, until it has forgotten
+            # its old statistics. Here, one pass gives it their mean.
+            for norm in norms:
+                norm.momentum = 1 / (n + 1)
+            hidden_state, context = self._encode(t, cache)
+            features = (upload(cache["features", k], self._device) for k in (t, t + 1))
+            inputs = (*features, context, hidden_state)
+            hidden_state, self.state[t], flow = self._run(inputs, None, self._updates)
+            cache["context", t] = _to_half(context)
+            cache["hidden state", t] = _to_half(hidden_state)
+            yield as_array(flow)
+        for norm, momentum in zip(norms, momenta, strict=True):
+            norm.momentum = momentum
+
+    def load(self, t: int, cache: DiskCache) -> tuple[Tensor, ...]:
+        """Load the features of both frames of pair t, its context and its hidden state."""
+        keys = ("features", t), ("features", t + 1), ("context", t), ("hidden state", t)
+        return tuple(upload(cache[key], self._device) for key in keys)
+
+    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+        """Continue the flow of pair t."""
+        _, positions, flow = self._run(inputs, self.state[t], FAST_UPDATES)
+        self.state[t] = positions.detach()
+        return flow
+
+    def _encode(self, t: int, cache: DiskCache) -> tuple[Features, Features]:
+        """Store the features of the frames of pair t. Return its first hidden state and context."""
+        images = {k: as_images(pad_image(self._frames[k], self._device)[None]) for k in (t, t + 1)}
+        with self._autocast():
+            for k, image in images.items():
+                if ("features", k) not in cache:
+                    cache["features", k] = _to_half(self.model.feature_encoder(image))
+            return _split_context(self.model, self.model.context_encoder(images[t]))
+
+    def _run(
+        self, inputs: Sequence[Tensor], positions: Positions | None, updates: int
+    ) -> tuple[Features, Positions, Float[Tensor, "1 2 H W"]]:
+        """Call `_run_updates` on the result of `load`. The correlation stays in float32."""
+        features, next_features, context, hidden_state = (
+            tensor.to(torch.float32, memory_format=torch.channels_last) for tensor in inputs
+        )
+        pyramid = build_pyramid(features, next_features)
+        correlate = partial(look_up, pyramid, radius=self.model.corr_block.radius)
+        with self._autocast():
+            hidden_state, positions, flow = _run_updates(
+                self.model, correlate, context, hidden_state, positions, updates
+            )
+        return hidden_state, positions, unpad(flow, self._shape)
+
+    def _autocast(self) -> AbstractContextManager[Any]:
+        """Let layers run in bfloat16, if the precision is "fast"."""
+        if not self._in_bfloat16:
+            return nullcontext()
+        return torch.autocast(self._device.type, torch.bfloat16)
+
+
+def _to_half(tensor: Features) -> Float[np.ndarray, "1 _ rows columns"]:
+    """Convert features to float16, which halves their file. This waits for a GPU."""
+    return tensor.half().cpu().numpy()
 
 
 def predict_flow(
@@ -58,47 +184,63 @@ def predict_flow(
         model: RAFT, in training or evaluation mode.
         images: Two padded images with values from -1 to 1.
         updates: Number of recurrent updates.
-        recompute: Whether to compute activations again in the backward pass, instead of storing
-            them (gradient checkpointing: Chen et al., 2016). The gradients are the same.
+        recompute: Whether to save memory by computing activations again in the backward pass.
 
     Returns:
         The flow from the first image to the second, px.
     """
-
-    def run(function: Callable[..., Any], *inputs: Tensor) -> Any:
-        if not recompute:
-            return function(*inputs)
-        contexts = nullcontext(), _preserve_buffers(function)
-        return checkpoint(function, *inputs, use_reentrant=False, context_fn=lambda: contexts)
-
-    features = run(model.feature_encoder, images)
+    features = call(model.feature_encoder, images, recompute=recompute)
     # A copy, so that the model does not keep the correlation pyramid after the step.
     corr_block = copy(model.corr_block)
     corr_block.build_pyramid(features[:1], features[1:])
-    context = run(model.context_encoder, images[:1])
-    hidden_size = model.update_block.hidden_state_size
-    hidden_state, context = context[:, :hidden_size].tanh(), context[:, hidden_size:].relu()
-    coords0 = coords1 = make_coords_grid(1, *context.shape[-2:], context.device)
+    correlate = partial(_look_up_exactly, corr_block.corr_pyramid, radius=corr_block.radius)
+    encoded = call(model.context_encoder, images[:1], recompute=recompute)
+    hidden_state, context = _split_context(model, encoded)
+    return _run_updates(model, correlate, context, hidden_state, None, updates, recompute)[-1]
 
-    def update(hidden_state: Tensor, coords1: Tensor) -> tuple[Tensor, Tensor]:
-        corr_features = corr_block.index_pyramid(centroids_coords=coords1)
-        return model.update_block(hidden_state, context, corr_features, coords1 - coords0)
+
+def _run_updates(
+    model: RAFT,
+    correlate: Callable[[Tensor], Tensor],
+    context: Features,
+    hidden_state: Features,
+    positions: Positions | None,
+    updates: int,
+    recompute: bool = False,
+) -> tuple[Features, Positions, Float[Tensor, "1 2 h w"]]:
+    """Run RAFT's loop from positions, or from zero flow. Return its last state, and the flow."""
+    grid = make_coords_grid(1, *context.shape[-2:], context.device)
+    positions = grid if positions is None else positions
+
+    def update(hidden_state: Tensor, positions: Tensor) -> tuple[Tensor, Tensor]:
+        return model.update_block(hidden_state, context, correlate(positions), positions - grid)
 
     for _ in range(updates):
-        coords1 = coords1.detach()
-        hidden_state, delta_flow = run(update, hidden_state, coords1)
-        coords1 = coords1 + delta_flow
-    mask = None if model.mask_predictor is None else model.mask_predictor(hidden_state)
-    return upsample_flow(coords1 - coords0, up_mask=mask)
+        positions = positions.detach()
+        hidden_state, change = call(update, hidden_state, positions, recompute=recompute)
+        positions = positions + change
+    mask = None
+    if model.mask_predictor is not None:
+        mask = model.mask_predictor(hidden_state).to(positions.dtype)
+    return hidden_state, positions, upsample_flow(positions - grid, up_mask=mask)
 
 
-@contextmanager
-def _preserve_buffers(module: object) -> Iterator[None]:
-    """Keep BatchNorm from counting an image twice when its activations are recomputed."""
-    buffers = list(module.buffers()) if isinstance(module, nn.Module) else []
-    values = [buffer.clone() for buffer in buffers]
-    try:
-        yield
-    finally:
-        for buffer, value in zip(buffers, values, strict=True):
-            buffer.data.copy_(value)
+def _split_context(model: RAFT, encoded: Features) -> tuple[Features, Features]:
+    """Divide the result of the context encoder into the first hidden state and the context."""
+    hidden_size = model.update_block.hidden_state_size
+    return encoded[:, :hidden_size].tanh(), encoded[:, hidden_size:].relu()
+
+
+def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> Features:
+    """Do what `look_up` does, with the rounding of torchvision's `index_pyramid`."""
+    # That function would copy its offsets from the CPU, and so wait for a GPU in every update.
+    _, _, rows, columns = positions.shape
+    steps = torch.arange(-radius, radius + 1.0, device=positions.device)
+    offsets = torch.stack(torch.meshgrid(steps, steps, indexing="ij"), -1)
+    centres = positions.permute(0, 2, 3, 1).reshape(-1, 1, 1, 2)
+    samples = [
+        grid_sample(maps, centres / 2**level + offsets, align_corners=True)
+        for level, maps in enumerate(pyramid)
+    ]
+    samples = [values.view(1, rows, columns, -1) for values in samples]
+    return torch.cat(samples, -1).permute(0, 3, 1, 2).contiguous()

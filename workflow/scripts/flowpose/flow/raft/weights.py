@@ -61,7 +61,9 @@ def load_raft(path: File, model: Model = "raft_large") -> RAFT:
     """
     check(model in _BUILDERS, f"model: {model}", f"must be {' or '.join(_BUILDERS)}")
     state = _read_state_dict(path)
-    raft = _BUILDERS[model]()
+    # The random initial weights must not change the caller's random numbers.
+    with torch.random.fork_rng(devices=[]):
+        raft = _BUILDERS[model]()
     _check_shapes(state, raft, model, path)
     is_finite = all(value.isfinite().all() for value in state.values())
     remedy = "the file is damaged or from a training that diverged"
@@ -122,7 +124,7 @@ class LoadedRaft(NamedTuple):
     Attributes:
         model: RAFT on its device.
         updates: Its number of recurrent updates.
-        precision: The precision of its inference.
+        precision: "exact" is float32, and "fast" is bfloat16.
         device: The name of the GPU, or "cpu".
     """
 
@@ -130,11 +132,6 @@ class LoadedRaft(NamedTuple):
     updates: int
     precision: Precision = "exact"
     device: str = "cpu"
-
-    @property
-    def hardware(self) -> str:
-        """The device and the precision, on which the last digits of results depend."""
-        return f"{self.device}, {self.precision}"
 
 
 @contextmanager
@@ -158,13 +155,13 @@ def open_raft(
     assert settings.model != "dis"
     with compute_device(device) as torch_device:
         precision = resolve_precision(torch_device, settings.precision)
-        configure_torch(threads, fast=precision == "fast")
         is_network = isinstance(weights, RAFT)
-        model = deepcopy(weights) if is_network else load_raft(weights, settings.model)
-        model = move_raft(model, torch_device, precision=precision).eval()
         is_gpu = torch_device.type == "cuda"
         name = torch.cuda.get_device_name(torch_device) if is_gpu else torch_device.type
-        yield LoadedRaft(model, settings.updates, precision, name)
+        with configure_torch(threads, fast=precision == "fast"):
+            model = deepcopy(weights) if is_network else load_raft(weights, settings.model)
+            model = move_raft(model, torch_device, precision=precision).eval()
+            yield LoadedRaft(model, settings.updates, precision, name)
 
 
 def _read_state_dict(path: File) -> dict[str, Tensor]:

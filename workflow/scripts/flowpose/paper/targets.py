@@ -1,29 +1,19 @@
-"""Finetuning RAFT toward the motion of a skeleton (docs/paper.md, 7 and 8)."""
+"""The paper's targets: a skeleton's motion, drawn over a flow (docs/paper.md, 8).
 
-from collections.abc import Callable
+An edit here repeats the paper's finetunings.
+"""
 
 import numpy as np
-import torch
 from jaxtyping import Float, Float32, Float64
-from torch import Tensor
-from torch.nn.functional import smooth_l1_loss
-from torchvision.models.optical_flow import RAFT
 
-from flowpose.arrays import Flow, Frames, Pixels
-from flowpose.flow.raft.finetuning import TrainingOptions, train
-from flowpose.flow.raft.tensors import as_images, pad_image, unpad, upload
-from flowpose.flow.raft.training import predict_flow, should_recompute
+from flowpose.arrays import Flow, Pixels
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_AND_NOSE
 from flowpose.geometry.vectors import mask_points
 from flowpose.types.pose import Pose
 
 # The authors' settings.
-_LEARNING_RATE = 1e-5
 _POINTS_PER_BONE = 22
-# Half the side of the block that each point draws.
-_BLOCK_RADIUS_PX = 15
-# For 2D keypoints without a 3D pose, they use smaller blocks, and other bones in this order.
-_BLOCK_RADIUS_2D_PX = 3
+# For 2D keypoints without a 3D pose, they use other bones in this order.
 _BONES_2D = METRO_AND_NOSE.bones(
     "head nose neck l_shoulder l_elbow l_wrist",
     "neck r_shoulder r_elbow r_wrist",
@@ -34,81 +24,41 @@ _BONES_2D = METRO_AND_NOSE.bones(
 _MIN_CONFIDENCE = 0.6
 
 
-def draw_target(flow: Flow, pose: Pose, t: int) -> Flow:
+def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str) -> Flow:
     """Draw the motion of a pose over the flow of a pair of frames.
 
     Args:
         flow: The estimated flow of the pair, px. It is not changed.
         pose: The pose in all frames. If it comes from 2D keypoints alone, these are drawn.
         t: The number of the pair.
+        limb_width: Such as "30 px", or "3 %" of the flow's longer side. It is rounded to an even
+            number of px.
 
     Returns:
         The target of the finetuning, px.
     """
-    keypoints = pose.keypoints_with_confidence
-    if keypoints is not None:
-        return _draw_keypoint_target(flow, keypoints[t], keypoints[t + 1])
-    return draw_skeleton_target(flow, pose.joints_2d[t], pose.joints_2d[t + 1])
+    unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else 1
+    radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
+    joints = select_joints(pose)
+    draw = draw_skeleton_target if pose.keypoints_with_confidence is None else _draw_keypoint_target
+    return draw(flow, joints[t], joints[t + 1], radius)
 
 
-def finetune_toward(
-    model: RAFT,
-    frames: Frames,
-    target: Callable[[int], Flow],
-    options: TrainingOptions,
-    *,
-    epochs: int,
-    updates: int,
-) -> Float[np.ndarray, "{epochs} {len(frames)-1}"]:
-    """Train all of RAFT with the smooth L1 loss, and with BatchNorm in training mode.
+def select_joints(pose: Pose) -> Float[np.ndarray, "T _ _"]:
+    """Select all that the targets use of a pose.
 
     Args:
-        model: RAFT, which is changed in place.
-        frames: The T frames of the sequence.
-        target: Returns the flow that pair t should have, px.
-        options: The checkpoints and the memory.
-        epochs: Number of passes over all pairs, in order. A checkpoint follows each.
-        updates: Number of recurrent updates.
+        pose: The pose in all frames.
 
     Returns:
-        The loss before each step, px.
+        Its 14 joints in the image, px. If it comes from 2D keypoints alone, these with their
+        confidence.
     """
-    device = next(model.parameters()).device
-    image_shape = frames[0].shape[:2]
-    recompute = should_recompute(device, image_shape, updates=updates, memory_mb=options.memory_mb)
-
-    def load_pair(t: int) -> tuple[Tensor, Tensor, Tensor]:
-        return (
-            pad_image(frames[t], device),
-            pad_image(frames[t + 1], device),
-            upload(target(t), device),
-        )
-
-    def compute_loss(frame: Tensor, next_frame: Tensor, target: Float[Tensor, "H W 2"]) -> Tensor:
-        images = as_images(torch.stack([frame, next_frame]))
-        flow = predict_flow(model, images, updates=updates, recompute=recompute)
-        flow = unpad(flow, image_shape).to(target.dtype)
-        return smooth_l1_loss(flow, target.permute(2, 0, 1)[None])
-
-    # The fused version rounds differently.
-    adam = torch.optim.Adam(model.parameters(), _LEARNING_RATE, fused=False)
-    n_pairs = len(frames) - 1
-    losses = train(
-        model.train(),
-        adam,
-        options,
-        n_steps=epochs * n_pairs,
-        checkpoint_interval=n_pairs,
-        load_example=lambda step: load_pair(step % n_pairs),
-        compute_loss=compute_loss,
-    )
-    model.eval()
-    return losses.reshape(epochs, n_pairs)
+    keypoints = pose.keypoints_with_confidence
+    return pose.joints_2d if keypoints is None else keypoints
 
 
-def draw_skeleton_target(
-    flow: Flow, joints: Pixels, next_joints: Pixels, radius: int = _BLOCK_RADIUS_PX
-) -> Flow:
+def draw_skeleton_target(flow: Flow, joints: Pixels, next_joints: Pixels, radius: int) -> Flow:
     """Draw the motion of a skeleton over a flow, as square blocks along its bones.
 
     Args:
@@ -124,7 +74,10 @@ def draw_skeleton_target(
 
 
 def _draw_keypoint_target(
-    flow: Flow, keypoints: Float[np.ndarray, "15 3"], next_keypoints: Float[np.ndarray, "15 3"]
+    flow: Flow,
+    keypoints: Float[np.ndarray, "15 3"],
+    next_keypoints: Float[np.ndarray, "15 3"],
+    radius: int,
 ) -> Float32[np.ndarray, "H W 2"]:
     """Draw the motion of METRO_AND_NOSE keypoints (x, y in px, and confidence) over a flow."""
 
@@ -136,7 +89,7 @@ def _draw_keypoint_target(
     # The authors check only the right and the lower border.
     height, width = flow.shape[:2]
     points[(np.round(points) >= (width, height)).any(-1)] = np.nan
-    return _draw_blocks(flow, points, next_points, _BLOCK_RADIUS_2D_PX).astype(np.float32)
+    return _draw_blocks(flow, points, next_points, radius).astype(np.float32)
 
 
 def _sample_bones(

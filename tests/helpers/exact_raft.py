@@ -1,0 +1,29 @@
+"""The paper's exact inference and training, for comparisons with other implementations."""
+
+import numpy as np
+
+from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.finetuning import finetune
+from flowpose.flow.raft.training import ExactPass
+from flowpose.flow.raft.weights import LoadedRaft
+from flowpose.settings import FinetuningSettings
+
+
+class _GivenTargets(ExactPass):
+    """The targets are given. So no flow is estimated first, which would change BatchNorm."""
+
+    def prepare(self, pairs, cache=None):
+        return (np.zeros((1, 1, 2)) for _ in pairs)
+
+
+def estimate_flow(model, frames, *, updates):
+    """Yield the flow of each pair, px, with BatchNorm in the mode of the model."""
+    return ExactPass(LoadedRaft(model, updates), frames).prepare(range(len(frames) - 1))
+
+
+def finetune_toward(model, frames, targets, *, epochs, updates, memory_mb=None):
+    """Train toward a flow for each pair. Returns the losses by epoch and pair."""
+    forward = _GivenTargets(LoadedRaft(model.train(), updates), frames, memory_mb)
+    pairs, settings = range(len(frames) - 1), FinetuningSettings(epochs=epochs)
+    losses = finetune(forward, pairs, lambda t, _: targets[t], settings, TrainingOptions())
+    return losses.reshape(epochs, -1)

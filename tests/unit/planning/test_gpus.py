@@ -1,0 +1,36 @@
+"""`device: auto` takes a GPU only if it works."""
+
+import os
+
+import pytest
+
+from planning.gpus import has_gpu
+
+
+@pytest.fixture
+def nvidia_smi(tmp_path, monkeypatch):
+    """A function that installs an nvidia-smi with this answer. PyTorch finds no GPU."""
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+
+    def install(answer):
+        (tmp_path / "nvidia-smi").write_text(f"#!/bin/sh\necho '{answer}'\n")
+        (tmp_path / "nvidia-smi").chmod(0o755)
+
+    return install
+
+
+def test_auto_falls_back_to_the_cpu_if_pytorch_cannot_use_the_gpu(nvidia_smi, capsys):
+    nvidia_smi("580.65.06, 8.6")
+    assert not has_gpu("auto", uses_conda=False)
+    assert "auto uses the CPU, because PyTorch finds no GPU" in capsys.readouterr().err
+    assert has_gpu("cuda", uses_conda=False)
+
+
+@pytest.mark.parametrize(
+    ("answer", "works"),
+    [("580.65.06, 8.6", True), ("535.1, 8.6", False), ("580.1, 7.0", False), ("failed", False)],
+)
+def test_with_conda_the_driver_decides(nvidia_smi, answer, works):
+    nvidia_smi(answer)
+    assert has_gpu("auto", uses_conda=True) == works and not has_gpu("cpu", uses_conda=True)

@@ -1,0 +1,61 @@
+"""`VERSION` stands for all code that the finetunings use, but that is not in their digests.
+
+If this fails, an edit has changed results that users have cached. If that was not your intention,
+correct the edit. Otherwise raise `VERSION` in planning/code_digest.py, and record the new numbers.
+"""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from golden.random_raft import write_random_raft
+from guided_scene import make_scene
+
+from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.raft.weights import open_raft, save_raft
+from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
+from flowpose.io.flow_file import open_flows, write_flows
+from flowpose.io.pose_file import read_first_estimate, write_first_estimate
+from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
+from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.stages.paper_estimate_flow import paper_estimate_flow
+from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_refine_pose import paper_refine_pose
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.pose import Keypoints
+from planning.code_digest import VERSION
+
+# By version: the paper's losses, its flow's mean, its pose's last loss, and our losses.
+RECORDED = {1: {"exact": [0], "fast": [0]}}
+# The frames need padding.
+SCENE = make_scene(3, (122, 134))
+
+
+def make_first_estimate() -> FirstEstimate:
+    crop = Crop(np.ones(3), np.full((3, 2), CROP_SIZE / 2))
+    camera = WeakCamera(np.tile([0.34, -1.2, -1.3], (3, 1)), crop)
+    keypoints = Keypoints(SCENE.pose.joints_2d + 1, np.ones((3, 14)))
+    return FirstEstimate(SCENE.header, replace(SCENE.pose, weak_camera=camera), keypoints)
+
+
+@pytest.mark.parametrize("mode", ["exact", "fast"])
+def test_results_change_only_with_the_version(mode, tmp_path, provenance):
+    weights, pose, keypoints, flow = (tmp_path / name for name in ("a.pt", "b.h5", "c.h5", "d.h5"))
+    write_random_raft(weights)
+    write_first_estimate(pose, keypoints, make_first_estimate(), provenance)
+    first = read_first_estimate(pose, keypoints)
+    network = FlowSettings(updates=2, precision="exact")
+    settings, options = FinetuningSettings(mode=mode, epochs=1), TrainingOptions()
+
+    with open_raft(network, weights, "cpu", threads=1) as raft:
+        results = [*paper_finetune_raft(SCENE.frames, first.pose, raft, settings, options)]
+        save_raft(raft.model, weights)
+    with open_raft(network, weights, "cpu", threads=1) as raft:
+        flows = paper_estimate_flow(SCENE.frames, raft, mode, first)
+        write_flows(flow, flows, provenance, lossless=True)
+        with open_flows(flow) as flows:
+            results += np.abs(list(flows)).mean((0, 1, 2)).tolist()
+            results.append(paper_refine_pose(first, flows, PaperSettings(steps=5)).loss[-1])
+        results += finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, options).tolist()
+    # Other processors round differently.
+    assert list(map(float, results)) == pytest.approx(RECORDED[VERSION][mode], rel=1e-3), __doc__

@@ -1,0 +1,52 @@
+"""`mode: both`, as in the demo: one table and one figure. Also profiles and devices."""
+
+import re
+import shutil
+
+import pandas as pd
+import pytest
+from toy import TABLE, Project, copy_sources
+
+
+def test_both_methods_are_in_one_table_and_one_figure(project):
+    project.keep_only("right")
+    ours = pd.read_csv(project.folder / TABLE).query("sequence == 'right'")
+    project.write_config(project.config | {"mode": "both", "paper": {"steps": 20}})
+    run = project.snakemake(target=[TABLE, "results/toy/figure.png"])
+    assert run.ok and run.jobs()["paper_finetune_raft"] == 2, run.text
+    assert "adapt_flow" not in run.jobs()
+    assert (project.folder / "results/toy/figure.png").read_bytes().startswith(b"\x89PNG")
+
+    table = pd.read_csv(project.folder / TABLE).query("sequence == 'right'")
+    mpjpe = table.set_index(["method", "cycle"])["mpjpe_mm"]
+    assert mpjpe.index.unique("method").tolist() == ["paper (fast)", "ours (fast)"]
+    assert mpjpe["ours (fast)"].tolist() == ours["mpjpe_mm"].tolist()
+    assert mpjpe["paper (fast)", 0] == mpjpe["ours (fast)", 0]
+    assert mpjpe["paper (fast)", 2] not in (mpjpe["paper (fast)", 0], mpjpe["ours (fast)", 2])
+    for name in ("table.md", "summary.csv", "summary.md", "summary.tex"):
+        text = (project.folder / "results/toy" / name).read_text()
+        assert "paper (fast)" in text and "ours (fast)" in text
+
+    # A row of an ablation shares the results of the paper's method, too.
+    row = {"mode": "paper", "cycles": 2, "flow": {"updates": 2, "precision": "exact"}}
+    row["finetuning"] = project.config["finetuning"]
+    project.write_config(project.config | {"ablation": {"a": row}})
+    assert "paper_estimate_flow" not in project.planned(target="ablation")
+
+
+@pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])
+def test_the_profile_for_slurm_keeps_its_partition_and_time_limit(tmp_path, option):
+    copy_sources(tmp_path)
+    demo, pose = Project(tmp_path, configfile=None), "results/demo/paper/cam01/pose_1.h5"
+    run = demo.snakemake("--dry-run", option, "profiles/slurm", target=pose)
+    resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
+    assert "slurm_partition=cpu" in resources["paper_refine_pose"], run.text
+    assert "runtime=30" in resources["paper_refine_pose"]
+
+
+def test_weights_among_the_results_are_refused(project):
+    """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
+    run = project.snakemake("-n", "--config", "flow={weights: ./results/toy/right/raft_1.pt}")
+    assert not run.ok and "is among the results of this data set" in run.text
+    shutil.copy(project.folder / "results/toy/right/raft_1.pt", project.folder / "mine.pt")
+    assert project.planned("--config", "flow={weights: mine.pt}")["finetune_raft"] == 4

@@ -1,0 +1,126 @@
+"""The loss and the training loop of every finetuning. An edit here repeats all finetunings."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator, Sequence
+
+import numpy as np
+import torch
+from jaxtyping import Float
+from torch import Tensor, nn
+from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
+
+from flowpose._utils.streams import prefetch_map
+from flowpose.arrays import Flow, Values
+from flowpose.flow.checkpoints import Checkpoint, TrainingOptions
+from flowpose.flow.disk_cache import DiskCache
+from flowpose.flow.loss_log import LossLog
+from flowpose.flow.raft.tensors import upload
+from flowpose.settings import FinetuningSettings
+
+_LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
+
+
+class ForwardPass(ABC):
+    """How a network predicts the flows of a sequence while it is trained.
+
+    Attributes:
+        model: The network. All weights that get a gradient are trained.
+        dtype: That of the loss.
+        state: The tensors that the steps change apart from the weights, by the number of their
+            pair. They are saved in checkpoints.
+    """
+
+    model: nn.Module
+    dtype: type[np.floating]
+    state: dict[int, Tensor]
+
+    @abstractmethod
+    def prepare(self, pairs: Sequence[int], cache: DiskCache) -> Iterator[Flow]:
+        """Run the network once on each pair, before the training.
+
+        Args:
+            pairs: The numbers of the pairs that will be trained on, in order.
+            cache: Keeps arrays for `load`.
+
+        Yields:
+            The flow of each pair, px.
+        """
+
+    @abstractmethod
+    def load(self, t: int, cache: DiskCache) -> tuple[Tensor, ...]:
+        """Load the inputs of a pair, in a background thread.
+
+        It should not compute with PyTorch, which would start too many threads.
+
+        Args:
+            t: The number of the pair.
+            cache: What `prepare` has stored.
+
+        Returns:
+            The argument for `predict`, on the device of the network.
+        """
+
+    @abstractmethod
+    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+        """Compute the flow of pair t from the result of `load`, in px and with gradients."""
+
+
+def finetune(
+    forward: ForwardPass,
+    pairs: Sequence[int],
+    make_target: Callable[[int, Flow], Flow],
+    settings: FinetuningSettings,
+    options: TrainingOptions,
+) -> Values:
+    """Train a network with Adam. Each epoch takes one step for each pair, in order.
+
+    Args:
+        forward: The network, which is changed in place and ends in evaluation mode. It must have
+            the weights from before the first step, even if the run is resumed.
+        pairs: The numbers of the pairs of frames to train on.
+        make_target: Takes the number of a pair, and the network's own flow of it before the
+            training. Returns the flow to learn, px.
+        settings: The epochs, the learning rate and the loss.
+        options: The checkpoints, the progress and the temporary files.
+
+    Returns:
+        The loss before each step.
+
+    Raises:
+        FlowposeError: A loss or a weight is not finite, or the disk is full.
+    """
+    model, checkpoint = forward.model, options.resume_from
+    device = next(model.parameters()).device
+    earlier_losses = checkpoint.losses if checkpoint else []
+    steps = range(len(earlier_losses), settings.epochs * len(pairs))
+    log = LossLog(pairs, earlier_losses, options)
+    # The fused version rounds differently from the authors' code.
+    adam = torch.optim.Adam(model.parameters(), settings.learning_rate, fused=False)
+
+    def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
+        t = pairs[step % len(pairs)]
+        target = make_target(t, cache["flow", t]).astype(forward.dtype, copy=False)
+        return t, forward.load(t, cache), upload(target, device).permute(2, 0, 1)[None]
+
+    with DiskCache(options.output) as cache:
+        if steps:
+            flows = forward.prepare(pairs, cache)
+            for t, flow in zip(options.progress(pairs), flows, strict=True):
+                cache["flow", t] = flow
+        if checkpoint:
+            checkpoint.restore(model, adam, forward.state)
+
+        examples = prefetch_map(load_example, steps, threads=1)
+        for step, (t, inputs, target) in zip(log.show(steps), examples, strict=True):
+            adam.zero_grad()
+            loss = _LOSSES[settings.loss](forward.predict(t, inputs).to(target.dtype), target)
+            loss.backward()
+            adam.step()
+            log.add(loss.detach())
+            if (step + 1) % len(pairs) == 0:
+                log.check_weights(model)
+                # After the last step, only the weights are needed.
+                rest = (adam.state_dict(), forward.state) if step != steps[-1] else ({}, {})
+                options.save(Checkpoint(model.state_dict(), log.losses, *rest))
+    model.eval()
+    return np.array(log.losses)

@@ -1,0 +1,98 @@
+"""Showing the loss of a finetuning while it runs, and stopping one that has diverged."""
+
+import math
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+import torch
+from torch import Tensor, nn
+
+from flowpose.flow.checkpoints import DivergenceError, TrainingOptions
+from flowpose.io.atomic import wrap_disk_full
+
+# Reading a loss waits for a GPU. So its losses are read this many at a time, and after each epoch.
+_GPU_INTERVAL_STEPS = 100
+_REMEDY = "lower finetuning.learning_rate"
+
+
+class LossLog:
+    """Writes each loss to the progress bar and to a CSV file.
+
+    Args:
+        pairs: The numbers of the pairs of an epoch.
+        earlier_losses: Those of the steps before a checkpoint. The file begins with them.
+        options: The progress bar and the file.
+
+    Attributes:
+        losses: The loss before each step. It is complete at the end of each epoch.
+    """
+
+    def __init__(
+        self, pairs: Sequence[int], earlier_losses: Sequence[float], options: TrainingOptions
+    ) -> None:
+        self.losses: list[float] = []
+        self._pairs, self._options = pairs, options
+        self._unread: list[Tensor] = []
+        self._bar: Iterable[int] = ()
+        self._write("step,epoch,pair,loss\n", "w")
+        self._record(earlier_losses)
+
+    def show(self, steps: range) -> Iterable[int]:
+        """Wrap the steps that remain in a progress bar."""
+        self._bar = self._options.progress(steps)
+        return self._bar
+
+    def add(self, loss: Tensor) -> None:
+        """Add the loss of the next step.
+
+        Args:
+            loss: A scalar on any device.
+
+        Raises:
+            DivergenceError: A loss is not finite.
+        """
+        self._unread.append(loss)
+        ends_epoch = (len(self.losses) + len(self._unread)) % len(self._pairs) == 0
+        if loss.is_cpu or ends_epoch or len(self._unread) == _GPU_INTERVAL_STEPS:
+            losses, self._unread = torch.stack(self._unread).cpu().tolist(), []
+            self._record(losses)
+
+    def check_weights(self, model: nn.Module) -> None:
+        """Check the result of the latest step, which no loss has seen yet.
+
+        Args:
+            model: The network.
+
+        Raises:
+            DivergenceError: A weight is not finite.
+        """
+        is_infinite = [~value.isfinite().all() for value in model.state_dict().values()]
+        if torch.stack(is_infinite).cpu().any():
+            problem = f"weights are not finite after step {len(self.losses)}"
+            raise DivergenceError(f"the training has diverged: {problem} ({_REMEDY})")
+
+    def _record(self, losses: Sequence[float]) -> None:
+        """Write losses to the file and the bar, and check them."""
+        n_pairs, steps = len(self._pairs), list(enumerate(losses, len(self.losses)))
+        self.losses += losses
+        self._write(
+            "".join(
+                f"{step + 1},{step // n_pairs + 1},{self._pairs[step % n_pairs]},{loss:.6g}\n"
+                for step, loss in steps
+            )
+        )
+        for step, loss in steps:
+            if not math.isfinite(loss):
+                problem = f"the loss of step {step + 1} is {loss}"
+                raise DivergenceError(f"the training has diverged: {problem} ({_REMEDY})")
+        if hasattr(self._bar, "set_postfix"):
+            # The pairs differ much, so a single loss would say little.
+            latest = self.losses[-n_pairs:]
+            self._bar.set_postfix(loss=f"{sum(latest) / len(latest):.4g}", refresh=False)
+
+    def _write(self, text: str, mode: str = "a") -> None:
+        """Write to the CSV file, if there is one."""
+        if self._options.loss_csv is not None:
+            path = Path(self._options.loss_csv)
+            with wrap_disk_full(path), path.open(mode) as file:
+                file.write(text)
