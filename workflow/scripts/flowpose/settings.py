@@ -256,10 +256,14 @@ class FinetuningSettings(Model):
         "`exact` trains all of RAFT, as the paper's authors do. [`fast`]"
         "(../docs/paper.md#the-fast-finetuning) approximates that in a small part of the time",
     )
-    epochs: Count = key(8, "passes over the pairs of frames, with one step of Adam for each")
-    learning_rate: Positive = key(1e-5, "Adam's learning rate")
+    epochs: Count = key(8, "passes over the pairs of frames, with one step for each")
+    learning_rate: Positive = key(
+        1e-5,
+        "Adam's learning rate; `5e-5` in [our method](../docs/method.md#finetuning). The fast "
+        "finetuning doubles it, as it trains fewer weights",
+    )
     loss: Literal["smooth_l1", "l1", "l2"] = key(
-        "smooth_l1", "the distance from the target: `smooth_l1`, `l1`, or `l2` for its square"
+        "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method"
     )
     limb_width: Width = key(
         "3 %",
@@ -534,7 +538,7 @@ class Settings(VideoSettings):
             defaults |= {"flow": {"model": "dis"}, "pose": {"flow": "sparse"}}
         if _get(values, "flow.adaptation") == "finetune":
             # Its target is more accurate than the paper's.
-            defaults |= {"finetuning": {"epochs": 4, "learning_rate": 1e-4, "loss": "l1"}}
+            defaults |= {"finetuning": {"learning_rate": 5e-5, "loss": "l1"}}
         return defaults
 
     def find_unused_keys(self) -> dict[str, str]:
