@@ -36,6 +36,8 @@ def make_schema() -> str:
     # The model sees a config after its table of sequences was read, and its preset was applied.
     sequences = schema["properties"]["sequences"]
     schema["properties"]["sequences"] = {"anyOf": [sequences, {"type": "string"}]}
+    finetuning = schema["properties"]["finetuning"]
+    schema["properties"]["finetuning"] = {"anyOf": [finetuning, {"type": "null"}]}
     # A config may be added to another one, which has the required keys.
     del schema["required"]
     header = "# `make docs` generates this file from workflow/scripts/planning/configuration.py.\n"

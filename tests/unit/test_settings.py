@@ -176,7 +176,7 @@ def test_a_value_that_is_not_allowed_is_named_with_what_is(name, values, allowed
         ("crop", ["0", "0", "10", "20"], (0, 0, 10, 20)),
         ("crop", "[0, 0, 10, 20]", (0, 0, 10, 20)),
         ("crop", "null", None),
-        ("finetuning.learning_rate", "1e-4", 1e-4),
+        ("pose.energy.sigma_bone_m", "1e-4", 1e-4),
         ("pose.network", "false", False),
         ("person", "3", 3),
         ("focal_length", "0.5mm", "0.5mm"),
@@ -198,7 +198,7 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
     assert problems(cycles="-1", finetuning={"stpes": 1}) == [
         "cycles: expected a whole number from 0, found -1",
-        "finetuning.stpes: unknown key; allowed: steps, learning_rate",
+        "finetuning.stpes: unknown key; allowed: mode, epochs, learning_rate, loss, limb_width",
     ]
 
 

@@ -517,21 +517,46 @@ $defs:
       type: object
   FinetuningSettings:
     additionalProperties: false
-    description: How our method finetunes RAFT.
+    description: How RAFT is finetuned. The defaults of these fields are those of the paper's method.
     properties:
-      steps:
-        default: 20
-        description: 'training steps of [our finetuning](../docs/method.md#finetuning). Each takes one
-          patch on a CPU, and eight on a GPU. The default is short: use 200 if you want the network itself'
+      mode:
+        default: fast
+        description: '`exact` trains all of RAFT, as the paper''s authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
+          approximates that in a small part of the time'
+        enum:
+        - fast
+        - exact
+        title: Mode
+        type: string
+      epochs:
+        default: 8
+        description: passes over the pairs of frames, with one step for each
         minimum: 1
-        title: Steps
+        title: Epochs
         type: integer
       learning_rate:
-        default: 0.0002
-        description: Adam's highest learning rate, which then falls to 0
+        default: 1.0e-05
+        description: Adam's learning rate; `5e-5` in [our method](../docs/method.md#finetuning). The fast
+          finetuning doubles it, as it trains fewer weights
         exclusiveMinimum: 0
         title: Learning Rate
         type: number
+      loss:
+        default: smooth_l1
+        description: '`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method'
+        enum:
+        - smooth_l1
+        - l1
+        - l2
+        title: Loss
+        type: string
+      limb_width:
+        default: 3 %
+        description: 'how wide `mode: paper` draws the limbs into the target, in % of the frame''s longer
+          side or in px. The authors use `30 px` in frames of 1000 px'
+        pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
+        title: Limb Width
+        type: string
     title: FinetuningSettings
     type: object
   FlowSettings:
@@ -574,9 +599,9 @@ $defs:
         type: integer
       precision:
         default: auto
-        description: '`exact` is float32. `fast` is bfloat16 on a GPU. On a CPU, it is [int8](../docs/method.md#raft-in-int8)
-          if that is faster and accurate. `auto` is `fast`, except on a GPU without bfloat16. `mode: paper`
-          is always exact'
+        description: '`exact` is float32, and `fast` is bfloat16. On a CPU, our method estimates its flows
+          in [int8](../docs/method.md#raft-in-int8) instead, if that is faster and accurate. `auto` is
+          `fast` where the hardware supports it. The exact finetuning is always in float32'
         enum:
         - auto
         - exact
@@ -584,13 +609,12 @@ $defs:
         title: Precision
         type: string
       adaptation:
-        default: finetune
+        default: fuse
         description: '`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow).
-          `finetune` then also trains RAFT toward the result. `none` keeps the first flow. The default
-          with `model: dis` is `fuse`'
+          `finetune` then also trains RAFT toward the result. `none` keeps the first flow'
         enum:
-        - finetune
         - fuse
+        - finetune
         - none
         title: Adaptation
         type: string
@@ -786,25 +810,19 @@ $defs:
         type: boolean
       flows:
         default: true
-        description: 'the same for flows and finetuned weights. `mode: paper` always keeps its frames
-          and weights, so that no later run repeats its first finetuning'
+        description: 'the same for flows. Finetuned weights are always kept, and so are the frames of
+          `mode: paper`, which are small'
         title: Flows
         type: boolean
     title: Keep
     type: object
   PaperSettings:
     additionalProperties: false
-    description: 'How `mode: paper` finetunes RAFT and refines the pose. The defaults are the authors''.'
+    description: 'How `mode: paper` refines the pose. The defaults are the authors''.'
     properties:
-      epochs:
-        default: 8
-        description: 'passes over the sequence in each finetuning of `mode: paper`'
-        minimum: 1
-        title: Epochs
-        type: integer
       steps:
         default: 1500
-        description: maximum number of Adam's steps for its pose
+        description: 'maximum number of Adam''s steps for the pose of `mode: paper`'
         minimum: 1
         title: Steps
         type: integer
@@ -1409,10 +1427,12 @@ properties:
     type: string
   mode:
     default: default
-    description: '`paper` computes what [the authors'' code](../docs/paper.md) computes, with its errors'
+    description: '`default` is our method, and `paper` that of [the authors'' code](../docs/paper.md).
+      [`both`](#both-methods) runs them on the same frames, into one table'
     enum:
     - default
     - paper
+    - both
     title: Mode
     type: string
   cycles:
@@ -1440,7 +1460,9 @@ properties:
   flow:
     $ref: '#/$defs/FlowSettings'
   finetuning:
-    $ref: '#/$defs/FinetuningSettings'
+    anyOf:
+    - $ref: '#/$defs/FinetuningSettings'
+    - type: 'null'
   pose:
     $ref: '#/$defs/PoseSettings'
   paper:

@@ -26,7 +26,12 @@ from flowpose.types.pose import Keypoints
 from planning.code_digest import VERSION
 
 # By version: the paper's losses, its flow's mean, its pose's last loss, and our losses.
-RECORDED = {1: {"exact": [0], "fast": [0]}}
+RECORDED = {
+    1: {
+        "exact": [0.096860, 0.094876, 0.139056, 0.109052, 11.6906, 0.148661],
+        "fast": [0.108152, 0.095957, 0.158505, 0.132208, 11.6508, 0.164153],
+    }
+}
 # The frames need padding.
 SCENE = make_scene(3, (122, 134))
 

@@ -14,8 +14,9 @@ from flowpose.io.images_file import ImageReader
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues, add_metric
 from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
-from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric, _save_figure
+from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric
 from flowpose.viz.palette import COLOURS
+from flowpose.viz.panels import _save_figure
 from flowpose.viz.previews import (
     PreviewPair,
     choose_preview_pair,

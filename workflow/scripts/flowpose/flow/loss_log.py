@@ -1,7 +1,7 @@
 """Showing the loss of a finetuning while it runs, and stopping one that has diverged."""
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 import torch
@@ -37,10 +37,10 @@ class LossLog:
         self._write("step,epoch,pair,loss\n", "w")
         self._record(earlier_losses)
 
-    def show(self, steps: range) -> Iterable[int]:
-        """Wrap the steps that remain in a progress bar."""
+    def show(self, steps: range) -> Iterator[int]:
+        """Yield the steps that remain, with a progress bar."""
         self._bar = self._options.progress(steps)
-        return self._bar
+        yield from self._bar
 
     def add(self, loss: Tensor) -> None:
         """Add the loss of the next step.

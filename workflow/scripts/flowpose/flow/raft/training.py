@@ -67,11 +67,12 @@ class ExactPass(ForwardPass):
             self._device, self._shape, updates=raft.updates, memory_mb=memory_mb
         )
 
-    @torch.no_grad()
     def prepare(self, pairs: Sequence[int], cache: DiskCache | None = None) -> Iterator[Flow]:
         """Yield the flow of each pair, px. It needs no cache."""
         for t in pairs:
-            yield as_array(self.predict(t, self.load(t)))
+            with torch.no_grad():
+                flow = self.predict(t, self.load(t))
+            yield as_array(flow)
 
     def load(self, t: int, cache: DiskCache | None = None) -> tuple[Tensor, ...]:
         """Load the two frames of pair t."""
@@ -107,7 +108,6 @@ class FastPass(ForwardPass):
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
         self._in_bfloat16 = raft.precision == "fast"
 
-    @torch.no_grad()
     def prepare(self, pairs: Sequence[int], cache: DiskCache) -> Iterator[Flow]:
         """Run the encoders and all updates, store their results, and yield the flows, px."""
         norms = [layer for layer in self.model.modules() if isinstance(layer, nn.BatchNorm2d)]
@@ -117,13 +117,7 @@ class FastPass(ForwardPass):
             # its old statistics. Here, one pass gives it their mean.
             for norm in norms:
                 norm.momentum = 1 / (n + 1)
-            hidden_state, context = self._encode(t, cache)
-            features = (upload(cache["features", k], self._device) for k in (t, t + 1))
-            inputs = (*features, context, hidden_state)
-            hidden_state, self.state[t], flow = self._run(inputs, None, self._updates)
-            cache["context", t] = _to_half(context)
-            cache["hidden state", t] = _to_half(hidden_state)
-            yield as_array(flow)
+            yield self._prepare_pair(t, cache)
         for norm, momentum in zip(norms, momenta, strict=True):
             norm.momentum = momentum
 
@@ -138,14 +132,21 @@ class FastPass(ForwardPass):
         self.state[t] = positions.detach()
         return flow
 
-    def _encode(self, t: int, cache: DiskCache) -> tuple[Features, Features]:
-        """Store the features of the frames of pair t. Return its first hidden state and context."""
+    @torch.no_grad()
+    def _prepare_pair(self, t: int, cache: DiskCache) -> Flow:
+        """Do what `prepare` does for pair t. Each frame gets its features only once."""
         images = {k: as_images(pad_image(self._frames[k], self._device)[None]) for k in (t, t + 1)}
         with self._autocast():
             for k, image in images.items():
                 if ("features", k) not in cache:
                     cache["features", k] = _to_half(self.model.feature_encoder(image))
-            return _split_context(self.model, self.model.context_encoder(images[t]))
+            encoded = self.model.context_encoder(images[t])
+        hidden_state, context = _split_context(self.model, encoded)
+        features = [upload(cache["features", k], self._device) for k in images]
+        inputs = [*features, context, hidden_state]
+        hidden_state, self.state[t], flow = self._run(inputs, None, self._updates)
+        cache["context", t], cache["hidden state", t] = _to_half(context), _to_half(hidden_state)
+        return as_array(flow)
 
     def _run(
         self, inputs: Sequence[Tensor], positions: Positions | None, updates: int
