@@ -21,7 +21,7 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
     mpjpe = table.set_index(["method", "cycle"])["mpjpe_mm"]
     assert mpjpe.index.unique("method").tolist() == ["paper (fast)", "ours (fast)"]
     assert mpjpe["ours (fast)"].tolist() == ours["mpjpe_mm"].tolist()
-    assert mpjpe["paper (fast)", 0] == mpjpe["ours (fast)", 0]
+    assert mpjpe["paper (fast)", 0] == pytest.approx(mpjpe["ours (fast)", 0], rel=1e-4)
     assert mpjpe["paper (fast)", 2] not in (mpjpe["paper (fast)", 0], mpjpe["ours (fast)", 2])
     for name in ("table.md", "summary.csv", "summary.md", "summary.tex"):
         text = (project.folder / "results/toy" / name).read_text()

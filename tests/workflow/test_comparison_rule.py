@@ -24,7 +24,7 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     project.write_config(config)
     # Code of other pictures and of metrics does not matter.
     project.edit(
-        "workflow/scripts/flowpose/viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5"
+        "workflow/scripts/flowpose/viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40"
     )
     project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 99")
     assert project.planned(target=TARGET) == {}

@@ -179,6 +179,7 @@ def test_raft_does_not_start_if_no_sequence_can_be_scored(project, finished_erro
 
 def test_actions(project, table):
     actions = pd.read_csv(project.folder / "results" / "h36m" / "by_action.csv")
+    assert set(actions.pop("method")) == {"ours"}
     actions = actions.set_index(["metric", "when"])
     means = ["mean over frames", "mean over actions", "low", "high"]
     assert list(actions.columns) == ["Photo", "Walking", *means]

@@ -107,7 +107,8 @@ def test_these_are_the_documented_commands():
     readme = " ".join((ROOT / "README.md").read_text().replace("\\\n", "").split())
     assert all(f"snakemake --cores 2 {command} " in readme for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
-    assert [line.partition("$(CORES) ")[2] for line in recipe.splitlines()[1:]] == [PAPER, OURS]
+    commands = [f"\t$(SNAKEMAKE) {command} $(CONFIG)" for command in (PAPER, OURS)]
+    assert recipe.splitlines()[1:] == commands
 
 
 def test_all_missing_licensed_files_are_named_before_any_download(folder, server):

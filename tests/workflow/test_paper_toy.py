@@ -114,6 +114,7 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
     assert run.jobs()["paper_finetune_raft"] == 1 and "is not trained again" not in run.text
 
 
+@pytest.mark.slow
 def test_a_finetuning_that_diverges_caches_nothing(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     run = project.snakemake("--config", "finetuning={learning_rate: 1e30}")

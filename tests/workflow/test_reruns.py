@@ -134,7 +134,7 @@ def test_edits_that_change_no_result(project):
         ("settings.py", "    mediapipe_model: File", "    new: int = 1\n    mediapipe_model: File"),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
-        ("viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5"),
+        ("viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40"),
         # Readers of estimates and ground truth that no sequence uses.
         ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
@@ -160,7 +160,7 @@ def test_edits_that_change_no_result(project):
 
 
 def test_plot_style(project):
-    project.edit(f"{LIBRARY}/viz/figures.py", "_CROP_MARGIN = 1.35", "_CROP_MARGIN = 1.5")
+    project.edit(f"{LIBRARY}/viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40")
     assert project.planned(target="all") == {"all": 1, "draw_figures": 2}
 
 

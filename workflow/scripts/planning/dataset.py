@@ -78,7 +78,6 @@ class Dataset:
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
         config["with_paper"] = PAPER in self.methods
         self.folder = f"{base.results}/{base.dataset}"
-        self._check_weights()
         self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
         self.sequences = config["sequences"] = {
@@ -108,6 +107,7 @@ class Dataset:
         self.views: dict[str, list[str]] = {
             name: entry["views"] for name, entry in self.sequences.items() if entry.get("views")
         }
+        self._check_weights()
         if base.allow_missing:
             self._leave_out_missing()
 
@@ -310,8 +310,9 @@ class Dataset:
 
     def _check_weights(self) -> None:
         """Refuse weights that this run may write: Snakemake would drop their finetuning."""
+        folder, names = Path(self.folder).resolve(), {*self.sequences, *self.variants} - {""}
         for weights in self.raft_weights():
-            is_inside = Path(weights).resolve().is_relative_to(Path(self.folder).resolve())
+            is_inside = any(Path(weights).resolve().is_relative_to(folder / name) for name in names)
             problem = f"{weights} is among the results of this data set, in {self.folder}"
             remedy = "copy it to another folder, or set another dataset"
             check(not is_inside, "flow.weights", problem, remedy)
