@@ -125,7 +125,7 @@ results-clips: .venv/pose
 	$(WRITE_TABLES) clips
 
 results-scenes: data/scenes
-	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml --config "flow={adaptation: finetune}"
+	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
 	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
 	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
 	$(WRITE_TABLES) scenes

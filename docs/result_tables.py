@@ -65,16 +65,14 @@ def describe_scenes() -> Iterator[Part]:
     table, crops = read_table("scenes"), read_table("scenes-crops")
     regions = {"on the person": "person", "background": "background"}
 
-    def list_changes(scene: str, table: pd.DataFrame, prefix: str = "") -> list[str]:
-        errors = (table.loc[scene][f"{prefix}epe_{region}_px"] for region in regions.values())
+    def list_changes(scene: str, table: pd.DataFrame) -> list[str]:
+        errors = (table.loc[scene][f"epe_{region}_px"] for region in regions.values())
         return [" → ".join(f"{x:.3f}" for x in cycles) for cycles in errors]
 
     scenes = table.index.unique("sequence")
     heading = ["scene", *(f"{first}, {region}" for first in ("RAFT", "DIS") for region in regions)]
     rows = ([s, *list_changes(s, table), *list_changes(s, crops)] for s in scenes)
     yield "docs/method.md", "flow", make_table(heading, rows)
-    rows = ([scene, *list_changes(scene, table, "network_")] for scene in scenes)
-    yield "docs/method.md", "network", make_table(["scene", *regions], rows)
 
 
 def describe_clips() -> Iterator[Part]:

@@ -32,14 +32,16 @@ def flip_bit(path) -> None:
     path.write_bytes(content)
 
 
+def is_output(path) -> bool:
+    """Logs and checkpoints are no outputs of rules. A checkpoint has checksums of its own."""
+    is_log = "logs" in path.parts or path.name.endswith((".loss.csv", ".checkpoint"))
+    return path.is_file() and not is_log
+
+
 def test_finished_results_are_current(project):
     found = verdicts(project)
     results = project.folder / "results"
-    made = {
-        str(path.relative_to(results))
-        for path in results.rglob("*.*")
-        if path.is_file() and "logs" not in path.parts
-    }
+    made = {str(path.relative_to(results)) for path in results.rglob("*.*") if is_output(path)}
     assert len(made) == 57 and found == dict.fromkeys(made, "")
 
 
@@ -57,7 +59,7 @@ def test_changed_inputs_are_found_without_snakemakes_records(project):
 def test_damaged_files_are_named(project):
     """One flipped bit is found in every kind of file."""
     results = project.folder / "results"
-    damaged = [path for path in results.glob("toy/right/*") if path.is_file()]
+    damaged = [path for path in results.glob("toy/right/*") if is_output(path)]
     damaged += [results / "table.csv", results / "table.md"]
     for path in damaged:
         flip_bit(path)

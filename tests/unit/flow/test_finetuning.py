@@ -66,7 +66,14 @@ def test_the_network_learns_its_teacher_also_for_the_pair_that_is_held_out(downl
         return np.linalg.norm(estimate(model, range(1, 2)) - teacher[1], axis=-1).mean()
 
     before = error()
-    losses = finetune(model, 8, teacher=teacher, updates=4, mode=mode, learning_rate=5e-5)
+    losses = finetune(
+        model,
+        8,
+        teacher=teacher,
+        updates=4,
+        mode=mode,
+        learning_rate=1e-4 if mode == "fast" else 5e-5,
+    )
     assert losses.shape == (8,) and losses[-1] < losses[0]
     assert error() < 0.7 * before
 

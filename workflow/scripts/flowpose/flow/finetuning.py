@@ -26,14 +26,12 @@ class ForwardPass(ABC):
     Attributes:
         model: The network. All weights that get a gradient are trained.
         dtype: That of the loss.
-        learning_rate_factor: Multiplies `finetuning.learning_rate`.
         state: The tensors that the steps change apart from the weights, by the number of their
             pair. They are saved in checkpoints.
     """
 
     model: nn.Module
     dtype: type[np.floating]
-    learning_rate_factor: float = 1
     state: dict[int, Tensor]
 
     @abstractmethod
@@ -96,9 +94,8 @@ def finetune(
     earlier_losses = checkpoint.losses if checkpoint else []
     steps = range(len(earlier_losses), settings.epochs * len(pairs))
     log = LossLog(pairs, earlier_losses, options)
-    learning_rate = forward.learning_rate_factor * settings.learning_rate
     # The fused version rounds differently from the authors' code.
-    adam = torch.optim.Adam(model.parameters(), learning_rate, fused=False)
+    adam = torch.optim.Adam(model.parameters(), settings.learning_rate, fused=False)
 
     def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
         t = pairs[step % len(pairs)]

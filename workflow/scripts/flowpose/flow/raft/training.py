@@ -98,8 +98,6 @@ class FastPass(ForwardPass):
     """
 
     dtype = np.float32
-    # Without the encoders, the loss would fall only half as fast as in the exact finetuning.
-    learning_rate_factor = 2
 
     def __init__(self, raft: LoadedRaft, frames: Frames) -> None:
         self.model: RAFT = raft.model.to(memory_format=torch.channels_last)
