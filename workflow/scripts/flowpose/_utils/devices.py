@@ -137,7 +137,7 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
         for backend, name, value in (
             (cudnn, "benchmark", False),
             (cudnn, "deterministic", True),
-            (cudnn.conv, "fp32_precision", precision),
+            (cudnn.conv, "fp32_precision", precision),  # type: ignore[attr-defined]
             (torch.backends.cuda.matmul, "fp32_precision", precision),
         ):
             restore.callback(setattr, backend, name, getattr(backend, name))

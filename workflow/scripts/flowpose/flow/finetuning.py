@@ -1,68 +1,22 @@
 """The loss and the training loop of every finetuning. An edit here repeats all finetunings."""
 
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 
 import numpy as np
 import torch
-from jaxtyping import Float
-from torch import Tensor, nn
+from torch import Tensor
 from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Values
 from flowpose.flow.checkpoints import Checkpoint, TrainingOptions
 from flowpose.flow.disk_cache import DiskCache
+from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.loss_log import LossLog
 from flowpose.flow.raft.tensors import upload
 from flowpose.settings import FinetuningSettings
 
 _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
-
-
-class ForwardPass(ABC):
-    """How a network predicts the flows of a sequence while it is trained.
-
-    Attributes:
-        model: The network. All weights that get a gradient are trained.
-        dtype: That of the loss.
-        state: The tensors that the steps change apart from the weights, by the number of their
-            pair. They are saved in checkpoints.
-    """
-
-    model: nn.Module
-    dtype: type[np.floating]
-    state: dict[int, Tensor]
-
-    @abstractmethod
-    def prepare(self, pairs: Sequence[int], cache: DiskCache) -> Iterator[Flow]:
-        """Run the network once on each pair, before the training.
-
-        Args:
-            pairs: The numbers of the pairs that will be trained on, in order.
-            cache: Keeps arrays for `load`.
-
-        Yields:
-            The flow of each pair, px.
-        """
-
-    @abstractmethod
-    def load(self, t: int, cache: DiskCache) -> tuple[Tensor, ...]:
-        """Load the inputs of a pair, in a background thread.
-
-        It should not compute with PyTorch, which would start too many threads.
-
-        Args:
-            t: The number of the pair.
-            cache: What `prepare` has stored.
-
-        Returns:
-            The argument for `predict`, on the device of the network.
-        """
-
-    @abstractmethod
-    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Compute the flow of pair t from the result of `load`, in px and with gradients."""
 
 
 def finetune(

@@ -32,5 +32,7 @@ def paper_estimate_flow(
         flows = ExactPass(raft, frames).prepare(range(len(frames) - 1))
     else:
         estimator = TorchEstimator(raft, torch.get_num_threads())
-        flows = estimator.map_pairs(lambda _, *pair: estimator.run(*pair, raft.updates), frames)
+        flows = estimator.map_pairs(
+            lambda _, image, next_image: estimator.run(image, next_image, raft.updates), frames
+        )
     return flows if first is None else round_far_from_person(flows, first)

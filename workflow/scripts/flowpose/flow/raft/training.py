@@ -15,7 +15,7 @@ from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid
 
 from flowpose.arrays import Flow, Frames
 from flowpose.flow.disk_cache import DiskCache
-from flowpose.flow.finetuning import ForwardPass
+from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.raft.tensors import as_array, as_images, pad_image, unpad, upload

@@ -1,0 +1,56 @@
+"""What the training loop needs of a network."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+from jaxtyping import Float
+from torch import Tensor, nn
+
+from flowpose.arrays import Flow
+from flowpose.flow.disk_cache import DiskCache
+
+
+class ForwardPass(ABC):
+    """How a network predicts the flows of a sequence while it is trained.
+
+    Attributes:
+        model: The network. All weights that get a gradient are trained.
+        dtype: That of the loss.
+        state: The tensors that the steps change apart from the weights, by the number of their
+            pair. They are saved in checkpoints.
+    """
+
+    model: nn.Module
+    dtype: type[np.floating]
+    state: dict[int, Tensor]
+
+    @abstractmethod
+    def prepare(self, pairs: Sequence[int], cache: DiskCache) -> Iterator[Flow]:
+        """Run the network once on each pair, before the training.
+
+        Args:
+            pairs: The numbers of the pairs that will be trained on, in order.
+            cache: Keeps arrays for `load`.
+
+        Yields:
+            The flow of each pair, px.
+        """
+
+    @abstractmethod
+    def load(self, t: int, cache: DiskCache) -> tuple[Tensor, ...]:
+        """Load the inputs of a pair, in a background thread.
+
+        It should not compute with PyTorch, which would start too many threads.
+
+        Args:
+            t: The number of the pair.
+            cache: What `prepare` has stored.
+
+        Returns:
+            The argument for `predict`, on the device of the network.
+        """
+
+    @abstractmethod
+    def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
+        """Compute the flow of pair t from the result of `load`, in px and with gradients."""
