@@ -314,8 +314,8 @@ def build_action_table(
                 means[column] = pooled_mean(cycles[name][k][metric.name] for name in sequences)
             action_means = [mean for column, mean in means.items() if column != _OVER_FRAMES]
             means[_OVER_ACTIONS], low, high = _mean_with_interval(np.array(action_means))
-            labels: dict[str, object] = {"method": method, "metric": metric.name, "when": when}
-            rows.append({**labels, **means, "low": low, "high": high})
+            labels = {"method": method, "metric": metric.name, "when": when}
+            rows.append(labels | means | {"low": low, "high": high})
     return pd.DataFrame(rows)
 
 
