@@ -28,9 +28,7 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
         assert "paper (fast)" in text and "ours (fast)" in text
 
     # A row of an ablation shares the results of the paper's method, too.
-    row = {"mode": "paper", "cycles": 2, "flow": {"updates": 2, "precision": "exact"}}
-    row["finetuning"] = project.config["finetuning"]
-    project.write_config(project.config | {"ablation": {"a": row}})
+    project.write_config(project.config | {"ablation": {"a": {"mode": "paper"}}})
     assert "paper_estimate_flow" not in project.planned(target="ablation")
 
 

@@ -47,14 +47,14 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
     Raises:
         InputError: The config, or a variant, is not valid.
     """
+    configs, paper_values = {}, None
     if values.get("mode") == "both":
-        paper = Config.parse(spell_out(_select_keys(values, "paper", other="default")))
-        if paper.has_views:
-            paper.check_for_views()
+        paper_values = spell_out(_select_keys(values, "paper", other="default"))
+        configs[PAPER] = Config.parse(paper_values)
+        if configs[PAPER].has_views:
+            configs[PAPER].check_for_views()
         values = _select_keys(values, "default", other="paper")
-        configs = {"": parse_config(values), PAPER: paper}
-    else:
-        configs = {"": parse_config(values)}
+    configs = {"": parse_config(values)} | configs
     base = configs[""]
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
     rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED)
@@ -63,14 +63,15 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
         folder = "ablation/" + re.sub(r"[^\w.-]+", "-", name).strip("-.")
         is_unique = folder not in {*configs, "ablation/"} and name not in rows
         check(is_unique, where, "another row has this name, or its folder", "take another")
+        check(variant.mode != "both", f"{where}.mode", "a row has one method: default or paper")
         baseline = variant.compared_with or CONFIGURED
         check(baseline in rows, f"{where}.compared_with", f"no row above has the name {baseline!r}")
         changes = variant.model_dump(exclude_unset=True, exclude={"compared_with"})
-        inherited = without(spell_out(values), ["ablation"])
+        inherited = spell_out(values)
         if changes.get("mode", base.mode) != base.mode:
-            inherited = without(inherited, _SCHEDULE_KEYS)
+            inherited = paper_values or without(inherited, _SCHEDULE_KEYS)
         try:
-            configs[folder] = Config.parse_changed(inherited, changes)
+            configs[folder] = Config.parse_changed(without(inherited, ["ablation"]), changes)
             if base.has_views:
                 configs[folder].check_for_views()
         except InputError as error:
