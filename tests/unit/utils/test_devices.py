@@ -104,16 +104,16 @@ def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 
 
-@pytest.mark.parametrize(("fast", "precision"), [(True, "tf32"), (False, "ieee")])
-def test_tf32_is_allowed_only_in_fast_mode_and_the_callers_settings_return(fast, precision):
+@pytest.mark.parametrize("fast", [True, False])
+def test_tf32_is_allowed_only_in_fast_mode_and_the_callers_settings_return(fast):
     def read_settings():
         cudnn, matmul = torch.backends.cudnn, torch.backends.cuda.matmul
-        precisions = cudnn.conv.fp32_precision, matmul.fp32_precision
+        precisions = cudnn.allow_tf32, matmul.allow_tf32
         return torch.get_num_threads(), cudnn.benchmark, cudnn.deterministic, *precisions
 
     before = read_settings()
     with configure_torch(3, fast=fast):
-        assert read_settings() == (3, False, True, precision, precision)
+        assert read_settings() == (3, False, True, fast, fast)
     assert read_settings() == before
 
 

@@ -130,15 +130,15 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
         libc = ctypes.CDLL(None)
         libc.mallopt(_M_MMAP_THRESHOLD, _MMAP_THRESHOLD_BYTES)
         libc.mallopt(_M_TRIM_THRESHOLD, _TRIM_THRESHOLD_BYTES)
-    cudnn, precision = torch.backends.cudnn, "tf32" if fast else "ieee"
+    cudnn = torch.backends.cudnn
     with ExitStack() as restore:
         restore.callback(torch.set_num_threads, torch.get_num_threads())
         torch.set_num_threads(threads)
         for backend, name, value in (
             (cudnn, "benchmark", False),
             (cudnn, "deterministic", True),
-            (cudnn.conv, "fp32_precision", precision),  # type: ignore[attr-defined]
-            (torch.backends.cuda.matmul, "fp32_precision", precision),
+            (cudnn, "allow_tf32", fast),
+            (torch.backends.cuda.matmul, "allow_tf32", fast),
         ):
             restore.callback(setattr, backend, name, getattr(backend, name))
             setattr(backend, name, value)
