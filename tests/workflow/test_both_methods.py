@@ -27,6 +27,8 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
         text = (project.folder / "results/toy" / name).read_text()
         assert "paper (fast)" in text and "ours (fast)" in text
 
+    assert project.planned() == {}
+
     # A row of an ablation shares the results of the paper's method, too.
     project.write_config(project.config | {"ablation": {"a": {"mode": "paper"}}})
     assert "paper_estimate_flow" not in project.planned(target="ablation")

@@ -423,6 +423,20 @@ def results_of_cycle(w):
     }
 
 
+def example_of_methods(w):
+    """Of the first sequence: the paper's first results, then the last ones of each method."""
+    name = dataset.reported[0]
+    paper, ours = get_sequence(f"paper/{name}"), get_sequence(name)
+    shown = (paper, 0), (paper, -1), (ours, -1)
+    return {
+        "frames": paper.file("frames"),
+        "truth": paper.file("truth"),
+        "example_poses": [s.file(s.plan.poses[k]) for s, k in shown],
+        "example_flows": [s.file(s.plan.flows[k]) for s, k in shown],
+        "losses": paper.loss_files(),
+    }
+
+
 def require_human36m():
     """End the run if files of Human3.6M are missing, and name all of them."""
     if config["human36m"] and not config["allow_missing"]:

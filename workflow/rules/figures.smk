@@ -1,21 +1,5 @@
 # Figures, videos and pages of sequences. They read copies of a few frames and flows (moment.h5,
 # small_frames.h5), as frames.h5 and the flows may be deleted.
-
-
-def example_of_methods(w):
-    """Of the first sequence: the paper's first results, then the last ones of each method."""
-    name = dataset.reported[0]
-    paper, ours = get_sequence(f"paper/{name}"), get_sequence(name)
-    shown = (paper, 0), (paper, -1), (ours, -1)
-    return {
-        "frames": paper.file("frames"),
-        "truth": paper.file("truth"),
-        "example_poses": [s.file(s.plan.poses[k]) for s, k in shown],
-        "example_flows": [s.file(s.plan.flows[k]) for s, k in shown],
-        "losses": paper.loss_files(),
-    }
-
-
 rule extract_preview:
     """The pair of frames that the figure shows, with its flows."""
     input:

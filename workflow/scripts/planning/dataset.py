@@ -340,6 +340,9 @@ class Dataset:
 
     def _is_generated(self, path: str) -> bool:
         """Whether the workflow makes or downloads a file."""
+        variants = (f"{self.folder}/{name}" for name in self.variants if name)
+        if any(map(Path(path).is_relative_to, variants)):
+            return True
         for folder, names in ((self.folder, self.sequences), (DOWNLOADS, self.config["downloads"])):
             if Path(path).is_relative_to(folder):
                 # A user's own files may be beside these.
