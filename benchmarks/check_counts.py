@@ -36,9 +36,9 @@ from flowpose.arrays import JointMask, Points3D  # noqa: E402
 from flowpose.geometry.camera import PinholeCamera  # noqa: E402
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo  # noqa: E402
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HEAD, HIPS, LIMBS, NECK  # noqa: E402
-from flowpose.kinematics.comparison import PoseComparison, compare_poses  # noqa: E402
-from flowpose.kinematics.measures import measure_motion  # noqa: E402
-from flowpose.kinematics.motion_tables import compute_totals  # noqa: E402
+from flowpose.motion.measures import measure_motion  # noqa: E402
+from flowpose.motion.tables import compute_totals  # noqa: E402
+from flowpose.pose.comparison import PoseComparison, compare_poses  # noqa: E402
 from flowpose.types.pose import Pose  # noqa: E402
 
 FPS = 30

@@ -19,13 +19,13 @@ from scipy.spatial.transform import Rotation
 
 import flowpose
 from flowpose.geometry.calibration import Calibration
-from flowpose.io.calibration_file import write_calibration
 from flowpose.metrics.pose import POSE_METRICS, PoseCase
 from flowpose.settings import PoseSettings
-from flowpose.stages.fuse_views import View, fuse_views
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.pose import Pose
 from flowpose.types.views import FusedPose
+from flowpose.views.calibration_file import write_calibration
+from flowpose.views.fuse_views import View, fuse_views
 
 PAIRS = ("ab", "bc", "ca")
 METRICS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_m_s2", "flexion_deg")

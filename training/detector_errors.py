@@ -10,7 +10,7 @@ from scipy.ndimage import gaussian_filter1d
 from scipy.signal import find_peaks
 
 from flowpose.geometry.vectors import norm
-from flowpose.kinematics.phases import RATE_HZ
+from flowpose.motion.phases import RATE_HZ
 
 # Standard deviations in m along x, y and z. The drift is that of the refined pose against markers
 # in the clip with the stool. The bias is typical.

@@ -23,11 +23,11 @@ from scipy.spatial.transform import Rotation
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
+from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HIPS, KNEES, MIRRORED
 from flowpose.io.flow_file import open_flows
 from flowpose.io.pose_file import read_first_estimate
 from flowpose.io.truth_file import read_truth
-from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import (
     N_LIMB_JOINTS,
     REGRESSOR_FILE,

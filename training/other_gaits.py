@@ -7,7 +7,7 @@ from true_steps import find_true_bouts
 
 from flowpose.geometry.skeletons import LIMBS, WITH_FEET
 from flowpose.geometry.vectors import norm, normalize
-from flowpose.kinematics.phases import RATE_HZ, Phase
+from flowpose.motion.phases import RATE_HZ, Phase
 
 _UP = np.array([0.0, 1, 0])
 

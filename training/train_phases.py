@@ -1,4 +1,4 @@
-"""Train the model of flowpose.kinematics.phases on motion capture: see docs/motion.md.
+"""Train the model of flowpose.motion.phases on motion capture: see docs/motion.md.
 
     python training/train_phases.py FOLDER
 
@@ -36,7 +36,7 @@ from true_steps import find_true_bouts, label_phases, read_recordings
 
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.geometry.vectors import norm
-from flowpose.kinematics.phases import (
+from flowpose.motion.phases import (
     DILATIONS,
     RATE_HZ,
     WEIGHTS_FILE,

@@ -17,8 +17,8 @@ from scipy.ndimage import maximum_filter1d, median_filter
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import LIMBS, WITH_FEET
 from flowpose.geometry.vectors import norm, normalize
-from flowpose.kinematics.gait import find_walks
-from flowpose.kinematics.phases import RATE_HZ, Legs, Phase, Swing
+from flowpose.motion.gait import find_walks
+from flowpose.motion.phases import RATE_HZ, Legs, Phase, Swing
 
 # The joints of the files of motion capture.
 _FILE_JOINTS = (*WITH_FEET.joints[:14], "r_heel", "l_heel", "r_toe", "l_toe")

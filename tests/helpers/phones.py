@@ -16,11 +16,11 @@ from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.vectors import normalize, root_relative, transform_points
 from flowpose.pose.refinement.initialisation import compute_height_scale
 from flowpose.settings import PoseSettings, VideoSettings
-from flowpose.stages.fuse_views import View
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.pose import Keypoints, Pose
+from flowpose.views.fuse_views import View
 
 HEIGHT = 1.7
 # The joints in m with y up, shape (T, 14, 3), at some times in s.

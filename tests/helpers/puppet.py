@@ -6,7 +6,7 @@ from video_files import write_video
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
-from flowpose.kinematics.comparison import compare_poses
+from flowpose.pose.comparison import compare_poses
 from flowpose.pose.feet import add_feet
 from flowpose.types.pose import Keypoints, Pose
 

@@ -3,9 +3,9 @@
 import numpy as np
 
 from flowpose.geometry.skeletons import LIMBS, WITH_FEET
-from flowpose.kinematics.gait import find_walks
-from flowpose.kinematics.ground import get_both_sides
-from flowpose.kinematics.phases import Legs, estimate_phases
+from flowpose.motion.gait import find_walks
+from flowpose.motion.phases import Legs, estimate_phases
+from flowpose.pose.ground import get_both_sides
 
 BONE_M = 0.43
 # From the ankle, m: forward, up and right.

@@ -29,7 +29,7 @@ def test_it_is_made_by_name_and_by_its_own_code_and_inputs_alone(project):
     project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 99")
     assert project.planned(target=TARGET) == {}
     project.edit(
-        "workflow/scripts/flowpose/viz/comparison_video.py",
+        "workflow/scripts/flowpose/motion/comparison_video.py",
         "_ORBIT_PERIOD_S = 8.0",
         "_ORBIT_PERIOD_S = 9.0",
     )

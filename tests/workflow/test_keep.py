@@ -70,7 +70,7 @@ def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_pat
     """This applies to a deleted picture, and to a page whose code has changed."""
     project = lean.copy(tmp_path / "project")
     (project.folder / "results/toy/right/figure.png").unlink()
-    script = "workflow/scripts/flowpose/viz/comparison_page.html"
+    script = "workflow/scripts/flowpose/motion/comparison_page.html"
     project.edit(script, "const FRAMES_IN_CHARTS = 200;", "const FRAMES_IN_CHARTS = 300;")
     assert project.planned(target="all") == {"draw_figures": 1, "draw_comparison_page": 1, "all": 1}
 

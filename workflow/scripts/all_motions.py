@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.exports.motion_report import write_motion_overview
 from flowpose.io.tables import mark_incomplete
+from flowpose.motion.report import write_motion_overview
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output

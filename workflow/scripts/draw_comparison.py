@@ -2,7 +2,7 @@
 
 from jobs import job, progress
 from flowpose.io.video.source import VideoSource
-from flowpose.viz.comparison_video import write_comparison_video
+from flowpose.motion.comparison_video import write_comparison_video
 from flowpose.viz.scene import read_scene
 
 with job(snakemake) as provenance:

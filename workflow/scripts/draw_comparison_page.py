@@ -3,7 +3,7 @@
 from jobs import job
 from flowpose.io.images_file import ImageReader
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
-from flowpose.viz.comparison_page import write_comparison_page
+from flowpose.motion.comparison_page import write_comparison_page
 from flowpose.viz.scene import read_scene
 
 with job(snakemake):

@@ -3,7 +3,7 @@
 from jobs import job, progress
 from flowpose.io.pose_comparison import read_refined_pose
 from flowpose.io.video.source import VideoSource
-from flowpose.viz.overlay import write_overlay
+from flowpose.motion.overlay import write_overlay
 
 with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)

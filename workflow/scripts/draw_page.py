@@ -5,8 +5,8 @@ from pathlib import Path
 from jobs import job
 from flowpose.io.pose_comparison import read_refined_pose
 from flowpose.io.video.encoding import compute_slowdown
-from flowpose.kinematics.measures import measure_motion
-from flowpose.viz.motion_page import write_motion_page
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.page import write_motion_page
 
 with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)

@@ -11,6 +11,7 @@ import pandas as pd
 import pytest
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.io.exports.pose_formats import (
     write_csv,
@@ -19,7 +20,6 @@ from flowpose.io.exports.pose_formats import (
 from flowpose.io.npz import read_npz
 from flowpose.io.pose_comparison import read_pose_comparison, read_refined_pose
 from flowpose.io.pose_file import write_pose
-from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.types.pose import Pose, RefinedPose
 
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
@@ -77,7 +77,7 @@ def test_the_refined_pose_alone_is_that_of_the_comparison(tmp_path, exported):
 
 def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):
     whole = exported.angles(exported.after)
-    monkeypatch.setattr("flowpose.kinematics.comparison._BLOCK_FRAMES", 4)
+    monkeypatch.setattr("flowpose.pose.comparison._BLOCK_FRAMES", 4)
     np.testing.assert_equal(exported.angles(exported.after), whole)
 
 

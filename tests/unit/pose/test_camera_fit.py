@@ -12,10 +12,10 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
 from flowpose.io.exports.pose_formats import write_npz
 from flowpose.io.pose_file import read_pose, write_pose
 from flowpose.io.provenance import Provenance
-from flowpose.kinematics.comparison import compare_poses
-from flowpose.kinematics.coverage import find_coverage
-from flowpose.kinematics.measures import measure_motion
-from flowpose.kinematics.motion_summary import describe_motion
+from flowpose.motion.coverage import find_coverage
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.summary import describe_motion
+from flowpose.pose.comparison import compare_poses
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.first_estimate import FirstEstimate

@@ -11,15 +11,15 @@ from walker import JointFlow
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MIRRORED, WITH_FEET
-from flowpose.io.exports.pose_bvh import write_bvh
 from flowpose.io.exports.pose_formats import (
     write_csv,
     write_trc,
 )
 from flowpose.io.video.source import VideoSource
-from flowpose.kinematics.measures import measure_motion
-from flowpose.kinematics.motion_summary import describe_motion
-from flowpose.viz.overlay import write_overlay
+from flowpose.motion.exports.bvh import write_bvh
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.overlay import write_overlay
+from flowpose.motion.summary import describe_motion
 
 INDEX = WITH_FEET.index
 

@@ -11,8 +11,8 @@ from walker import SIZE, AffineFlow, JointFlow, Scene, captured, film_joints, wa
 
 from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HIPS, METRO_14, swap_permutations
-from flowpose.kinematics.joint_angles import joint_angles
 from flowpose.pose.joint_regressor import regress_joint_centres
 from flowpose.pose.refinement import solver
 from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths

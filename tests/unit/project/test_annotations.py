@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from jaxtyping import TypeCheckError
 
-from flowpose.kinematics.joint_angles import joint_angles
+from flowpose.geometry.joint_angles import joint_angles
 
 
 def test_an_array_of_another_shape_is_an_error():

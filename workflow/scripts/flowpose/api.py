@@ -25,17 +25,16 @@ from flowpose.arrays import File, Frames, Progress, Times
 from flowpose.errors import check
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.opening import Module, open_estimator, open_network, uses_gpu
-from flowpose.io.calibration_file import read_calibration
 from flowpose.io.download import fetch
 from flowpose.io.exports.by_suffix import export_pose
 from flowpose.io.manifest import extract_member, write_manifest
 from flowpose.io.video.file_names import name_views
 from flowpose.io.video.frame_extraction import FrameExtraction
-from flowpose.kinematics import measures
-from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
-from flowpose.kinematics.doubts import Doubt
-from flowpose.kinematics.motion_tables import compute_totals
+from flowpose.motion import measures
+from flowpose.motion.doubts import Doubt
+from flowpose.motion.tables import compute_totals
 from flowpose.pipeline import make_plan
+from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.sources import Sources, read_sources
 from flowpose.settings import (
@@ -55,7 +54,6 @@ from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
 from flowpose.stages.extract_crops import extract_crops
 from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
-from flowpose.stages.fuse_views import View, fuse_views
 from flowpose.stages.import_flow import import_flow
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
 from flowpose.types.first_estimate import FirstEstimate
@@ -64,6 +62,8 @@ from flowpose.types.int8_raft import Int8Raft
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose, RefinedPose
 from flowpose.types.views import FittedView
+from flowpose.views.calibration_file import read_calibration
+from flowpose.views.fuse_views import View, fuse_views
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4

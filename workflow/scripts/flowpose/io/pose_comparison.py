@@ -6,7 +6,7 @@ from flowpose.arrays import File
 from flowpose.io.frames_file import read_header
 from flowpose.io.pose_file import read_missing_frames, read_pose
 from flowpose.io.views_file import read_views
-from flowpose.kinematics.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
 
 
 def read_pose_comparison(before: File, after: File) -> PoseComparison:

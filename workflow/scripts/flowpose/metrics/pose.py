@@ -10,6 +10,7 @@ from flowpose.arrays import File, FrameMask, Points2D, Points3D, Times
 from flowpose.errors import check
 from flowpose.geometry import vectors
 from flowpose.geometry.frames import frame_rate
+from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import HIPS, LENGTH_BONES, METRO_14
 from flowpose.geometry.vectors import (
     is_finite,
@@ -21,7 +22,6 @@ from flowpose.geometry.vectors import (
 )
 from flowpose.io import hdf5
 from flowpose.io.provenance import Provenance
-from flowpose.kinematics.joint_angles import angle_differences, joint_angles
 from flowpose.metrics.metric import MetricList, MetricValues, add_metric
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs

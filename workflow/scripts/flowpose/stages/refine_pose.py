@@ -8,10 +8,10 @@ from flowpose._utils.streams import Stream
 from flowpose.arrays import FbErrorMap, Flows, Joints3D, Progress, Vectors
 from flowpose.errors import check
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.kinematics.ground import add_world_frame
 from flowpose.pose.camera.fit import CameraFit
 from flowpose.pose.feet import add_feet
 from flowpose.pose.foot_network import estimate_foot_directions
+from flowpose.pose.ground import add_world_frame
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.initialisation import initialise_pose, scale_pose
 from flowpose.pose.refinement.preparation import (

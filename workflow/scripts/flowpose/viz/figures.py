@@ -12,13 +12,13 @@ from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
 
 from flowpose.arrays import Angle, File, Frame, Joints3D, Losses, Pixels, Values
+from flowpose.geometry.joint_angles import angle_differences, joint_angles, unwrap_degrees
 from flowpose.geometry.sampling import sample_flow
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.kinematics.comparison import PoseComparison
-from flowpose.kinematics.joint_angles import angle_differences, joint_angles, unwrap_degrees
 from flowpose.metrics.metric import Metric
 from flowpose.metrics.sequence import PANEL_METRICS, SequenceMetrics
+from flowpose.pose.comparison import PoseComparison
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, LINE_WIDTHS, SKY_BLUE, format_series
 from flowpose.viz.panels import (

@@ -5,12 +5,12 @@ from pathlib import Path
 
 from flowpose.errors import check
 from flowpose.io.exports import pose_formats
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.pose.comparison import PoseComparison
 
 
 def _write_bvh(path: Path, pose: PoseComparison) -> None:
     """Write BVH. The other formats should not wait for the import of SciPy."""
-    from flowpose.io.exports import pose_bvh
+    from flowpose.motion.exports import bvh as pose_bvh
 
     pose_bvh.write_bvh(path, pose)
 
@@ -19,7 +19,7 @@ def _write_mot(path: Path, pose: PoseComparison) -> None:
     """Write an OpenSim motion and its model. The package for this is optional."""
     remedy = "type pip install opensim; it exists for Python 3.11 to 3.13"
     check(find_spec("opensim"), path, "needs the package opensim", remedy)
-    from flowpose.io.exports import pose_opensim
+    from flowpose.motion.exports import opensim_motion as pose_opensim
 
     pose_opensim.write_mot(path, pose)
 
@@ -27,7 +27,7 @@ def _write_mot(path: Path, pose: PoseComparison) -> None:
 def _write_toml(path: Path, pose: PoseComparison) -> None:
     """Write the cameras. The other formats should not wait for the import of pandas."""
     check(pose.views, path, "only a pose from several views has a calibration")
-    from flowpose.io.exports.views_report import export_calibration
+    from flowpose.views.report import export_calibration
 
     export_calibration(path, pose.views, pose.camera_to_world)
 

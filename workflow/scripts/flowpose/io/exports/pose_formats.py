@@ -16,7 +16,7 @@ from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, conve
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.io.atomic import atomic_write, write_text
 from flowpose.io.readers.keypoints import BODY_25
-from flowpose.kinematics.comparison import PoseComparison
+from flowpose.pose.comparison import PoseComparison
 
 # C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
 _MAX_C3D_FRAMES = 2**16 - 2

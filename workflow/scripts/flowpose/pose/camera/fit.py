@@ -11,14 +11,14 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import ANKLES, HIPS
 from flowpose.geometry.vectors import norm
-from flowpose.kinematics.ground import (
+from flowpose.pose.camera.focal_length import ZOOMS, estimate_zoom, score_by_feet
+from flowpose.pose.camera.motion import CameraMotion
+from flowpose.pose.ground import (
     HORIZONTAL,
     estimate_camera_to_world,
     estimate_ground_velocity,
     get_both_sides,
 )
-from flowpose.pose.camera.focal_length import ZOOMS, estimate_zoom, score_by_feet
-from flowpose.pose.camera.motion import CameraMotion
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.pose import Pose

@@ -1,1 +1,0 @@
-"""Joint angles, the ground plane, gait and repetitions."""

@@ -1,0 +1,1 @@
+"""An application: steps, repetitions and ranges of motion, with their page (docs/motion.md)."""

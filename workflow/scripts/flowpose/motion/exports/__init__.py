@@ -1,0 +1,1 @@
+"""Writers of poses for biomechanics and animation (docs/exports.md)."""

@@ -1,0 +1,267 @@
+"""Measuring joint angles, repetitions and steps. See docs/motion.md.
+
+motion_tables.py tabulates the result, and motion_summary.py describes it in words.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+from jaxtyping import Int
+from scipy.ndimage import maximum_filter1d
+
+from flowpose.arrays import Angle, FrameMask, JointMask, Points3D, Times
+from flowpose.geometry.interpolation import find_runs, resample_linear
+from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, METRO_14, NECK, SHOULDERS
+from flowpose.geometry.vectors import mask_points, norm
+from flowpose.motion.body_parts import compute_body_parts
+from flowpose.motion.coverage import Coverage, find_coverage
+from flowpose.motion.doubts import COUNTS, Doubt, check_end, check_repetitions, check_steps
+from flowpose.motion.gait import SIDES, Walk, find_walks
+from flowpose.motion.phases import Legs, estimate_phases
+from flowpose.motion.repetitions import Exercise, Repetition, find_exercises, is_during
+from flowpose.motion.uncounted import Uncounted, find_uncounted
+from flowpose.pose.comparison import PoseComparison
+from flowpose.pose.ground import HORIZONTAL, get_both_sides
+from flowpose.types.camera import CameraEstimate
+from flowpose.types.views import FittedView
+
+# The clinical name of each reported angle, with its angle and joint in `joint_angles`.
+_REPORTED_ANGLES = {
+    f"{side} {joint} {name}": (angle, f"{side[0]}_{joint}")
+    for joint, name, angle in (
+        ("knee", "flexion", "flexion"),
+        ("hip", "flexion", "flexion"),
+        ("ankle", "dorsiflexion", "flexion"),
+        ("hip", "adduction", "adduction"),
+        ("shoulder", "elevation", "elevation"),
+        ("elbow", "flexion", "flexion"),
+    )
+    for side in SIDES
+} | {"trunk lean forward": ("lean_forward", "neck"), "trunk lean right": ("lean_right", "neck")}
+# This long before and after a walk, a motion is still a step, and not a repetition.
+_WALK_MARGIN_S = 0.5
+# The steps are decoded again with this bias for gait and against it, to see whether they change.
+_GAIT_BIAS = 1.5
+# Whether somebody travels is measured between these times around a frame.
+_TRAVEL_WINDOW_S = (-0.75, 0.75)
+# In this time, an exercise moves the hips by less than this.
+_MAX_EXERCISE_DISTANCE_M = 0.5
+# From the side, the far ankle is occluded in every step, but not for longer than this.
+_MAX_OCCLUSION_S = 1.0
+# The model of the feet gets at most this confidence for an ankle that is not visible.
+_UNSEEN_CONFIDENCE = 0.3
+# A gap in the estimates of up to this length is too short to hide a step.
+_MAX_GAP_S = 0.2
+# A focal length that is estimated with this relative error need not be given.
+_GOOD_FOCAL_LENGTH_ERROR = 0.05
+
+
+class Invisibility(NamedTuple):
+    """How often a limb is not seen, in the frames that have the person.
+
+    Attributes:
+        fraction: The fraction of frames in which one of its two outer joints is not visible.
+        outside_fraction: The fraction in which one of them is outside the image.
+    """
+
+    fraction: float
+    outside_fraction: float
+
+
+@dataclass(frozen=True)
+class Motion:
+    """The measured motion of a person in a sequence.
+
+    Attributes:
+        time: The time of each frame in s, shape (T,).
+        angles: Each reported angle by its name, such as "left knee flexion", in degrees. It is NaN
+            where its joints are not visible.
+        walks: The bouts of walking or running.
+        exercises: The exercise that was counted, followed by a second one that was left out.
+        uncounted: The stretches in which the person moves, but nothing is counted.
+        doubts: Why the number of steps or of repetitions is uncertain. Empty if both are sure.
+        coverage: The seconds of the video that were measured.
+        invisibility: For each limb, such as ("left", "leg"), how often it is not seen.
+        camera: How the camera moves, and its focal length if that was estimated.
+        guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
+        views: The cameras, if the pose comes from several.
+    """
+
+    time: Times
+    angles: dict[str, Angle]
+    walks: list[Walk]
+    exercises: list[Exercise]
+    uncounted: list[Uncounted]
+    doubts: list[Doubt]
+    coverage: Coverage
+    invisibility: dict[tuple[str, str], Invisibility]
+    camera: CameraEstimate
+    guessed_settings: list[str]
+    views: Sequence[FittedView] = ()
+
+    @property
+    def repetitions(self) -> list[Repetition]:
+        """The repetitions that were counted, of both sides."""
+        return self.exercises[0].repetitions if self.exercises else []
+
+
+def measure_motion(pose: PoseComparison) -> Motion:
+    """Measure the joint angles, steps and repetitions of a refined pose.
+
+    Args:
+        pose: The pose of a sequence. Only its refined version is measured.
+
+    Returns:
+        The measurements.
+    """
+    time = pose.header.time
+    all_angles = pose.angles(pose.after)
+    angles = {
+        name: all_angles[angle][:, METRO_14.index[joint]].astype(float)
+        for name, (angle, joint) in _REPORTED_ANGLES.items()
+    }
+    # For an hour of video, these are 50 MB.
+    del all_angles
+
+    readings, legs, feet_seen = _read_walks(pose)
+    exercises, uncounted, doubts = _count_repetitions(pose, readings[0])
+    walks, *others = (_drop_exercises(reading, exercises) for reading in readings)
+    doubts += check_steps(walks, others, legs, pose.estimated, feet_seen)
+    coverage = find_coverage(pose)
+    found = [count for count, items in zip(COUNTS, (exercises, walks), strict=True) if items]
+    doubts += check_end(coverage, found or list(COUNTS))
+
+    return Motion(
+        time=time,
+        angles=angles,
+        walks=walks,
+        exercises=exercises,
+        uncounted=uncounted,
+        doubts=doubts,
+        coverage=coverage,
+        invisibility=_measure_invisibility(pose),
+        camera=pose.camera,
+        guessed_settings=_list_guessed_settings(pose),
+        views=pose.views,
+    )
+
+
+def _list_guessed_settings(pose: PoseComparison) -> list[str]:
+    """List the config keys on which lengths depend, and which were neither given nor measured."""
+    video, views = pose.header.video, pose.views
+    is_estimated_well = (pose.camera.focal_length_error or np.inf) <= _GOOD_FOCAL_LENGTH_ERROR
+    is_known = {
+        "height": pose.height is not None,
+        # A second camera sees how far the person moves in depth.
+        "focal_length": video.focal_length or video.intrinsics or is_estimated_well or views,
+    }
+    return [name for name in is_known if not is_known[name]]
+
+
+def _read_walks(pose: PoseComparison) -> tuple[list[list[Walk]], Legs, Int[np.ndarray, "T"]]:
+    """Return the walks without a bias and with each one, the legs, and how many feet are seen."""
+    joints = pose.joints_world
+    legs = _get_legs(pose, joints)
+    toes = _follow_camera(pose, get_both_sides(joints, "toe"))
+    feet_seen = _count_visible_feet(pose, legs)
+    runs = [run for run in find_runs(feet_seen > 0) if run.stop - run.start > 1]
+    phases = [estimate_phases(legs.select_frames(run)) for run in runs]
+    travels = pose.camera.motion in ("travels", "unknown")
+    readings = [
+        find_walks([bout for run in phases for bout in run.find_bouts(bias)], legs, toes, travels)
+        for bias in (0, _GAIT_BIAS, -_GAIT_BIAS)
+    ]
+    return readings, legs, feet_seen
+
+
+def _count_repetitions(
+    pose: PoseComparison, walks: list[Walk]
+) -> tuple[list[Exercise], list[Uncounted], list[Doubt]]:
+    """Return the exercises outside the walks, the other motions, and the doubts about the count."""
+    time, joints = pose.header.time, pose.joints_world
+    certain_walks = [walk for walk in walks if not walk.may_be_exercise]
+    joints = mask_points(joints, _find_usable_joints(pose, joints, certain_walks))
+    pairs = compute_body_parts(joints, time, pose.visible)
+    exercises = find_exercises(pairs, time)
+    counted = np.zeros(len(time), bool)
+    for exercise in exercises:
+        counted |= is_during(exercise, time)
+    for walk in walks:
+        counted[walk.frames] = True
+    uncounted = find_uncounted([part for pair in pairs for part in pair], time, counted)
+    return exercises, uncounted, check_repetitions(exercises, pairs, uncounted, certain_walks, time)
+
+
+def _drop_exercises(walks: list[Walk], exercises: list[Exercise]) -> list[Walk]:
+    """Leave out the slow steps on the spot that have been counted as repetitions."""
+    peaks = np.array([r.peak_frame for exercise in exercises for r in exercise.repetitions])
+
+    def has_peak(frames: slice) -> bool:
+        return bool(((frames.start <= peaks) & (peaks < frames.stop)).any())
+
+    return [walk for walk in walks if not (walk.may_be_exercise and has_peak(walk.frames))]
+
+
+def _get_legs(pose: PoseComparison, joints: Points3D) -> Legs:
+    """Return the legs in the axes of the world, but moving along with a camera that travels."""
+    confidence = np.nan_to_num(pose.confidence[:, ANKLES], nan=1)
+    unseen = np.minimum(confidence, _UNSEEN_CONFIDENCE)
+    return Legs(
+        time=pose.header.time,
+        joints=_follow_camera(pose, joints[:, LIMBS[0].ravel()]).reshape(-1, 3, 2, 3),
+        camera=pose.camera_to_world[:3, 3],
+        confidence=np.where(pose.visible[:, ANKLES], confidence, unseen),
+        flow_speed=np.full_like(confidence, np.nan) if pose.ankle_flow is None else pose.ankle_flow,
+    )
+
+
+def _follow_camera(pose: PoseComparison, points: Points3D) -> Points3D:
+    """Subtract the camera's path. Each step measures a moving ground more exactly than it does."""
+    if pose.camera.position is None:
+        return points
+    return points - (pose.camera.position @ pose.camera_to_world[:3, :3].T)[:, None]
+
+
+def _count_visible_feet(pose: PoseComparison, legs: Legs) -> Int[np.ndarray, "T"]:
+    """Return how many feet are seen, apart from brief occlusions; 0 if one is outside the image."""
+    time = pose.header.time
+    in_view: FrameMask = pose.estimated & pose.in_image[:, LIMBS[0].ravel()].all(1)
+    for gap in find_runs(~in_view):
+        if gap.start > 0 and gap.stop < len(time):
+            in_view[gap] = time[gap.stop] - time[gap.start] <= _MAX_GAP_S
+    in_view &= np.isfinite(legs.joints).all((1, 2, 3))
+    window = round(_MAX_OCCLUSION_S * pose.header.fps) + 1
+    return in_view * maximum_filter1d(pose.visible[:, ANKLES], window, axis=0).sum(1)
+
+
+def _find_usable_joints(pose: PoseComparison, joints: Points3D, walks: list[Walk]) -> JointMask:
+    """Return the joints in which to look for exercises: in frames with the person, and no walk."""
+    time = pose.header.time
+    usable = pose.in_image.copy()
+    # The limbs need only the rough direction of the trunk, for which inferred joints will do.
+    usable[:, [*HIPS, *SHOULDERS, NECK]] = True
+    usable[~pose.estimated] = False
+    # Steps are not found if the feet are not seen. But then the hips get somewhere.
+    hips = joints[:, HIPS].mean(1) * HORIZONTAL
+    before, after = (resample_linear(hips, time, time + lag) for lag in _TRAVEL_WINDOW_S)
+    feet_are_seen = pose.visible[:, ANKLES].any(1)
+    usable[~feet_are_seen & (norm(after - before) > _MAX_EXERCISE_DISTANCE_M)] = False
+    for walk in walks:
+        start, end = time[walk.frames][[0, -1]]
+        usable[(time > start - _WALK_MARGIN_S) & (time < end + _WALK_MARGIN_S)] = False
+    return usable
+
+
+def _measure_invisibility(pose: PoseComparison) -> dict[tuple[str, str], Invisibility]:
+    """Measure how often each limb is not seen. `Coverage` says when the whole person is away."""
+    frames = pose.estimated if pose.estimated.any() else slice(None)
+    return {
+        (side, limb): Invisibility(
+            1 - pose.visible[frames][:, joints].all(1).mean(),
+            1 - pose.in_image[frames][:, joints].all(1).mean(),
+        )
+        for limb, outer_joints in zip(("leg", "arm"), LIMBS[:, 1:], strict=True)
+        for side, joints in zip(SIDES, outer_joints.T, strict=True)
+    }

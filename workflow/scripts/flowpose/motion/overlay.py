@@ -1,0 +1,177 @@
+"""The video of a sequence with one skeleton, to show to a patient or an athlete."""
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import chain, combinations
+
+import cv2
+import numpy as np
+from jaxtyping import Bool
+
+from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage, Size, Times
+from flowpose.geometry.frames import CropTransform, VideoInfo, is_in_image
+from flowpose.geometry.interpolation import resample_cubic, resample_linear
+from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
+from flowpose.io.video.decoding import probe_video
+from flowpose.io.video.encoding import compute_slowdown, create_video
+from flowpose.io.video.source import VideoSource
+from flowpose.pose.comparison import PoseComparison
+from flowpose.types.views import FittedView
+from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines, to_rgb
+
+# The longer side of the video: about as large as the page shows it. More takes longer to encode.
+_MAX_SIDE_PX = 720
+# Each of several views is smaller: 605 px of two, and 509 px of four.
+_SHRINKING_EXPONENT = 0.25
+# OpenCV's face and scale for their names.
+_FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.6
+# Frames are skipped as long as the playback keeps this rate, which looks fluid.
+_MIN_PLAYBACK_HZ = 24
+# The width of the lines, relative to the size of the person.
+_LINE_WIDTH_FRACTION = 1 / 120
+
+# Each foot is a triangle.
+_FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
+_BONES = np.array([HIPS, *FLOW_BONES, *(bone for foot in _FEET for bone in combinations(foot, 2))])
+# The joints of each side, by its colour. Their names begin with "r_" or "l_".
+_SIDES = {
+    colour: np.char.startswith(WITH_FEET.joints, f"{side[0]}_")
+    for side, colour in SIDE_COLOURS.items()
+}
+
+
+def write_overlay(
+    path: File,
+    video: VideoSource,
+    pose: PoseComparison,
+    *,
+    title: str,
+    further_videos: Sequence[VideoSource] = (),
+) -> None:
+    """Write overlay.mp4: the video with the visible joints of the refined pose.
+
+    A video with a high frame rate is played in slow motion. Several views are shown side by side.
+
+    Args:
+        path: The file to write.
+        video: The original video.
+        pose: Its pose, which is interpolated between the frames that were used.
+        title: The title in the file's metadata.
+        further_videos: The video of each of the pose's views after the first.
+
+    Raises:
+        InputError: The video is missing, or is not the one that the pose was estimated from.
+    """
+    header = pose.header
+    info = header.video
+    slowdown = compute_slowdown(info.fps)
+    step = max(1, int(info.fps / slowdown / _MIN_PLAYBACK_HZ))
+    frames = range(int(header.index[0]), int(header.index[-1]) + 1, step)
+    time = np.interp(frames, header.index, header.time)
+    # When each frame begins, and when the last one ends.
+    playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
+    rate = len(time) / playback_time[-1]
+
+    joints, visible = pose.after.joints_2d, pose.visible
+    if not np.array_equal(frames, header.index):
+        joints = resample_cubic(joints, header.time, time)
+        visible = resample_linear(visible.astype(float), header.time, time) >= 0.5
+    max_side = round(_MAX_SIDE_PX / (1 + len(further_videos)) ** _SHRINKING_EXPONENT)
+    # A joint may be visible in another view only.
+    in_image = is_in_image(joints, info.size)
+    images = _draw_frames(video, info, frames, joints, visible & in_image, max_side)
+    if further_videos:
+        views = zip(further_videos, pose.views[1:], strict=True)
+        others = [_draw_view(source, view, pose, time, visible, max_side) for source, view in views]
+        names = [view.name for view in pose.views]
+        images = (_make_mosaic(tiles, names) for tiles in zip(images, *others, strict=False))
+
+    first = next(images)
+    size = first.shape[1], first.shape[0]
+    with create_video(path, size, rate, title=title, threads=video.threads, fast=True) as add_frame:
+        for t, image in enumerate(chain([first], images)):
+            add_frame(image, playback_time[t], playback_time[t + 1])
+
+
+def _choose_size(info: VideoInfo, max_side: int) -> Size:
+    """Return the size to which a video is scaled, px. H.264 needs even sides."""
+    width, height = CropTransform.from_video_size(info.size, None, None, max_side, info.aspect).size
+    return width - width % 2, height - height % 2
+
+
+def _draw_frames(
+    video: VideoSource,
+    info: VideoInfo,
+    frames: range,
+    joints: Points2D,
+    visible: JointMask,
+    max_side: int,
+) -> Iterator[RgbImage]:
+    """Yield frames of a video with their joints, which are in px of the video."""
+    size = _choose_size(info, max_side)
+    for t, image in enumerate(video.read_images(info, frames, size)):
+        if visible[t].any():
+            _draw_skeleton(image, (joints[t] + 0.5) * size / info.size - 0.5, visible[t])
+        yield image
+
+
+def _draw_view(
+    video: VideoSource,
+    view: FittedView,
+    pose: PoseComparison,
+    time: Times,
+    visible: JointMask,
+    max_side: int,
+) -> Iterator[RgbImage]:
+    """Yield a further view's nearest frame at each time of the first; black if it has none."""
+    whole = probe_video(video.file, video.threads, video.fps)
+    # The last frame of a probed video may turn out to be damaged.
+    own_time = whole.time[:-1] + view.offset
+    nearest = np.interp(time, own_time, range(len(own_time))).round().astype(int)
+    is_filming = np.abs(own_time[nearest] - time) < 2 / whole.video.fps
+    step = max(1, int(np.median(np.diff(time)) * whole.video.fps))
+    frames = range(int(nearest[0]), int(nearest[-1]) + 1, step)
+
+    frame_time = own_time[frames]
+    points = resample_linear(pose.after.joints_3d, pose.header.time, frame_time)
+    joints = view.calibration.project(points)
+    visible = resample_linear(visible.astype(float), time, frame_time) >= 0.5
+    visible &= view.calibration.is_in_image(points)
+    images = _draw_frames(
+        replace(video, progress=iter), whole.video, frames, joints, visible, max_side
+    )
+    shown, image = 0, next(images)
+    for wanted, has_frame in zip((nearest - frames.start) // step, is_filming, strict=True):
+        while shown < wanted:
+            shown, image = shown + 1, next(images)
+        yield image if has_frame else np.zeros_like(image)
+
+
+def _make_mosaic(tiles: Sequence[RgbImage], names: Sequence[str]) -> RgbImage:
+    """Put images with their names into the grid that is nearest to a square."""
+    height, width, _ = np.max([tile.shape for tile in tiles], axis=0)
+    grids = [(math.ceil(len(tiles) / columns), columns) for columns in range(1, len(tiles) + 1)]
+    rows, columns = min(grids, key=lambda grid: max(grid[0] * height, grid[1] * width))
+    mosaic = np.zeros((rows * height, columns * width, 3), np.uint8)
+    for n, (tile, name) in enumerate(zip(tiles, names, strict=True)):
+        top = n // columns * height + (height - tile.shape[0]) // 2
+        left = n % columns * width + (width - tile.shape[1]) // 2
+        mosaic[top : top + tile.shape[0], left : left + tile.shape[1]] = tile
+        (text_width, text_height), _ = cv2.getTextSize(name, *_FONT, 1)
+        mosaic[top : top + text_height + 12, left : left + text_width + 12] = 0
+        cv2.putText(mosaic, name, (left + 6, top + text_height + 4), *_FONT, to_rgb(WHITE))
+    return mosaic
+
+
+def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"]) -> None:
+    """Draw the visible joints, and the bones between them in the colour of their side."""
+    width = max(2, round(_LINE_WIDTH_FRACTION * np.ptp(joints[visible], axis=0).max()))
+    # Not every pose has feet.
+    bones = _BONES[_BONES.max(1) < len(visible)]
+    bones = bones[visible[bones].all(1)]
+    # Without an outline, orange is hard to see on skin. Bones between the sides stay white.
+    draw_lines(image, joints[bones], WHITE, width + 2)
+    for colour, is_of_side in _SIDES.items():
+        draw_lines(image, joints[bones[is_of_side[bones].all(1)]], colour, width)
+    draw_lines(image, joints[visible, None], WHITE, 2 * width)

@@ -1,0 +1,90 @@
+"""Writing the motion measures as motion.csv and motion.md. See docs/motion.md."""
+
+from collections.abc import Mapping
+
+import pandas as pd
+
+from flowpose.arrays import File
+from flowpose.io.atomic import wrap_read_errors, write_text
+from flowpose.io.tables import format_markdown_table
+from flowpose.motion.doubts import COUNTS
+from flowpose.motion.measures import Motion
+from flowpose.motion.summary import describe_doubts, describe_motion
+from flowpose.motion.tables import (
+    build_tables,
+    compute_totals,
+    format_table,
+    split_column,
+)
+
+_COLUMNS = ["section", "item", "quantity", "unit", "value"]
+
+
+def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
+    """Write the motion measures of one sequence.
+
+    Args:
+        csv: The CSV file to write. It has one row for each number, and the columns `section`,
+            `item`, `quantity`, `unit`, `value` and `uncertain`. The last one says when and why a
+            count may be wrong.
+        markdown: The Markdown file to write, with a summary and the tables.
+        motion: The measurements.
+        title: The heading of the Markdown file.
+    """
+    tables = build_tables(motion)
+    rows = [
+        ("summary", "all", *split_column(column), value)
+        for column, value in compute_totals(motion).items()
+    ]
+    for section, table in tables.items():
+        values = table.set_index(table.columns[0]).stack()
+        for (item, column), value in values.items():
+            rows.append((section, item, *split_column(column), value))
+    numbers = pd.DataFrame(rows, columns=_COLUMNS).assign(uncertain="")
+    for count in COUNTS:
+        is_count = (numbers["section"] == "summary") & (numbers["quantity"] == count)
+        numbers.loc[is_count, "uncertain"] = describe_doubts(motion.doubts, count)
+    _write_csv(csv, numbers)
+
+    blocks = ["\n".join(f"- {sentence}" for sentence in describe_motion(motion))]
+    for section, table in tables.items():
+        blocks += [f"## {section.capitalize()}", format_markdown_table(format_table(table), 1)]
+    _write_markdown(markdown, title, blocks)
+
+
+def write_motion_overview(csv: File, markdown: File, files: Mapping[str, File], title: str) -> None:
+    """Write the totals and the ranges of motion of several sequences, with one row for each.
+
+    Args:
+        csv: The CSV file to write.
+        markdown: The Markdown file to write.
+        files: The CSV file from `write_motion` for each sequence, by its name.
+        title: The heading of the Markdown file.
+
+    Raises:
+        InputError: One of the files is damaged.
+    """
+    total_rows = []
+    range_rows = []
+    for sequence, file in files.items():
+        with wrap_read_errors(file):
+            rows = pd.read_csv(file)
+            units = (" (" + rows["unit"] + ")").fillna("")
+            totals = rows.set_index(rows["quantity"] + units).query("section == 'summary'")
+            ranges = rows.set_index(rows["item"] + " range" + units).query("quantity == 'range'")
+        total_rows.append({"sequence": sequence, **totals["value"]})
+        range_rows.append({"sequence": sequence, **ranges["value"]})
+    tables = pd.DataFrame(total_rows), pd.DataFrame(range_rows)
+    _write_csv(csv, pd.merge(*tables))
+    blocks = [format_markdown_table(format_table(table), 1) for table in tables]
+    _write_markdown(markdown, title, blocks)
+
+
+def _write_csv(path: File, table: pd.DataFrame) -> None:
+    """Write a table with at most three decimals."""
+    write_text(path, table.round(3).to_csv(index=False, float_format="%.10g", lineterminator="\n"))
+
+
+def _write_markdown(path: File, title: str, blocks: list[str]) -> None:
+    """Write a heading and blocks of Markdown, with empty lines between them."""
+    write_text(path, "\n\n".join([f"# {title}", *blocks]) + "\n")

@@ -1,0 +1,279 @@
+"""A pose before and after the refinement, as exports and motion measures need it."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import (
+    File,
+    FrameMask,
+    JointMask,
+    Points2D,
+    Points3D,
+    Transform,
+    Values,
+    Weights,
+)
+from flowpose.errors import check
+from flowpose.geometry.calibration import Calibration
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import FramesHeader, is_in_image
+from flowpose.geometry.interpolation import resample_cubic, resample_linear
+from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.geometry.vectors import is_finite, mask_points, transform_points
+from flowpose.pose.ground import add_world_frame
+from flowpose.pose.visibility import find_visible_joints
+from flowpose.types.camera import CameraEstimate
+from flowpose.types.pose import Pose
+from flowpose.types.views import FittedView
+
+# Angles are computed for this many frames at a time, so that a long video needs little memory.
+_BLOCK_FRAMES = 2000
+
+
+@dataclass(frozen=True)
+class VideoPose:
+    """A pose in the coordinates of the video. Its J joints are METRO_14 or WITH_FEET.
+
+    Attributes:
+        joints_3d: In the axes of the first frame's camera in m, shape (T, J, 3).
+        joints_2d: Positions in px of the video, shape (T, J, 2).
+    """
+
+    joints_3d: Points3D
+    joints_2d: Points2D
+
+    @classmethod
+    def from_pose(
+        cls, pose: Pose, header: FramesHeader, camera: Calibration | None = None
+    ) -> "VideoPose":
+        """Convert a pose from the frames to the video.
+
+        Args:
+            pose: The pose, with or without feet.
+            header: The frames that it refers to.
+            camera: The camera that projects its feet, if it is not that of the header.
+
+        Returns:
+            Its joints, followed by its feet if it has any.
+        """
+        joints_3d = pose.joints_and_feet
+        joints_2d = np.empty_like(joints_3d[..., :2])
+        joints_2d[:, : len(METRO_14)] = header.view.to_video(pose.joints_2d)
+        if camera is not None and pose.feet is not None:
+            joints_2d[:, len(METRO_14) :] = camera.project(joints_3d[:, len(METRO_14) :])
+        elif pose.feet is not None:
+            feet = pose.in_moving_camera().joints_and_feet[:, len(METRO_14) :]
+            if pose.camera_estimate is not None:
+                header = pose.camera_estimate.apply_focal_length(header)
+            feet_2d = PinholeCamera.from_header(header).project(feet)
+            joints_2d[:, len(METRO_14) :] = header.view.to_video(feet_2d)
+        return cls(joints_3d, joints_2d)
+
+
+@dataclass(frozen=True)
+class PoseComparison:
+    """The pose of a sequence before and after the refinement.
+
+    Attributes:
+        header: The T frames.
+        before: The initial estimate.
+        after: The refined pose.
+        estimated: False for frames without an estimate, in which the pose is interpolated.
+        confidence: The detector's confidence from 0 to 1, shape (T, J). It is NaN for joints that
+            the detector does not have, and 0 outside the image and in frames without an estimate.
+        camera_to_world: The world frame of the refined pose; see `Pose`.
+        camera: How the camera moves, and the focal length if it was estimated.
+        height: The person's height to which the refined pose was scaled, m; None if it was not.
+        residual: The distance of each refined joint from its keypoint; see `Pose`.
+        ankle_flow: The speed of the flow at the ankles; see `Pose`.
+        ends_at_crossing: Whether the person cannot be told from another one after the last frame.
+        views: The cameras, if the refined pose comes from several. Then a joint counts as
+            estimated, inside the image and visible if it is so in any of them.
+    """
+
+    header: FramesHeader
+    before: VideoPose
+    after: VideoPose
+    estimated: FrameMask
+    confidence: Float[np.ndarray, "T J"]
+    camera_to_world: Transform
+    camera: CameraEstimate = field(default_factory=CameraEstimate)
+    height: float | None = None
+    residual: Weights | None = None
+    ankle_flow: Float[np.ndarray, "T 2"] | None = None
+    ends_at_crossing: bool = False
+    views: Sequence[FittedView] = ()
+
+    @property
+    def skeleton(self) -> Skeleton:
+        """The J joints: METRO_14 or WITH_FEET."""
+        return WITH_FEET if self.confidence.shape[1] == len(WITH_FEET) else METRO_14
+
+    @property
+    def joints_world(self) -> Points3D:
+        """The refined joints in m, with y up and the ground at y = 0, shape (T, J, 3)."""
+        return transform_points(self.after.joints_3d, self.camera_to_world)
+
+    @property
+    def up(self) -> Float[np.ndarray, "3"]:
+        """The vertical in the axes of the camera."""
+        return self.camera_to_world[1, :3]
+
+    @cached_property
+    def in_image(self) -> JointMask:
+        """The mask of the refined joints that are inside the image."""
+        return _find_joints_in_images(self.after, self.header, self.views)
+
+    @cached_property
+    def visible(self) -> JointMask:
+        """The mask of the joints that are detected and possible. The others are only guessed."""
+        observable = self.in_image & self.estimated[:, None]
+        joints = self.after.joints_3d
+        if self.camera.position is not None:
+            joints = joints - self.camera.position[:, None].astype(joints.dtype)
+        time = self.header.time
+        return find_visible_joints(joints, time, observable, self.confidence, self.residual)
+
+    @property
+    def video_fps(self) -> float:
+        """The video's frame rate in Hz, from the first frame that is used to the last."""
+        return float(np.ptp(self.header.index) / np.ptp(self.header.time))
+
+    @property
+    def uniform_times(self) -> Values:
+        """Times in s at `video_fps`. The true ones may vary: phones film slower in the dark."""
+        return self.header.time[0] + np.arange(np.ptp(self.header.index) + 1) / self.video_fps
+
+    def angles(self, pose: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
+        """Compute the joint angles that depend only on visible joints.
+
+        Args:
+            pose: `before` or `after`.
+
+        Returns:
+            The result of `joint_angles` in degrees, unwrapped over time. The other angles are NaN.
+        """
+        # The arms need only the rough direction of the trunk, for which inferred hips will do.
+        usable = self.visible.copy()
+        usable[:, HIPS] = True
+        is_arm = np.array([joint[2:] in ("shoulder", "elbow") for joint in self.skeleton.joints])
+        valid = self.visible[:, HIPS].any(1, keepdims=True) | is_arm
+        angles = {name: np.empty(valid.shape, pose.joints_3d.dtype) for name in ANGLES}
+        for start in range(0, len(valid), _BLOCK_FRAMES):
+            block = slice(start, start + _BLOCK_FRAMES)
+            joints = mask_points(pose.joints_3d[block], usable[block])
+            for name, values in joint_angles(joints, self.up).items():
+                angles[name][block] = np.where(valid[block], values, np.nan)
+        for values in angles.values():
+            for joint in np.flatnonzero(np.isfinite(values).any(0)):
+                values[:, joint] = unwrap_degrees(values[:, joint])
+        return angles
+
+    def markers(self, path: File) -> Points3D:
+        """Convert the refined joints to marker trajectories, as in motion capture.
+
+        Args:
+            path: The name of the export, for the error message.
+
+        Returns:
+            The result of `ground_aligned_joints`, with NaN for joints that are not visible.
+
+        Raises:
+            InputError: A hip or an ankle has no 3D position.
+        """
+        visible = resample_linear(self.visible.astype(float), self.header.time, self.uniform_times)
+        return mask_points(self.ground_aligned_joints(path), visible >= 0.5)
+
+    def ground_aligned_joints(
+        self, path: File, required: Sequence[int] = (*HIPS, *ANKLES)
+    ) -> Points3D:
+        """Convert the refined joints to world coordinates at a constant frame rate.
+
+        Args:
+            path: The name of the export, for the error message.
+            required: The METRO_14 joints that must be finite in every frame.
+
+        Returns:
+            The joints at `uniform_times` in m, with the axes of `joints_world`.
+
+        Raises:
+            InputError: A required joint has no 3D position.
+        """
+        joints = self.joints_world
+        missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
+        problem = f"the 3D positions of {', '.join(missing)} are not known, but needed"
+        check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
+        return resample_cubic(joints, self.header.time, self.uniform_times)
+
+
+def compare_poses(
+    estimate: Pose, refined: Pose, header: FramesHeader, views: Sequence[FittedView] = ()
+) -> PoseComparison:
+    """Combine the initial and the refined pose of a sequence.
+
+    Args:
+        estimate: The initial estimate.
+        refined: The refined pose. If it has no world frame yet, that is found here.
+        header: The frames that both refer to.
+        views: The cameras, if the refined pose comes from several.
+
+    Returns:
+        Both poses in the coordinates of the video.
+    """
+    after = VideoPose.from_pose(refined, header, views[0].calibration if views else None)
+    before = after if estimate is refined else VideoPose.from_pose(estimate, header)
+    camera = refined.camera_estimate or CameraEstimate()
+    if camera.motion != "rests" and estimate.camera_estimate is None:
+        before = replace(before, joints_3d=estimate.move(camera).joints_and_feet)
+    estimated = (refined if views else estimate).estimated
+    observable = _find_joints_in_images(after, header, views) & estimated[:, None]
+    confidence = np.nan if refined.confidence is None else refined.confidence
+    confidence = np.where(observable, confidence, 0)
+    if refined.camera_to_world is None:
+        refined = add_world_frame(refined)
+    assert refined.camera_to_world is not None
+    return PoseComparison(
+        header,
+        before,
+        after,
+        estimated,
+        confidence,
+        refined.camera_to_world,
+        camera,
+        refined.height,
+        refined.residual,
+        refined.ankle_flow,
+        refined.ends_at_crossing,
+        views,
+    )
+
+
+def to_single_precision(pose: Pose) -> Pose:
+    """Convert the arrays that a comparison needs to float32.
+
+    Args:
+        pose: Any pose.
+
+    Returns:
+        A copy that is exact to a micrometre, and takes half the memory.
+    """
+    names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
+    arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
+    single = {name: array.astype(np.float32) for name, array in arrays.items()}
+    return replace(pose, fused_2d=None, **single)
+
+
+def _find_joints_in_images(
+    pose: VideoPose, header: FramesHeader, views: Sequence[FittedView]
+) -> JointMask:
+    """Return which joints are inside the video's images, or inside those of a further view."""
+    inside = is_in_image(pose.joints_2d, header.video.size)
+    for view in views[1:]:
+        is_filming = (header.time >= view.start) & (header.time <= view.end)
+        inside |= is_filming[:, None] & view.calibration.is_in_image(pose.joints_3d)
+    return inside

@@ -1,0 +1,1 @@
+"""An application: one pose from several cameras (docs/views.md)."""
