@@ -12,9 +12,9 @@ from pages import ROOT, make_table, replace_part
 
 from flowpose.geometry.joint_angles import angle_differences, joint_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.pose_file import read_pose
-from flowpose.io.truth_file import read_truth
 from flowpose.metrics.sequence import METRICS_BY_NAME
+from flowpose.storage.pose_file import read_pose
+from flowpose.storage.truth_file import read_truth
 
 # The page, the name of the part in it, and its table.
 Part = tuple[str, str, str]

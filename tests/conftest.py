@@ -22,10 +22,10 @@ from jaxtyping import install_import_hook
 # This must come before the first import of flowpose: it has no effect on imported modules.
 install_import_hook("flowpose", "shapes.checked")
 
-from flowpose.io.download import fetch  # noqa: E402
-from flowpose.io.manifest import unpack_download, write_manifest  # noqa: E402
-from flowpose.io.provenance import Provenance  # noqa: E402
 from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS  # noqa: E402
+from flowpose.storage.download import fetch  # noqa: E402
+from flowpose.storage.manifest import unpack_download, write_manifest  # noqa: E402
+from flowpose.storage.provenance import Provenance  # noqa: E402
 
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.
 settings.register_profile("flowpose", derandomize=True, deadline=None, max_examples=50)

@@ -25,9 +25,6 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "workflow" / "scripts"))
 
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import HIPS, KNEES, MIRRORED
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_first_estimate
-from flowpose.io.truth_file import read_truth
 from flowpose.pose.joint_regressor import (
     N_LIMB_JOINTS,
     REGRESSOR_FILE,
@@ -39,6 +36,9 @@ from flowpose.pose.joint_regressor import (
 from flowpose.pose.refinement.initialisation import compute_height_scale
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_first_estimate
+from flowpose.storage.truth_file import read_truth
 
 # The weight of the ridge penalty. It is strong, because there are few people to learn from.
 _RIDGE_PENALTY = 3.0

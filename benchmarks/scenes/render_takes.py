@@ -28,7 +28,7 @@ from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
 from skinning import compute_normals, load_body, measure_leg_ratio, pose_body
 
-from flowpose.io.video.encoding import create_video
+from flowpose.video.encoding import create_video
 
 DURATION_S = 4.5
 LATEST_START_S = 1.5

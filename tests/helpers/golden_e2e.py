@@ -32,11 +32,11 @@ from video_files import decode
 
 from flowpose.flow.raft.weights import load_raft
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.io.npz import read_pickled
-from flowpose.io.readers.paper import read_dcpose, read_metro
-from flowpose.io.video.frame_extraction import jpeg_round_trip
 from flowpose.pose.assembly import assemble_pose
+from flowpose.readers.npz import read_pickled
+from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.types.pose import Pose, RefinedPose
+from flowpose.video.frame_extraction import jpeg_round_trip
 
 UPDATES = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.

@@ -7,14 +7,14 @@ from far_poses import far_pose
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io import hdf5
-from flowpose.io.images_file import ImageReader, ImageWriter
-from flowpose.io.pose_file import write_pose
-from flowpose.io.truth_file import write_truth
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_poses, write_pose_scores
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
+from flowpose.storage import hdf5
+from flowpose.storage.images_file import ImageReader, ImageWriter
+from flowpose.storage.pose_file import write_pose
+from flowpose.storage.truth_file import write_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 from flowpose.viz.scene import read_scene

@@ -15,7 +15,7 @@ from forked_snakemake import run_snakemake
 from torchvision.models.optical_flow import raft_small
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.io.readers.paper import DCPOSE_17
+from flowpose.readers.paper import DCPOSE_17
 
 TABLE = "results/table.csv"
 ROOT = Path(__file__).parents[2]

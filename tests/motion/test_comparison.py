@@ -14,16 +14,16 @@ from video_files import write_video
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.flow_file import FlowReader, write_flows
-from flowpose.io.pose_file import write_pose
-from flowpose.io.provenance import Provenance
-from flowpose.io.truth_file import write_truth
-from flowpose.io.video.decoding import Video, open_video
-from flowpose.io.video.source import VideoSource
 from flowpose.motion import comparison_video
 from flowpose.motion.comparison_video import _Canvas, _draw_skeletons, _interpolate_poses
+from flowpose.storage.flow_file import FlowReader, write_flows
+from flowpose.storage.pose_file import write_pose
+from flowpose.storage.provenance import Provenance
+from flowpose.storage.truth_file import write_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import RefinedPose, Repairs
+from flowpose.video.decoding import Video, open_video
+from flowpose.video.source import VideoSource
 from flowpose.viz import palette
 from flowpose.viz.scene import _describe_frames, read_scene
 

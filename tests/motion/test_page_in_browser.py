@@ -10,12 +10,12 @@ from page_content import EPE, GREYS, HEIGHT, WIDTH, N, make_page_content
 from puppet import black_video, filmed, squats
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.video.encoding import compute_slowdown
-from flowpose.io.video.source import VideoSource
 from flowpose.motion.comparison_page import write_comparison_page
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.overlay import write_overlay
 from flowpose.motion.page import write_motion_page
+from flowpose.video.encoding import compute_slowdown
+from flowpose.video.source import VideoSource
 
 WRIST = METRO_14.index["l_wrist"]
 AFTER = (0x00, 0x72, 0xB2)

@@ -11,7 +11,6 @@ from scipy.spatial.transform import Rotation
 from test_pose_exports import HEADER, write_pose_files
 
 from flowpose.geometry.skeletons import HIPS, METRO_14
-from flowpose.io.pose_comparison import read_pose_comparison
 from flowpose.motion.exports.bvh import (
     _NODES,
     _find_shortest_arc,
@@ -19,6 +18,7 @@ from flowpose.motion.exports.bvh import (
     _unwrap_euler,
     write_bvh,
 )
+from flowpose.pose.comparison_files import read_pose_comparison
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
 

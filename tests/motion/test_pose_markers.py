@@ -11,13 +11,13 @@ import pytest
 from test_pose_exports import HEADER, INDEX, write_pose_files
 
 from flowpose.errors import InputError
-from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.exports.pose_formats import (
+from flowpose.exports.pose_formats import (
     write_c3d,
     write_trc,
 )
-from flowpose.io.pose_comparison import read_pose_comparison
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.motion.exports.bvh import write_bvh
+from flowpose.pose.comparison_files import read_pose_comparison
 
 ANKLE_Y = 0.85
 # The man faces a level camera, and his ankles are 8 cm above the ground.

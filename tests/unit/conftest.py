@@ -14,11 +14,11 @@ from web import redirect_https, serving
 
 from flowpose._utils.devices import configure_torch
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io import hdf5
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues, add_metric
 from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
 from flowpose.metrics.sequence import MetricFiles
+from flowpose.storage import hdf5
 
 DEVICE = os.environ.get("FLOWPOSE_DEVICE")
 

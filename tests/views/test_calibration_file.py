@@ -10,7 +10,7 @@ from phones import Phone, load_motion
 
 from flowpose.errors import InputError
 from flowpose.geometry.vectors import transform_points
-from flowpose.io.download import fetch
+from flowpose.storage.download import fetch
 from flowpose.types.views import FittedView
 from flowpose.views.calibration_file import read_calibration, write_calibration
 from flowpose.views.report import export_calibration

@@ -11,13 +11,13 @@ from sounds import RATE_HZ, make_noises, write_with_sound
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, swap_permutations
 from flowpose.geometry.vectors import norm
-from flowpose.io.pose_file import read_pose
-from flowpose.io.views_file import read_views, write_fused_pose
 from flowpose.metrics.pose import mpjpe, pa_mpjpe
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.summary import describe_motion
 from flowpose.pose.comparison import compare_poses
 from flowpose.settings import PoseSettings
+from flowpose.storage.pose_file import read_pose
+from flowpose.storage.views_file import read_views, write_fused_pose
 from flowpose.types.camera import CameraEstimate
 from flowpose.views.calibration_file import write_calibration
 from flowpose.views.fuse_views import fuse_views

@@ -12,8 +12,8 @@ from toy import ROOT, Project, copy_sources
 from video_files import decode
 
 import flowpose
-from flowpose.io.pose_file import read_pose
 from flowpose.settings import DETECTOR, DOWNLOADS
+from flowpose.storage.pose_file import read_pose
 from flowpose.views.calibration_file import read_calibration
 
 pytestmark = pytest.mark.slow

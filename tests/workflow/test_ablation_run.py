@@ -4,10 +4,10 @@ import h5py
 import numpy as np
 import pandas as pd
 
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_pose
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.pose.refinement.smoothing import filter_gaussian
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_pose
 
 ABLATION = {
     "fused": {"flow": {"adaptation": "fuse"}},

@@ -16,10 +16,10 @@ from toy import N_FRAMES, ROOT, Project, copy_sources
 import flowpose
 from flowpose import api
 from flowpose.geometry.warping import photometric_error
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_pose
-from flowpose.io.video.decoding import open_video
 from flowpose.settings import DETECTOR, DOWNLOADS
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_pose
+from flowpose.video.decoding import open_video
 
 CLIP = f"{DOWNLOADS}/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
 FRAMES = {"rate": 10, "end": 0.5}

@@ -9,10 +9,10 @@ from toy import ONE_THREAD, Project, copy_sources
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
-from flowpose.io.flow_file import open_flows
-from flowpose.io.frames_file import read_header
-from flowpose.io.pose_file import read_keypoints, read_pose
 from flowpose.settings import DEFAULT_DOWNLOADS
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.pose_file import read_keypoints, read_pose
 
 IMPROVED = ["mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px"]
 

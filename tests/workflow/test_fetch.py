@@ -6,7 +6,7 @@ import zipfile
 from toy import CONFIG, Project, copy_sources, write_inputs
 from web import serving
 
-from flowpose.io.atomic import sha256
+from flowpose.storage.atomic import sha256
 
 DOWNLOADS = "resources/downloads"
 VIDEO = "Walking 1.60457274.avi"

@@ -11,7 +11,7 @@ from toy import N_FRAMES, Project
 from web import serving
 
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
-from flowpose.io.readers.keypoints import BODY_25
+from flowpose.readers.keypoints import BODY_25
 
 POSE = "results/toy/right/pose_0.h5"
 CROPS = "results/toy/right/crops.h5"

@@ -19,11 +19,11 @@ from toy import ROOT, TABLE, Project, copy_sources
 
 from flowpose.datasets.h36m_names import canonical_action
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.frames_file import read_header
-from flowpose.io.npz import read_pickled
-from flowpose.io.pose_file import read_pose
-from flowpose.io.truth_file import read_truth
 from flowpose.pose.lifting import WEIGHTS_FILE
+from flowpose.readers.npz import read_pickled
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.pose_file import read_pose
+from flowpose.storage.truth_file import read_truth
 
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]

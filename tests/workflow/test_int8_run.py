@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 import flowpose
-from flowpose.io.flow_file import open_flows
+from flowpose.storage.flow_file import open_flows
 
 WEIGHTS = {"weights": "inputs/raft.pth", "updates": 2}
 

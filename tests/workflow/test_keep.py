@@ -8,7 +8,7 @@ import pytest
 from test_verify import verdicts
 from toy import TABLE
 
-from flowpose.io.pose_file import read_pose
+from flowpose.storage.pose_file import read_pose
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ import torch
 import yaml
 from toy import CONFIG, ROOT, SIDE, TABLE
 
-from flowpose.io.flow_file import read_pairs
+from flowpose.storage.flow_file import read_pairs
 
 PAGE = (ROOT / "docs" / "own-network.md").read_text()
 NETWORK, COMPARISON = (

@@ -11,9 +11,9 @@ import pytest
 from toy import N_FRAMES, SIDE
 from video_files import all_frames
 
-from flowpose.io.readers.poses import read_mediapipe_detections
-from flowpose.io.video.decoding import open_video
 from flowpose.pose.person_crop import find_person_box
+from flowpose.readers.poses import read_mediapipe_detections
+from flowpose.video.decoding import open_video
 
 VIDEO = 'inputs/it\'s [a] "clip" #1 é.avi'
 NAME = "it_s _a_ _clip_ _1 é"

@@ -11,8 +11,8 @@ from test_cost import KEEP_NOTHING, read_cost
 from toy import PAPER_CONFIG, RAFT_RULES, TABLE, new_project, write_inputs
 
 import flowpose
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_pose
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_pose
 
 LIBRARY = "workflow/scripts/flowpose"
 SEQUENCE = "Walking 1"
@@ -104,7 +104,7 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
 def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     table = (project.folder / TABLE).read_text()
-    project.edit(f"{LIBRARY}/io/hdf5.py", "no such dataset", "the dataset is missing")
+    project.edit(f"{LIBRARY}/storage/hdf5.py", "no such dataset", "the dataset is missing")
     run = project.snakemake()
     assert run.ok and run.jobs()["extract_frames"] == 1, run.text
     assert run.text.count("is not trained again") == 2

@@ -10,8 +10,8 @@ import yaml
 from toy import ROOT, Project, copy_sources
 from video_files import write_video
 
-from flowpose.io.frames_file import read_header
-from flowpose.io.people_file import read_people
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.people_file import read_people
 
 DOWNLOAD = "resources/downloads/mediapipe"
 NETWORKS = [
@@ -179,7 +179,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     pictures[:, 102:118, 150:166] = 255
     write_video(project.folder / "a.mp4", pictures, "libx264", fps=30)
     counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
-    project.edit("workflow/scripts/flowpose/io/video/decoding.py", "damaged = []", counting)
+    project.edit("workflow/scripts/flowpose/video/decoding.py", "damaged = []", counting)
     project, folder = replace(project, configfile=None), project.folder / "results/video/a"
     run = project.snakemake("--config", "video=a.mp4", target="all", fork_jobs=False)
     assert run.ok and len(run.text.splitlines()) < 30, run.text

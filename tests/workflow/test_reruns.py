@@ -99,13 +99,13 @@ EDITS = [
     ),
     # Readers: only the sequence that uses them.
     (
-        "io/readers/poses.py",
+        "readers/poses.py",
         "len(MEDIAPIPE_33), 3)",
         "len(MEDIAPIPE_33), 3) * 2",
         OF_ONE_ESTIMATE,
     ),
     (
-        "io/readers/paper.py",
+        "readers/paper.py",
         "return array.reshape(shape)",
         "return 1.1 * array.reshape(shape)",
         OF_ONE_ESTIMATE,
@@ -136,12 +136,12 @@ def test_edits_that_change_no_result(project):
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40"),
         # Readers of estimates and ground truth that no sequence uses.
-        ("io/readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
+        ("readers/keypoints.py", "_KEYPOINTS_START = 5", "_KEYPOINTS_START = 4"),
         ("datasets/h36m_labels.py", "_FRAMES_COMPARED = 100", "_FRAMES_COMPARED = 99"),
         # Code that does not affect results.
         ("../planning/memory.py", "_GPU_JOB_MB = 8000", "_GPU_JOB_MB = 9000"),
         ("errors.py", ": {problem}", " has {problem}"),
-        ("io/atomic.py", "the disk is full", "no space is left"),
+        ("storage/atomic.py", "the disk is full", "no space is left"),
         ("geometry/sampling.py", "import numpy as np", "import numpy as np  # arrays"),
         ("__init__.py", '__version__ = "', '__version__ = "1'),
         ("../jobs.py", "_LOG_INTERVAL_S = 15", "_LOG_INTERVAL_S = 16"),

@@ -14,9 +14,9 @@ from scoring import DENSE_METRICS
 from toy import ROOT
 
 from flowpose import __version__
-from flowpose.io.flow_file import open_flows
-from flowpose.io.hdf5 import read_text_attribute
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.hdf5 import read_text_attribute
 
 STAGES = [
     "frames",

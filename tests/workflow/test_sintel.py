@@ -13,9 +13,9 @@ from scoring import DENSE_METRICS
 from torchvision.models.optical_flow import raft_small
 from toy import TABLE, Project, new_project
 
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_pose
-from flowpose.io.true_flow_file import open_true_flow
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_pose
+from flowpose.storage.true_flow_file import open_true_flow
 
 SCENE, N_FRAMES = "alley_2", 5
 # Of the frames that are used, the last does not show the person, as far as the estimates tell.

@@ -8,7 +8,7 @@ from test_people_rule import use_spots
 from toy import TABLE, Project, copy_sources
 
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.io.frames_file import read_header
+from flowpose.storage.frames_file import read_header
 
 CONFIGS = ["config/3dpw.yaml", "config/toy.yaml"]
 # The x and the side of each labelled person's spot. A bystander is larger than both.

@@ -3,12 +3,12 @@
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_estimator
 from flowpose.flow.pairs import select_pairs
-from flowpose.io.flow_file import open_flows, write_flows
-from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.int8_file import read_int8_raft
-from flowpose.io.pose_file import read_pose
 from flowpose.settings import FlowSettings
 from flowpose.stages.adapt_flow import adapt_flow
+from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.storage.frames_file import open_frames, read_header
+from flowpose.storage.int8_file import read_int8_raft
+from flowpose.storage.pose_file import read_pose
 
 inputs, settings = snakemake.input, snakemake.params.settings
 flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)

@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.tables import mark_incomplete
 from flowpose.motion.report import write_motion_overview
+from flowpose.storage.tables import mark_incomplete
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output

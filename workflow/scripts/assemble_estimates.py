@@ -1,11 +1,11 @@
 """Make the first estimate of the pose, with its keypoints and the flow at these."""
 
 from jobs import get_source, job, progress
-from flowpose.io.frames_file import read_header
-from flowpose.io.pose_file import write_first_estimate
 from flowpose.pose.sources import read_sources
 from flowpose.settings import VideoSettings
 from flowpose.stages.assemble_estimates import assemble_estimates
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.pose_file import write_first_estimate
 
 with job(snakemake) as provenance:
     inputs, params = snakemake.input, snakemake.params

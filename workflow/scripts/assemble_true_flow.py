@@ -3,8 +3,8 @@
 from jobs import get_source, job
 from flowpose.flow.ground_truth import assemble_true_flow
 from flowpose.formats import read_source
-from flowpose.io.pose_file import read_first_estimate
-from flowpose.io.true_flow_file import write_true_flow
+from flowpose.storage.pose_file import read_first_estimate
+from flowpose.storage.true_flow_file import write_true_flow
 
 with job(snakemake) as provenance:
     files = read_source("true_flow", get_source(snakemake, "true_flow"))

@@ -2,9 +2,9 @@
 
 from jobs import get_source, job
 from flowpose.formats import read_source
-from flowpose.io.frames_file import read_header
-from flowpose.io.truth_file import write_truth
 from flowpose.pose.ground_truth import assemble_truth
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.truth_file import write_truth
 
 with job(snakemake) as provenance:
     labels = read_source("truth", get_source(snakemake, "truth"))

@@ -1,8 +1,8 @@
 """Draw the video of a sequence with its poses and flows."""
 
 from jobs import job, progress
-from flowpose.io.video.source import VideoSource
 from flowpose.motion.comparison_video import write_comparison_video
+from flowpose.video.source import VideoSource
 from flowpose.viz.scene import read_scene
 
 with job(snakemake) as provenance:

@@ -1,9 +1,9 @@
 """Show the poses and errors of a sequence in a page for the browser."""
 
 from jobs import job
-from flowpose.io.images_file import ImageReader
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.motion.comparison_page import write_comparison_page
+from flowpose.storage.images_file import ImageReader
 from flowpose.viz.scene import read_scene
 
 with job(snakemake):

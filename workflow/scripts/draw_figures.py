@@ -1,9 +1,9 @@
 """Draw the figures of a sequence, before and after the method."""
 
 from jobs import job
-from flowpose.io.loss_file import read_loss
-from flowpose.io.pose_comparison import read_pose_comparison
 from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
+from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.storage.loss_file import read_loss
 from flowpose.viz.figures import draw_angle_curves, draw_figure
 from flowpose.viz.previews import read_preview
 from flowpose.viz.scene import read_scene

@@ -1,8 +1,8 @@
 """Draw the first estimate and both methods in one figure."""
 
 from jobs import job
-from flowpose.io.loss_file import read_loss
 from flowpose.metrics.sequence import group_metric_files
+from flowpose.storage.loss_file import read_loss
 from flowpose.viz.methods_figure import draw_methods, read_example
 
 with job(snakemake):

@@ -1,9 +1,9 @@
 """Draw the refined pose into the video of a sequence, or into those of its views."""
 
 from jobs import job, progress
-from flowpose.io.pose_comparison import read_refined_pose
-from flowpose.io.video.source import VideoSource
 from flowpose.motion.overlay import write_overlay
+from flowpose.pose.comparison_files import read_refined_pose
+from flowpose.video.source import VideoSource
 
 with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.pose_comparison import read_refined_pose
-from flowpose.io.video.encoding import compute_slowdown
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.page import write_motion_page
+from flowpose.pose.comparison_files import read_refined_pose
+from flowpose.video.encoding import compute_slowdown
 
 with job(snakemake):
     pose = read_refined_pose(snakemake.input.after, snakemake.input.before)

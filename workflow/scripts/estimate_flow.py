@@ -3,11 +3,11 @@
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_estimator
 from flowpose.flow.pairs import select_pairs
-from flowpose.io.flow_file import write_flows
-from flowpose.io.frames_file import open_frames
-from flowpose.io.int8_file import read_int8_raft
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.storage.flow_file import write_flows
+from flowpose.storage.frames_file import open_frames
+from flowpose.storage.int8_file import read_int8_raft
 
 inputs, settings = snakemake.input, snakemake.params.settings
 flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)

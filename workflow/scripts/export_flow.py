@@ -1,9 +1,9 @@
 """Write the flow after the method in a format of other tools."""
 
 from jobs import job, progress
-from flowpose.io.exports.flow_formats import export_flow
-from flowpose.io.flow_file import open_flows
-from flowpose.io.frames_file import read_header
+from flowpose.exports.flow_formats import export_flow
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import read_header
 
 with job(snakemake), open_flows(snakemake.input.flow) as flows:
     header = read_header(snakemake.input.estimate)

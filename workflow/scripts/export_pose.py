@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.exports.by_suffix import export_pose
-from flowpose.io.pose_comparison import read_pose_comparison
+from flowpose.exports.by_suffix import export_pose
+from flowpose.pose.comparison_files import read_pose_comparison
 
 with job(snakemake):
     pose = read_pose_comparison(snakemake.input.before, snakemake.input.after)

@@ -1,11 +1,11 @@
 """Write the flow after the method for the whole image of the video."""
 
 from jobs import job, progress
+from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.whole_image import extend_flow, show_whole_image
-from flowpose.io.exports.flow_formats import export_flow
-from flowpose.io.flow_file import open_flows
-from flowpose.io.frames_file import read_header
-from flowpose.io.video.frame_extraction import FrameExtraction
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import read_header
+from flowpose.video.frame_extraction import FrameExtraction
 
 inputs = snakemake.input
 

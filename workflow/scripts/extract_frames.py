@@ -1,11 +1,11 @@
 """Decode, crop and scale the frames that are used."""
 
 from jobs import get_source, job, progress
-from flowpose.io.atomic import write_text
-from flowpose.io.video.frame_extraction import write_frames
 from flowpose.pose.sources import read_sources
 from flowpose.settings import VideoSettings
 from flowpose.stages.extract_frames import extract_frames
+from flowpose.storage.atomic import write_text
+from flowpose.video.frame_extraction import write_frames
 
 with job(snakemake) as provenance:
     params = snakemake.params

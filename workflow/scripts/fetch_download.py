@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.download import fetch_download
+from flowpose.storage.download import fetch_download
 
 with job(snakemake):
     record = Path(snakemake.log[0]).with_suffix(".json")

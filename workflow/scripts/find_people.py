@@ -1,11 +1,11 @@
 """Find everybody in the video with MediaPipe Pose."""
 
 from jobs import job, progress
-from flowpose.io.people_file import write_people
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.overview import draw_people, write_people_table
 from flowpose.settings import VideoSettings
 from flowpose.stages.find_people import find_people
+from flowpose.storage.people_file import write_people
 
 with job(snakemake) as provenance:
     inputs, params, output = snakemake.input, snakemake.params, snakemake.output

@@ -3,11 +3,11 @@
 from jobs import get_device, job, progress
 from flowpose.flow.checkpoints import compute_fingerprint, resumable_training
 from flowpose.flow.opening import open_network
-from flowpose.io.flow_file import open_flows
-from flowpose.io.frames_file import open_frames
-from flowpose.io.loss_file import write_loss
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import open_frames
+from flowpose.storage.loss_file import write_loss
 
 inputs, output, params = snakemake.input, snakemake.output, snakemake.params
 flow, device = FlowSettings(**params.settings["flow"]), get_device(snakemake)

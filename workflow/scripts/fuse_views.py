@@ -1,10 +1,10 @@
 """Synchronise and calibrate the views of a sequence, and refine one pose against all of them."""
 
 from jobs import job, progress
-from flowpose.io.pose_file import read_first_estimate, read_pose, read_repairs
-from flowpose.io.readers.people import read_tracks
-from flowpose.io.views_file import write_fused_pose
+from flowpose.readers.people import read_tracks
 from flowpose.settings import PoseSettings, VideoSettings
+from flowpose.storage.pose_file import read_first_estimate, read_pose, read_repairs
+from flowpose.storage.views_file import write_fused_pose
 from flowpose.types.pose import RefinedPose
 from flowpose.views.fuse_views import View, fuse_views
 from flowpose.views.report import export_calibration, write_views_table

@@ -1,9 +1,9 @@
 """Take the first flow from a folder of files."""
 
 from jobs import job, progress
-from flowpose.io.flow_file import write_flows
-from flowpose.io.frames_file import read_header
 from flowpose.stages.import_flow import import_flow
+from flowpose.storage.flow_file import write_flows
+from flowpose.storage.frames_file import read_header
 
 with job(snakemake) as provenance:
     header = read_header(snakemake.input.estimate)

@@ -15,9 +15,9 @@ from typing import Any
 from filelock import FileLock, Timeout
 
 from flowpose.errors import FlowposeError
-from flowpose.io.atomic import sha256
-from flowpose.io.manifest import FOLDER_MANIFEST, check_folder
-from flowpose.io.provenance import Provenance, get_software_versions, write_record
+from flowpose.storage.atomic import sha256
+from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
+from flowpose.storage.provenance import Provenance, get_software_versions, write_record
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)

@@ -2,11 +2,11 @@
 
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_network
-from flowpose.io.flow_file import write_flows
-from flowpose.io.frames_file import open_frames
-from flowpose.io.pose_file import read_first_estimate
 from flowpose.settings import FlowSettings
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
+from flowpose.storage.flow_file import write_flows
+from flowpose.storage.frames_file import open_frames
+from flowpose.storage.pose_file import read_first_estimate
 
 inputs, settings = snakemake.input, snakemake.params.settings
 flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)

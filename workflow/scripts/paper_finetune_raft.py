@@ -3,12 +3,12 @@
 from jobs import get_device, job, progress
 from flowpose.flow.checkpoints import compute_fingerprint, resumable_training
 from flowpose.flow.opening import open_network
-from flowpose.io.frames_file import open_frames
-from flowpose.io.loss_file import write_loss
-from flowpose.io.pose_file import read_pose
 from flowpose.paper.targets import select_joints
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.storage.frames_file import open_frames
+from flowpose.storage.loss_file import write_loss
+from flowpose.storage.pose_file import read_pose
 
 inputs, output, params = snakemake.input, snakemake.output, snakemake.params
 flow, device = FlowSettings(**params.settings["flow"]), get_device(snakemake)

@@ -1,10 +1,10 @@
 """Refine the estimated pose against the flow, as the paper's authors do."""
 
 from jobs import job, progress
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_first_estimate, write_pose
 from flowpose.settings import PaperSettings
 from flowpose.stages.paper_refine_pose import paper_refine_pose
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_first_estimate, write_pose
 
 with job(snakemake) as provenance, open_flows(snakemake.input.flow) as flows:
     first = read_first_estimate(snakemake.input.estimate, snakemake.input.keypoints)

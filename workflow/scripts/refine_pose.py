@@ -3,10 +3,10 @@
 from contextlib import nullcontext
 
 from jobs import job, progress
-from flowpose.io.flow_file import open_flows
-from flowpose.io.pose_file import read_first_estimate, write_pose
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_first_estimate, write_pose
 
 inputs, settings = snakemake.input, snakemake.params.settings
 

@@ -4,12 +4,12 @@ from contextlib import nullcontext
 
 from jobs import job
 from flowpose.flow.pairs import select_held_out
-from flowpose.io.flow_file import open_flows, read_pairs
-from flowpose.io.frames_file import open_frames
-from flowpose.io.pose_file import read_first_estimate, read_pose
-from flowpose.io.true_flow_file import open_true_flow
-from flowpose.io.truth_file import read_truth
 from flowpose.metrics.flow import score_flow, write_flow_scores
+from flowpose.storage.flow_file import open_flows, read_pairs
+from flowpose.storage.frames_file import open_frames
+from flowpose.storage.pose_file import read_first_estimate, read_pose
+from flowpose.storage.true_flow_file import open_true_flow
+from flowpose.storage.truth_file import read_truth
 
 inputs = snakemake.input
 

@@ -1,9 +1,9 @@
 """Compute the errors of the poses of all cycles, and how plausible they are."""
 
 from jobs import job
-from flowpose.io.pose_file import read_keypoints, read_pose, read_repairs
-from flowpose.io.truth_file import read_truth
 from flowpose.metrics.pose import score_poses, write_pose_scores
+from flowpose.storage.pose_file import read_keypoints, read_pose, read_repairs
+from flowpose.storage.truth_file import read_truth
 from flowpose.types.pose import RefinedPose
 
 with job(snakemake) as provenance:

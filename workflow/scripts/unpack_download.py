@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.io.manifest import unpack_download
+from flowpose.storage.manifest import unpack_download
 
 with job(snakemake):
     unpack_download(Path(snakemake.input[0]), snakemake.wildcards.member, Path(snakemake.output[0]))

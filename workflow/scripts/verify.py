@@ -3,7 +3,7 @@
 import sys
 from pathlib import Path
 
-from flowpose.io.provenance import verify
+from flowpose.storage.provenance import verify
 
 report, is_current = verify(snakemake.params.folder)
 print(report, end="")

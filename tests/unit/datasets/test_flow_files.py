@@ -8,7 +8,7 @@ import pytest
 from flowpose.datasets.flow_files import read_true_flow
 from flowpose.errors import InputError
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.io.true_flow_file import open_true_flow, write_true_flow
+from flowpose.storage.true_flow_file import open_true_flow, write_true_flow
 from flowpose.types.ground_truth import GroundTruthFlow
 
 WIDTH = 60

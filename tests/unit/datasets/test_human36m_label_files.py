@@ -15,7 +15,7 @@ from flowpose.datasets.h36m_labels import (
 from flowpose.datasets.h36m_names import CAMERAS
 from flowpose.datasets.h36m_raw import write_labels
 from flowpose.errors import InputError
-from flowpose.io.npz import read_pickled
+from flowpose.readers.npz import read_pickled
 
 WALKING = POSITIONS["S9"]["Walking"]
 CAMERA = CAMERAS[3]

@@ -11,8 +11,8 @@ from scipy.spatial.transform import Rotation
 from flowpose.datasets.threedpw import read_labels, read_recording, select_labelled_rows
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.io.truth_file import read_truth, write_truth
 from flowpose.metrics.pose import score_poses
+from flowpose.storage.truth_file import read_truth, write_truth
 from flowpose.types.camera import CameraEstimate
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.people import People

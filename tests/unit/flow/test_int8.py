@@ -16,10 +16,10 @@ from torchvision.models.optical_flow import raft_small
 from flowpose.flow.opening import open_estimator
 from flowpose.flow.raft.estimator import RaftEstimator
 from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
-from flowpose.io.int8_file import read_int8_raft, write_int8_raft
 from flowpose.settings import FlowSettings
 from flowpose.stages import compile_raft as stage
 from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
 SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
 SMALL = FlowSettings(model="raft_small", updates=3)

@@ -8,10 +8,10 @@ import pandas as pd
 import pytest
 from guided_scene import make_scene
 
+from flowpose.exports.flow_formats import export_flow
 from flowpose.flow.crops import convert_flow
 from flowpose.flow.whole_image import extend_flow, show_whole_image
 from flowpose.geometry.frames import CropTransform, TrackingCrop
-from flowpose.io.exports.flow_formats import export_flow
 
 PAN_PX = np.float32([4, -2])
 # The crop moves and zooms out. The frames have about half the resolution of the video.

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from flowpose.flow.dis import DenseInverseSearch
 from flowpose.flow.pairs import select_held_out, select_pairs
-from flowpose.io.flow_file import join_flow, open_flows, write_flows
 from flowpose.stages.estimate_flow import estimate_flow
+from flowpose.storage.flow_file import join_flow, open_flows, write_flows
 
 
 @given(st.integers(2, 400), st.integers(1, 30))

@@ -19,9 +19,9 @@ from flowpose.geometry.camera import (
 )
 from flowpose.geometry.frames import CropTransform, FramesHeader, TrackingCrop, VideoInfo
 from flowpose.geometry.vectors import root_relative
-from flowpose.io.frames_file import add_header, read_header
-from flowpose.io.video.decoding import open_video
+from flowpose.storage.frames_file import add_header, read_header
 from flowpose.types.pose import Keypoints, Pose
+from flowpose.video.decoding import open_video
 
 SIZE = (1920, 1080)
 

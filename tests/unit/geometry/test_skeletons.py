@@ -13,7 +13,7 @@ from flowpose.geometry.skeletons import (
     convert_joints,
     find_sources,
 )
-from flowpose.io.readers.paper import DCPOSE_17
+from flowpose.readers.paper import DCPOSE_17
 
 
 @pytest.mark.parametrize(

@@ -5,11 +5,11 @@ import pandas as pd
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.io.tables import mark_incomplete, read_missing
 from flowpose.metrics.check_table import show_check, write_check
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import PoseScores
 from flowpose.settings import FrameSettings
+from flowpose.storage.tables import mark_incomplete, read_missing
 from planning.configuration import Human36m
 from planning.human36m import compare_with_test_set, recall_warnings
 

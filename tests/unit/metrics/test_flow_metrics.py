@@ -6,7 +6,6 @@ from video_files import all_frames
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import person_height
-from flowpose.io import hdf5
 from flowpose.metrics.flow import (
     FLOW_METRICS,
     end_point_errors,
@@ -16,6 +15,7 @@ from flowpose.metrics.flow import (
 )
 from flowpose.metrics.metric import read_metrics
 from flowpose.pose.assembly import make_empty_estimates
+from flowpose.storage import hdf5
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose

@@ -5,7 +5,6 @@ import pytest
 from scoring import flow_metrics, pose_metrics
 
 from flowpose.geometry.vectors import mask_points
-from flowpose.io import hdf5
 from flowpose.metrics.flow import (
     FLOW_METRICS,
 )
@@ -14,6 +13,7 @@ from flowpose.metrics.pose import (
     POSE_METRICS,
 )
 from flowpose.metrics.sequence import METRICS
+from flowpose.storage import hdf5
 from flowpose.types.ground_truth import GroundTruthFlow
 
 T, HEIGHT, WIDTH = 6, 30, 40

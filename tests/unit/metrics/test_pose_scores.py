@@ -4,9 +4,9 @@ from far_poses import far_pose
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14
-from flowpose.io import hdf5
 from flowpose.metrics.metric import read_metrics
 from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS, score_poses, write_pose_scores
+from flowpose.storage import hdf5
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
 

@@ -11,13 +11,13 @@ from scipy.optimize import approx_fprime
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
-from flowpose.io.pose_file import read_pose, write_pose
-from flowpose.io.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
 from flowpose.pose.assembly import assemble_pose
 from flowpose.pose.refinement.smoothing import FILTERS
+from flowpose.readers.paper import DCPOSE_17, read_dcpose
 from flowpose.settings import PaperWeights
+from flowpose.storage.pose_file import read_pose, write_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 HEIGHT, WIDTH = 90, 120

@@ -3,8 +3,8 @@ import os
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.io.atomic import sha256
-from flowpose.io.provenance import write_record
+from flowpose.storage.atomic import sha256
+from flowpose.storage.provenance import write_record
 from planning import given_files
 from planning.given_files import check_same_video, digest_files, suggest_path, was_read
 

@@ -14,13 +14,13 @@ from guided_scene import make_scene
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
-from flowpose.io.flow_file import open_flows, write_flows
-from flowpose.io.pose_file import read_first_estimate, write_first_estimate
 from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
 from flowpose.stages.finetune_raft import finetune_raft
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 from flowpose.stages.paper_refine_pose import paper_refine_pose
+from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.storage.pose_file import read_first_estimate, write_first_estimate
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import Keypoints
 from planning.code_digest import VERSION

@@ -7,17 +7,17 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
+from flowpose.exports.pose_formats import write_npz
 from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
-from flowpose.io.exports.pose_formats import write_npz
-from flowpose.io.pose_file import read_pose, write_pose
-from flowpose.io.provenance import Provenance
 from flowpose.motion.coverage import find_coverage
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.summary import describe_motion
 from flowpose.pose.comparison import compare_poses
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
+from flowpose.storage.pose_file import read_pose, write_pose
+from flowpose.storage.provenance import Provenance
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import BackgroundFlow, JointFlow
 from flowpose.types.pose import Keypoints, Pose, RefinedPose

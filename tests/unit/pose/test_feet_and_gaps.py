@@ -9,17 +9,17 @@ from refining import refine_pose
 from video_files import decode
 from walker import JointFlow
 
-from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.skeletons import MIRRORED, WITH_FEET
-from flowpose.io.exports.pose_formats import (
+from flowpose.exports.pose_formats import (
     write_csv,
     write_trc,
 )
-from flowpose.io.video.source import VideoSource
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import MIRRORED, WITH_FEET
 from flowpose.motion.exports.bvh import write_bvh
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.overlay import write_overlay
 from flowpose.motion.summary import describe_motion
+from flowpose.video.source import VideoSource
 
 INDEX = WITH_FEET.index
 

@@ -8,13 +8,13 @@ import pytest
 from video_files import write_video
 
 from flowpose.geometry.skeletons import HIPS, METRO_14, convert_joints
-from flowpose.io.people_file import read_people, write_people
 from flowpose.pose.estimation.identity import Tracklet, identify_people, measure_slip
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.sources import Sources
 from flowpose.settings import DETECTOR, Settings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
+from flowpose.storage.people_file import read_people, write_people
 from flowpose.types.people import Tracks
 
 GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)

@@ -9,15 +9,15 @@ from video_files import all_frames
 from flowpose.errors import InputError
 from flowpose.geometry.frames import FramesHeader, TrackingCrop
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
-from flowpose.io.people_file import read_people, write_people
-from flowpose.io.readers.people import read_tracks
-from flowpose.io.video.frame_selection import select_indices
 from flowpose.pose.estimation.overview import write_people_table
 from flowpose.pose.sources import match_person, select_detections, select_joints
+from flowpose.readers.people import read_tracks
 from flowpose.settings import VideoSettings
+from flowpose.storage.people_file import read_people, write_people
 from flowpose.types.estimates import Detections, joints_from_detections
 from flowpose.types.flow import BackgroundFlow
 from flowpose.types.people import People
+from flowpose.video.frame_selection import select_indices
 from planning.dataset import Dataset
 
 F, SIZE = 6, (640, 480)

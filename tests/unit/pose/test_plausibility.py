@@ -11,12 +11,12 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, MIRRORED
-from flowpose.io.readers.poses import read_mediapipe_detections, read_mediapipe_joints
-from flowpose.io.video.frame_selection import select_indices
 from flowpose.pose.assembly import assemble_pose
 from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.readers.poses import read_mediapipe_detections, read_mediapipe_joints
 from flowpose.settings import FrameSettings
 from flowpose.types.estimates import Joints
+from flowpose.video.frame_selection import select_indices
 
 DEMO = Path(__file__).parents[3] / "resources" / "demo" / "mediapipe.npz"
 SIZE, PX_PER_M = (640, 480), 150

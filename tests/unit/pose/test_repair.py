@@ -8,10 +8,10 @@ import pytest
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14, swap_permutations
 from flowpose.geometry.vectors import person_height
-from flowpose.io import hdf5
-from flowpose.io.pose_file import read_repairs, write_pose
 from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
+from flowpose.storage import hdf5
+from flowpose.storage.pose_file import read_repairs, write_pose
 from flowpose.types.pose import Keypoints, Pose, RefinedPose
 
 T, SIDE = 24, 96

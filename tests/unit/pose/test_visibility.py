@@ -10,13 +10,13 @@ from puppet import detected, filmed, puppet, squats
 from true_steps import read_recordings
 from walker import JointFlow, walker
 
+from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.skeletons import ANKLES, COCO_17, HIPS, WITH_FEET
-from flowpose.io.exports.pose_formats import write_coco, write_openpose
-from flowpose.io.pose_comparison import read_refined_pose
-from flowpose.io.pose_file import write_pose
-from flowpose.io.readers.keypoints import BODY_25
 from flowpose.motion.measures import measure_motion
+from flowpose.pose.comparison_files import read_refined_pose
 from flowpose.pose.visibility import find_visible_joints
+from flowpose.readers.keypoints import BODY_25
+from flowpose.storage.pose_file import write_pose
 from flowpose.types.pose import Keypoints, RefinedPose
 
 RIGHT_FOOT = {"r_ankle", "r_heel", "r_toe"}

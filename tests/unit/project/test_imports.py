@@ -28,9 +28,9 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     modules = [
         *(
             "jobs",
-            "flowpose.io.frames_file",
+            "flowpose.storage.frames_file",
             "flowpose.pose.assembly",
-            "flowpose.io.truth_file",
+            "flowpose.storage.truth_file",
         ),
         *(f"flowpose.io.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),

@@ -8,12 +8,12 @@ from matplotlib.figure import Figure
 from video_files import all_frames
 
 from flowpose.errors import InputError
-from flowpose.io import hdf5
-from flowpose.io.frames_file import add_header
-from flowpose.io.images_file import ImageReader
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues, add_metric
 from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
+from flowpose.storage import hdf5
+from flowpose.storage.frames_file import add_header
+from flowpose.storage.images_file import ImageReader
 from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.panels import _save_figure

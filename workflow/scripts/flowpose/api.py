@@ -23,13 +23,9 @@ from tqdm import tqdm
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import File, Frames, Progress, Times
 from flowpose.errors import check
+from flowpose.exports.by_suffix import export_pose
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.opening import Module, open_estimator, open_network, uses_gpu
-from flowpose.io.download import fetch
-from flowpose.io.exports.by_suffix import export_pose
-from flowpose.io.manifest import extract_member, write_manifest
-from flowpose.io.video.file_names import name_views
-from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.motion import measures
 from flowpose.motion.doubts import Doubt
 from flowpose.motion.tables import compute_totals
@@ -56,12 +52,16 @@ from flowpose.stages.extract_frames import extract_frames
 from flowpose.stages.find_people import find_people
 from flowpose.stages.import_flow import import_flow
 from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
+from flowpose.storage.download import fetch
+from flowpose.storage.manifest import extract_member, write_manifest
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import FlowResult
 from flowpose.types.int8_raft import Int8Raft
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose, RefinedPose
 from flowpose.types.views import FittedView
+from flowpose.video.file_names import name_views
+from flowpose.video.frame_extraction import FrameExtraction
 from flowpose.views.calibration_file import read_calibration
 from flowpose.views.fuse_views import View, fuse_views
 

@@ -34,8 +34,8 @@ _IGNORED_FILES = (
     "flowpose/__init__.py",
     "flowpose/formats.py",
     "flowpose/settings.py",
-    "flowpose/io/provenance.py",
-    "flowpose/io/atomic.py",
+    "flowpose/storage/provenance.py",
+    "flowpose/storage/atomic.py",
     # Only the scripts of OWN_MATHEMATICS run these.
     "flowpose/flow/forward_pass.py",
     "flowpose/flow/raft/training.py",

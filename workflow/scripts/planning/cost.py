@@ -21,8 +21,8 @@ from typing import Any
 from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out, select_pairs
 from flowpose.flow.schedule import choose_schedule
-from flowpose.io.video.file_names import is_image_file
 from flowpose.settings import FinetuningMode, FlowSettings, Settings
+from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
 from planning.internals import Capacity
 from planning.memory import TYPICAL_UPDATES
@@ -317,7 +317,7 @@ def measure_frames(video: str, settings: Settings) -> Extent | None:
         import numpy as np
 
         from flowpose.geometry.frames import CropTransform
-        from flowpose.io.video.frame_selection import select_indices
+        from flowpose.video.frame_selection import select_indices
 
         n_frames, fps, size = _read_header(video)
         frames, crop = settings.frames, None if settings.crop == "person" else settings.crop

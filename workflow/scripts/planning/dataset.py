@@ -13,9 +13,9 @@ from snakemake.io import ancient, local
 
 from flowpose.errors import InputError, check
 from flowpose.formats import Source, find_formats
-from flowpose.io.manifest import FOLDER_MANIFEST
 from flowpose.pipeline import name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, EstimateSettings, FlowSettings, Settings
+from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.ablation import PAPER, expand_variants
 from planning.given_files import digest_files, suggest_path, was_read
 from planning.human36m import (

@@ -8,8 +8,8 @@ from functools import cache
 from pathlib import Path
 
 from flowpose.errors import check
-from flowpose.io.atomic import sha256
-from flowpose.io.provenance import read_records
+from flowpose.storage.atomic import sha256
+from flowpose.storage.provenance import read_records
 
 VIDEO_SUFFIXES = (
     ".3gp",

@@ -72,9 +72,9 @@ def _write_from_sequences(
 ) -> bool:
     """Write the tables of a job without its unfinished sequences. Return whether there are any."""
     # These take half a second to load, and every job reads the Snakefile.
-    from flowpose.io.tables import mark_incomplete
     from flowpose.metrics.dataset_tables import TableContents, make_ablation_tables, make_tables
     from flowpose.motion.report import write_motion_overview
+    from flowpose.storage.tables import mark_incomplete
 
     def get_name(path: str) -> str:
         folder = Path(path).parent

@@ -12,7 +12,7 @@ from flowpose.arrays import File, Flow, Folder, Mask
 from flowpose.errors import check
 from flowpose.formats import reader
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.video.file_names import natural_sort_key
+from flowpose.video.file_names import natural_sort_key
 
 # The header of Middlebury's .flo format: magic bytes, width and height.
 _FLO_HEADER = struct.Struct("<4sii")

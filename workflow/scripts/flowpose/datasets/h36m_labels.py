@@ -25,7 +25,7 @@ from flowpose.errors import check
 from flowpose.formats import reader
 from flowpose.geometry.skeletons import Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.npz import as_float_array, read_pickled
+from flowpose.readers.npz import as_float_array, read_pickled
 from flowpose.types.ground_truth import Labels
 
 # Names as in Human3.6M's files. A star marks a joint that coincides with an earlier one.

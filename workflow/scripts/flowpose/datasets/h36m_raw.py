@@ -30,8 +30,8 @@ from flowpose.datasets.h36m_names import (
 )
 from flowpose.errors import InputError, check, wrap_parse_errors
 from flowpose.geometry.skeletons import Skeleton
-from flowpose.io.atomic import atomic_write
-from flowpose.io.hdf5 import open_unlocked
+from flowpose.storage.atomic import atomic_write
+from flowpose.storage.hdf5 import open_unlocked
 
 # VideoPose3D requires exactly this number of actions per subject. Here, fewer are allowed.
 ACTIONS_PER_SUBJECT = 30

@@ -13,7 +13,7 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
-from flowpose.io.npz import get_numbers, get_strings, make_camera_reader, read_npz
+from flowpose.readers.npz import get_numbers, get_strings, make_camera_reader, read_npz
 from flowpose.types.ground_truth import Labels
 
 _M_PER_MM = 1e-3

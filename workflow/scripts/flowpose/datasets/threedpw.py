@@ -17,9 +17,9 @@ from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
 from flowpose.geometry.skeletons import METRO_14, MIRRORED, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points, norm
-from flowpose.io.npz import as_float_array, read_pickle
-from flowpose.io.people_file import read_people
-from flowpose.io.readers.keypoints import OPENPOSE_18
+from flowpose.readers.keypoints import OPENPOSE_18
+from flowpose.readers.npz import as_float_array, read_pickle
+from flowpose.storage.people_file import read_people
 from flowpose.types.estimates import check_row_count
 from flowpose.types.ground_truth import Labels
 from flowpose.types.people import People, Tracks

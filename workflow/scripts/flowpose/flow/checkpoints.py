@@ -18,7 +18,7 @@ from torch import Tensor, nn
 from flowpose.arrays import File, Progress
 from flowpose.errors import FlowposeError, check
 from flowpose.flow.weight_files import load_tensors
-from flowpose.io.atomic import atomic_write
+from flowpose.storage.atomic import atomic_write
 
 
 class DivergenceError(FlowposeError):

@@ -8,7 +8,7 @@ from typing import Self
 import numpy as np
 
 from flowpose.arrays import File
-from flowpose.io.atomic import wrap_disk_full
+from flowpose.storage.atomic import wrap_disk_full
 
 
 class DiskCache:

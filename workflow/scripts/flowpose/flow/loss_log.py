@@ -11,7 +11,7 @@ from torch import Tensor, nn
 from flowpose.errors import check
 from flowpose.flow.checkpoints import DivergenceError, TrainingOptions
 from flowpose.flow.weight_files import is_finite
-from flowpose.io.atomic import wrap_disk_full
+from flowpose.storage.atomic import wrap_disk_full
 
 # Reading a loss waits for a GPU. So its losses are read this many at a time, and after each epoch.
 _GPU_INTERVAL_STEPS = 100

@@ -24,8 +24,8 @@ from flowpose._utils.devices import (
 from flowpose.arrays import File, Frames
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.forward_pass import ForwardPass
-from flowpose.io.atomic import atomic_write
 from flowpose.settings import FinetuningMode, FlowSettings
+from flowpose.storage.atomic import atomic_write
 
 
 @dataclass

@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.io.atomic import wrap_read_errors
+from flowpose.storage.atomic import wrap_read_errors
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")

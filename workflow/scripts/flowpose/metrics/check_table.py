@@ -9,12 +9,12 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.io.atomic import write_text
-from flowpose.io.tables import format_markdown_table, mark_incomplete, read_missing, write_csv
 from flowpose.metrics.metric import pooled_mean
 from flowpose.metrics.pose import PoseScores
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.metrics.sequence_table import POOLED, PUBLISHED
+from flowpose.storage.atomic import write_text
+from flowpose.storage.tables import format_markdown_table, mark_incomplete, read_missing, write_csv
 
 # From the log that METRO's authors have published (EXP.md in microsoft/MeshTransformer).
 METRO_PUBLISHED = {"mpjpe_mm": 54.04, "pa_mpjpe_mm": 36.75}

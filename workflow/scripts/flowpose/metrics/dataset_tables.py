@@ -9,8 +9,6 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
-from flowpose.io.atomic import write_text
-from flowpose.io.tables import mark_incomplete, read_missing
 from flowpose.metrics.sequence import group_metric_files
 from flowpose.metrics.sequence_table import build_table, join_methods, join_tables, write_table
 from flowpose.metrics.summary_tables import (
@@ -21,6 +19,8 @@ from flowpose.metrics.summary_tables import (
     write_ablation_table,
     write_action_table,
 )
+from flowpose.storage.atomic import write_text
+from flowpose.storage.tables import mark_incomplete, read_missing
 
 
 @dataclass(frozen=True)

@@ -16,9 +16,9 @@ from flowpose.geometry.sampling import sample_flow_at_joints
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import is_finite, mask_points, norm, person_height
 from flowpose.geometry.warping import photometric_error
-from flowpose.io import hdf5
-from flowpose.io.provenance import Provenance
 from flowpose.metrics.metric import MetricList, MetricValues, add_metric
+from flowpose.storage import hdf5
+from flowpose.storage.provenance import Provenance
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.ground_truth import GroundTruth, GroundTruthFlow
 from flowpose.types.pose import Pose

@@ -9,7 +9,7 @@ import numpy as np
 from jaxtyping import Bool, Float
 
 from flowpose.arrays import Values
-from flowpose.io import hdf5
+from flowpose.storage import hdf5
 
 
 @dataclass(frozen=True)

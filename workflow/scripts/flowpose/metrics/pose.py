@@ -20,9 +20,9 @@ from flowpose.geometry.vectors import (
     root_relative,
     subtract_mean,
 )
-from flowpose.io import hdf5
-from flowpose.io.provenance import Provenance
 from flowpose.metrics.metric import MetricList, MetricValues, add_metric
+from flowpose.storage import hdf5
+from flowpose.storage.provenance import Provenance
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
 

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from itertools import islice
 
 from flowpose.arrays import File, FrameMask
-from flowpose.io import hdf5
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import Metric, MetricValues, read_metrics
 from flowpose.metrics.pose import POSE_METRICS, REPAIR_FLAGS
+from flowpose.storage import hdf5
 
 # In the order of the table's columns.
 METRICS = (*POSE_METRICS, *FLOW_METRICS)

@@ -8,8 +8,6 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.io.atomic import wrap_read_errors, write_text
-from flowpose.io.tables import format_markdown_table, write_csv
 from flowpose.metrics.metric import pooled_mean
 from flowpose.metrics.pose import REPAIR_FLAGS
 from flowpose.metrics.sequence import (
@@ -19,6 +17,8 @@ from flowpose.metrics.sequence import (
     read_sequence_metrics,
     select_table_metrics,
 )
+from flowpose.storage.atomic import wrap_read_errors, write_text
+from flowpose.storage.tables import format_markdown_table, write_csv
 
 # The columns that count frames, and what they count. Counts of repairs are left out if all are 0.
 _REPAIR_COUNTS = {f"n_{flag}": description for flag, description in REPAIR_FLAGS.items()}

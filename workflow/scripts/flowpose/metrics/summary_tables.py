@@ -15,8 +15,6 @@ from tabulate import LATEX_ESCAPE_RULES
 from flowpose import __version__
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.io.atomic import write_text
-from flowpose.io.tables import format_markdown_table, write_csv
 from flowpose.metrics.metric import Metric, pooled_mean
 from flowpose.metrics.sequence import (
     METRICS,
@@ -25,6 +23,8 @@ from flowpose.metrics.sequence import (
     read_sequence_metrics,
     select_table_metrics,
 )
+from flowpose.storage.atomic import write_text
+from flowpose.storage.tables import format_markdown_table, write_csv
 
 # The main metrics in the table of variants, if there is ground truth.
 _WITH_TRUTH = (

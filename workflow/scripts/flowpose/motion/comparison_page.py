@@ -10,11 +10,11 @@ from jaxtyping import Float
 from flowpose.arrays import File, Points2D
 from flowpose.geometry.skeletons import LENGTH_BONES, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import mask_points, norm
-from flowpose.io.images_file import ImageReader
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.pose import derivative_magnitude
 from flowpose.metrics.sequence import METRICS_BY_NAME, SequenceMetrics
 from flowpose.motion.page_frame import to_json_list, write_page
+from flowpose.storage.images_file import ImageReader
 from flowpose.viz.palette import COLOURS, LINE_WIDTHS, ORANGE, format_joint, format_series
 from flowpose.viz.scene import Scene
 

@@ -15,9 +15,9 @@ from flowpose.geometry.frames import CropTransform
 from flowpose.geometry.sampling import compensate_crop_motion
 from flowpose.geometry.skeletons import FLOW_BONES, LIMBS
 from flowpose.geometry.vectors import norm
-from flowpose.io.flow_file import open_flows
-from flowpose.io.video.encoding import compute_slowdown, create_video
-from flowpose.io.video.source import VideoSource
+from flowpose.storage.flow_file import open_flows
+from flowpose.video.encoding import compute_slowdown, create_video
+from flowpose.video.source import VideoSource
 from flowpose.viz import palette
 from flowpose.viz.palette import BLACK, COLOURS, LINE_WIDTHS, ORANGE, WHITE, draw_lines
 from flowpose.viz.scene import Scene

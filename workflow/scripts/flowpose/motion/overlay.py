@@ -13,11 +13,11 @@ from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage, Size, T
 from flowpose.geometry.frames import CropTransform, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
-from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.encoding import compute_slowdown, create_video
-from flowpose.io.video.source import VideoSource
 from flowpose.pose.comparison import PoseComparison
 from flowpose.types.views import FittedView
+from flowpose.video.decoding import probe_video
+from flowpose.video.encoding import compute_slowdown, create_video
+from flowpose.video.source import VideoSource
 from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines, to_rgb
 
 # The longer side of the video: about as large as the page shows it. More takes longer to encode.

@@ -10,7 +10,7 @@ import numpy as np
 
 from flowpose import __version__
 from flowpose.arrays import File
-from flowpose.io.atomic import write_text
+from flowpose.storage.atomic import write_text
 
 
 def write_page(path: File, body: Path, title: str, data: Any, **fragments: str) -> None:

@@ -5,8 +5,6 @@ from collections.abc import Mapping
 import pandas as pd
 
 from flowpose.arrays import File
-from flowpose.io.atomic import wrap_read_errors, write_text
-from flowpose.io.tables import format_markdown_table
 from flowpose.motion.doubts import COUNTS
 from flowpose.motion.measures import Motion
 from flowpose.motion.summary import describe_doubts, describe_motion
@@ -16,6 +14,8 @@ from flowpose.motion.tables import (
     format_table,
     split_column,
 )
+from flowpose.storage.atomic import wrap_read_errors, write_text
+from flowpose.storage.tables import format_markdown_table
 
 _COLUMNS = ["section", "item", "quantity", "unit", "value"]
 

@@ -4,10 +4,10 @@ from functools import partial
 
 from flowpose.arrays import Box, File
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.video.frame_selection import CropFinder, select_frames
 from flowpose.pose.sources import Sources, select_detections
 from flowpose.settings import VideoSettings
 from flowpose.types.people import Tracks
+from flowpose.video.frame_selection import CropFinder, select_frames
 
 
 def choose_frames(

@@ -14,7 +14,7 @@ from flowpose._utils.batches import in_batches
 from flowpose.arrays import Joints3D
 from flowpose.geometry.skeletons import HIPS, NECK, SHOULDERS
 from flowpose.geometry.vectors import body_axes, left_to_right, norm, root_relative
-from flowpose.io.npz import read_npz
+from flowpose.readers.npz import read_npz
 
 REGRESSOR_FILE = Path(__file__).with_suffix(".npz")
 # The regressor has the joints of the limbs, but not neck and head, the last two of METRO_14.

@@ -8,7 +8,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import File
 from flowpose.errors import check
-from flowpose.io.npz import read_npz
+from flowpose.readers.npz import read_npz
 
 
 def run_perceptron(

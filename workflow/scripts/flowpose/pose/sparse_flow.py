@@ -14,8 +14,8 @@ from flowpose.flow.background import BACKGROUND_SIDE_PX, BackgroundTracker
 from flowpose.flow.lucas_kanade import JointTracker, Pyramid, build_pyramid
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.vectors import is_finite
-from flowpose.io.video.source import VideoSource
 from flowpose.types.flow import JointFlow, SparseFlow
+from flowpose.video.source import VideoSource
 
 
 def track_sparse_flow(

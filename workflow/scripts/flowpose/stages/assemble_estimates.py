@@ -90,7 +90,7 @@ def _choose_tracked_frames(
     whole = tracks.people.header
     if video is not None:
         # The tracks of an earlier run may be of another video, or of another `fps`.
-        from flowpose.io.video.decoding import probe_video
+        from flowpose.video.decoding import probe_video
 
         whole = probe_video(video, fps=settings.fps)
     name = video or tracks.source

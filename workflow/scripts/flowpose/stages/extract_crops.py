@@ -5,8 +5,8 @@ from dataclasses import replace
 from flowpose.arrays import File, Progress
 from flowpose.flow.crops import follow_person
 from flowpose.geometry.frames import FramesHeader
-from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.types.pose import Pose
+from flowpose.video.frame_extraction import FrameExtraction
 
 
 def extract_crops(

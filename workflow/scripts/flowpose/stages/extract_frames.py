@@ -1,11 +1,11 @@
 """The stage that decodes the frames that are used."""
 
 from flowpose.arrays import File, Progress
-from flowpose.io.video.decoding import probe_video
-from flowpose.io.video.frame_extraction import FrameExtraction
 from flowpose.pose.frame_choice import choose_frames
 from flowpose.pose.sources import Sources
 from flowpose.settings import VideoSettings
+from flowpose.video.decoding import probe_video
+from flowpose.video.frame_extraction import FrameExtraction
 
 
 def extract_frames(

@@ -14,7 +14,7 @@ from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.skeletons import WORD_PATTERN
-from flowpose.io.atomic import write_text
+from flowpose.storage.atomic import write_text
 
 # The numbers of coefficients that OpenCV's two models of a lens take.
 _DISTORTION_LENGTHS = {False: (4, 5, 8, 12, 14), True: (4,)}

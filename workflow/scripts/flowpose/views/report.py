@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 from flowpose.arrays import File, Transform
-from flowpose.io.tables import write_csv
+from flowpose.storage.tables import write_csv
 from flowpose.types.views import FittedView
 from flowpose.views.calibration_file import write_calibration
 

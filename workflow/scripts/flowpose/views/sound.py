@@ -7,7 +7,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import File
-from flowpose.io.video.decoding import open_container
+from flowpose.video.decoding import open_container
 
 SAMPLE_RATE_HZ = 8000
 

@@ -8,12 +8,12 @@ from matplotlib.axes import Axes
 
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
 from flowpose.geometry.sampling import compensate_crop_motion
-from flowpose.io.flow_file import read_pairs
-from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.pose_file import read_pose
-from flowpose.io.truth_file import read_truth
 from flowpose.metrics.metric import Metric, MetricValues
 from flowpose.metrics.sequence import PANEL_METRICS, MetricFiles, read_sequence_metrics
+from flowpose.storage.flow_file import read_pairs
+from flowpose.storage.frames_file import open_frames, read_header
+from flowpose.storage.pose_file import read_pose
+from flowpose.storage.truth_file import read_truth
 from flowpose.viz import palette
 from flowpose.viz.panels import (
     create_figure,

@@ -14,7 +14,7 @@ from matplotlib.ticker import MaxNLocator
 from flowpose.arrays import File, Flow, Frame, Losses, Pixels
 from flowpose.geometry.skeletons import FLOW_BONES
 from flowpose.geometry.vectors import is_finite, norm
-from flowpose.io.atomic import atomic_write
+from flowpose.storage.atomic import atomic_write
 from flowpose.viz import palette
 from flowpose.viz.palette import COLOURS, SKY_BLUE
 

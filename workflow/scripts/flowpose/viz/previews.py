@@ -10,14 +10,14 @@ import numpy as np
 
 from flowpose.arrays import File, Flow, Frame, Progress
 from flowpose.geometry.sampling import compensate_crop_motion
-from flowpose.io import hdf5
-from flowpose.io.flow_file import open_flows
-from flowpose.io.frames_file import open_frames, read_header
-from flowpose.io.images_file import ImageWriter
-from flowpose.io.provenance import Provenance
-from flowpose.io.true_flow_file import open_true_flow
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import read_metrics
+from flowpose.storage import hdf5
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.frames_file import open_frames, read_header
+from flowpose.storage.images_file import ImageWriter
+from flowpose.storage.provenance import Provenance
+from flowpose.storage.true_flow_file import open_true_flow
 
 # Small frames get the first of these longer sides at which all of them fit into _MAX_BYTES.
 _SIDES_PX = (640, 480, 400, 320, 240, 200, 160)

@@ -9,9 +9,9 @@ from flowpose.arrays import File, FrameMask, Joints2D, Joints3D, Pixels
 from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14
 from flowpose.geometry.vectors import is_finite, root_relative
-from flowpose.io.frames_file import read_header
-from flowpose.io.pose_file import read_pose, read_repairs
-from flowpose.io.truth_file import read_truth
+from flowpose.storage.frames_file import read_header
+from flowpose.storage.pose_file import read_pose, read_repairs
+from flowpose.storage.truth_file import read_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Repairs
 

@@ -11,8 +11,8 @@ from scipy.spatial.transform import Rotation
 from flowpose.arrays import File, Points3D, Vectors
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
-from flowpose.io.atomic import write_text
 from flowpose.pose.comparison import PoseComparison
+from flowpose.storage.atomic import write_text
 
 # Intrinsic Euler angles. The gimbal lock of this order is far from common poses.
 _EULER_ORDER = "ZXY"

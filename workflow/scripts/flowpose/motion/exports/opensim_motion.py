@@ -16,8 +16,8 @@ from jaxtyping import Float
 from flowpose.arrays import File, Points3D, Times, Vectors
 from flowpose.geometry.skeletons import HIPS, LIMBS, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import body_axes, left_to_right, norm, normalize, root_relative
-from flowpose.io.atomic import atomic_write
 from flowpose.pose.comparison import PoseComparison
+from flowpose.storage.atomic import atomic_write
 
 # The middle of the hips, seen from the origin of the pelvis in Rajagopal's model.
 _MID_HIP_M = np.array([-0.056, -0.078, 0])

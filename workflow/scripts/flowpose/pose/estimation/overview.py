@@ -9,8 +9,8 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14, NECK, convert_joints
-from flowpose.io.atomic import atomic_write
 from flowpose.settings import VideoSettings
+from flowpose.storage.atomic import atomic_write
 from flowpose.types.people import People
 
 # The layout of people.png.

@@ -9,13 +9,13 @@ from flowpose.arrays import Box, File, Progress, RgbImage, VideoTimes
 from flowpose.errors import check
 from flowpose.flow.lucas_kanade import build_pyramid
 from flowpose.geometry.frames import CropTransform, FramesHeader, frame_rate
-from flowpose.io.video.decoding import open_video, probe_video
-from flowpose.io.video.frame_selection import check_crop, check_frame_count, select_indices
 from flowpose.pose.estimation.keyframes import KeyframeTracker, TrackedFrame, VideoFrame
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.recorder import Recorder
 from flowpose.settings import FrameSettings
 from flowpose.types.people import People
+from flowpose.video.decoding import open_video, probe_video
+from flowpose.video.frame_selection import check_crop, check_frame_count, select_indices
 
 # At a lower frame rate, the tracker would lose people who move fast.
 _MIN_TRACKING_RATE_HZ = 18

@@ -1,0 +1,202 @@
+"""COCO, OpenPose, and flows as .flo and KITTI's PNG."""
+
+import json
+from dataclasses import replace
+
+import cv2
+import numpy as np
+import pytest
+from test_pose_exports import INDEX, write_pose_files
+
+from flowpose.datasets.flow_files import read_true_flow
+from flowpose.exports.flow_formats import _FORMATS, _encode_kitti, export_flow
+from flowpose.exports.pose_formats import (
+    write_coco,
+    write_openpose,
+)
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.skeletons import METRO_14, convert_joints
+from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.readers.keypoints import BODY_25, read_openpose
+from flowpose.storage.atomic import sha256
+from flowpose.storage.flow_file import open_flows, write_flows
+from flowpose.types.estimates import align_to_video
+
+HEIGHT = 12
+WIDTH = 20
+
+
+@pytest.fixture
+def exported(tmp_path, walk, provenance):
+    return read_pose_comparison(*write_pose_files(tmp_path, walk, provenance, missing=(2,)))
+
+
+def test_openpose_is_what_our_reader_reads(tmp_path, exported):
+    write_openpose(tmp_path / "openpose", exported)
+    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    assert detections.skeleton == BODY_25 and detections.numbering == "video"
+    # Nobody where the pose was interpolated.
+    assert detections.frames.tolist() == [1, 6, 16, 21, 26]
+    joints = exported.after.joints_2d[exported.estimated]
+    reloaded = convert_joints(detections.points, BODY_25, METRO_14)
+    # BODY_25 has no head.
+    np.testing.assert_allclose(reloaded[:, :13], joints[:, :13], atol=6e-4)
+    hips = joints[:, [2, 3]].mean(1)
+    np.testing.assert_allclose(detections.points[:, BODY_25.index["mid_hip"]], hips, atol=6e-4)
+    detected = {
+        joint for joint, c in zip(BODY_25.joints, detections.confidence[0], strict=True) if c
+    }
+    assert detected == {*METRO_14.joints[:13], "mid_hip"}
+    assert set(np.unique(detections.confidence)) == {0, 1}
+
+
+def test_coco_has_one_annotation_per_frame(tmp_path, exported):
+    write_coco(tmp_path / "pose.coco.json", exported)
+    content = json.loads((tmp_path / "pose.coco.json").read_text())
+    assert [image["id"] for image in content["images"]] == INDEX.tolist()
+    assert {(image["width"], image["height"]) for image in content["images"]} == {(640, 480)}
+    assert [a["image_id"] for a in content["annotations"]] == [1, 6, 16, 21, 26]
+    (category,) = content["categories"]
+    # The published order.
+    assert category["keypoints"][:7] == [
+        *("nose", "left_eye", "right_eye", "left_ear", "right_ear"),
+        *("left_shoulder", "right_shoulder"),
+    ]
+    assert category["keypoints"][-2:] == ["left_ankle", "right_ankle"]
+    for annotation, t in zip(content["annotations"], (0, 1, 3, 4, 5), strict=True):
+        rows = np.reshape(annotation["keypoints"], (17, 3))
+        assert rows[:5].tolist() == [[0, 0, 0]] * 5 and set(rows[5:, 2]) == {2}
+        assert annotation["num_keypoints"] == 12
+        for name, row in zip(category["keypoints"][5:], rows[5:], strict=True):
+            side, _, joint = name.partition("_")
+            expected = exported.after.joints_2d[t, METRO_14.index[f"{side[0]}_{joint}"]]
+            np.testing.assert_allclose(row[:2], expected, atol=6e-4)
+        x, y, width, height = annotation["bbox"]
+        assert x == rows[5:, 0].min() and y == rows[5:, 1].min()
+        assert width == pytest.approx(np.ptp(rows[5:, 0]), abs=2e-3)
+        assert annotation["area"] == pytest.approx(width * height, rel=1e-3)
+
+
+def test_no_coco_annotation_has_the_number_0(tmp_path, exported):
+    """COCO's evaluation treats the id 0 as no annotation."""
+    header = replace(exported.header, index=INDEX - 1)
+    write_coco(tmp_path / "pose.coco.json", replace(exported, header=header))
+    content = json.loads((tmp_path / "pose.coco.json").read_text())
+    ids = {annotation["id"] for annotation in content["annotations"]}
+    assert content["images"][0]["id"] == 0 and len(ids) == 5 and min(ids) > 0
+
+
+def test_joints_outside_the_image_are_not_labelled(tmp_path, exported):
+    """In frame 1, only the right wrist is in the image, in its corner. In frame 6, no joint is."""
+    joints = exported.after.joints_2d
+    joints[:2] = [-1, 700]
+    joints[0, METRO_14.index["r_wrist"]] = [639.4, -0.4]
+    write_coco(tmp_path / "pose.coco.json", exported)
+    content = json.loads((tmp_path / "pose.coco.json").read_text())
+    assert [a["image_id"] for a in content["annotations"]] == [1, 16, 21, 26]
+    first = content["annotations"][0]
+    rows = np.reshape(first["keypoints"], (17, 3))
+    wrist = content["categories"][0]["keypoints"].index("right_wrist")
+    assert rows[wrist].tolist() == [639.4, -0.4, 2] and first["num_keypoints"] == 1
+    assert not np.delete(rows, wrist, 0).any()
+    assert (first["bbox"], first["area"]) == ([639.4, -0.4, 0, 0], 0)
+
+    write_openpose(tmp_path / "openpose", exported)
+    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    assert detections.frames.tolist() == [1, 16, 21, 26]
+    wrist = BODY_25.index["r_wrist"]
+    assert (
+        detections.confidence[0, wrist] == 1
+        and not np.delete(detections.confidence[0], wrist).any()
+    )
+    (person,) = json.loads((tmp_path / "openpose/pose_000000000001_keypoints.json").read_text())[
+        "people"
+    ]
+    rows = np.reshape(person["pose_keypoints_2d"], (25, 3))
+    assert not np.delete(rows, wrist, 0).any()
+
+
+HEADER = FramesHeader(
+    np.array([3, 9, 15]),
+    np.array([0.1, 0.3, 0.5]),
+    VideoInfo((WIDTH, HEIGHT), 30.0, 20),
+    CropTransform((0, 0, WIDTH, HEIGHT)),
+)
+
+
+@pytest.fixture
+def flows(tmp_path, provenance, rng):
+    """A flow file of two fields in 64ths of px, and the fields."""
+    fields = np.rint(rng.uniform(-30, 30, (2, HEIGHT, WIDTH, 2)) * 64).astype(np.float32) / 64
+    path = tmp_path / "flow_2.h5"
+    write_flows(path, fields, provenance)
+    with open_flows(path) as reader:
+        yield reader, fields
+
+
+def read_kitti(path):
+    """Decode like KITTI's own tools: (value - 2^15) / 64."""
+    _, y, x = np.moveaxis(cv2.imread(str(path), cv2.IMREAD_UNCHANGED).astype(np.float64), -1, 0)
+    return (np.stack([x, y], -1) - 2**15) / 64
+
+
+READERS = {"flo": lambda path: cv2.readOpticalFlow(str(path)), "kitti": read_kitti}
+
+
+@pytest.mark.parametrize("file_format", READERS)
+def test_flow_is_what_opencv_and_our_reader_read(tmp_path, flows, file_format):
+    reader, fields = flows
+    folder = tmp_path / "flow"
+    folder.mkdir()
+    (folder / "of_another_run.flo").touch()
+    export_flow(folder, list(reader), HEADER, file_format)
+    names = [f"000003_000009{_FORMATS[file_format][0]}", f"000009_000015{_FORMATS[file_format][0]}"]
+    assert sorted(path.name for path in tmp_path.glob("*flow*/*")) == [*names, "pixels.csv"]
+    for name, field in zip(names, fields, strict=True):
+        np.testing.assert_array_equal(READERS[file_format](folder / name), field)
+    reloaded = [flow for flow, *_ in read_true_flow(folder).iter_pairs(HEADER)]
+    np.testing.assert_array_equal(reloaded, fields)
+
+
+def test_the_hash_of_a_folder_depends_on_names_and_contents(tmp_path):
+    """Snakemake's timestamp does not count."""
+    (tmp_path / "0.flo").write_bytes(b"one")
+    (tmp_path / "1.flo").write_bytes(b"two")
+    digests = [sha256(tmp_path)]
+    (tmp_path / ".snakemake_timestamp").touch()
+    assert sha256(tmp_path) == digests[0]
+    (tmp_path / "1.flo").write_bytes(b"2")
+    digests.append(sha256(tmp_path))
+    (tmp_path / "1.flo").rename(tmp_path / "2.flo")
+    digests.append(sha256(tmp_path))
+    (tmp_path / "2.flo").unlink()
+    digests.append(sha256(tmp_path))
+    assert len(set(digests)) == 4
+
+
+def test_kitti_marks_overflowing_flow_as_invalid(tmp_path):
+    flow = np.zeros((HEIGHT, WIDTH, 2), np.float32)
+    flow[0, 0, 1], flow[0, 1, 0], flow[0, 2] = 512, -513, (-512, 511.98)
+    (tmp_path / "flow.png").write_bytes(_encode_kitti(flow))
+    stored = cv2.imread(str(tmp_path / "flow.png"), cv2.IMREAD_UNCHANGED)
+    assert stored.dtype == np.uint16 and np.argwhere(stored[..., 0] == 0).tolist() == [
+        [0, 0],
+        [0, 1],
+    ]
+    np.testing.assert_allclose(
+        read_kitti(tmp_path / "flow.png")[0, 2], [-512, 511.98], atol=1 / 128
+    )
+
+
+def test_a_failed_export_leaves_the_old_folder(tmp_path, flows, monkeypatch):
+    reader, _ = flows
+    (tmp_path / "flow").mkdir()
+    (tmp_path / "flow" / "old.flo").touch()
+
+    def encode(_):
+        raise OSError("no")
+
+    monkeypatch.setitem(_FORMATS, "flo", (".flo", encode))
+    with pytest.raises(OSError, match="no"):
+        export_flow(tmp_path / "flow", list(reader), HEADER, "flo")
+    assert [path.name for path in tmp_path.glob("*flow*/*")] == ["old.flo"]

@@ -1,0 +1,154 @@
+"""Poses in the formats of other tools, read back by independent readers."""
+
+import re
+import subprocess
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from flowpose.exports.pose_formats import (
+    write_csv,
+    write_npz,
+)
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.joint_angles import joint_angles
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.pose.comparison_files import read_pose_comparison, read_refined_pose
+from flowpose.readers.npz import read_npz
+from flowpose.storage.pose_file import write_pose
+from flowpose.types.pose import Pose, RefinedPose
+
+PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
+INDEX = np.array([1, 6, 11, 16, 21, 26])
+# Half the size, in the part of the video from (40, 20) on.
+VIEW = CropTransform.from_video_size((640, 480), (40, 20, 400, 400), 200)
+VIDEO = VideoInfo((640, 480), 50.0, 30, focal_length="600 px")
+HEADER = FramesHeader(INDEX, INDEX / 50, VIDEO, VIEW)
+# In camera coordinates, m.
+ROOT_TRANSLATION = np.array([0.1, -0.2, 4])
+# Exports have single precision.
+EXACT_M, EXACT_PX, EXACT_DEG = 1e-6, 1e-4, 1e-3
+# Half of the last decimal in a CSV file, and that.
+CSV_M, CSV_PX, CSV_DEG = 5e-5 + EXACT_M, 5e-3 + EXACT_PX, 5e-3 + EXACT_DEG
+
+
+def project(joints):
+    """Project root-relative joints to px of the video, whose centre is (319.5, 239.5)."""
+    joints_camera = joints + ROOT_TRANSLATION
+    return 600 * joints_camera[..., :2] / joints_camera[..., 2:] + [319.5, 239.5]
+
+
+def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=None):
+    """Write the joints to pose_2.h5, and the same joints shifted by 1 cm to pose_0.h5."""
+    root_trajectory = np.tile(ROOT_TRANSLATION, (len(joints), 1))
+    before, after = (
+        Pose(points, root_trajectory, (project(points) - [40, 20] + 0.5) / 2 - 0.5, missing_frames)
+        for points, missing_frames in ((joints + 0.01, missing), (joints, ()))
+    )
+    after = replace(after, camera_to_world=camera_to_world)
+    write_pose(folder / "pose_0.h5", RefinedPose(before), provenance, HEADER)
+    write_pose(folder / "pose_2.h5", RefinedPose(after), provenance)
+    return folder / "pose_0.h5", folder / "pose_2.h5"
+
+
+@pytest.fixture
+def exported(tmp_path, walk, provenance):
+    return read_pose_comparison(*write_pose_files(tmp_path, walk, provenance))
+
+
+def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk):
+    for video_pose, joints in ((exported.before, walk + 0.01), (exported.after, walk)):
+        np.testing.assert_allclose(video_pose.joints_3d, joints + ROOT_TRANSLATION, atol=EXACT_M)
+        np.testing.assert_allclose(video_pose.joints_2d, project(joints), atol=EXACT_PX)
+    assert exported.estimated.tolist() == [True, True, False, True, True, True]
+    assert exported.header.index.tolist() == INDEX.tolist()
+
+
+def test_the_refined_pose_alone_is_that_of_the_comparison(tmp_path, exported):
+    alone = read_refined_pose(tmp_path / "pose_2.h5", tmp_path / "pose_0.h5")
+    assert alone.before is alone.after and alone.after.joints_2d.dtype == np.float32
+    np.testing.assert_array_equal(alone.after.joints_3d, exported.after.joints_3d)
+    np.testing.assert_array_equal(alone.visible, exported.visible)
+
+
+def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):
+    whole = exported.angles(exported.after)
+    monkeypatch.setattr("flowpose.pose.comparison._BLOCK_FRAMES", 4)
+    np.testing.assert_equal(exported.angles(exported.after), whole)
+
+
+def test_a_view_gives_back_the_video_px():
+    points = np.array([[0.0, 0.0], [639.0, 479.0], [123.4, 56.7]])
+    np.testing.assert_allclose(VIEW.to_video(VIEW.to_frame(points)), points)
+    # The middle of the first pixel of the view, of 2 x 2 of the video.
+    np.testing.assert_allclose(VIEW.to_video(np.zeros((1, 2))), [[40.5, 20.5]])
+
+
+def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
+    write_npz(tmp_path / "pose.npz", exported)
+    arrays = read_npz(tmp_path / "pose.npz")
+    assert tuple(arrays["joints"]) == METRO_14.joints and arrays["fps"] == pytest.approx(10)
+    np.testing.assert_array_equal(arrays["frame"], INDEX)
+    np.testing.assert_array_equal(arrays["time_s"], INDEX / 50)
+    np.testing.assert_allclose(arrays["joints_3d_after"], walk + ROOT_TRANSLATION, atol=EXACT_M)
+    np.testing.assert_allclose(
+        arrays["joints_3d_before"], walk + 0.01 + ROOT_TRANSLATION, atol=EXACT_M
+    )
+    for name, angles in joint_angles(walk, arrays["camera_to_world"][1, :3]).items():
+        # Nobody was detected in this frame.
+        angles[2] = np.nan
+        np.testing.assert_allclose(arrays[f"{name}_deg_after"], angles, atol=EXACT_DEG)
+        np.testing.assert_allclose(arrays[f"{name}_deg_before"], angles, atol=EXACT_DEG)
+    homogeneous = np.dstack([arrays["joints_3d_after"], np.ones(walk.shape[:2])])
+    world = homogeneous @ arrays["camera_to_world"][:3].T
+    np.testing.assert_allclose(arrays["joints_world"], world, atol=EXACT_M)
+    principal_point = arrays["principal_point_px"]
+    np.testing.assert_array_equal(principal_point, (arrays["video_size_px"] - 1) / 2)
+    for stage in ("before", "after"):
+        joints = arrays[f"joints_3d_{stage}"]
+        pixels = arrays["focal_length_px"] * joints[..., :2] / joints[..., 2:] + principal_point
+        np.testing.assert_allclose(arrays[f"joints_2d_{stage}"], pixels, atol=EXACT_PX)
+
+
+def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
+    joints = walk.copy()
+    for name, position in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():
+        joints[:, METRO_14.index[f"l_{name}"]] = walk[:, METRO_14.index["l_hip"]] + position
+    path = tmp_path / "results" / "video" / "my" / "pose.npz"
+    path.parent.mkdir(parents=True)
+    write_npz(
+        path, read_pose_comparison(*write_pose_files(tmp_path, joints, provenance, missing=()))
+    )
+    (code,) = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    run = subprocess.run(
+        [sys.executable, "-c", code], cwd=tmp_path, check=True, capture_output=True, text=True
+    )
+    assert run.stdout.splitlines() == [f"{time:.2f} s: 90 degrees" for time in INDEX / 50]
+
+
+def test_csv_has_one_row_per_frame_and_joint(tmp_path, exported, walk):
+    write_csv(tmp_path / "pose.csv", exported)
+    table = pd.read_csv(tmp_path / "pose.csv")
+    assert len(table) == 6 * 14
+    assert table["joint"].tolist() == [*METRO_14.joints] * 6
+    row = table[(table["frame"] == 11) & (table["joint"] == "l_wrist")].iloc[0]
+    wrist = METRO_14.index["l_wrist"]
+    assert row["time_s"] == 0.22 and row["estimated"] == 0
+    after = row[["x_after_m", "y_after_m", "z_after_m"]].to_numpy(float)
+    np.testing.assert_allclose(after, walk[2, wrist] + ROOT_TRANSLATION, atol=CSV_M)
+    world = row[["x_world_m", "y_world_m", "z_world_m"]].to_numpy(float)
+    np.testing.assert_allclose(world, exported.joints_world[2, wrist], atol=CSV_M)
+    table = table.set_index(["frame", "joint"])
+    flexion = joint_angles(walk)["flexion"][3, METRO_14.index["l_elbow"]]
+    assert table.loc[(16, "l_elbow"), "flexion_after_deg"] == pytest.approx(flexion, abs=CSV_DEG)
+    assert np.isnan(table.loc[(16, "l_wrist"), "flexion_after_deg"])
+    assert np.isnan(table.loc[(11, "l_elbow"), "flexion_after_deg"])
+    before = row[["x_before_m", "y_before_m", "z_before_m"]].to_numpy(float)
+    np.testing.assert_allclose(before, walk[2, wrist] + 0.01 + ROOT_TRANSLATION, atol=CSV_M)
+    for stage, video_pose in (("before", exported.before), ("after", exported.after)):
+        pixels = row[[f"x_{stage}_px", f"y_{stage}_px"]].to_numpy(float)
+        np.testing.assert_allclose(pixels, video_pose.joints_2d[2, wrist], atol=CSV_PX)

@@ -1,0 +1,251 @@
+"""Writers of poses as NPZ, CSV, TRC, C3D, and the JSON of OpenPose and COCO (docs/exports.md)."""
+
+import json
+import warnings
+from pathlib import Path
+from typing import Any
+
+import c3d
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import File
+from flowpose.errors import check
+from flowpose.geometry.camera import get_focal_length, get_principal_point
+from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
+from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.pose.comparison import PoseComparison
+from flowpose.readers.keypoints import BODY_25
+from flowpose.storage.atomic import atomic_write, write_text
+
+# C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
+_MAX_C3D_FRAMES = 2**16 - 2
+# C3D marks an invalid point by this residual.
+_C3D_INVALID = -1
+# COCO's visibility flag for "labelled and visible". 0 is "not labelled".
+_COCO_VISIBLE = 2
+_COCO_PERSON_ID = 1
+# JSON files are rounded to 0.001 px, which keeps them small.
+_JSON_DECIMALS = 3
+# The decimals in pose.csv for each unit: 0.1 mm, or about as fine. That is far below the errors.
+_CSV_DECIMALS = {"m": 4, "px": 2, "deg": 2}
+
+
+def write_npz(path: File, pose: PoseComparison) -> None:
+    """Write joints, joint angles and the camera as plain arrays, which docs/exports.md lists.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Both are written.
+    """
+    header = pose.header
+    arrays: dict[str, Any] = {
+        "joints": pose.skeleton.joints,
+        "frame": header.index,
+        "time_s": header.time,
+        "fps": header.fps,
+        "video_size_px": header.video.size,
+        "focal_length_px": get_focal_length(pose.camera.apply_focal_length(header).video),
+        "estimated": pose.estimated,
+        "principal_point_px": get_principal_point(header.video),
+        "confidence": pose.confidence,
+        "seen": pose.visible,
+        "camera_to_world": pose.camera_to_world,
+        "joints_world": pose.joints_world.astype(pose.after.joints_3d.dtype),
+    }
+    if pose.camera.rotation is not None:
+        arrays["camera_rotation"] = pose.camera.rotation
+    if pose.camera.position is not None:
+        arrays["camera_position"] = pose.camera.position
+    for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
+        arrays[f"joints_3d_{stage}"] = stage_pose.joints_3d
+        arrays[f"joints_2d_{stage}"] = stage_pose.joints_2d
+        for name, angles in pose.angles(stage_pose).items():
+            arrays[f"{name}_deg_{stage}"] = angles
+    with atomic_write(path) as temporary, temporary.open("wb") as stream:
+        np.savez_compressed(stream, allow_pickle=False, **arrays)
+
+
+def write_csv(path: File, pose: PoseComparison) -> None:
+    """Write a table with a row for each frame and joint. Column names end in their unit.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Both are written; NaN is an empty cell.
+    """
+    joints_world = pose.joints_world
+    measurements = {}  # each of shape (T, J)
+    for stage, stage_pose in (("before", pose.before), ("after", pose.after)):
+        for i, axis in enumerate("xyz"):
+            measurements[f"{axis}_{stage}_m"] = stage_pose.joints_3d[..., i]
+        for i, axis in enumerate("xy"):
+            measurements[f"{axis}_{stage}_px"] = stage_pose.joints_2d[..., i]
+        for name, angles in pose.angles(stage_pose).items():
+            measurements[f"{name}_{stage}_deg"] = angles
+    for axis, values in zip("xyz", np.moveaxis(joints_world, -1, 0), strict=True):
+        measurements[f"{axis}_world_m"] = values
+    column_names = ["frame", "time_s", "joint", "estimated", "confidence", "seen", *measurements]
+    formats = [f"%.{_CSV_DECIMALS[name.rpartition('_')[2]]}f" for name in measurements]
+    row_format = ",".join(["%d,%.6f,%s,%d,%.3f,%d", *formats]) + "\n"
+    joint_columns = [pose.confidence, pose.visible, *measurements.values()]
+
+    # Write frame by frame, because an hour of video has two million rows.
+    with atomic_write(path) as temporary, temporary.open("w") as stream:
+        stream.write(",".join(column_names) + "\n")
+        for t, (frame, time) in enumerate(zip(pose.header.index, pose.header.time, strict=True)):
+            rows = np.column_stack([column[t] for column in joint_columns]).tolist()
+            for joint, row in zip(pose.skeleton.joints, rows, strict=True):
+                line = row_format % (frame, time, joint, pose.estimated[t], *row)
+                stream.write(line.replace("nan", ""))
+
+
+def write_trc(path: File, pose: PoseComparison) -> None:
+    """Write the refined joints as markers for OpenSim: m, y up, at the video's frame rate.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Joints that are not visible are NaN.
+
+    Raises:
+        InputError: A hip or an ankle has no 3D position.
+    """
+    markers = pose.markers(path)
+    n_frames, n_markers = markers.shape[:2]
+    rate = f"{pose.video_fps:.6f}"
+    header = {
+        "DataRate": rate,
+        "CameraRate": rate,
+        "NumFrames": n_frames,
+        "NumMarkers": n_markers,
+        "Units": "m",
+        "OrigDataRate": rate,
+        "OrigDataStartFrame": 1,
+        "OrigNumFrames": n_frames,
+    }
+    lines = [
+        ["PathFileType", "4", "(X/Y/Z)", Path(path).name],
+        list(header),
+        [str(value) for value in header.values()],
+        # A marker's name spans its three columns.
+        ["Frame#", "Time", *(f"{joint}\t\t" for joint in pose.skeleton.joints)],
+        ["", "", *(f"{axis}{number}" for number in range(1, n_markers + 1) for axis in "XYZ")],
+        [],
+    ]
+    rows = np.column_stack([pose.uniform_times, markers.reshape(n_frames, -1)])
+    # OpenSim refuses a row that ends in empty cells.
+    for number, row in enumerate(rows, start=1):
+        lines.append(
+            [str(number), *("NaN" if np.isnan(value) else f"{value:.6f}" for value in row)]
+        )
+    write_text(path, "".join("\t".join(line) + "\n" for line in lines))
+
+
+def write_c3d(path: File, pose: PoseComparison) -> None:
+    """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement. Joints that are not visible are invalid.
+
+    Raises:
+        InputError: There are more than 65,534 frames, or a hip or an ankle has no 3D position.
+    """
+    n_frames = len(pose.uniform_times)
+    check(
+        n_frames <= _MAX_C3D_FRAMES,
+        path,
+        f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}",
+        "export pose.trc, or use a part of the video: frames.start, frames.end",
+    )
+    markers_mm = 1000 * pose.markers(path)
+    residuals = np.where(is_finite(markers_mm), 0, _C3D_INVALID)
+    camera_masks = np.zeros_like(residuals)
+    frames = np.dstack([markers_mm, residuals, camera_masks]).astype(np.float32)
+
+    writer = c3d.Writer(point_rate=pose.video_fps, point_units="mm")
+    writer.set_point_labels(pose.skeleton.joints)
+    writer.set_screen_axis("+X", "+Y")
+    no_analog_data = np.empty((0, 0))
+    writer.add_frames([(points, no_analog_data) for points in frames])
+    with (
+        atomic_write(path) as temporary,
+        temporary.open("wb") as stream,
+        # The writer warns that there are no analog data.
+        warnings.catch_warnings(action="ignore", category=UserWarning),
+    ):
+        writer.write(stream)
+
+
+def write_openpose(path: File, pose: PoseComparison) -> None:
+    """Write the refined 2D joints as OpenPose's BODY_25 in px of the video, one JSON per frame.
+
+    Visible keypoints have the confidence 1, and all others 0. Interpolated frames have no people.
+
+    Args:
+        path: The folder to create or replace.
+        pose: The pose before and after the refinement.
+    """
+    joints_2d = mask_points(pose.after.joints_2d.astype(float), pose.visible)
+    names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
+    points = convert_joints(joints_2d, Skeleton(names), BODY_25)
+    points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
+    with atomic_write(path) as temporary:
+        temporary.mkdir()
+        for t, frame in enumerate(pose.header.index.tolist()):
+            people = []
+            if pose.estimated[t] and is_finite(points[t]).any():
+                keypoints = _flatten_keypoints(points[t], valid_flag=1)
+                people.append({"person_id": [-1], "pose_keypoints_2d": keypoints})
+            text = json.dumps({"version": 1.3, "people": people})
+            (temporary / f"pose_{frame:012}_keypoints.json").write_text(text)
+
+
+def write_coco(path: File, pose: PoseComparison) -> None:
+    """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
+
+    Image ids are frame numbers. Keypoints that are not visible are not labelled, and interpolated
+    frames have no annotation.
+
+    Args:
+        path: The file to write.
+        pose: The pose before and after the refinement.
+    """
+    points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
+    points = convert_joints(points, METRO_14, COCO_17)
+    width, height = pose.header.video.size
+    images = []
+    annotations = []
+    for t, frame in enumerate(pose.header.index.tolist()):
+        name = f"{frame:06}.png"
+        images.append({"id": frame, "file_name": name, "width": width, "height": height})
+        if pose.estimated[t] and is_finite(points[t]).any():
+            # COCO's evaluation treats the id 0 as no annotation.
+            annotations.append(_make_coco_annotation(points[t], t + 1, frame))
+    names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
+    categories = [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}]
+    content = {"images": images, "annotations": annotations, "categories": categories}
+    write_text(path, json.dumps(content))
+
+
+def _make_coco_annotation(
+    points: Float[np.ndarray, "17 2"], annotation_id: int, image_id: int
+) -> dict[str, Any]:
+    """Describe one person, with the bounding box of the finite keypoints."""
+    labelled = points[is_finite(points)]
+    box_size = np.ptp(labelled, axis=0)
+    return {
+        "id": annotation_id,
+        "image_id": image_id,
+        "category_id": _COCO_PERSON_ID,
+        "iscrowd": 0,
+        "keypoints": _flatten_keypoints(points, valid_flag=_COCO_VISIBLE),
+        "num_keypoints": len(labelled),
+        "bbox": np.concatenate([labelled.min(0), box_size]).round(_JSON_DECIMALS).tolist(),
+        "area": box_size.prod().round(_JSON_DECIMALS),
+    }
+
+
+def _flatten_keypoints(points: Float[np.ndarray, "K 2"], valid_flag: int) -> list[float]:
+    """List x, y and a flag for each keypoint. Keypoints that are NaN become 0, 0, 0."""
+    flags = np.where(is_finite(points), valid_flag, 0)
+    return np.column_stack([np.nan_to_num(points), flags]).round(_JSON_DECIMALS).ravel().tolist()

@@ -1,0 +1,24 @@
+"""The reader of `people.h5`, the tracks that flowpose itself estimates for a video."""
+
+from flowpose.arrays import File, Person
+from flowpose.formats import reader
+from flowpose.storage.people_file import read_people
+from flowpose.types.people import Tracks
+
+
+@reader("pose", "people")
+@reader("keypoints", "people")
+def read_tracks(file: File, person: Person | None = None) -> Tracks:
+    """Read the `people.h5` of an earlier run.
+
+    Args:
+        file: The file.
+        person: The person to use. None is the one that the sequence's key `person` selects.
+
+    Returns:
+        Everybody in the video.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    return Tracks(read_people(file), str(file), person)

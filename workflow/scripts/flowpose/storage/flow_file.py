@@ -1,0 +1,155 @@
+"""Reading and writing flow_k.h5 pair by pair."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+
+import h5py
+import numpy as np
+
+from flowpose._utils.rounding import choose_flow_unit
+from flowpose._utils.streams import LazyStream, Stream
+from flowpose.arrays import FbErrorMap, File, Flow
+from flowpose.errors import check
+from flowpose.storage import hdf5
+from flowpose.storage.provenance import Provenance
+from flowpose.types.flow import FlowResult
+
+
+class FlowReader:
+    """An open flow_k.h5. `reader[n]` loads the flow of its n-th pair, shape (H, W, 2), px.
+
+    Args:
+        h5: The open file.
+
+    Attributes:
+        pairs: The number t of each pair, whose flow leads from frame t to t+1. Only a window and a
+            finetuned network's own flow lack some pairs.
+        precision: The precision in which the flow was computed.
+        device: The name of the device that computed it.
+        fb_errors: The maps of the forward-backward error, px; None if not stored.
+    """
+
+    def __init__(self, h5: h5py.File) -> None:
+        self.pairs: list[int] = hdf5.read(h5, "pair").tolist()
+        self.precision = hdf5.read_text_attribute(h5, "precision")
+        self.device = hdf5.read_text_attribute(h5, "device")
+        self._flows = hdf5.read_stream(h5, "flow") if self.pairs else []
+        self._units_px = hdf5.read(h5, "flow_unit")
+        self.fb_errors: Stream[FbErrorMap] | None = None
+        if "fb_error" in h5:
+            fb_errors = hdf5.read_stream(h5, "fb_error")
+            self.fb_errors = LazyStream(lambda n: fb_errors[n].astype(np.float32), range(len(self)))
+
+    def __len__(self) -> int:
+        return len(self._flows)
+
+    def __getitem__(self, n: int) -> Flow:
+        return self._flows[n].astype(np.float32) * np.float32(self._units_px[n])
+
+    @property
+    def results(self) -> Stream[FlowResult]:
+        """The flows together with their forward-backward errors."""
+        errors = self.fb_errors
+        return LazyStream(
+            lambda n: FlowResult(self[n], None if errors is None else errors[n]), range(len(self))
+        )
+
+
+@contextmanager
+def open_flows(path: File) -> Iterator[FlowReader]:
+    """Open flow_k.h5.
+
+    Args:
+        path: The file.
+
+    Yields:
+        A reader that loads one flow at a time.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with hdf5.open_file(path) as h5:
+        yield FlowReader(h5)
+
+
+def read_pairs(path: File, pairs: Iterable[int]) -> dict[int, Flow]:
+    """Read the flows of a few pairs of frames.
+
+    Args:
+        path: A file that has these pairs.
+        pairs: Their numbers.
+
+    Returns:
+        The flow of each pair, px, by its number.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_flows(path) as flows:
+        return {t: flows[flows.pairs.index(t)] for t in pairs}
+
+
+def write_flows(
+    path: File,
+    flows: Iterable[Flow | FlowResult],
+    provenance: Provenance,
+    *,
+    pairs: Sequence[int] | None = None,
+    lossless: bool = False,
+    precision: str = "exact",
+    device: str = "cpu",
+) -> None:
+    """Write flow_k.h5, one pair of frames at a time.
+
+    Args:
+        path: The file to write.
+        flows: The flows, shape (H, W, 2), px; alone or with their forward-backward errors.
+        provenance: How they were made.
+        pairs: The number of each pair. None is all T-1.
+        lossless: Store float32 instead of multiples of 1/128 px (coarser above 255 px).
+        precision: The precision in which they were computed.
+        device: The name of the device that computed them.
+
+    Raises:
+        InputError: A flow is not finite.
+    """
+    with hdf5.create(path, provenance) as h5:
+        units = []
+        for n, item in enumerate(flows):
+            flow, fb_error = item if isinstance(item, tuple) else FlowResult(item)
+            remedy = "if RAFT was finetuned, the training has diverged"
+            check(np.isfinite(flow).all(), path, f"the flow of pair {n} is not finite", remedy)
+            unit = 1.0 if lossless else choose_flow_unit(flow)
+            units.append(unit)
+            stored = flow.astype("f4") if lossless else np.rint(flow / unit).astype("i2")
+            hdf5.append(h5, "flow", stored, "pair row column xy", "flow_unit px")
+            if fb_error is not None:
+                hdf5.append(h5, "fb_error", fb_error.astype("f2"), "pair row column", "px")
+        numbers = range(len(units)) if pairs is None else pairs
+        hdf5.add(h5, "pair", np.array(numbers, np.int64), axes="pair")
+        hdf5.add(h5, "flow_unit", units, axes="pair", unit="px")
+        hdf5.write_text_attribute(h5, "precision", precision)
+        hdf5.write_text_attribute(h5, "device", device)
+
+
+def join_flow(path: File, windows: Sequence[File], provenance: Provenance) -> None:
+    """Write the flows of all windows of a long video to one file.
+
+    Args:
+        path: The file to write.
+        windows: The file of each window, in order. Some may have no pairs.
+        provenance: How the file is made.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
+    with ExitStack() as files:
+        readers = [files.enter_context(open_flows(window)) for window in windows]
+        write_flows(
+            path,
+            (flows.results[n] for flows in readers for n in range(len(flows))),
+            provenance,
+            pairs=[t for flows in readers for t in flows.pairs],
+            precision="fast" if any(flows.precision == "fast" for flows in readers) else "exact",
+            device=", ".join(sorted({flows.device for flows in readers})),
+        )

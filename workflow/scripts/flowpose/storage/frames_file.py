@@ -1,0 +1,135 @@
+"""frames.h5: the selected frames, and a header with their crop, scale and times in the video."""
+
+import io
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import h5py
+import numpy as np
+
+from flowpose._utils.streams import LazyStream
+from flowpose.arrays import File, Frame, Frames
+from flowpose.geometry.frames import (
+    CropTransform,
+    FramesHeader,
+    TrackingCrop,
+    VideoInfo,
+)
+from flowpose.storage.hdf5 import (
+    add,
+    open_file,
+    read,
+    read_bytes_stream,
+    read_stream,
+    read_text_attribute,
+    write_text_attribute,
+)
+
+
+def add_header(h5: h5py.File, header: FramesHeader) -> None:
+    """Store a header for `read_header`.
+
+    Other files than frames.h5 also get one, because frames.h5 is large and may be deleted.
+
+    Args:
+        h5: A file that is open for writing.
+        header: The frames' indices, times and crop, and the properties of their video.
+    """
+    add(h5, "index", header.index, axes="frame")
+    add(h5, "time", header.time, axes="frame", unit="s")
+    h5.attrs["video_size_px"] = header.video.size
+    h5.attrs["video_frames"] = header.video.n_frames
+    h5.attrs["video_fps"] = header.video.fps
+    h5.attrs["video_px_aspect"] = header.video.aspect
+    if header.video.focal_length:
+        write_text_attribute(h5, "focal_length", header.video.focal_length)
+    if header.video.intrinsics:
+        h5.attrs["intrinsics_px"] = header.video.intrinsics
+    if header.video.filenames:
+        names = np.char.encode(header.video.filenames, "utf-8")
+        add(h5, "filenames", names, axes="image")
+    if isinstance(header.view, TrackingCrop):
+        add(h5, "crop_px", header.view.crops, axes="frame x_y_width_height", unit="px")
+        h5.attrs["size_px"] = header.view.size
+    else:
+        h5.attrs["crop_px"] = header.view.crop
+        h5.attrs["scale"] = header.view.scale
+
+
+def read_header(path: File) -> FramesHeader:
+    """Read the header that `add_header` stored.
+
+    Args:
+        path: frames.h5, or another file with a header, such as pose_0.h5.
+
+    Returns:
+        The frames' indices, times and crop, and the properties of their video.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        return FramesHeader(
+            index=read(h5, "index"),
+            time=read(h5, "time"),
+            video=_read_video_info(h5),
+            view=_read_crop(h5),
+        )
+
+
+@contextmanager
+def open_frames(path: File) -> Iterator[Frames]:
+    """Open frames.h5 or crops.h5.
+
+    Args:
+        path: The file.
+
+    Yields:
+        The T RGB frames, shape (H, W, 3), loaded one at a time.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        if "jpeg" in h5:
+            jpegs = read_bytes_stream(h5, "jpeg")
+            yield LazyStream(lambda t: decode_jpeg(jpegs[t]), range(len(jpegs)))
+        else:
+            yield read_stream(h5, "frames")
+
+
+def decode_jpeg(jpeg: bytes) -> Frame:
+    """Decode a JPEG with Pillow, as the authors' code does.
+
+    Args:
+        jpeg: The content of its file.
+
+    Returns:
+        The RGB image, shape (H, W, 3).
+    """
+    # Only here, because most jobs read no more than the header.
+    from PIL import Image
+
+    return np.asarray(Image.open(io.BytesIO(jpeg)))
+
+
+def _read_video_info(h5: h5py.File) -> VideoInfo:
+    """Return the video's properties from a header."""
+    filenames = read(h5, "filenames") if "filenames" in h5 else ()
+    has_focal_length = "focal_length" in h5.attrs
+    return VideoInfo(
+        size=tuple(h5.attrs["video_size_px"].tolist()),
+        fps=float(h5.attrs["video_fps"]),
+        n_frames=int(h5.attrs["video_frames"]),
+        aspect=float(h5.attrs["video_px_aspect"]),
+        filenames=tuple(name.decode() for name in filenames),
+        focal_length=read_text_attribute(h5, "focal_length") if has_focal_length else None,
+        intrinsics=tuple(map(float, h5.attrs.get("intrinsics_px", ()))) or None,
+    )
+
+
+def _read_crop(h5: h5py.File) -> CropTransform | TrackingCrop:
+    """Return the crop of a header: a tracking crop is a dataset, a fixed crop an attribute."""
+    if "crop_px" in h5:
+        return TrackingCrop(read(h5, "crop_px"), tuple(h5.attrs["size_px"].tolist()))
+    return CropTransform(tuple(h5.attrs["crop_px"].tolist()), tuple(h5.attrs["scale"].tolist()))

@@ -1,0 +1,33 @@
+"""raft_k.h5, which says how the weights raft_k.pt were made."""
+
+from flowpose.arrays import File, Losses
+from flowpose.storage import hdf5
+from flowpose.storage.provenance import Provenance
+
+
+def write_loss(path: File, loss: Losses, provenance: Provenance) -> None:
+    """Write the loss curve of a finetuning.
+
+    Args:
+        path: The file to write.
+        loss: The loss before each step.
+        provenance: How the finetuning was made.
+    """
+    with hdf5.create(path, provenance) as h5:
+        hdf5.add(h5, "loss", loss, axes="epoch pair")
+
+
+def read_loss(path: File) -> Losses:
+    """Read what `write_loss` has stored.
+
+    Args:
+        path: raft_k.h5.
+
+    Returns:
+        The loss before each step.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with hdf5.open_file(path) as h5:
+        return hdf5.read(h5, "loss")

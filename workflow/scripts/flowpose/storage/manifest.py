@@ -1,0 +1,123 @@
+"""Listing, checking and unpacking downloads. `sha256sum --check` can read the manifests."""
+
+import shutil
+import zipfile
+import zlib
+from collections.abc import Callable, Iterable
+from pathlib import Path, PurePath
+
+from flowpose.errors import FlowposeError, check
+from flowpose.storage.atomic import sha256, write_text
+
+# The manifest of a folder that was unpacked from a download.
+FOLDER_MANIFEST = "FOLDER.sha256"
+
+
+def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
+    """List files with their SHA-256.
+
+    Args:
+        manifest: The file to write.
+        files: Files in the manifest's folder or its subfolders.
+    """
+    names = sorted(file.relative_to(manifest.parent).as_posix() for file in files)
+    lines = [f"{sha256(manifest.parent / name)}  {name}\n" for name in names]
+    write_text(manifest, "".join(lines))
+
+
+def _read_manifest(manifest: Path) -> dict[Path, str]:
+    """Return the SHA-256 of each listed file, by path."""
+    lines = (line.split("  ", 1) for line in manifest.read_text().splitlines())
+    return {manifest.parent / name: digest for digest, name in lines}
+
+
+def check_folder(manifest: Path) -> None:
+    """Verify the files of a manifest.
+
+    Args:
+        manifest: A file from `write_manifest`.
+
+    Raises:
+        InputError: A file is missing or has changed.
+    """
+    remedy = f"delete {manifest}, and run the same command again"
+    for file, digest in _read_manifest(manifest).items():
+        intact = file.is_file() and sha256(file) == digest
+        check(intact, file, "missing or changed since it was downloaded", remedy)
+
+
+def unpack_download(manifest: Path, member: str, output: Path) -> None:
+    """Unpack a file of a download, or a folder with a manifest of its own.
+
+    Args:
+        manifest: The manifest of the download.
+        member: The relative path of the file. For a folder, its name is `FOLDER_MANIFEST`.
+        output: Where that file is written. The path ends with `member`.
+
+    Raises:
+        FlowposeError: The member is missing, or an archive is damaged.
+    """
+    path = Path(member)
+    target = output.parents[len(path.parts) - 1]
+    if path.name != FOLDER_MANIFEST:
+        extract_member(manifest, member, target)
+        return
+    files = set(extract_member(manifest, str(path.parent), target))
+    # Delete the files of an earlier archive that this one lacks.
+    for old in output.parent.rglob("*"):
+        is_outdated = old.is_file() and old.stat().st_mtime < manifest.stat().st_mtime
+        if is_outdated and old not in files and not old.is_relative_to(manifest.parent):
+            old.unlink()
+    write_manifest(output, files)
+
+
+def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
+    """Copy a file or folder out of a download, or out of a zip archive or wheel in it.
+
+    Args:
+        manifest: The manifest of the download.
+        member: The relative path of the file or folder. `.` is everything.
+        target: The destination folder. Files keep their relative paths in it.
+
+    Returns:
+        The new files.
+
+    Raises:
+        FlowposeError: The member is missing, or an archive is damaged.
+    """
+    copies = []
+    for file in _read_manifest(manifest):
+        name = file.relative_to(manifest.parent)
+        if file.suffix in (".zip", ".whl"):
+            copies += unzip(file, target, lambda name: name.is_relative_to(member))
+        elif name.is_relative_to(member):
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            copies.append(Path(shutil.copyfile(file, target / name)))
+    check(copies, manifest.parent, f"no file or folder {member} in this download")
+    return copies
+
+
+def unzip(archive: Path, target: Path, should_extract: Callable[[PurePath], bool]) -> list[Path]:
+    """Extract files from a zip archive. This creates no links, and nothing outside the target.
+
+    Args:
+        archive: The zip file.
+        target: The destination folder.
+        should_extract: Selects files by their path in the archive.
+
+    Returns:
+        The extracted files.
+
+    Raises:
+        FlowposeError: The archive is damaged, or is not a zip file.
+    """
+    try:
+        with zipfile.ZipFile(archive) as zipped:
+            files = (name for name in zipped.namelist() if not name.endswith("/"))
+            selected = [name for name in files if should_extract(PurePath(name))]
+            return [Path(zipped.extract(name, target)) for name in selected]
+    except (zipfile.BadZipFile, zlib.error) as error:
+        raise FlowposeError(
+            f"{archive}: damaged, or not a zip archive: {error} "
+            f"(delete the folder {archive.parent}, and run the same command again)"
+        ) from error

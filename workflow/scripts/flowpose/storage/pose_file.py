@@ -1,0 +1,298 @@
+"""Reading and writing pose_k.h5 and keypoints.h5. docs/results.md lists their datasets."""
+
+import h5py
+import numpy as np
+
+from flowpose.arrays import File
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.skeletons import FEET, LIMB_GROUPS, METRO_14, METRO_AND_NOSE, WITH_FEET
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.storage.background_flow import add_background_flow, read_background_flow
+from flowpose.storage.frames_file import add_header, read_header
+from flowpose.storage.hdf5 import (
+    add,
+    add_joints,
+    create,
+    open_file,
+    read,
+    read_fields,
+    read_text_attribute,
+    write_text_attribute,
+)
+from flowpose.storage.provenance import Provenance
+from flowpose.types.camera import CameraEstimate
+from flowpose.types.first_estimate import FirstEstimate
+from flowpose.types.flow import TRACK_STEPS, JointFlow, SparseFlow
+from flowpose.types.pose import Keypoints, Pose, RefinedPose, Repairs
+
+
+def write_pose(
+    path: File,
+    refined: RefinedPose,
+    provenance: Provenance,
+    header: FramesHeader | None = None,
+) -> None:
+    """Write pose_k.h5.
+
+    Args:
+        path: The file to write.
+        refined: The pose, with its repairs and its loss if it has any.
+        provenance: How the file is made.
+        header: The header of frames.h5, to keep a copy: frames.h5 may be deleted.
+    """
+    with create(path, provenance) as h5:
+        add_pose(h5, refined)
+        if header is not None:
+            add_header(h5, header)
+
+
+def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
+    """Store a pose in a file, so that `read_pose` and `read_repairs` can read it.
+
+    Args:
+        h5: The open file.
+        refined: The pose, with its repairs and its loss if it has any.
+    """
+    pose = refined.pose
+    for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
+        if (array := getattr(pose, name)) is not None:
+            joints = FEET if name == "feet" else WITH_FEET.joints[: array.shape[1]]
+            add_joints(h5, name, array, joints)
+    add(h5, "root_translation", pose.root_translation, axes="frame xyz", unit="m")
+    add(h5, "estimated", pose.estimated, axes="frame")
+    h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
+    h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
+    if pose.residual is not None:
+        add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
+    if pose.ankle_flow is not None:
+        add(h5, "ankle_flow", pose.ankle_flow, axes="frame right_left", unit="m/s")
+    if pose.height is not None:
+        h5.attrs["height_m"] = pose.height
+    if pose.camera_to_world is not None:
+        add(h5, "camera_to_world", pose.camera_to_world, axes="row column", unit="1, m")
+    if pose.keypoints_with_confidence is not None:
+        add(
+            h5,
+            "keypoints_with_confidence",
+            pose.keypoints_with_confidence,
+            axes="frame joint x_y_score",
+            joints=METRO_AND_NOSE.joints,
+        )
+    if pose.weak_camera is not None:
+        _add_weak_camera(h5, pose.weak_camera)
+    if pose.camera_estimate is not None:
+        _add_camera_estimate(h5.create_group("camera_estimate"), pose.camera_estimate)
+    if refined.loss is not None:
+        add(h5, "loss", refined.loss, axes="step")
+    if refined.repairs is not None:
+        _add_repairs(h5, refined.repairs)
+
+
+def read_pose(path: File) -> Pose:
+    """Read the pose of pose_k.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The pose, with 3D joints in m and 2D joints in px of the frames.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
+    with open_file(path) as h5:
+        return read_fields(
+            h5,
+            Pose,
+            missing=_read_missing(h5),
+            weak_camera=_read_weak_camera(h5) if "camera" in h5 else None,
+            camera_estimate=_read_camera_estimate(h5),
+            in_crop_camera=bool(h5.attrs["in_crop_camera"]),
+            needs_lifting=bool(h5.attrs["needs_lifting"]),
+            ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
+            height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
+        )
+
+
+def read_repairs(path: File) -> Repairs | None:
+    """Read the repairs of pose_k.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The left/right swaps and the outliers, or None if the file stores no repairs.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
+    with open_file(path) as h5:
+        return read_fields(h5, Repairs) if "repaired" in h5 else None
+
+
+def write_keypoints(
+    path: File,
+    keypoints: Keypoints,
+    provenance: Provenance,
+    sparse_flow: SparseFlow | None = None,
+) -> None:
+    """Write keypoints.h5.
+
+    Args:
+        path: The file to write.
+        keypoints: The 2D keypoints in px of the frames, with their confidence.
+        provenance: How the file is made.
+        sparse_flow: The flow at the keypoints and of the background.
+    """
+    with create(path, provenance) as h5:
+        add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
+        add_joints(h5, "confidence", keypoints.confidence, METRO_14.joints)
+        if keypoints.feet is not None:
+            axes = "frame joint x_y_confidence"
+            add(h5, "feet", keypoints.feet, axes=axes, unit="px, px, 1", joints=FEET)
+        if sparse_flow is not None:
+            flow, joints = sparse_flow.joints, METRO_14.joints
+            for step, tracks in enumerate(flow.tracks, 1):
+                add_joints(h5, f"tracks/{step}", tracks, joints)
+            add(h5, "fb_error", flow.fb_error, axes="pair joint", unit="px", joints=joints)
+            add_background_flow(h5, sparse_flow.background)
+
+
+def read_sparse_flow(path: File) -> SparseFlow | None:
+    """Read the flow of keypoints.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The flow at the keypoints and of the background, or None if the file has none.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
+    with open_file(path) as h5:
+        if (background := read_background_flow(h5)) is None:
+            return None
+        tracks = np.array([read(h5, f"tracks/{step + 1}") for step in range(TRACK_STEPS)])
+        return SparseFlow(read_fields(h5, JointFlow, tracks=tracks), background)
+
+
+def read_keypoints(path: File) -> Keypoints:
+    """Read keypoints.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The 2D keypoints in px of the frames, with their confidence.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
+    with open_file(path) as h5:
+        return read_fields(h5, Keypoints)
+
+
+def write_first_estimate(
+    pose_path: File, keypoints_path: File, estimate: FirstEstimate, provenance: Provenance
+) -> None:
+    """Write pose_0.h5 and keypoints.h5.
+
+    Args:
+        pose_path: The file for the pose and the header.
+        keypoints_path: The file for the keypoints and the sparse flow.
+        estimate: The estimates of one person.
+        provenance: How the files are made.
+    """
+    write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header)
+    flow, background = estimate.joint_flow, estimate.background
+    sparse_flow = SparseFlow(flow, background) if flow and background else None
+    write_keypoints(keypoints_path, estimate.keypoints, provenance, sparse_flow)
+
+
+def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
+    """Read pose_0.h5 and keypoints.h5.
+
+    Args:
+        pose_path: pose_0.h5.
+        keypoints_path: keypoints.h5.
+
+    Returns:
+        What `write_first_estimate` has stored.
+
+    Raises:
+        InputError: A file is missing or damaged, or an array has the wrong shape.
+    """
+    return FirstEstimate(
+        read_header(pose_path),
+        read_pose(pose_path),
+        read_keypoints(keypoints_path),
+        *read_sparse_flow(keypoints_path) or (None, None),
+    )
+
+
+def read_missing_frames(path: File) -> tuple[int, ...]:
+    """Read only which frames of a pose have no estimate.
+
+    Args:
+        path: A pose_k.h5.
+
+    Returns:
+        Their indices.
+
+    Raises:
+        InputError: The file is missing or damaged.
+    """
+    with open_file(path) as h5:
+        return _read_missing(h5)
+
+
+def _read_missing(h5: h5py.File) -> tuple[int, ...]:
+    """Return the frames without an estimate."""
+    return tuple(np.flatnonzero(~read(h5, "estimated")).tolist())
+
+
+def _add_repairs(h5: h5py.File, repairs: Repairs) -> None:
+    """Store the left/right swaps and the outliers."""
+    swap_axes = f"frame {'_'.join(LIMB_GROUPS)}"
+    add(h5, "repaired", repairs.repaired, axes="frame")
+    add(h5, "keypoints_swapped", repairs.keypoints_swapped, axes=swap_axes)
+    add(h5, "pose_swapped", repairs.pose_swapped, axes=swap_axes)
+    add(h5, "outliers", repairs.outliers, axes="frame joint", joints=METRO_14.joints)
+
+
+def _add_camera_estimate(group: h5py.Group, camera: CameraEstimate) -> None:
+    """Store the motion of the camera, and its focal length if that was estimated."""
+    write_text_attribute(group, "motion", camera.motion)
+    if camera.rotation is not None:
+        add(group, "rotation", camera.rotation, axes="frame row column")
+    if camera.position is not None:
+        add(group, "position", camera.position, axes="frame xyz", unit="m")
+    for name in ("focal_length_px", "focal_length_error"):
+        if (value := getattr(camera, name)) is not None:
+            group.attrs[name] = value
+
+
+def _read_camera_estimate(h5: h5py.File) -> CameraEstimate | None:
+    """Return what `_add_camera_estimate` stored, or None."""
+    if "camera_estimate" not in h5:
+        return None
+    group = h5["camera_estimate"]
+    numbers = {name: float(value) for name, value in group.attrs.items() if name != "motion"}
+    motion = read_text_attribute(group, "motion")
+    return read_fields(group, CameraEstimate, motion=motion, **numbers)
+
+
+def _add_weak_camera(h5: h5py.File, camera: WeakCamera) -> None:
+    """Store METRO's weak-perspective camera and its crops."""
+    add(h5, "camera", camera.parameters, axes="frame s_tx_ty", unit="1, m, m")
+    crops = np.column_stack([camera.crop.scale, camera.crop.start])
+    add(h5, "crop", crops, axes="frame scale_x_y", unit="1, px, px")
+    h5["crop"].attrs["size_px"] = camera.crop.size
+
+
+def _read_weak_camera(h5: h5py.File) -> WeakCamera:
+    """Return the camera that `_add_weak_camera` stored."""
+    crops = read(h5, "crop")
+    size = int(h5["crop"].attrs["size_px"])
+    return WeakCamera(read(h5, "camera"), Crop(crops[:, 0], crops[:, 1:], size))

@@ -1,0 +1,45 @@
+"""Reading and writing truth.h5, the ground truth of the joints."""
+
+from flowpose.arrays import File
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.geometry.vectors import is_finite
+from flowpose.storage import hdf5
+from flowpose.storage.provenance import Provenance
+from flowpose.types.ground_truth import GroundTruth
+
+
+def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
+    """Write truth.h5, with masks of the valid joints.
+
+    Args:
+        path: The file to write.
+        truth: The true joints; NaN where there is no label.
+        provenance: How the file is made.
+    """
+    with hdf5.create(path, provenance) as h5:
+        for name, joints in (("joints_3d", METRO_14.joints), ("joints_2d", truth.names_2d)):
+            hdf5.add_joints(h5, name, getattr(truth, name), joints)
+            hdf5.add_joints(h5, f"valid_{name}", is_finite(getattr(truth, name)), joints)
+        hdf5.add(h5, "time", truth.time, axes="frame", unit="s")
+        h5.attrs["moving_camera"] = truth.moving_camera
+
+
+def read_truth(path: File) -> GroundTruth:
+    """Read truth.h5.
+
+    Args:
+        path: The file.
+
+    Returns:
+        The true joints in m and in px; NaN where there is no label.
+
+    Raises:
+        InputError: The file is missing or damaged, or an array has the wrong shape.
+    """
+    with hdf5.open_file(path) as h5:
+        return hdf5.read_fields(
+            h5,
+            GroundTruth,
+            names_2d=hdf5.read_joint_names(h5, "joints_2d"),
+            moving_camera=bool(h5.attrs["moving_camera"]),
+        )

@@ -1,0 +1,111 @@
+"""Decoding the frames of a video that a sequence uses, cropped and scaled."""
+
+import io
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+from PIL import Image
+
+from flowpose.arrays import File, Frame, Progress
+from flowpose.geometry.frames import FramesHeader, TrackingCrop, frame_rate
+from flowpose.storage import hdf5
+from flowpose.storage.frames_file import add_header, decode_jpeg
+from flowpose.storage.provenance import Provenance
+from flowpose.video.decoding import open_video
+from flowpose.video.frame_selection import (
+    check_frame_count,
+)
+
+# Pillow's default, with which the authors' code saves its frames.
+_PAPER_JPEG_QUALITY = 75
+
+
+@dataclass
+class FrameExtraction:
+    """The selected frames of a video. Iterating decodes, crops and scales them, one at a time.
+
+    Attributes:
+        video: The video, or a folder of images.
+        header: The frames and their crop. After an iteration, it has the frames that were really
+            decoded: probing may count a last frame that cannot be.
+        fps: The frame rate of the recording, Hz; see `open_video`.
+        jpeg: Compress the frames as JPEG, as the authors' code does (docs/paper.md, B8). Ignored
+            for a folder of images.
+        threads: Number of decoder threads.
+        progress: Wraps the loop over the frames, like tqdm.
+    """
+
+    video: File
+    header: FramesHeader
+    fps: float | None = None
+    jpeg: bool = False
+    threads: int = 1
+    progress: Progress = iter
+
+    @property
+    def is_compressed(self) -> bool:
+        """Whether the frames have the artefacts of JPEG."""
+        return self.jpeg and not self.header.video.filenames
+
+    def __iter__(self) -> Iterator[Frame]:
+        return map(jpeg_round_trip, self.decode()) if self.is_compressed else self.decode()
+
+    def decode(self) -> Iterator[Frame]:
+        """Decode, crop and scale the frames.
+
+        Yields:
+            Each RGB frame, before any compression.
+        """
+        indices, view, n_frames = self.header.frame_range, self.header.view, 0
+        with open_video(self.video, self.threads, self.fps) as source:
+            for _, image in self.progress(source.read_images(indices)):
+                yield view.at(n_frames).apply(image)
+                n_frames += 1
+
+            indices = indices[:n_frames]
+            check_frame_count(self.video, source.info.n_frames, indices)
+            if isinstance(view, TrackingCrop):
+                view = TrackingCrop(view.crops[:n_frames], view.size)
+            self.header = FramesHeader(np.array(indices), source.times[indices], source.info, view)
+
+
+def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
+    """Write frames.h5 or crops.h5.
+
+    Args:
+        path: The file to write.
+        frames: The frames, which are decoded now.
+        provenance: How the file is made.
+
+    Raises:
+        InputError: The video is damaged or too short.
+    """
+    with hdf5.create(path, provenance) as h5:
+        for frame in frames.decode():
+            if frames.is_compressed:
+                # The JPEG itself takes less than a tenth of the disk.
+                hdf5.append_bytes(h5, "jpeg", _encode_jpeg(frame))
+            else:
+                hdf5.append(h5, "frames", frame, "frame row column rgb")
+        add_header(h5, frames.header)
+        h5.attrs["fps"] = round(frame_rate(frames.header.time), 9)
+
+
+def jpeg_round_trip(frame: Frame) -> Frame:
+    """Compress a frame as JPEG and decode it again, as the authors' code does.
+
+    Args:
+        frame: RGB, shape (H, W, 3).
+
+    Returns:
+        The frame with the artefacts of quality 75.
+    """
+    return decode_jpeg(_encode_jpeg(frame))
+
+
+def _encode_jpeg(frame: Frame) -> bytes:
+    """Compress an RGB frame as the authors' code does."""
+    stream = io.BytesIO()
+    Image.fromarray(frame).save(stream, "JPEG", quality=_PAPER_JPEG_QUALITY)
+    return stream.getvalue()

@@ -1,0 +1,52 @@
+"""A video that is read again, for the frames of a sequence."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+
+from flowpose.arrays import File, Progress, RgbImage, Size
+from flowpose.errors import check
+from flowpose.geometry.frames import VideoInfo
+from flowpose.video.decoding import open_video
+
+
+@dataclass(frozen=True)
+class VideoSource:
+    """A video to draw on, with the settings for decoding it.
+
+    Attributes:
+        file: The video, or a folder of images.
+        threads: Number of decoder threads.
+        fps: The frame rate of the recording, Hz; see `open_video`.
+        progress: Wraps the loop over the frames, like tqdm.
+    """
+
+    file: File
+    threads: int = 1
+    fps: float | None = None
+    progress: Progress = iter
+
+    def read_images(self, info: VideoInfo, frames: range, size: Size) -> Iterator[RgbImage]:
+        """Decode frames, and check that this is the expected video.
+
+        Args:
+            info: The properties of the video in which the pose was estimated.
+            frames: The indices of the frames to decode.
+            size: Width and height to scale them to, px.
+
+        Yields:
+            The RGB images, contiguous and writable so that OpenCV can draw on them.
+
+        Raises:
+            InputError: The video is damaged, too short, or has another size than `info`.
+        """
+        remedy = "is it another video than the pose is of?"
+        with open_video(self.file, self.threads, self.fps) as source:
+            problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
+            check(source.size == info.size, self.file, problem, remedy)
+            decoded = (image for _, image in source.read_images(frames, size))
+            for _ in self.progress(frames):
+                image = next(decoded, None)
+                check(image is not None, self.file, f"it ends before frame {frames[-1]}", remedy)
+                yield np.require(image, requirements=["C", "W"])
