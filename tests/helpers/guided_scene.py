@@ -47,7 +47,7 @@ class GuidedScene:
         view = follow_person(self.pose, self.header)
         crops = [view.at(t).apply(frame) for t, frame in enumerate(self.frames)]
         checked = [FlowResult(flow, fb_error) for flow in flows]
-        return PoseGuide(checked, pose or self.pose, self.header.view, crops, view, pairs)
+        return PoseGuide(checked, pose or self.pose, self.header.crop, crops, view, pairs)
 
 
 def make_pose(n_frames: int, shape: tuple[int, int], motion: tuple[float, float]) -> Pose:

@@ -27,7 +27,7 @@ def curves(tmp_path, provenance):
 
     def run(joints, true, change=lambda content: content, view=STILL, **more):
         content = change(make_page_content(tmp_path, joints, true, provenance, **more))
-        scene = replace(content["scene"], header=replace(content["scene"].header, view=view))
+        scene = replace(content["scene"], header=replace(content["scene"].header, crop=view))
         return {metric.title: lines for metric, lines in _compute_curves(scene, content["metrics"])}
 
     return run

@@ -14,7 +14,7 @@ from true_steps import find_true_bouts, read_recordings
 from flowpose.motion import phases
 from flowpose.motion.phases import Phase, Phases, compute_features, estimate_phases, run_network
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[2]
 MOCAP = ROOT / "resources" / "mocap" / "feet"
 
 

@@ -16,7 +16,7 @@ from flowpose.motion.repetitions import find_exercises
 from flowpose.motion.summary import describe_motion
 from flowpose.motion.tables import compute_totals
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[2]
 FPS = 15
 
 

@@ -48,7 +48,7 @@ def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple)
             project.folder / f"results/3dpw/downtown_arguing_00_{person_id}/cache/pose_0.h5"
         )
         assert header.video.intrinsics == (300, 301, 240, 120) and header.fps == pytest.approx(30)
-        left, _, width, _ = header.view.at(0).crop
+        left, _, width, _ = header.crop.at(0).box
         assert left < x < left + width and width < 12 * side
 
 

@@ -20,4 +20,4 @@ with job(snakemake) as provenance:
         progress=progress(snakemake, "frame"),
     )
     write_frames(snakemake.output[0], frames, provenance)
-    write_text(snakemake.log.size_px, "{} {}\n".format(*frames.header.view.size))
+    write_text(snakemake.log.size_px, "{} {}\n".format(*frames.header.crop.size))

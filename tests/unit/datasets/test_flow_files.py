@@ -117,9 +117,9 @@ def test_flow_is_transformed_like_keypoints(folder, rng):
     cropped = header([0, 1, 2], crop=(5, 3, 44, 33), width=31)
     (scaled, *_), _ = flow_files.iter_pairs(cropped)
     start = rng.uniform(10, 30, (14, 2))
-    displacement = cropped.view.to_frame(start + flow[0, 0]) - cropped.view.to_frame(start)
+    displacement = cropped.crop.to_frame(start + flow[0, 0]) - cropped.crop.to_frame(start)
     np.testing.assert_allclose(displacement, np.tile(scaled[0, 0], (14, 1)), rtol=1e-6)
-    assert cropped.view.size == scaled.shape[1::-1]
+    assert cropped.crop.size == scaled.shape[1::-1]
 
 
 def constant_flows(n, value):

@@ -21,15 +21,15 @@ def test_crops_follow_the_person_in_the_pixels_of_the_video():
     """The frames are a quarter of the video's size. The person is 1.1 x 1.57 m, at 400 px/m."""
     header = make_header(CropTransform((0, 0, 1920, 1280), (0.25, 0.25)), (1920, 1280))
     view = follow_person(make_pose(T, (320, 480), (5, 0)), header)
-    np.testing.assert_allclose(view.crops[:, 2:], [[400 * 1.7, 400 * 2.17]] * T, atol=1)
-    np.testing.assert_allclose(np.diff(view.crops[:, :2], axis=0), [[20, 0]] * (T - 1), atol=1)
+    np.testing.assert_allclose(view.boxes[:, 2:], [[400 * 1.7, 400 * 2.17]] * T, atol=1)
+    np.testing.assert_allclose(np.diff(view.boxes[:, :2], axis=0), [[20, 0]] * (T - 1), atol=1)
     assert np.prod(view.size) == pytest.approx(320 * 480, rel=0.05)
     assert view.scale[0, 0] == pytest.approx(view.scale[0, 1], rel=0.03)
 
 
 def test_crops_stay_in_the_video_if_the_person_leaves_it():
     header = make_header(CropTransform((0, 0, 480, 320)), (480, 320))
-    crops = follow_person(make_pose(T, (320, 480), (40, -25)), header).crops
+    crops = follow_person(make_pose(T, (320, 480), (40, -25)), header).boxes
     assert (crops[:, :2] >= 0).all() and (crops[:, :2] + crops[:, 2:] <= [480, 320]).all()
 
 

@@ -22,7 +22,7 @@ CROP = TrackingCrop(
 
 @pytest.fixture
 def header():
-    return replace(make_scene(3, (256, 320)).header, view=CROP)
+    return replace(make_scene(3, (256, 320)).header, crop=CROP)
 
 
 def in_frames(motion_px, t):
@@ -38,7 +38,7 @@ def test_the_table_of_an_export_leads_to_the_video(tmp_path, header):
         flow = cv2.readOpticalFlow(str(tmp_path / "flo" / row["file"]))
         np.testing.assert_allclose(flow * [row.dx, row.dy] - PAN_PX, 0, atol=1e-3)
         # The middle of the frame is the middle of its crop.
-        x, y, width, height = CROP.crops[t]
+        x, y, width, height = CROP.boxes[t]
         middle = row.x0 + 31 * row.dx, row.y0 + 41.5 * row.dy
         np.testing.assert_allclose(middle, [x + (width - 1) / 2, y + (height - 1) / 2], atol=1e-3)
         np.testing.assert_allclose([row.time_s, row.next_time_s], [t / 30, (t + 1) / 30], atol=1e-6)
@@ -48,7 +48,7 @@ def test_the_table_of_an_export_leads_to_the_video(tmp_path, header):
 def test_the_whole_image_has_the_flow_of_the_frames_and_its_own_around_them(header):
     """The camera pans. The flow of the frames says something else, so that it can be told apart."""
     texture = make_scene(2, (256, 320)).frames[0]
-    whole = show_whole_image(header).view
+    whole = show_whole_image(header).crop
     images = [whole.apply(np.roll(texture, (-2 * t, 4 * t), (0, 1))) for t in range(3)]
     flows = list(extend_flow([in_frames([-6, 8], t) for t in (0, 1)], header, images))
     assert np.shape(flows) == (2, 128, 160, 2)
@@ -67,5 +67,5 @@ def test_frames_that_show_the_whole_image_keep_their_flow(rng):
 
 def test_a_small_person_in_a_large_video_does_not_make_huge_files(header):
     video = replace(header.video, size=(3840, 2160))
-    width, height = show_whole_image(replace(header, video=video)).view.size
+    width, height = show_whole_image(replace(header, video=video)).crop.size
     assert (width * height, width / height) == pytest.approx((16 * 63 * 84, 16 / 9), rel=0.01)

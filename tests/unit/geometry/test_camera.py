@@ -65,7 +65,7 @@ def test_projection_into_frames_agrees_with_projection_into_the_video(view, rng)
         make_header(VideoInfo(SIZE, 30, 9, focal_length="1500 px"), view)
     )
     for t in range(3):
-        x, y, width, _ = view.at(t).crop
+        x, y, width, _ = view.at(t).box
         expected = (in_video[t] - [x, y] + 0.5) * view.size[0] / width - 0.5
         np.testing.assert_allclose(camera.project(points)[t], expected)
         single_frame = camera.select_frames(slice(t, t + 1)).project(points[t : t + 1])

@@ -117,9 +117,9 @@ def test_joints_that_are_fractions_of_the_image_give_a_warning(
     moving, joints_2d, px_per_unit, value_range, width, caplog
 ):
     used = header(30, width=width)
-    check_shape(moving, used.view.to_frame(joints_2d), used, "p.npz")
+    check_shape(moving, used.crop.to_frame(joints_2d), used, "p.npz")
     assert not caplog.text
-    check_shape(moving * PX_PER_M / px_per_unit, used.view.to_frame(joints_2d), used, "p.npz")
+    check_shape(moving * PX_PER_M / px_per_unit, used.crop.to_frame(joints_2d), used, "p.npz")
     assert f"p.npz: the joints seem to be fractions of the image, from {value_range}" in caplog.text
 
 

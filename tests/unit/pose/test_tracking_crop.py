@@ -48,12 +48,12 @@ def check_inside(view, keypoints, used):
 def test_somebody_who_walks_by_stays_as_large_as_they_are():
     keypoints, used = walk(100 + 170 * TIMES), range(0, 300, 3)
     view = choose_crop(keypoints, used)
-    assert view.crops.shape == (100, 4)
+    assert view.boxes.shape == (100, 4)
     check_inside(view, keypoints, used)
     # One second of the walk is 170 px long, so no scaling is needed. The whole walk has 1830 px.
     np.testing.assert_array_equal(view.scale, 1)
     # The view moves as the person does: 17 px a frame.
-    steps = np.diff(view.crops[10:-10, 0])
+    steps = np.diff(view.boxes[10:-10, 0])
     assert steps.min() >= 16
     assert steps.max() <= 18
 
@@ -82,7 +82,7 @@ def test_the_crop_moves_on_while_nobody_is_found():
     complete = choose_crop(walk(100 + 170 * TIMES))
     gap = choose_crop(walk(100 + 170 * TIMES, missing=slice(100, 160)))
     # The gap is 340 px long.
-    np.testing.assert_allclose(gap.crops[:, 0], complete.crops[:, 0], atol=80)
+    np.testing.assert_allclose(gap.boxes[:, 0], complete.boxes[:, 0], atol=80)
 
 
 VIEW = TrackingCrop(np.array([[0, 0, 40, 20], [10, 5, 40, 20], [10, 5, 80, 40]]), (20, 10))

@@ -32,7 +32,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
             "flowpose.pose.assembly",
             "flowpose.storage.truth_file",
         ),
-        *(f"flowpose.io.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
+        *(f"flowpose.readers.{name}" for name in ("keypoints", "paper", "people", "poses")),
         *("flowpose.datasets.joint_labels", "flowpose.datasets.flow_files"),
         "flowpose.stages.refine_pose",
         # Who needs only poses can do without PyTorch: `make pose`.

@@ -1,6 +1,6 @@
 """Fuzz the unpickler. It may return or raise, but must never crash or touch the system.
 
-python tests/unit/io/fuzz_pickles.py 10000
+python tests/unit/readers/fuzz_pickles.py 10000
 """
 
 import faulthandler

@@ -48,7 +48,7 @@ def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, perso
     frames = extract_frames(video, sources, chosen, only_with_person=True)
     assert len(list(frames)) == len(first.pose.joints_3d) == len(used)
     assert first.header.frame_range == frames.header.frame_range == used
-    assert first.header.view == frames.header.view
+    assert first.header.crop == frames.header.crop
 
 
 def test_the_count_of_frames_begins_where_the_person_enters(video):
@@ -77,7 +77,7 @@ def test_in_a_crowd_the_crop_is_around_the_one_whose_pose_is_used(video, tracks,
     ]
     (tmp_path / "coco.json").write_text(json.dumps(keypoints))
     sources = Sources(tracks, read_coco(tmp_path / "coco.json"))
-    x, _, width, _ = extract_frames(video, sources, settings(person=2)).header.view.crop
+    x, _, width, _ = extract_frames(video, sources, settings(person=2)).header.crop.box
     assert 100 < x < 240 and x + width > 250
 
 

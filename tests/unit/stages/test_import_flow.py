@@ -13,7 +13,7 @@ from flowpose.stages.import_flow import import_flow
 # Three frames of 40 x 30 px. The crop moves 2 px to the right in each, and is enlarged twice.
 HEADER = replace(
     FramesHeader.for_all_frames(VideoInfo((40, 30), 10.0, 3), np.arange(3) / 10),
-    view=TrackingCrop(np.array([[2 * t, 5, 16, 16] for t in range(3)]), (32, 32)),
+    crop=TrackingCrop(np.array([[2 * t, 5, 16, 16] for t in range(3)]), (32, 32)),
 )
 
 

@@ -143,7 +143,7 @@ def test_a_rotated_video_is_cropped_and_scaled_upright(tmp_path, provenance):
     crop = {"crop": (10, 20, 40, 60), "width": 20}
     extract_with(tmp_path / "frames.h5", path, provenance, **settings, **crop)
     header = read_header(tmp_path / "frames.h5")
-    assert header.video.size == (64, 96) and header.view.size == (20, 30)
+    assert header.video.size == (64, 96) and header.crop.size == (20, 30)
     crops = decode_with_opencv(path)[::10, 20:80, 10:50]
     with open_frames(tmp_path / "frames.h5") as frames:
         for t, cropped in enumerate(crops):

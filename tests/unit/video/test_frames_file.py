@@ -126,7 +126,7 @@ def test_frames_with_narrow_pixels_are_stretched(extract, tmp_path):
     assert frames.shape[1:3] == (60, 120)
     assert header.video == VideoInfo((80, 60), FPS, 3, 1.5)
     frames, header = extract(path, first=0, step=1, crop=(20, 10, 40, 30), max_side=40)
-    assert frames.shape[1:3] == (20, 40) and header.view.crop == (20, 10, 40, 30)
+    assert frames.shape[1:3] == (20, 40) and header.crop.box == (20, 10, 40, 30)
 
 
 def test_frames_that_shrink_average_all_pixels(images):
@@ -149,7 +149,7 @@ def test_frames_used_are_every_nth_in_rgb(extract, images, first, step, count, i
 def test_the_header_has_the_crop_and_the_times(extract, video):
     frames, header = extract(crop=(10, 4, 40, 20), width=36)
     assert frames.shape == (3, 18, 36, 3)
-    assert header.view == CropTransform.from_video_size((WIDTH, HEIGHT), (10, 4, 40, 20), 36)
+    assert header.crop == CropTransform.from_video_size((WIDTH, HEIGHT), (10, 4, 40, 20), 36)
     assert header.video == VideoInfo((WIDTH, HEIGHT), FPS, N_FRAMES)
     np.testing.assert_allclose(header.time, np.array([1, 6, 11]) / FPS, rtol=1e-12)
 
@@ -164,9 +164,9 @@ def test_the_header_has_the_crop_and_the_times(extract, video):
 )
 def test_frames_are_scaled_down_to_a_longest_side_and_never_up(extract, crop, size):
     frames, header = extract(crop=crop, max_side=32)
-    assert (header.view.size, frames.shape[1:3]) == (size, size[::-1])
-    _, _, width, height = header.view.crop
-    assert header.view.scale == (size[0] / width, size[1] / height)
+    assert (header.crop.size, frames.shape[1:3]) == (size, size[::-1])
+    _, _, width, height = header.crop.box
+    assert header.crop.scale == (size[0] / width, size[1] / height)
 
 
 def test_frames_are_used_by_their_time(extract, images):
@@ -187,7 +187,7 @@ def test_a_crop_may_be_found_from_the_frames_that_are_used(extract, images):
 
     frames, header = extract(crop=crop)
     assert calls == [([1, 6, 11], (WIDTH, HEIGHT), list(range(N_FRAMES)), 1)]
-    assert header.view == CropTransform((3, 2, 20, 30))
+    assert header.crop == CropTransform((3, 2, 20, 30))
     np.testing.assert_array_equal(frames, images[[1, 6, 11], 2:32, 3:23])
 
 
@@ -199,8 +199,8 @@ def test_the_crop_may_track_a_person(extract, images):
         frames[1], CropTransform((9, 2, 40, 15), (0.5, 2)).apply(images[6])
     )
     np.testing.assert_array_equal(frames[2], images[11, 18:, 44:])
-    assert header.view.size == (20, 30)
-    np.testing.assert_array_equal(header.view.crops, crops)
+    assert header.crop.size == (20, 30)
+    np.testing.assert_array_equal(header.crop.boxes, crops)
 
 
 def test_jpeg_mode_compresses_the_frames(extract, images):

@@ -59,7 +59,7 @@ def test_images_become_the_frames_of_a_sequence(folder, tmp_path, provenance):
     header = read_header(tmp_path / "frames.h5")
     assert header.index.tolist() == [1, 3, 5]
     np.testing.assert_allclose(header.time, np.array([1, 3, 5]) / 12)
-    assert (header.view.size, header.fps) == ((16, 16), pytest.approx(6))
+    assert (header.crop.size, header.fps) == ((16, 16), pytest.approx(6))
     assert header.video.filenames[2:5] == ("9 übung", "9", "10")
     with open_frames(tmp_path / "frames.h5") as frames:
         assert frames[2][..., 2].tolist() == [[150] * 16] * 16

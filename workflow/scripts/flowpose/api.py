@@ -642,7 +642,7 @@ def _check_pose(clip: Clip, pose: Pose) -> None:
 
 def _check_flows(clip: Clip, flows: Sequence[FlowResult]) -> None:
     """Raise an InputError unless there is a flow of the frames' size for each pair of frames."""
-    expected = [(*clip.header.view.size[::-1], 2)] * (len(clip.frames) - 1)
+    expected = [(*clip.header.crop.size[::-1], 2)] * (len(clip.frames) - 1)
     problem = f"expected {len(expected)} flows of the shape {expected[0]}"
     remedy = "use the result of estimate_flow for this clip"
     check([result.flow.shape for result in flows] == expected, "flows", problem, remedy)

@@ -18,7 +18,7 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 Source = Mapping[str, Any]
 
 # The packages that have readers.
-_PACKAGES = ("flowpose.io.readers", "flowpose.datasets")
+_PACKAGES = ("flowpose.readers", "flowpose.datasets")
 
 
 @dataclass(frozen=True)

@@ -176,17 +176,17 @@ def _select_first_frame_files(masks: Sequence[Path], header: FramesHeader) -> Se
 
 def _load_flow(path: Path | None, header: FramesHeader) -> Flow:
     """Read a flow and convert it to px of the frames. Without a file, it is NaN."""
-    view = header.view.at(0)
+    transform = header.crop.at(0)
     if path is None:
-        return np.full((*view.size[::-1], 2), np.nan, np.float32)
-    return _crop_and_resize(read_flow(path), header, path) * np.array(view.scale, np.float32)
+        return np.full((*transform.size[::-1], 2), np.nan, np.float32)
+    return _crop_and_resize(read_flow(path), header, path) * np.array(transform.scale, np.float32)
 
 
 def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader) -> Mask:
     """Read a mask at the size of the frames. Only a pair without a flow may lack its mask."""
     if path is None:
         check(flow_path is None, flow_path, "no mask has its name", "give a mask for every flow")
-        return np.zeros(header.view.at(0).size[::-1], bool)
+        return np.zeros(header.crop.at(0).size[::-1], bool)
     return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, path) > 0
 
 
@@ -201,11 +201,13 @@ def _crop_and_resize(image: np.ndarray, header: FramesHeader, path: Path) -> np.
         "give files of the video's own size; crop and frames.width apply to them, too",
     )
     # With ground-truth flow, the crop does not follow the person: it is the same in all frames.
-    view = header.view.at(0)
+    transform = header.crop.at(0)
     # Interpolation would mix the motions on both sides of a motion boundary.
     columns, rows = (
         start + ((np.arange(length) + 0.5) / scale).astype(int)
-        for start, length, scale in zip(view.crop[:2], view.size, view.scale, strict=True)
+        for start, length, scale in zip(
+            transform.box[:2], transform.size, transform.scale, strict=True
+        )
     )
     return image[rows[:, None], columns]
 

@@ -55,16 +55,16 @@ def export_flow(path: File, flows: Iterable[Flow], header: FramesHeader, file_fo
     with atomic_write(path) as temporary:
         temporary.mkdir()
         for t, flow in enumerate(flows):
-            view, next_view = header.view.at(t), header.view.at(t + 1)
+            transform, next_transform = header.crop.at(t), header.crop.at(t + 1)
             # The compensated flow is in px of the next frame, whose zoom may differ.
-            zoom = np.divide(view.scale, next_view.scale, dtype=np.float32)
+            zoom = np.divide(transform.scale, next_transform.scale, dtype=np.float32)
             name = f"{header.index[t]:06}_{header.index[t + 1]:06}{suffix}"
-            content = encode(zoom * compensate_crop_motion(flow, header.view, t))
+            content = encode(zoom * compensate_crop_motion(flow, header.crop, t))
             (temporary / name).write_bytes(content)
             numbers = (
                 *header.time[t : t + 2],
-                *view.to_video(np.zeros(2)),
-                *np.divide(1, view.scale),
+                *transform.to_video(np.zeros(2)),
+                *np.divide(1, transform.scale),
             )
             lines.append(",".join([name, *(f"{number:.6f}" for number in numbers)]))
         (temporary / "pixels.csv").write_text("\n".join(lines) + "\n")

@@ -2,8 +2,8 @@
 
 There are three kinds of pixels. The *video* is the original. *Frames* are its cropped and scaled
 images, on which flows and poses are computed. *Crops* are cut from the video, too, but closely
-around the person. A view (`CropTransform` or `TrackingCrop`) converts between px of the video and
-px of its own images. Its method `to_frame` leads to these images, also if they are crops.
+around the person. A `CropTransform` or a `TrackingCrop` converts between px of the video and px of
+its own images. Its method `to_frame` leads to these images, also if they are crops.
 """
 
 import cv2
@@ -32,7 +32,7 @@ _SIDE_STEP_PX = 8
 # Dense inverse search needs at least this.
 _MIN_SIDE_PX = 16
 
-ViewPair = tuple[CropTransform, CropTransform]
+TransformPair = tuple[CropTransform, CropTransform]
 
 
 def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
@@ -50,9 +50,9 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
         # Nothing will be taken from these crops.
         return TrackingCrop(np.tile([0, 0, 16, 16], (len(header.index), 1)), (16, 16))
     video_size = np.array(header.video.size)
-    joints = np.clip(header.view.to_video(pose.joints_2d), 0, video_size)
+    joints = np.clip(header.crop.to_video(pose.joints_2d), 0, video_size)
     low, high = np.nanmin(joints, axis=1), np.nanmax(joints, axis=1)
-    frame_scale = np.broadcast_to(header.view.scale, low.shape)  # frame px per video px
+    frame_scale = np.broadcast_to(header.crop.scale, low.shape)  # frame px per video px
     px_per_m = fill_gaps((pose.px_per_m[:, None] / frame_scale)[:, None], header.time)[:, 0]
     window = round(_SCALE_WINDOW_S * header.fps) | 1
     px_per_m = median_filter(px_per_m, (window, 1), mode="mirror")
@@ -62,7 +62,7 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
     corners = np.clip(np.rint((low + high - sides) / 2), 0, video_size - sides)
 
     size = np.median(sides * frame_scale, axis=0)
-    area = min(np.prod(header.view.size), _MAX_AREA_PX)
+    area = min(np.prod(header.crop.size), _MAX_AREA_PX)
     # Even where the person is nearest, the crop must have the resolution of the frame.
     min_zoom = np.max(sides * frame_scale / size)
     zoom = max(min(np.sqrt(area / size.prod()), _MAX_ZOOM), min_zoom)
@@ -78,16 +78,16 @@ def convert_image(
     *,
     repeat_border: bool = True,
 ) -> Float[np.ndarray, "H W *c"]:
-    """Resample an image from one view of a video to another one.
+    """Resample an image from one crop of a video to another one.
 
     Args:
-        image: In the source view.
-        source: The view that the image is in.
-        target: The view to convert to.
-        repeat_border: Whether the border is repeated outside the source view. If not, 0 is used.
+        image: In px of the source.
+        source: The crop that the image is in.
+        target: The crop to convert to.
+        repeat_border: Whether the border is repeated outside the source. If not, 0 is used.
 
     Returns:
-        The bilinearly interpolated image in the target view.
+        The bilinearly interpolated image, in px of the target.
     """
     to_source = _affine_map(target, source)
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
@@ -95,16 +95,18 @@ def convert_image(
     return cv2.warpAffine(image, to_source, target.size, flags=flags, borderMode=border)
 
 
-def convert_flow(flow: Float[np.ndarray, "h w 2"], source: ViewPair, target: ViewPair) -> Flow:
-    """Express a flow in other views of the same two frames of a video.
+def convert_flow(
+    flow: Float[np.ndarray, "h w 2"], source: TransformPair, target: TransformPair
+) -> Flow:
+    """Express a flow in other crops of the same two frames of a video.
 
     Args:
-        flow: From the first frame to the second, in px of the source views.
-        source: The views of both frames that the flow is in.
-        target: The views to convert to.
+        flow: From the first frame to the second, in px of the source.
+        source: The crops of both frames that the flow is in.
+        target: The crops to convert to.
 
     Returns:
-        The same motion in px of the target views.
+        The same motion in px of the target.
     """
     starts = pixel_grid(target[0].size[::-1])
     ends = cv2.transform(starts, _affine_map(target[0], source[0]))
@@ -113,6 +115,6 @@ def convert_flow(flow: Float[np.ndarray, "h w 2"], source: ViewPair, target: Vie
 
 
 def _affine_map(source: CropTransform, target: CropTransform) -> Float[np.ndarray, "2 3"]:
-    """The matrix that takes px of one view to px of another one."""
+    """The matrix that takes px of one crop to px of another one."""
     origin, unit = target.to_frame(source.to_video(np.array([[0.0, 0.0], [1.0, 1.0]])))
     return np.column_stack([np.diag(unit - origin), origin])

@@ -21,6 +21,6 @@ def assemble_true_flow(files: FlowFiles, first: FirstEstimate) -> Iterator[Groun
     Raises:
         InputError: A file is missing or damaged, or is of another video.
     """
-    drawn = draw_person_masks(first.pose, first.keypoints, first.header.view.size[::-1])
+    drawn = draw_person_masks(first.pose, first.keypoints, first.header.crop.size[::-1])
     for t, (flow, person, occluded) in enumerate(files.iter_pairs(first.header)):
         yield GroundTruthFlow(flow, drawn[t] if person is None else person, occluded)

@@ -14,7 +14,7 @@ from jaxtyping import Float
 
 from flowpose._utils.streams import Stream, prefetch_map, slice_stream
 from flowpose.arrays import FbErrorMap, Flow, Frame, Frames, Mask
-from flowpose.flow.crops import ViewPair, convert_flow, convert_image
+from flowpose.flow.crops import TransformPair, convert_flow, convert_image
 from flowpose.flow.dis import search_flow
 from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.flow.limbs import Body, RenderedLimbs
@@ -54,9 +54,9 @@ class PoseGuide:
         flows: The T-1 flows to improve, in px of the frames. One without a forward-backward error
             counts as consistent everywhere.
         pose: The pose in px of the frames.
-        view: Where the frames are in the video.
+        transform: Where the frames are in the video.
         crops: The T zoomed crops.
-        crop_view: Where the crops are in the video.
+        crop_transform: Where the crops are in the video.
         pairs: The pairs of frames to use. None is all of them.
 
     Attributes:
@@ -67,19 +67,19 @@ class PoseGuide:
         self,
         flows: Stream[FlowResult],
         pose: Pose,
-        view: CropTransform | TrackingCrop,
+        transform: CropTransform | TrackingCrop,
         crops: Frames,
-        crop_view: TrackingCrop,
+        crop_transform: TrackingCrop,
         pairs: range | None = None,
     ) -> None:
         self._pairs = range(len(flows)) if pairs is None else pairs
         self.crops = slice_stream(crops, range(self._pairs.start, self._pairs.stop + 1))
-        self._flows, self._view, self._crop_view = flows, view, crop_view
+        self._flows, self._transform, self._crop_transform = flows, transform, crop_transform
         keypoints = pose.joints_2d if pose.fused_2d is None else pose.fused_2d
         pose = replace(
             pose,
-            joints_2d=crop_view.to_frame(view.to_video(pose.joints_2d)),
-            fused_2d=crop_view.to_frame(view.to_video(keypoints)),
+            joints_2d=crop_transform.to_frame(transform.to_video(pose.joints_2d)),
+            fused_2d=crop_transform.to_frame(transform.to_video(keypoints)),
         )
         self._body = Body(pose)
 
@@ -93,8 +93,8 @@ class PoseGuide:
             images,
             self._body.render(t, images[0].shape[:2]),
             (flow, np.zeros((1, 1), np.float32) if fb_error is None else fb_error),
-            views=(self._view.at(t), self._view.at(t + 1)),
-            crop_views=(self._crop_view.at(t), self._crop_view.at(t + 1)),
+            transforms=(self._transform.at(t), self._transform.at(t + 1)),
+            crop_transforms=(self._crop_transform.at(t), self._crop_transform.at(t + 1)),
         )
 
     def adapt(self, estimator: Estimator) -> Iterator[FlowResult]:
@@ -131,8 +131,8 @@ class GuidedPair:
         images: The two crops.
         limbs: The limbs of the pose in these crops.
         old_flow: The flow to improve, and its forward-backward error, in px of the frames.
-        views: Where the two frames are in the video.
-        crop_views: Where the two crops are in the video.
+        transforms: Where the two frames are in the video.
+        crop_transforms: Where the two crops are in the video.
     """
 
     def __init__(
@@ -141,12 +141,12 @@ class GuidedPair:
         limbs: RenderedLimbs,
         old_flow: tuple[FrameFlow, FbErrorMap],
         *,
-        views: ViewPair,
-        crop_views: ViewPair,
+        transforms: TransformPair,
+        crop_transforms: TransformPair,
     ) -> None:
         self.images, self._limbs, self._px_per_m = images, limbs, limbs.px_per_m
         self._old_flow, self._old_fb_error = old_flow
-        self._views, self._crop_views = views, crop_views
+        self._transforms, self._crop_transforms = transforms, crop_transforms
         distance, self._nearest_limb = _find_nearest(limbs.mask)
         self._distance_m = distance / self._px_per_m
 
@@ -159,7 +159,7 @@ class GuidedPair:
         Returns:
             The initial flow, px.
         """
-        flow = convert_flow(self._old_flow, self._views, self._crop_views)
+        flow = convert_flow(self._old_flow, self._transforms, self._crop_transforms)
         is_body, is_background = self._limbs.mask.copy(), self._distance_m > _BODY_REACH_M
         if is_body.any() and is_background.any():
             beside = ~is_body & ~is_background
@@ -227,7 +227,7 @@ class GuidedPair:
         Returns:
             The flow between the two frames and its forward-backward error, in their px.
         """
-        zoom = self._crop_views[0].scale[0] / self._views[0].scale[0]
+        zoom = self._crop_transforms[0].scale[0] / self._transforms[0].scale[0]
         return FlowResult(
             self.paste(fused.flow), self.paste_map(fused.fb_error / zoom, self._old_fb_error)
         )
@@ -241,7 +241,7 @@ class GuidedPair:
         Returns:
             The flow between the two frames, in their px. Far from the person, it is unchanged.
         """
-        new_flow = convert_flow(flow, self._crop_views, self._views)
+        new_flow = convert_flow(flow, self._crop_transforms, self._transforms)
         return self._old_flow + self._paste_weight[..., None] * (new_flow - self._old_flow)
 
     def paste_map(
@@ -256,7 +256,7 @@ class GuidedPair:
         Returns:
             The map with the new values.
         """
-        values = convert_image(values, self._crop_views[0], self._views[0])
+        values = convert_image(values, self._crop_transforms[0], self._transforms[0])
         weight, values = (
             cv2.resize(image, old_values.shape[::-1], interpolation=cv2.INTER_AREA)
             for image in (self._paste_weight, values)
@@ -267,7 +267,9 @@ class GuidedPair:
     def _paste_weight(self) -> Float[np.ndarray, "h w"]:
         """For each pixel of the frame: 1 near the limbs, 0 far from them and outside the crop."""
         weight = np.clip(1 - (self._distance_m - _PASTE_DISTANCE_M) / _FADE_M, 0, 1)
-        return convert_image(weight, self._crop_views[0], self._views[0], repeat_border=False)
+        return convert_image(
+            weight, self._crop_transforms[0], self._transforms[0], repeat_border=False
+        )
 
     def _local_error(self, flow: Flow) -> ErrorMap:
         """The mean photometric error in a window around each pixel."""

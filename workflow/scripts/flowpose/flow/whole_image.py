@@ -28,11 +28,11 @@ def show_whole_image(header: FramesHeader) -> FramesHeader:
         The header of the same frames without a crop. They have the median resolution of the frames,
         unless that would make them too large.
     """
-    scales = [header.view.at(t).scale for t in range(len(header.index))]
+    scales = [header.crop.at(t).scale for t in range(len(header.index))]
     size = np.median(scales, axis=0) * header.video.size
-    size *= min(1, np.sqrt(_MAX_AREA_RATIO * np.prod(header.view.size) / size.prod()))
+    size *= min(1, np.sqrt(_MAX_AREA_RATIO * np.prod(header.crop.size) / size.prod()))
     x_scale, y_scale = (np.rint(size) / header.video.size).tolist()
-    return replace(header, view=CropTransform((0, 0, *header.video.size), (x_scale, y_scale)))
+    return replace(header, crop=CropTransform((0, 0, *header.video.size), (x_scale, y_scale)))
 
 
 def extend_flow(flows: Flows, header: FramesHeader, images: Iterable[Frame]) -> Iterator[Flow]:
@@ -47,12 +47,12 @@ def extend_flow(flows: Flows, header: FramesHeader, images: Iterable[Frame]) -> 
         The T-1 flows, in px of these images. Within the frames, they are the given ones,
         resampled.
     """
-    whole = show_whole_image(header).view.at(0)
+    whole = show_whole_image(header).crop.at(0)
     for t, pair in enumerate(pairwise(images)):
-        views, flow = (header.view.at(t), header.view.at(t + 1)), flows[t]
+        transforms, flow = (header.crop.at(t), header.crop.at(t + 1)), flows[t]
         ones = np.ones(flow.shape[:2], np.float32)
-        is_inside = convert_image(ones, views[0], whole, repeat_border=False) > 0
+        is_inside = convert_image(ones, transforms[0], whole, repeat_border=False) > 0
         distance = cv2.distanceTransform(is_inside.astype(np.uint8), cv2.DIST_L2, 3)
         weight = np.minimum(distance / _FADE_PX, 1)[..., None]
-        inner = convert_flow(flow, views, (whole, whole))
+        inner = convert_flow(flow, transforms, (whole, whole))
         yield weight * inner + (1 - weight) * search_flow(*pair)

@@ -48,10 +48,10 @@ class PinholeCamera:
         """
         n_frames = len(header.index)
         principal_point = np.tile(get_principal_point(header.video), (n_frames, 1, 1))
-        focal = get_focal_length(header.video) * np.array(header.view.scale)
+        focal = get_focal_length(header.video) * np.array(header.crop.scale)
         return cls(
             focal=np.broadcast_to(focal, (n_frames, 2)),
-            centre=header.view.to_frame(principal_point)[:, 0],
+            centre=header.crop.to_frame(principal_point)[:, 0],
         )
 
     def select_frames(self, frames: slice | Indices) -> "PinholeCamera":

@@ -40,11 +40,11 @@ class CropTransform:
     """A fixed crop and scale that turn the images of a video into frames.
 
     Attributes:
-        crop: x, y, width and height of the crop in px of the video.
+        box: x, y, width and height of the crop in px of the video.
         scale: Frame px per video px, in x and y.
     """
 
-    crop: Box
+    box: Box
     scale: tuple[float, float] = (1.0, 1.0)
 
     @classmethod
@@ -83,7 +83,7 @@ class CropTransform:
     @property
     def size(self) -> Size:
         """Width and height of a frame in px."""
-        return round(self.crop[2] * self.scale[0]), round(self.crop[3] * self.scale[1])
+        return round(self.box[2] * self.scale[0]), round(self.box[3] * self.scale[1])
 
     def at(self, t: int) -> "CropTransform":
         """Get the transform of one frame, as `TrackingCrop.at` does.
@@ -117,7 +117,7 @@ class CropTransform:
         Returns:
             Positions in px of the frame.
         """
-        return (points - np.array(self.crop[:2]) + 0.5) * np.array(self.scale) - 0.5
+        return (points - np.array(self.box[:2]) + 0.5) * np.array(self.scale) - 0.5
 
     def to_video(self, points: Pixels) -> Pixels:
         """Map points from the frame to the video.
@@ -128,7 +128,7 @@ class CropTransform:
         Returns:
             Positions in px of the video.
         """
-        return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.crop[:2])
+        return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.box[:2])
 
     def apply(self, image: RgbImage) -> Frame:
         """Crop and scale an image.
@@ -139,7 +139,7 @@ class CropTransform:
         Returns:
             The frame.
         """
-        x, y, width, height = self.crop
+        x, y, width, height = self.box
         frame = image[y : y + height, x : x + width]
         # If pixels are not square, one side may shrink while the other one grows.
         shrunk_size = (min(width, self.size[0]), min(height, self.size[1]))
@@ -154,17 +154,17 @@ class TrackingCrop:
     """A crop that follows a person, like a camera that pans and zooms.
 
     Attributes:
-        crops: x, y, width and height of each frame's crop in px of the video, shape (T, 4).
+        boxes: x, y, width and height of each frame's crop in px of the video, shape (T, 4).
         size: Width and height in px to which every crop is scaled.
     """
 
-    crops: Int[np.ndarray, "T 4"]
+    boxes: Int[np.ndarray, "T 4"]
     size: Size
 
     @property
     def scale(self) -> Float[np.ndarray, "T 2"]:
         """Frame px per video px, in x and y."""
-        return np.array(self.size) / self.crops[:, 2:]
+        return np.array(self.size) / self.boxes[:, 2:]
 
     def at(self, t: int) -> CropTransform:
         """Get the transform of one frame.
@@ -175,7 +175,7 @@ class TrackingCrop:
         Returns:
             Its crop and scale.
         """
-        x, y, width, height = self.crops[t].tolist()
+        x, y, width, height = self.boxes[t].tolist()
         return CropTransform((x, y, width, height), (self.size[0] / width, self.size[1] / height))
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
@@ -221,13 +221,13 @@ class FramesHeader:
         index: The number of each frame in the video, from 0, shape (T,).
         time: The time of each frame, in s after the first frame of the video, shape (T,).
         video: The video that the frames come from.
-        view: How its images are cropped and scaled.
+        crop: How its images are cropped and scaled.
     """
 
     index: Int[np.ndarray, "T"]
     time: Times
     video: VideoInfo
-    view: CropTransform | TrackingCrop
+    crop: CropTransform | TrackingCrop
 
     @property
     def fps(self) -> float:

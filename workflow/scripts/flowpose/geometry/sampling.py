@@ -9,22 +9,22 @@ from flowpose.errors import check
 from flowpose.geometry.frames import CropTransform, TrackingCrop
 
 
-def compensate_crop_motion(flow: Flow, view: CropTransform | TrackingCrop, t: int) -> Flow:
+def compensate_crop_motion(flow: Flow, transform: CropTransform | TrackingCrop, t: int) -> Flow:
     """Subtract the flow that is caused by the motion of the crop.
 
     Args:
         flow: The flow from frame t to frame t + 1 in px, shape (H, W, 2).
-        view: The crop of the frames.
+        transform: The crop of the frames.
         t: The index of the first frame.
 
     Returns:
         The flow in px of the frames. It is zero for what is static in the video.
     """
-    if isinstance(view, CropTransform):
+    if isinstance(transform, CropTransform):
         return flow
     rows, columns = np.indices(flow.shape[:2], np.float32)
     grid = np.stack([columns, rows], -1)
-    crop_flow = view.to_next_frame(t, grid) - grid
+    crop_flow = transform.to_next_frame(t, grid) - grid
     return flow - crop_flow.astype(flow.dtype)
 
 

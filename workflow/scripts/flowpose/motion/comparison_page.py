@@ -90,7 +90,7 @@ def write_comparison_page(
     ]
     jpegs = frames.read_jpegs(set(index))
     data = {
-        "size": scene.header.view.size,
+        "size": scene.header.crop.size,
         "frames": [base64.b64encode(jpeg.data).decode() for _, jpeg in jpegs],
         "time": time,
         "captions": captions,

@@ -63,7 +63,7 @@ def write_comparison_video(
 
     canvas = _Canvas(info.size, info.aspect)
     poses_2d = {
-        series: canvas.view.to_frame(header.view.to_video(joints))
+        series: canvas.view.to_frame(header.crop.to_video(joints))
         for series, joints in scene.joints_2d.items()
     }
     # The 3D view has room for all joints except a few outliers.
@@ -74,7 +74,7 @@ def write_comparison_video(
         create_video(path, canvas.size, rate, title=title, threads=video.threads) as add_frame,
     ):
         max_magnitude = palette.estimate_max_magnitude(
-            compensate_crop_motion(stream[t], header.view, t)
+            compensate_crop_motion(stream[t], header.crop, t)
             for stream in (before, after)
             for t in range(len(stream))
         )
@@ -84,7 +84,7 @@ def write_comparison_video(
             if n == 0 or t != pairs[n - 1]:
                 canvas.draw_flows(
                     [
-                        compensate_crop_motion(stream[t], header.view, t)
+                        compensate_crop_motion(stream[t], header.crop, t)
                         for stream in (before, after)
                     ],
                     max_magnitude,
@@ -194,7 +194,7 @@ class _Canvas:
         """Draw an image with its poses, and the crop and the remark of the nearest frame used."""
         self.image[...] = image
         line_scale = self._font.size / 9
-        x, y, width, height = scene.header.view.at(nearest_frame).crop
+        x, y, width, height = scene.header.crop.at(nearest_frame).box
         if (width, height) != scene.header.video.size:
             corners = self.view.to_frame(np.array([[x, y], [x + width, y + height]]) - 0.5)
             top_left, bottom_right = corners.round().astype(int).tolist()

@@ -164,7 +164,7 @@ def _assemble_from_3d(
     if resampled.camera is not None:
         joints_in_video = resampled.camera.project(joints_3d)
         if header.video.aspect == 1:
-            weak_camera = _convert_weak_camera(resampled.camera, header.view)
+            weak_camera = _convert_weak_camera(resampled.camera, header.crop)
     keypoints = _select_keypoints(detections, header, joints_in_video)
 
     # The pose is fitted to these 2D joints of its own if it has any, or else to the keypoints.
@@ -173,7 +173,7 @@ def _assemble_from_3d(
         weights = keypoints.confidence
     else:
         if weak_camera is None:
-            targets = header.view.to_frame(joints_in_video)
+            targets = header.crop.to_frame(joints_in_video)
         else:
             targets = weak_camera.project(joints_3d)
         weights = is_finite(targets).astype(np.float32)
@@ -206,7 +206,7 @@ def _assemble_from_3d(
     # The projection is a weaker test, because some translation fits the keypoints of any person.
     del targets
     px_per_m = pose.px_per_m
-    own_2d = joints_2d if joints_in_video is None else header.view.to_frame(joints_in_video)
+    own_2d = joints_2d if joints_in_video is None else header.crop.to_frame(joints_in_video)
     check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
     if joints.is_external or detections.is_external:
         _check_same_person(keypoints, own_2d, detections.source)
@@ -354,7 +354,7 @@ def _select_person(
     selected_points[covered] = points[rows[first]]
     selected_confidence = np.zeros((n_frames, len(skeleton)), confidence.dtype)
     selected_confidence[covered] = confidence[rows[first]]
-    return header.view.to_frame(selected_points), selected_confidence
+    return header.crop.to_frame(selected_points), selected_confidence
 
 
 def _count_frames_from_zero(
@@ -457,14 +457,16 @@ def _fit_root_translation(
     return resample_linear(translation[solved], header.time[solved], header.time)
 
 
-def _convert_weak_camera(camera: WeakCamera, view: CropTransform | TrackingCrop) -> WeakCamera:
+def _convert_weak_camera(camera: WeakCamera, transform: CropTransform | TrackingCrop) -> WeakCamera:
     """Convert a weak-perspective camera from px of the video to px of the frames."""
     crop = camera.crop
-    views = [view.at(t) for t in range(len(crop.scale))]
+    transforms = [transform.at(t) for t in range(len(crop.scale))]
     # The scale in x is used for y, too. The error is below half a pixel.
-    scale = np.array([view.scale[0] for view in views])
+    scale = np.array([transform.scale[0] for transform in transforms])
     # Where the video's pixel (0, 0) is in each frame.
-    offset = (0.5 - np.array([view.crop[:2] for view in views])) * scale[:, None] - 0.5
+    offset = (0.5 - np.array([transform.box[:2] for transform in transforms])) * scale[
+        :, None
+    ] - 0.5
     crop_scale = crop.scale / scale
     crop = Crop(crop_scale, crop.start + offset * crop_scale[:, None], crop.size)
     return WeakCamera(camera.parameters, crop)
@@ -478,7 +480,7 @@ def _measure_person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarr
 def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
     """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
     joints_2d = pose.joints_2d
-    size = np.array(header.view.size)
+    size = np.array(header.crop.size)
     frames = f"frames of {size[0]} x {size[1]} px"
     person_px = float(np.median(_measure_person_size(joints_2d)))
     check(
@@ -488,7 +490,7 @@ def _check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
         "are joints in the image given in px of the video, and not as fractions of it?",
     )
     # The video may show only the upper body, so up to half of the joints may be outside it.
-    in_video = header.view.to_video(joints_2d)
+    in_video = header.crop.to_video(joints_2d)
     n_in_video = ((in_video >= 0) & (in_video < header.video.size)).all(-1).sum()
     n_expected = max(n_in_video, is_finite(joints_2d).sum() / 2)
     inside = float(((joints_2d >= 0) & (joints_2d <= size - 1)).all(-1).sum() / n_expected)

@@ -63,7 +63,7 @@ class VideoPose:
         """
         joints_3d = pose.joints_and_feet
         joints_2d = np.empty_like(joints_3d[..., :2])
-        joints_2d[:, : len(METRO_14)] = header.view.to_video(pose.joints_2d)
+        joints_2d[:, : len(METRO_14)] = header.crop.to_video(pose.joints_2d)
         if camera is not None and pose.feet is not None:
             joints_2d[:, len(METRO_14) :] = camera.project(joints_3d[:, len(METRO_14) :])
         elif pose.feet is not None:
@@ -71,7 +71,7 @@ class VideoPose:
             if pose.camera_estimate is not None:
                 header = pose.camera_estimate.apply_focal_length(header)
             feet_2d = PinholeCamera.from_header(header).project(feet)
-            joints_2d[:, len(METRO_14) :] = header.view.to_video(feet_2d)
+            joints_2d[:, len(METRO_14) :] = header.crop.to_video(feet_2d)
         return cls(joints_3d, joints_2d)
 
 

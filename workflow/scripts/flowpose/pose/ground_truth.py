@@ -63,6 +63,6 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
     labels_2d = mask_points(labels.joints_2d, is_detected(labels.joints_2d))
     joints_3d = convert_joints(resample(labels.joints_3d), labels.skeleton_3d, METRO_14)
     check_size(joints_3d, labels.source)
-    joints_2d = header.view.to_frame(resample(labels_2d))
+    joints_2d = header.crop.to_frame(resample(labels_2d))
     names_2d = labels.skeleton_2d.joints
     return GroundTruth(joints_3d, joints_2d, names_2d, header.time, labels.moving_camera)

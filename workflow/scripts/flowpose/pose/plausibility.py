@@ -190,7 +190,7 @@ def _check_not_normalized(
 ) -> None:
     """Warn if the 3D joints seem to be fractions of the image's width or height."""
     # The scale of each frame is the least-squares slope of y in the video against y in 3D.
-    y_px = header.view.to_video(joints_2d)[..., 1]
+    y_px = header.crop.to_video(joints_2d)[..., 1]
     y = subtract_mean(mask_points(joints, is_finite(joints_2d))[..., 1], 1)
     sum_of_squares = np.nansum(y**2, axis=1)
     valid = sum_of_squares > 0

@@ -45,7 +45,7 @@ def track_sparse_flow(
     source = VideoSource(video, fps=fps, progress=progress)
     joint_tracker, background = JointTracker(), BackgroundTracker(info.size)
     images = source.read_images(info, header.frame_range, info.size)
-    for image, points in zip(images, header.view.to_video(keypoints), strict=True):
+    for image, points in zip(images, header.crop.to_video(keypoints), strict=True):
         pyramid = build_pyramid(image)
         joint_tracker.update(pyramid, points)
         update_background(background, pyramid, [points])

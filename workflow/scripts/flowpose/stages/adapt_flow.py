@@ -36,7 +36,7 @@ def adapt_flow(
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px of the frames.
     """
-    assert isinstance(crop_header.view, TrackingCrop)
+    assert isinstance(crop_header.crop, TrackingCrop)
     if pairs:
-        guide = PoseGuide(flows, pose, header.view, crops, crop_header.view, pairs)
+        guide = PoseGuide(flows, pose, header.crop, crops, crop_header.crop, pairs)
         yield from (result.round() for result in guide.adapt(estimator))

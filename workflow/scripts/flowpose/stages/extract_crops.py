@@ -29,5 +29,5 @@ def extract_crops(
     Returns:
         The T crops, which are decoded while they are read. Its header says where they are.
     """
-    crop_header = replace(header, view=follow_person(pose, header))
+    crop_header = replace(header, crop=follow_person(pose, header))
     return FrameExtraction(video, crop_header, fps, progress=progress)

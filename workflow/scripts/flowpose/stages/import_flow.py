@@ -35,9 +35,9 @@ def import_flow(folder: Folder, header: FramesHeader) -> Iterator[Flow]:
         check(np.isfinite(flow).all(), path, "has invalid pixels", "give a dense flow")
         size = flow.shape[1::-1]
         if size == video.size:
-            yield convert_flow(flow, (video, video), (header.view.at(t), header.view.at(t + 1)))
+            yield convert_flow(flow, (video, video), (header.crop.at(t), header.crop.at(t + 1)))
         else:
             problem = "{} x {} px, but the video has {} x {} px, and the frames {} x {} px"
-            problem = problem.format(*size, *video.size, *header.view.size)
-            check(size == header.view.size, path, problem, "give flows of one of these sizes")
+            problem = problem.format(*size, *video.size, *header.crop.size)
+            check(size == header.crop.size, path, problem, "give flows of one of these sizes")
             yield flow

@@ -48,12 +48,12 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
     if header.video.filenames:
         names = np.char.encode(header.video.filenames, "utf-8")
         add(h5, "filenames", names, axes="image")
-    if isinstance(header.view, TrackingCrop):
-        add(h5, "crop_px", header.view.crops, axes="frame x_y_width_height", unit="px")
-        h5.attrs["size_px"] = header.view.size
+    if isinstance(header.crop, TrackingCrop):
+        add(h5, "crop_px", header.crop.boxes, axes="frame x_y_width_height", unit="px")
+        h5.attrs["size_px"] = header.crop.size
     else:
-        h5.attrs["crop_px"] = header.view.crop
-        h5.attrs["scale"] = header.view.scale
+        h5.attrs["crop_px"] = header.crop.box
+        h5.attrs["scale"] = header.crop.scale
 
 
 def read_header(path: File) -> FramesHeader:
@@ -73,7 +73,7 @@ def read_header(path: File) -> FramesHeader:
             index=read(h5, "index"),
             time=read(h5, "time"),
             video=_read_video_info(h5),
-            view=_read_crop(h5),
+            crop=_read_crop(h5),
         )
 
 

@@ -73,16 +73,16 @@ class JointFlow:
         Returns:
             The flow at these keypoints.
         """
-        view = header.view
-        starts = view.to_video(keypoints).astype(np.float32)
+        transform = header.crop
+        starts = transform.to_video(keypoints).astype(np.float32)
         tracks = np.empty((TRACK_STEPS, *keypoints.shape), np.float32)
         for step in range(TRACK_STEPS):
             # Each end is converted by the crop of its own frame. Those that wrap around are NaN.
             ends = np.roll(starts + displacements[:, step], step + 1, 0)
             ends[: step + 1] = np.nan
-            tracks[step] = view.to_frame(ends)
+            tracks[step] = transform.to_frame(ends)
             tracks[step] = np.roll(tracks[step], -step - 1, 0)
-        scale = np.mean(view.scale, axis=-1, keepdims=True)
+        scale = np.mean(transform.scale, axis=-1, keepdims=True)
         return cls(tracks, (scale * fb_error)[:-1].astype(np.float32))
 
 

@@ -57,17 +57,19 @@ class FrameExtraction:
         Yields:
             Each RGB frame, before any compression.
         """
-        indices, view, n_frames = self.header.frame_range, self.header.view, 0
+        indices, transform, n_frames = self.header.frame_range, self.header.crop, 0
         with open_video(self.video, self.threads, self.fps) as source:
             for _, image in self.progress(source.read_images(indices)):
-                yield view.at(n_frames).apply(image)
+                yield transform.at(n_frames).apply(image)
                 n_frames += 1
 
             indices = indices[:n_frames]
             check_frame_count(self.video, source.info.n_frames, indices)
-            if isinstance(view, TrackingCrop):
-                view = TrackingCrop(view.crops[:n_frames], view.size)
-            self.header = FramesHeader(np.array(indices), source.times[indices], source.info, view)
+            if isinstance(transform, TrackingCrop):
+                transform = TrackingCrop(transform.boxes[:n_frames], transform.size)
+            self.header = FramesHeader(
+                np.array(indices), source.times[indices], source.info, transform
+            )
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:

@@ -79,18 +79,18 @@ def select_frames(
     check_frame_count(video, info.n_frames, indices)
 
     region = crop(indices, whole) if callable(crop) else crop
-    view: CropTransform | TrackingCrop
+    transform: CropTransform | TrackingCrop
     if isinstance(region, TrackingCrop):
-        view = region
+        transform = region
     else:
-        view = CropTransform.from_video_size(
+        transform = CropTransform.from_video_size(
             info.size, region, settings.width, settings.max_side, info.aspect
         )
-    check_crop(video, info.size, view.at(0))
+    check_crop(video, info.size, transform.at(0))
     if info.aspect != 1:
         stretch = f"px are shown {info.aspect:.4g} times as wide as high"
-        _log.info("%s: %s; frames (%d x %d) have square px", video, stretch, *view.size)
-    return FramesHeader(np.array(indices), whole.time[indices], info, view)
+        _log.info("%s: %s; frames (%d x %d) have square px", video, stretch, *transform.size)
+    return FramesHeader(np.array(indices), whole.time[indices], info, transform)
 
 
 def check_frame_count(video: File, n_frames: int, indices: range) -> None:
@@ -109,21 +109,21 @@ def check_frame_count(video: File, n_frames: int, indices: range) -> None:
     check(len(indices) >= _MIN_FRAMES, video, f"{n_frames} frames, {problem}", remedy)
 
 
-def check_crop(video: File, size: Size, view: CropTransform) -> None:
+def check_crop(video: File, size: Size, transform: CropTransform) -> None:
     """Check that a crop lies inside the video and gives frames that RAFT can process.
 
     Args:
         video: The video, for the message.
         size: Its width and height, px.
-        view: The crop and scale.
+        transform: The crop and scale.
 
     Raises:
         InputError: The crop leaves the image, or a side of the frames is below 16 px.
     """
-    x, y, width, height = view.crop
+    x, y, width, height = transform.box
     problem = f"the crop reaches to {x + width, y + height}, the video has {size[0]} x {size[1]} px"
     remedy = "change the sequence's crop, or is it another video?"
     check(x + width <= size[0] and y + height <= size[1], video, problem, remedy)
-    problem = f"frames would be {view.size[0]} x {view.size[1]} px"
+    problem = f"frames would be {transform.size[0]} x {transform.size[1]} px"
     remedy = f"at least {_MIN_SIDE_PX} px are needed: change the sequence's crop or frames.width"
-    check(min(view.size) >= _MIN_SIDE_PX, video, problem, remedy)
+    check(min(transform.size) >= _MIN_SIDE_PX, video, problem, remedy)

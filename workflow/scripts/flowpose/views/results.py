@@ -53,7 +53,7 @@ def make_refined_pose(
         pose,
         joints_3d=fusion.joints,
         root_translation=fusion.root,
-        joints_2d=first.header.view.to_frame(camera.project(in_views[0].joints_camera)),
+        joints_2d=first.header.crop.to_frame(camera.project(in_views[0].joints_camera)),
         missing=tuple(np.flatnonzero(~np.any([view.estimated for view in views], 0)).tolist()),
         feet=None if pose.feet is None else fusion.feet,
         confidence=confidence,

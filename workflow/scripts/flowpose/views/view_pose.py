@@ -101,7 +101,7 @@ class ViewPose:
             is_focal_length_known=is_focal_length_known,
         )
 
-        rays = calibration.unproject(first.header.view.to_video(pose.joints_2d))
+        rays = calibration.unproject(first.header.crop.to_video(pose.joints_2d))
         root = solve_translation(joints[:, :_N_JOINTS], rays, np.ones(rays.shape[:2]), view.camera)
         view = view._move_root(fill_gaps(root[:, None], view.time)[:, 0])
         contact = add_foot_contact(observations, view.body, view.root, view.camera, None)
@@ -288,7 +288,7 @@ def _normalise_observations(
     # The flow ends in the next frame, whose crop may be another one.
     ends = np.concatenate([in_px.keypoints[:1], in_px.keypoints[:-1] + in_px.joint_flow])
     keypoints, ends = (
-        calibration.unproject(header.view.to_video(points)) for points in (in_px.keypoints, ends)
+        calibration.unproject(header.crop.to_video(points)) for points in (in_px.keypoints, ends)
     )
     joint_flow = np.where(in_px.flow_weights[..., None] > 0, ends[1:] - keypoints[:-1], 0)
     return replace(in_px, keypoints=keypoints, joint_flow=np.nan_to_num(joint_flow))

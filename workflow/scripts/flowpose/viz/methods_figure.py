@@ -70,7 +70,7 @@ def read_example(
             images[t],
             read_truth(truth).metro_joints_2d()[t],
             [read_pose(path).joints_2d[t] for path in poses],
-            [compensate_crop_motion(read_pairs(path, [t])[t], header.view, t) for path in flows],
+            [compensate_crop_motion(read_pairs(path, [t])[t], header.crop, t) for path in flows],
         )
 
 

@@ -89,14 +89,14 @@ def extract_preview(
         The pair's first frame and its flows.
     """
     pair = choose_preview_pair(scores[0], scores[-1], true_flow)
-    view = read_header(frames).view
+    transform = read_header(frames).crop
     with (
         open_flows(flows[0]) as first_flows,
         open_flows(flows[-1]) as last_flows,
         open_frames(frames) as images,
     ):
-        before = compensate_crop_motion(first_flows[pair], view, pair)
-        after = compensate_crop_motion(last_flows[pair], view, pair)
+        before = compensate_crop_motion(first_flows[pair], transform, pair)
+        after = compensate_crop_motion(last_flows[pair], transform, pair)
         preview = PreviewPair(pair, images[pair], before, after)
     if true_flow is None:
         return preview
@@ -151,7 +151,7 @@ def shrink_frames(
         header = read_header(frames)
         writer = ImageWriter(h5, quality=_JPEG_QUALITY)
         samples = [source[int(t)] for t in np.linspace(0, len(source) - 1, _N_SAMPLE_FRAMES)]
-        for scale in np.divide(_SIDES_PX, max(header.view.size)):
+        for scale in np.divide(_SIDES_PX, max(header.crop.size)):
             bytes_per_frame = np.mean([len(writer.encode(frame, scale)) for frame in samples])
             if bytes_per_frame * len(source) <= _MAX_BYTES:
                 break

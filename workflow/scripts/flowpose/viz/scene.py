@@ -47,7 +47,7 @@ class Scene:
             The displacements in px, shape (14, 2).
         """
         joints = self.joints_2d[series]
-        return joints[t + 1] - self.header.view.to_next_frame(t, joints[t])
+        return joints[t + 1] - self.header.crop.to_next_frame(t, joints[t])
 
 
 def read_scene(poses: Sequence[File], truth: File) -> Scene:

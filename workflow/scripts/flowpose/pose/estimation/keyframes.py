@@ -64,15 +64,15 @@ class KeyframeTracker:
     Args:
         networks: The detector and the landmark network.
         rate: The rate of the frames, Hz.
-        view: The region in which people are searched. The results are in its px.
+        transform: The region in which people are searched. The results are in its px.
         used: The numbers of the frames whose joints must be exact. The others only help to track.
     """
 
     def __init__(
-        self, networks: MediaPipe, rate: float, view: CropTransform, used: Container[int]
+        self, networks: MediaPipe, rate: float, transform: CropTransform, used: Container[int]
     ) -> None:
         self._tracker = Tracker(networks, rate)
-        self._view = view
+        self._transform = transform
         self._used = used
         self._interval = max(1, round(rate / _KEYFRAME_RATE_HZ))
         self._n_frames = 0
@@ -102,7 +102,7 @@ class KeyframeTracker:
         frames, self._waiting = self._waiting, []
         if not frames:
             return []
-        image = self._view.apply(frames[-1].image)
+        image = self._transform.apply(frames[-1].image)
         people = self._tracker.update(image, elapsed_frames=len(frames))
         between: list[TrackedFrame] = [(frame, {}) for frame in frames[:-1]]
         if between and self._keyframe:
@@ -139,18 +139,18 @@ class KeyframeTracker:
             main_joints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
             observation = replace(observation, joints_2d=joints_2d, main_joints=main_joints)
             if has_failed and frame.number in self._used:
-                image = self._view.apply(frame.image)
+                image = self._transform.apply(frame.image)
                 observation = self._tracker.observe(image, observation, t) or observation
             observations.append(observation)
         return observations
 
     def _carry(self, frames: list[VideoFrame], person: Observation) -> Float[np.ndarray, "n 33 2"]:
         """Follow a person's joints from the first frame through all, px; NaN once they are lost."""
-        positions = [self._view.to_video(person.joints_2d)]
+        positions = [self._transform.to_video(person.joints_2d)]
         size = float(np.ptp(positions[0], axis=0).max())
         for frame, next_frame in pairwise(frames):
             positions.append(track_points(frame.pyramid, next_frame.pyramid, positions[-1], size))
-        return self._view.to_frame(np.array(positions))
+        return self._transform.to_frame(np.array(positions))
 
 
 def _interpolate(first: Observation, last: Observation, fraction: float) -> Observation:

@@ -59,18 +59,18 @@ def track_people(
     info = header.video
     used = select_indices(frames, header.time)
     check_frame_count(video, info.n_frames, used)
-    view = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
-    check_crop(video, info.size, view)
+    transform = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
+    check_crop(video, info.size, transform)
 
     tracked = _select_tracked_frames(used, header.time)
     rate = frame_rate(header.time[tracked])
-    recorder = Recorder(header, view, used)
+    recorder = Recorder(header, transform, used)
     _log.info(networks.name)
     with open_video(video, fps=fps) as source:
         # The decoder reports a damaged video only at its end, so it must be read to the end.
         with_progress = zip_longest(source.read_images(tracked), progress(tracked))
         images = (image for image, _ in with_progress if image)
-        for frame, observations in _track(images, KeyframeTracker(networks, rate, view, used)):
+        for frame, observations in _track(images, KeyframeTracker(networks, rate, transform, used)):
             recorder.add(frame, observations)
 
     # Probing may have counted a last frame that cannot be decoded.

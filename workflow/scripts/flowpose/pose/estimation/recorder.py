@@ -78,13 +78,13 @@ class Recorder:
 
     Args:
         header: All frames of the video.
-        view: The region in which people are searched. Observations are in its px.
+        transform: The region in which people are searched. Observations are in its px.
         used: The numbers of the frames that get results.
     """
 
-    def __init__(self, header: FramesHeader, view: CropTransform, used: range) -> None:
+    def __init__(self, header: FramesHeader, transform: CropTransform, used: range) -> None:
         self._header = header
-        self._view = view
+        self._transform = transform
         self._used = used
         self._tracks: dict[int, _Track] = {}
         self._background = BackgroundTracker(header.video.size)
@@ -166,10 +166,10 @@ class Recorder:
 
     def _add_person(self, frame: VideoFrame, track: _Track, person: Observation) -> np.ndarray:
         """Record a person in a used frame, and return their METRO_14 joints in px of the video."""
-        joints_2d = self._view.to_video(person.joints_2d)
+        joints_2d = self._transform.to_video(person.joints_2d)
         track.append(joints_2d=joints_2d, joints_3d=person.joints_3d, confidence=person.confidence)
         keypoints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
-        track.append(trunk=keypoints[TRUNK], roi=self._view.to_video(person.roi))
+        track.append(trunk=keypoints[TRUNK], roi=self._transform.to_video(person.roi))
         track.append(colours=sample_colours(frame.image, keypoints))
         track.frames.append(frame.number)
         # At each power of two, and a recent one: the track may turn out to be of two people.
@@ -185,8 +185,12 @@ class Recorder:
     def _encode_thumbnail(self, image: RgbImage) -> bytes:
         """Scale a whole frame down, with square pixels, and compress it as JPEG."""
         video = self._header.video
-        view = CropTransform.from_video_size(video.size, None, None, _THUMBNAIL_PX, video.aspect)
-        return cv2.imencode(".jpg", cv2.cvtColor(view.apply(image), cv2.COLOR_RGB2BGR))[1].tobytes()
+        transform = CropTransform.from_video_size(
+            video.size, None, None, _THUMBNAIL_PX, video.aspect
+        )
+        return cv2.imencode(".jpg", cv2.cvtColor(transform.apply(image), cv2.COLOR_RGB2BGR))[
+            1
+        ].tobytes()
 
     def _drop_false_positives(self) -> dict[int, _Track]:
         """Return the tracks that last long enough, and have stable bones, by their IDs."""
