@@ -7,8 +7,8 @@ import bvhio
 import numpy as np
 import pytest
 from bvh_reader import read_back
+from pose_files import HEADER, write_pose_files
 from scipy.spatial.transform import Rotation
-from test_pose_exports import HEADER, write_pose_files
 
 from flowpose.geometry.skeletons import HIPS, METRO_14
 from flowpose.motion.exports.bvh import (

@@ -8,15 +8,15 @@ import ezc3d
 import numpy as np
 import pandas as pd
 import pytest
-from test_pose_exports import HEADER, INDEX, write_pose_files
+from pose_files import HEADER, INDEX, write_pose_files
 
 from flowpose.errors import InputError
-from flowpose.exports.pose_formats import (
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.motion.exports.bvh import write_bvh
+from flowpose.motion.exports.markers import (
     write_c3d,
     write_trc,
 )
-from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.exports.bvh import write_bvh
 from flowpose.pose.comparison_files import read_pose_comparison
 
 ANKLE_Y = 0.85

@@ -8,8 +8,8 @@ import pytest
 from puppet import BONE_M, detected, filmed, squats
 
 from flowpose.errors import InputError
-from flowpose.exports.by_suffix import export_pose
 from flowpose.geometry.skeletons import WITH_FEET
+from flowpose.motion.exports.writers import export_pose
 from flowpose.pose.comparison import compare_poses
 
 needs_opensim = pytest.mark.skipif(

@@ -77,7 +77,6 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
             "a",
             "mediapipe_m",
         ),
-        ({}, "mode", "reference", "mode: reference was replaced by paper"),
         ({}, "paper.steps", 9, "paper: no effect without mode: paper"),
         ({"flow": {"adaptation": "fuse"}}, "finetuning.epochs", 9, "finetuning: no effect without"),
         ({"flow": {"model": "dis"}}, "finetuning.epochs", 9, "finetuning: no effect without"),
@@ -127,23 +126,6 @@ def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
     assert Settings.parse_changed(raft, {"flow": {"model": "dis"}}).flow.adaptation == "fuse"
     with pytest.raises(InputError, match=r"^flow.updates: no effect with flow.model: dis$"):
         Settings.parse_changed(raft, {"flow": {"model": "dis", "updates": 4}})
-
-
-@pytest.mark.parametrize(
-    ("name", "value", "new"),
-    [
-        ("paper.epochs", 3, "finetuning.epochs"),
-        ("finetuning.steps", 3, "finetuning.epochs"),
-        ("flow.adaptation", "finetune_all", "replaced by finetune"),
-        ("pose_first", False, "pose.flow: sparse"),
-        ("onnx_model", "a.onnx", "estimates"),
-        ("reference.steps", 9, "paper"),
-        ("rate", 10, "frames.rate"),
-    ],
-)
-def test_a_key_of_an_earlier_version_is_refused_with_the_new_one(name, value, new):
-    (line,) = problems(**nested(name, value))
-    assert name.startswith(line.partition(":")[0]) and new in line
 
 
 @pytest.mark.parametrize(

@@ -154,7 +154,7 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     ("call", "message"),
     [
         (lambda demo: flowpose.process_video("none.mp4", height=170), "height"),
-        (lambda demo: flowpose.process_video("none.mp4", rate=10), "replaced by frames.rate"),
+        (lambda demo: flowpose.process_video("none.mp4", rate=10), "rate: unknown key"),
         (lambda demo: demo["clip"].with_settings(flow={"updates": 3}), "flow.updates: no effect"),
         (lambda demo: demo["clip"].with_settings(crop=None), "crop: it decides the first estimate"),
         (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),

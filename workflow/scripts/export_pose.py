@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from jobs import job
-from flowpose.exports.by_suffix import export_pose
+from flowpose.motion.exports.writers import export_pose
 from flowpose.pose.comparison_files import read_pose_comparison
 
 with job(snakemake):

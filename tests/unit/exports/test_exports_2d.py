@@ -6,7 +6,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import pytest
-from test_pose_exports import INDEX, write_pose_files
+from pose_files import INDEX, write_pose_files
 
 from flowpose.datasets.flow_files import read_true_flow
 from flowpose.exports.flow_formats import _FORMATS, _encode_kitti, export_flow

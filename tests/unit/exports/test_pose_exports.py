@@ -3,56 +3,27 @@
 import re
 import subprocess
 import sys
-from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
+from pose_files import INDEX, ROOT_TRANSLATION, VIEW, project, write_pose_files
 
 from flowpose.exports.pose_formats import (
     write_csv,
     write_npz,
 )
-from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.pose.comparison_files import read_pose_comparison, read_refined_pose
 from flowpose.readers.npz import read_npz
-from flowpose.storage.pose_file import write_pose
-from flowpose.types.pose import Pose, RefinedPose
 
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
-INDEX = np.array([1, 6, 11, 16, 21, 26])
-# Half the size, in the part of the video from (40, 20) on.
-VIEW = CropTransform.from_video_size((640, 480), (40, 20, 400, 400), 200)
-VIDEO = VideoInfo((640, 480), 50.0, 30, focal_length="600 px")
-HEADER = FramesHeader(INDEX, INDEX / 50, VIDEO, VIEW)
-# In camera coordinates, m.
-ROOT_TRANSLATION = np.array([0.1, -0.2, 4])
 # Exports have single precision.
 EXACT_M, EXACT_PX, EXACT_DEG = 1e-6, 1e-4, 1e-3
 # Half of the last decimal in a CSV file, and that.
 CSV_M, CSV_PX, CSV_DEG = 5e-5 + EXACT_M, 5e-3 + EXACT_PX, 5e-3 + EXACT_DEG
-
-
-def project(joints):
-    """Project root-relative joints to px of the video, whose centre is (319.5, 239.5)."""
-    joints_camera = joints + ROOT_TRANSLATION
-    return 600 * joints_camera[..., :2] / joints_camera[..., 2:] + [319.5, 239.5]
-
-
-def write_pose_files(folder, joints, provenance, missing=(2,), camera_to_world=None):
-    """Write the joints to pose_2.h5, and the same joints shifted by 1 cm to pose_0.h5."""
-    root_trajectory = np.tile(ROOT_TRANSLATION, (len(joints), 1))
-    before, after = (
-        Pose(points, root_trajectory, (project(points) - [40, 20] + 0.5) / 2 - 0.5, missing_frames)
-        for points, missing_frames in ((joints + 0.01, missing), (joints, ()))
-    )
-    after = replace(after, camera_to_world=camera_to_world)
-    write_pose(folder / "pose_0.h5", RefinedPose(before), provenance, HEADER)
-    write_pose(folder / "pose_2.h5", RefinedPose(after), provenance)
-    return folder / "pose_0.h5", folder / "pose_2.h5"
 
 
 @pytest.fixture

@@ -85,7 +85,7 @@ def make_pair(rng, *, pose_motion=BAR_MOTION, occluded=False, old_flow=None):
     limbs = RenderedLimbs(mask, mask[..., None] * pose_motion, mask & occluded, 100.0)
     old_flow = np.zeros((128, 128, 2), np.float32) if old_flow is None else old_flow
     old, views = (old_flow, np.zeros((16, 16), np.float32)), (CropTransform((0, 0, 128, 128)),) * 2
-    return GuidedPair(tuple(images), limbs, old, views=views, crop_views=views)
+    return GuidedPair(tuple(images), limbs, old, transforms=views, crop_transforms=views)
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,9 @@ def test_the_forward_backward_error_is_converted_to_px_of_the_frames(rng):
     pair, crop = make_pair(rng), CropTransform((0, 0, 128, 128))
     old = np.zeros((64, 64, 2), np.float32), np.zeros((8, 8), np.float32)
     frame = CropTransform((0, 0, 128, 128), (0.5, 0.5))
-    zoomed = GuidedPair(pair.images, pair._limbs, old, views=(frame,) * 2, crop_views=(crop,) * 2)
+    zoomed = GuidedPair(
+        pair.images, pair._limbs, old, transforms=(frame,) * 2, crop_transforms=(crop,) * 2
+    )
     fused = FusedFlow(np.zeros((128, 128, 2), np.float32), np.full((128, 128), 6, np.float32))
     assert zoomed.paste_result(fused).fb_error[4, 3] == pytest.approx(3)
 

@@ -16,21 +16,21 @@ from planning.sequence import Sequence
 METRO = {"format": "metro", "file": "metro.npz", "keypoints": "dcpose.json"}
 CONFIG = {"dataset": "a", "sequences": {"walk": {"video": "walk.mp4", "estimates": METRO}}}
 
-HDF5 = "_utils.streams _utils.rounding geometry.frames io.hdf5 io.frames_file"
-FLOW_FILE = f"{HDF5} io.flow_file types.flow"
+HDF5 = "_utils.streams _utils.rounding geometry.frames storage.hdf5 storage.frames_file"
+FLOW_FILE = f"{HDF5} storage.flow_file types.flow"
 POSE_FILE = f"""{HDF5} _utils.batches geometry.camera geometry.skeletons geometry.vectors
-    geometry.weak_perspective io.background_flow io.pose_file types.camera types.first_estimate
+    geometry.weak_perspective storage.background_flow storage.pose_file types.camera types.first_estimate
     types.flow types.pose"""
 RAFT = """_utils.devices flow.network flow.padding flow.tensors flow.weight_files flow.raft.network
     flow.raft.weights"""
 INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
-    flow.raft.openvino_estimator flow.raft.torch_estimator io.int8_file types.int8_raft"""
+    flow.raft.openvino_estimator flow.raft.torch_estimator storage.int8_file types.int8_raft"""
 FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening flow.pairs geometry.warping"
 TRAINING = "flow.finetuning flow.schedule flow.raft.training"
 MODULES = {
     "paper_finetune_raft": f"{TRAINING} paper.targets",
     "paper_estimate_flow": "flow.raft.training paper.compact_flow",
-    "compile_raft": f"{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization io.hdf5",
+    "compile_raft": f"{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization storage.hdf5",
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
@@ -62,22 +62,22 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
     modules |= list_modules("assemble_estimates", "pose", mode="paper", sequences=in_2d)
     ours = (
         "pose.feet",
-        "kinematics.",
+        "motion.",
         "viz.",
         "metrics.",
         "flow.",
-        "io.exports.",
-        "io.video.encoding",
+        "exports.",
+        "video.encoding",
     )
     ours += ("pose.estimation.", "pose.refinement.", "pose.camera.", "pose.lifting")
     ours += ("pose.foot_network", "pose.joint_regressor", "pose.perceptron", "pose.sparse_flow")
-    assert "io.readers.paper" in modules and not [m for m in modules if m.startswith(ours)]
+    assert "readers.paper" in modules and not [m for m in modules if m.startswith(ours)]
 
 
 def test_gait_pictures_and_exports_do_not_reach_our_adaptation_through_the_pose():
     modules = list_modules("refine_pose") | list_modules("extract_crops")
     modules |= list_modules("assemble_estimates", "pose", "keypoints")
-    late = ("kinematics.gait", "kinematics.measures", "viz.", "io.exports.", "io.video.encoding")
+    late = ("motion.gait", "motion.measures", "viz.", "exports.", "video.encoding")
     assert "pose.lifting" in modules and not [m for m in modules if m.startswith(late)]
 
 

@@ -11,11 +11,11 @@ from walker import JointFlow
 
 from flowpose.exports.pose_formats import (
     write_csv,
-    write_trc,
 )
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MIRRORED, WITH_FEET
 from flowpose.motion.exports.bvh import write_bvh
+from flowpose.motion.exports.markers import write_trc
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.overlay import write_overlay
 from flowpose.motion.summary import describe_motion

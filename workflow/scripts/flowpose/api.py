@@ -23,11 +23,11 @@ from tqdm import tqdm
 from flowpose._utils.streams import LazyStream
 from flowpose.arrays import File, Frames, Progress, Times
 from flowpose.errors import check
-from flowpose.exports.by_suffix import export_pose
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.opening import Module, open_estimator, open_network, uses_gpu
 from flowpose.motion import measures
 from flowpose.motion.doubts import Doubt
+from flowpose.motion.exports.writers import export_pose
 from flowpose.motion.tables import compute_totals
 from flowpose.pipeline import make_plan
 from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
@@ -40,9 +40,7 @@ from flowpose.settings import (
     FlowSettings,
     Settings,
     VideoSettings,
-    ViewSettings,
     merge,
-    reset_for_further_view,
 )
 from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
 from flowpose.stages.assemble_estimates import assemble_estimates
@@ -60,10 +58,15 @@ from flowpose.types.int8_raft import Int8Raft
 from flowpose.types.people import Tracks
 from flowpose.types.pose import Pose, RefinedPose
 from flowpose.types.views import FittedView
-from flowpose.video.file_names import name_views
 from flowpose.video.frame_extraction import FrameExtraction
 from flowpose.views.calibration_file import read_calibration
 from flowpose.views.fuse_views import View, fuse_views
+from flowpose.views.settings import (
+    ViewSettings,
+    check_for_views,
+    name_views,
+    reset_for_further_view,
+)
 
 # The rules use at most this many threads, too.
 _MAX_THREADS = 4
@@ -260,7 +263,7 @@ def process_views(
     known = ViewSettings.parse({"offset": offset, "calibration": calibration})
     offsets = known.list_offsets(len(videos))
     config = Settings.parse({"preset": "video"} | settings)
-    config.check_for_views()
+    check_for_views(config)
     if known.calibration:
         read_calibration(known.calibration, names)
 
@@ -552,7 +555,7 @@ def _name_videos(videos: Any) -> list[str]:
 
 def _make_view(name: str, clip: Clip, compute: Callable[[str], Any]) -> View:
     """Run the stages of a view up to its last pose."""
-    clip.settings.check_for_views()
+    check_for_views(clip.settings)
     plan = make_plan(clip.settings)
     flow = plan.steps[plan.poses[-1]].inputs.get("flow")
     refined = _refine_pose(clip, compute(flow) if flow else None)

@@ -26,7 +26,7 @@ from pydantic import (
 from pydantic_core import CoreSchema
 
 from flowpose._utils.validation import Model, expects, make_error
-from flowpose.errors import InputError, check
+from flowpose.errors import InputError
 from flowpose.formats import find_formats
 
 # Each download has a folder in here. These two are known without a config.
@@ -97,7 +97,6 @@ Width = Annotated[
 Intrinsics = Annotated[
     tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
 ]
-Offset = Annotated[float | list[float | None], expects("a time in seconds, or a list of times")]
 Crop = Annotated[
     Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
     expects("[x, y, width, height] in whole px, or person"),
@@ -463,41 +462,6 @@ class VideoSettings(Model):
     estimates: EstimateSettings = Field(default_factory=EstimateSettings)
 
 
-class ViewSettings(Model):
-    """What is known of several views of one person (docs/views.md)."""
-
-    offset: Offset | None = key(
-        None,
-        "with `views`: the time in the first video at which the second one begins, in seconds. It "
-        "must be accurate to within 0.2 s. For more views, a list. `null` finds it",
-    )
-    calibration: File | None = key(
-        None, "with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras"
-    )
-
-    def list_offsets(self, n_views: int, where: str = "offset") -> list[float | None]:
-        """Spell out the offsets.
-
-        Args:
-            n_views: The number of views.
-            where: The name of the key, for the message.
-
-        Returns:
-            One for each view after the first; None where it is unknown. A single number is that of
-            all of them.
-
-        Raises:
-            InputError: A list has another length.
-        """
-        if not isinstance(self.offset, list):
-            return [self.offset] * (n_views - 1)
-        problem = (
-            f"expected a time for each view after the first ({n_views - 1}), found {self.offset}"
-        )
-        check(len(self.offset) == n_views - 1, where, problem)
-        return self.offset
-
-
 class Settings(VideoSettings):
     """All settings of the method for one video. config/README.md lists them.
 
@@ -550,11 +514,10 @@ class Settings(VideoSettings):
             InputError: Keys are unknown or have no effect, or values are not allowed. The message
                 has a line for each.
         """
-        _raise_problems(_find_replaced_keys(values))
         settings = cls.complete(values)
         unused = settings.find_unused_keys()
         given = {name: reason for name, reason in unused.items() if _get(values, name) is not None}
-        _raise_problems(given | settings._find_conflicts())
+        raise_problems(given | settings._find_conflicts())
         return settings
 
     @classmethod
@@ -642,19 +605,6 @@ class Settings(VideoSettings):
             unused["person"] = "no effect with the estimates of other tools"
         return unused
 
-    def check_for_views(self) -> None:
-        """Check that the method refines a pose, which several views then improve.
-
-        Raises:
-            InputError: It does not.
-        """
-        conflicts = {
-            "mode": self.mode == "paper" and "the paper's method has only one view",
-            "cycles": self.cycles == 0 and "must be at least 1 with views",
-            "pose.smooth": self.pose.smooth and "not possible with views",
-        }
-        _raise_problems({name: problem for name, problem in conflicts.items() if problem})
-
     def list_estimates(self) -> list[EstimateSettings]:
         """List the estimates of all videos to which these settings apply."""
         return [self.estimates]
@@ -729,19 +679,6 @@ class Settings(VideoSettings):
 
 # Keys of `frames` of which only one can be set.
 ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
-# The keys of earlier versions, and what to write instead.
-_REPLACED_KEYS = {
-    "flow.passes": "finetuning.epochs",
-    "paper.epochs": "finetuning.epochs",
-    "finetuning.steps": "finetuning.epochs",
-    "pose_first": "preset: video, or by its parts pose.flow: sparse, exports and cache_folder",
-    "onnx_model": "estimates, which reads the results of any network (docs/own-estimates.md)",
-    "reference": "paper",
-    "energy": "pose.energy",
-    "rate": "frames.rate",
-    "start": "frames.start",
-    "end": "frames.end",
-}
 
 
 def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
@@ -763,20 +700,6 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
         are_sections = isinstance(value, Mapping) and isinstance(merged.get(name), Mapping)
         merged[name] = merge(merged[name], value) if are_sections and name != "estimates" else value
     return merged
-
-
-def reset_for_further_view(crop: Any) -> dict[str, Any]:
-    """Reset the keys that are meant for the first view: its person, its time and its intrinsics.
-
-    Args:
-        crop: The key `crop` of the first view.
-
-    Returns:
-        The keys that the other views have in place of the first one's.
-    """
-    frames = {"first": 0, "start": None, "end": None, "count": None}
-    changes = {"person": "largest", "intrinsics": None, "estimates": {}, "frames": frames}
-    return changes | ({} if crop in (None, "person") else {"crop": "person"})
 
 
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -838,20 +761,6 @@ def _choose_network_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
     return defaults
 
 
-def _find_replaced_keys(values: Mapping[str, Any]) -> dict[str, str]:
-    """Say for each key of an earlier version what has replaced it."""
-    problems = {
-        name: f"this key was replaced by {new}"
-        for name, new in _REPLACED_KEYS.items()
-        if _get(values, name) is not None
-    }
-    if _get(values, "flow.adaptation") == "finetune_all":
-        problems["flow.adaptation"] = "finetune_all was replaced by finetune"
-    if values.get("mode") == "reference":
-        problems["mode"] = "reference was replaced by paper"
-    return problems
-
-
 def _get(values: Any, name: str) -> Any:
     """Get the value of a key such as `flow.model`; None if it is not set, or is empty."""
     for part in name.split("."):
@@ -859,7 +768,7 @@ def _get(values: Any, name: str) -> Any:
     return None if isinstance(values, Mapping | str) and values in ({}, "null") else values
 
 
-def _raise_problems(problems: Mapping[str, str]) -> None:
+def raise_problems(problems: Mapping[str, str]) -> None:
     """Raise an InputError with a line for each key, if there are any."""
     if problems:
         raise InputError("\n".join(f"{name}: {text}" for name, text in sorted(problems.items())))

@@ -7,6 +7,7 @@ from typing import Any
 
 from flowpose.errors import InputError, check
 from flowpose.settings import without
+from flowpose.views.settings import check_for_views
 from planning.configuration import Config, parse_config, spell_out
 
 # The names of the first two rows: before the method, and after it with the config itself.
@@ -53,7 +54,7 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
         paper_values = spell_out(_select_keys(values, "paper", other="default"))
         configs[PAPER] = Config.parse(paper_values)
         if configs[PAPER].has_views:
-            configs[PAPER].check_for_views()
+            check_for_views(configs[PAPER])
         values = _select_keys(values, "default", other="paper")
     configs = {"": parse_config(values)} | configs
     base = configs[""]
@@ -75,7 +76,7 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
         try:
             configs[folder] = Config.parse_changed(without(inherited, ["ablation"]), changes)
             if base.has_views:
-                configs[folder].check_for_views()
+                check_for_views(configs[folder])
         except InputError as error:
             lines = (f"{where}.{line}" for line in str(error).splitlines())
             raise InputError("\n".join(lines)) from error

@@ -21,10 +21,13 @@ from flowpose.settings import (
     SourceOf,
     Text,
     VideoSettings,
-    ViewSettings,
     fill_in_step,
     key,
     merge,
+)
+from flowpose.views.settings import (
+    ViewSettings,
+    check_for_views,
 )
 from planning.human36m import PAPER_ESTIMATES
 from planning.named_videos import SOURCES, expand_sequences
@@ -393,7 +396,7 @@ def parse_config(values: Mapping[str, Any]) -> Config:
     has_videos = config.sequences or config.human36m or config.threedpw
     check(has_videos, "config", problem, "such as --config video=my.mp4")
     if config.has_views:
-        config.check_for_views()
+        check_for_views(config)
     problems = []
     for name, entry in config.sequences.items():
         own = entry.model_dump(exclude_unset=True)

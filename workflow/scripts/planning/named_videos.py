@@ -10,7 +10,10 @@ from typing import Any
 from snakemake.utils import update_config
 
 from flowpose.errors import check
-from flowpose.video.file_names import is_image_file, name_views, natural_sort_key
+from flowpose.video.file_names import is_image_file, natural_sort_key
+from flowpose.views.settings import (
+    name_views,
+)
 from planning.given_files import VIDEO_SUFFIXES, suggest_path
 
 # A config has one of these.

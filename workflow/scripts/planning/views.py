@@ -6,8 +6,12 @@ from pathlib import Path
 from typing import Any
 
 from flowpose.errors import InputError, check
-from flowpose.settings import ViewSettings, merge, reset_for_further_view
-from flowpose.video.file_names import name_views
+from flowpose.settings import merge
+from flowpose.views.settings import (
+    ViewSettings,
+    name_views,
+    reset_for_further_view,
+)
 from planning.configuration import Config
 from planning.named_videos import sequence_name
 

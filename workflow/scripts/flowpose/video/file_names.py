@@ -1,10 +1,7 @@
 """Recognising and sorting image files. Planning uses this, so it has no third-party imports."""
 
 import re
-from collections.abc import Sequence
 from pathlib import Path
-
-from flowpose.errors import check
 
 IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 
@@ -33,29 +30,3 @@ def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
     # Text and numbers alternate, so Python never compares one with the other.
     tokens = re.split(r"(\d+)", path.name.lower())
     return [int(token) if n % 2 else token for n, token in enumerate(tokens)], path.name
-
-
-def name_views(videos: Sequence[Path | str]) -> list[str]:
-    """Name the views of a sequence after their files.
-
-    Args:
-        videos: Videos, or folders of images.
-
-    Returns:
-        Their names without the suffix. If two are the same, all begin with that of their folder.
-
-    Raises:
-        InputError: Even then, two are the same.
-
-    Example:
-        >>> name_views(["left/IMG_1.MOV", "right/IMG_1.MOV"])
-        ['left IMG_1', 'right IMG_1']
-    """
-    paths = [Path(video) for video in videos]
-    names = [path.name if path.is_dir() else path.stem for path in paths]
-    if len(set(names)) < len(names):
-        names = [f"{p.parent.name} {name}".strip() for p, name in zip(paths, names, strict=True)]
-    for path, name in zip(paths, names, strict=True):
-        remedy = "give each video only once, and give it a name of its own"
-        check(names.count(name) == 1, f"views: {path}", "another view has this name", remedy)
-    return names

@@ -7,7 +7,6 @@ axes and signs of the model of Rajagopal et al. (IEEE Trans. Biomed. Eng. 2016).
 import logging
 from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
 
 import numpy as np
 import opensim
@@ -88,22 +87,26 @@ class _Segment:
     markers: Mapping[str, Point]
 
 
+def write_osim(path: File, pose: PoseComparison) -> None:
+    """Write the OpenSim model for `write_mot`. It is scaled to the median lengths of the pose.
+
+    Raises:
+        InputError: A joint of the arms or legs has no 3D position.
+    """
+    model = _build_model(_scale_segments(pose.ground_aligned_joints(path, LIMBS.ravel().tolist())))
+    with atomic_write(path) as temporary:
+        model.printToXML(str(temporary))
+
+
 def write_mot(path: File, pose: PoseComparison) -> None:
     """Write the refined pose as an OpenSim motion: degrees and m, at the video's frame rate.
 
-    The model is scaled to the median lengths of the pose. The log says how well it fits.
-
-    Args:
-        path: The file to write. The model is written beside it, with the suffix `.osim`.
-        pose: The pose before and after the refinement.
+    The log says how well the model fits.
 
     Raises:
         InputError: A joint of the arms or legs has no 3D position.
     """
     joints = pose.ground_aligned_joints(path, LIMBS.ravel().tolist())
-    # Otherwise OpenSim prints its progress, and leaves opensim.log in the current folder.
-    opensim.Logger.removeFileSink()
-    opensim.Logger.setLevelString("error")
     model = _build_model(_scale_segments(joints))
 
     is_fitted = pose.in_image.mean(0) >= _MIN_IN_IMAGE_FRACTION
@@ -117,9 +120,6 @@ def write_mot(path: File, pose: PoseComparison) -> None:
     values, errors = _solve_inverse_kinematics(model, markers, pose.uniform_times, start)
     amount = f"{1000 * errors.mean():.1f} mm on average, at most {1000 * errors.max():.1f} mm"
     _log.info("%s: the model's joints differ from the pose by %s", path, amount)
-
-    with atomic_write(Path(path).with_suffix(".osim")) as temporary:
-        model.printToXML(str(temporary))
     _write_coordinates(path, model, pose.uniform_times, values)
 
 
@@ -194,6 +194,9 @@ def _measure_sole(joints: Points3D, side: str) -> dict[str, Point]:
 
 def _build_model(segments: list[_Segment]) -> opensim.Model:
     """Assemble the bodies, their joints and their markers."""
+    # Otherwise OpenSim prints its progress, and leaves opensim.log in the current folder.
+    opensim.Logger.removeFileSink()
+    opensim.Logger.setLevelString("error")
     model = opensim.Model()
     model.setName("flowpose")
     frames = {"ground": model.getGround()}
