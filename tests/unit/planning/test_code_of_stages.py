@@ -19,8 +19,8 @@ CONFIG = {"dataset": "a", "sequences": {"walk": {"video": "walk.mp4", "estimates
 HDF5 = "_utils.streams _utils.rounding geometry.frames storage.hdf5 storage.frames_file"
 FLOW_FILE = f"{HDF5} storage.flow_file types.flow"
 POSE_FILE = f"""{HDF5} _utils.batches geometry.camera geometry.skeletons geometry.vectors
-    geometry.weak_perspective storage.background_flow storage.pose_file types.camera types.first_estimate
-    types.flow types.pose"""
+    geometry.weak_perspective storage.background_flow storage.pose_file types.camera
+    types.first_estimate types.flow types.pose"""
 RAFT = """_utils.devices flow.network flow.padding flow.tensors flow.weight_files flow.raft.network
     flow.raft.weights"""
 INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
@@ -30,7 +30,8 @@ TRAINING = "flow.finetuning flow.schedule flow.raft.training"
 MODULES = {
     "paper_finetune_raft": f"{TRAINING} paper.targets",
     "paper_estimate_flow": "flow.raft.training paper.compact_flow",
-    "compile_raft": f"{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization storage.hdf5",
+    "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
+        storage.hdf5""",
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
