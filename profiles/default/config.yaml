@@ -20,9 +20,13 @@ keep-going: true
 show-failed-logs: false
 # The default scheduler starts a solver whenever a job has ended.
 scheduler: greedy
+# After the last job, Snakemake waits for this timespan. The default is a second.
+max-jobs-per-timespan: 10/100ms
 # One flow job at a time on the GPU. Without a GPU, flow jobs run in parallel on the cores.
 # All jobs together use at most the memory of this machine.
+# The check of Human3.6M holds all `raft_slots`, so that no network runs before it.
 resources:
   - gpu=1
+  - raft_slots=10000
   - ?f"mem_mb={memory // 1_000_000}"
 set-resource-scopes: [gpu=local]

@@ -21,15 +21,10 @@ set-resources:
     gpu: "1 if 'weights' in input.keys() else 0"
     runtime: 60 * attempt
   adapt_flow: *flow
-  paper_estimate_flow:
-    slurm_partition: gpu
-    gpu: 1
-    runtime: 60 * attempt
-  paper_finetune_raft: &finetuning
+  finetune_raft:
     slurm_partition: gpu
     gpu: 1
     runtime: 480 * attempt
-  finetune_raft: *finetuning
 
 # All steps before the flows of a sequence are one SLURM job, and all steps after them another one.
 groups:
@@ -38,10 +33,8 @@ groups:
   assemble_estimates: prepare
   extract_crops: prepare
   assemble_truth: prepare
-  assemble_true_flow: prepare
   score_poses: measure
   score_flow: measure
-  extract_preview: measure
   draw_figures: measure
 
 # Maximum time until other nodes see a new file, s.
@@ -53,3 +46,4 @@ max-checksum-file-size: 100GB
 rerun-incomplete: true
 keep-going: true
 show-failed-logs: false
+resources: [raft_slots=10000]

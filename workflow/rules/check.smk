@@ -1,14 +1,14 @@
-# The check of Human3.6M: the errors of the first estimates, before RAFT runs.
+# The check of Human3.6M: the errors of the first estimates, before RAFT runs. See planning/check.py.
 
 
 rule check_data:
     """The errors of the first estimates, and the sequences with bad files. It fails only if all are bad."""
     input:
-        unpack(checked_files),
+        unpack(lambda w: data_check.files()),
     output:
-        multiext(f"{TABLES}/check", ".csv", ".md"),
+        data_check.outputs,
     log:
-        f"{FOLDER}/logs/{DATASET}/check_data.log",
+        data_check.log,
     priority: CHECK_PRIORITY
     # Its warnings must reach the terminal.
     localrule: True
@@ -19,23 +19,12 @@ rule check_data:
         raft_slots=ALL_SLOTS,
         mem_mb=2000,
     params:
-        sequences=lambda w: [
-            [
-                name,
-                get_sequence(name).select(*ASSEMBLY_KEYS),
-                dataset.sequences[name]["calibrated_size"],
-            ]
-            for name in SEQUENCES
-        ],
-        sources=lambda w: {
-            f"{kind}{n}": source
-            for n, name in enumerate(SEQUENCES)
-            for kind, source in get_sequence(name).sources(*CHECKED_KINDS).items()
-        },
+        sequences=lambda w: data_check.sequences(),
+        sources=lambda w: data_check.sources(),
         missing=dataset.missing,
-        difference=difference_from_metro,
-        content=content(checked_files),
-        code=lambda w: code_digest("check_data.py", *checked_readers()),
+        difference=lambda w: data_check.difference(),
+        content=content(lambda w: data_check.files()),
+        code=lambda w: data_check.code(),
     script:
         "../scripts/check_data.py"
 
@@ -43,7 +32,7 @@ rule check_data:
 rule check:
     """Score the first estimates of Human3.6M alone. METRO's are shown beside its published result."""
     input:
-        multiext(f"{TABLES}/check", ".csv", ".md"),
+        data_check.outputs,
     log:
         f"{FOLDER}/logs/{DATASET}/check.log",
     localrule: True

@@ -1,98 +1,64 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
+from flowpose.exports.writers import POSE_WRITERS
+from planning.exports import find_writer
+
+# An application may add formats.
+WRITERS = dict(POSE_WRITERS)
+FOLDERS = ["openpose", "flow/flo", "flow/kitti", "whole_flow/flo", "whole_flow/kitti"]
+EXPORTS |= {name: [f"{RESULTS}/{name}"] for name in [*WRITERS, *FOLDERS]}
+writer = lambda w: find_writer(WRITERS, w.export, deploys_software(workflow))
+kind = lambda w: w.export.partition("/")[0]
+# Only the flow of the whole image needs the video again.
+whole_video = lambda w: video(w) if kind(w) == "whole_flow" else []
 
 
 rule export_pose:
-    """The pose before and after the method."""
+    """The pose before and after the method, in one file."""
     input:
         unpack(pose_before_and_after),
+        companion=lambda w: [
+            f"{sequence(w).folder}/{name}" for name in [writer(w).companion] if name
+        ],
     output:
-        f"{RESULTS}/pose.{{format}}",
+        f"{RESULTS}/{{export}}",
     log:
-        f"{LOGS}/export_pose.{{format}}.log",
+        f"{LOGS}/export_pose.{{export}}.log",
     wildcard_constraints:
-        format=r"npz|csv|bvh|trc|c3d|coco\.json",
+        export=r"pose\.[\w.]+",
     priority: POSE_PRIORITY
     conda:
-        ENVIRONMENT
+        lambda w: environment(writer(w).package or "base")
     params:
-        code=code_digest("export_pose.py"),
+        writer=lambda w: writer(w).function,
+        code=lambda w: code_digest("export_pose.py", writer(w).module),
     script:
         "../scripts/export_pose.py"
 
 
-rule export_opensim:
-    """The pose after the method as a motion of OpenSim, with its scaled model."""
+rule export_folder:
+    """The pose in the format of OpenPose, or the last flow, with a file for each frame."""
     input:
-        unpack(pose_before_and_after),
-        check_opensim,
+        branch(lambda w: kind(w) != "openpose", then=large("{export}"), otherwise=[]),
+        # The first pose also has the numbers of the frames, as frames.h5 may be deleted.
+        before=result("pose_0"),
+        after=lambda w: poses(w)[-1] if kind(w) == "openpose" else [],
+        flow=lambda w: flows(w)[-1] if kind(w) != "openpose" else [],
+        video=whole_video,
     output:
-        motion=f"{RESULTS}/pose.mot",
-        model=f"{RESULTS}/pose.osim",
+        directory(f"{RESULTS}/{{export}}"),
     log:
-        f"{LOGS}/export_opensim.log",
-    conda:
-        OPENSIM_ENVIRONMENT
-    params:
-        code=code_digest("export_opensim.py"),
-    script:
-        "../scripts/export_opensim.py"
-
-
-rule export_openpose:
-    """The pose after the method in the format of OpenPose, one file per frame."""
-    input:
-        unpack(pose_before_and_after),
-    output:
-        directory(f"{RESULTS}/openpose"),
-    log:
-        f"{LOGS}/export_openpose.log",
-    conda:
-        ENVIRONMENT
-    params:
-        code=code_digest("export_openpose.py"),
-    script:
-        "../scripts/export_openpose.py"
-
-
-rule export_flow:
-    """The flow after the method, one file per pair of frames."""
-    input:
-        # For the numbers of the frames: frames.h5 may be deleted.
-        estimate=result("pose_0"),
-        flow=lambda w: flows(w)[-1],
-    output:
-        directory(f"{RESULTS}/flow/{{format}}"),
-    log:
-        f"{LOGS}/export_flow.{{format}}.log",
+        f"{LOGS}/export_folder/{{export}}.log",
     wildcard_constraints:
-        format="flo|kitti",
-    conda:
-        ENVIRONMENT
-    params:
-        code=code_digest("export_flow.py"),
-    script:
-        "../scripts/export_flow.py"
-
-
-rule export_whole_flow:
-    """The same for the whole image of the video, also if the frames are a crop of it."""
-    input:
-        video=video,
-        estimate=result("pose_0"),
-        flow=lambda w: flows(w)[-1],
-    output:
-        directory(f"{RESULTS}/whole_flow/{{format}}"),
-    log:
-        f"{LOGS}/export_whole_flow.{{format}}.log",
-    wildcard_constraints:
-        format="flo|kitti",
+        export=any_of(FOLDERS),
     conda:
         ENVIRONMENT
     resources:
         mem_mb=lambda w, attempt: attempt * 2000,
     params:
-        fps=fps,
-        content=content(video),
-        code=code_digest("export_whole_flow.py"),
+        kind=kind,
+        format=lambda w: w.export.partition("/")[2],
+        fps=lambda w: sequence(w).settings.fps,
+        content=content(whole_video),
+        code=lambda w: code_digest(f"export_{kind(w)}.py"),
     script:
-        "../scripts/export_whole_flow.py"
+        "../scripts/export_{params.kind}.py"

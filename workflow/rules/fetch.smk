@@ -1,4 +1,11 @@
 # Downloads stay in this folder, also with a default storage provider.
+from flowpose.settings import DOWNLOADS
+
+
+wildcard_constraints:
+    package=any_of(config["downloads"]),
+
+
 rule fetch_download:
     """Download the files of a package, and list them in a manifest."""
     output:

@@ -1,10 +1,19 @@
 # Videos, estimates and ground truth of any format become HDF5 files of the frames that are used.
+from flowpose.settings import DETECTOR
+from planning.human36m import locate_raw_positions
+from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS
 
-FRAMES = f"{CACHE}/frames.h5"
-# If frames are made again, so is all that follows from them. The paper's are small, as they are JPEGs.
-KEEPS_FRAMES = config["keep"]["frames"] or any(
-    method.mode == "paper" for method in dataset.methods.values()
+mediapipe_model = lambda w: sequence(w).as_input(sequence(w).settings.mediapipe_model)
+# The files of other tools, or people.h5. Each has a name such as `pose_file`.
+estimates = lambda w: sequence(w).source_files("pose", "keypoints")
+estimates_for_frames = lambda w: sequence(w).source_files(
+    *sequence(w).sources_of_frames
 )
+labels = lambda w: sequence(w).source_files("truth", "true_flow")
+raw_positions = lambda w: {
+    subject: dataset.as_input(locate_raw_positions(path), dataset.labels)
+    for subject, path in config["human36m"]["raw"].items()
+}
 
 
 rule find_people:
@@ -23,7 +32,7 @@ rule find_people:
         f"{LOGS}/find_people.benchmark.tsv"
     wildcard_constraints:
         # Estimates can be the people of an earlier run, whose sequence the config no longer has.
-        sequence=any_of(SEQUENCES),
+        sequence=any_of(dataset.sequences),
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
@@ -32,8 +41,8 @@ rule find_people:
         # people.tsv names these two as a config does.
         video=lambda w: sequence(w).entry["video"],
         file=lambda w: sequence(w).file("people"),
-        settings=search_settings,
-        allow_nobody=allows_nobody,
+        settings=lambda w: sequence(w).search_settings,
+        allow_nobody=lambda w: sequence(w).allows_nobody,
         content=content(video, mediapipe_model),
         # A new look of people.png is not worth repeating all that follows.
         code=code_digest(
@@ -46,10 +55,11 @@ rule find_people:
 rule extract_frames:
     """Decode the frames that are used, cropped and scaled."""
     input:
+        large("frames"),
         unpack(estimates_for_frames),
         video=video,
     output:
-        FRAMES if KEEPS_FRAMES else temp(FRAMES),
+        kept("frames", f"{CACHE}/frames.h5"),
     log:
         f"{LOGS}/extract_frames.log",
         # The memory that flow jobs reserve depends on it.
@@ -58,16 +68,16 @@ rule extract_frames:
         f"{LOGS}/extract_frames.benchmark.tsv"
     priority: in_order
     conda:
-        reader_environment("keypoints")
+        lambda w: environment(sequence(w).environment("keypoints"))
     # With fewer cores than RAFT, this would run for all videos whenever RAFT waits for a core.
-    threads: 1 if KEEPS_FRAMES else 4
+    threads: 1 if dataset.keeps("frames") else 4
     params:
         video=lambda w: sequence(w).entry["video"],
         sources=lambda w: sequence(w).sources(*sequence(w).sources_of_frames),
-        settings=lambda w: sequence(w).select("fps", "frames", "crop", "person"),
+        settings=lambda w: sequence(w).select(*FRAME_KEYS),
         only_with_person=lambda w: sequence(w).settings.estimates.are_tracked,
-        fixed_crop=has_fixed_crop,
-        as_paper=is_paper,
+        fixed_crop=lambda w: sequence(w).has_fixed_crop,
+        as_paper=lambda w: sequence(w).is_paper,
         content=content(video, estimates_for_frames),
         code=lambda w: sequence(w).code(
             "extract_frames.py", *sequence(w).sources_of_frames
@@ -79,8 +89,8 @@ rule extract_frames:
 rule assemble_estimates:
     """The estimated pose and keypoints in the frames that are used, and the sparse flow."""
     input:
-        unpack(source_files("pose", "keypoints")),
-        unpack(images_for_estimates),
+        unpack(estimates),
+        unpack(lambda w: sequence(w).images_for_estimates),
     output:
         pose=f"{CACHE}/pose_0.h5",
         keypoints=f"{CACHE}/keypoints.h5",
@@ -88,81 +98,47 @@ rule assemble_estimates:
         f"{LOGS}/assemble_estimates.log",
     priority: POSE_PRIORITY
     conda:
-        reader_environment("pose", "keypoints")
+        lambda w: environment(sequence(w).environment("pose", "keypoints"))
     params:
         sources=lambda w: sequence(w).sources("pose", "keypoints"),
         settings=lambda w: sequence(w).select(*ASSEMBLY_KEYS),
-        fixed_crop=has_fixed_crop,
-        as_paper=is_paper,
+        fixed_crop=lambda w: sequence(w).has_fixed_crop,
+        as_paper=lambda w: sequence(w).is_paper,
         # Only known for Human3.6M, whose videos some users have scaled.
         calibrated_size=lambda w: sequence(w).entry.get("calibrated_size"),
-        content=content(source_files("pose", "keypoints")),
-        code=code("assemble_estimates.py", "pose", "keypoints"),
+        content=content(estimates),
+        code=lambda w: sequence(w).code("assemble_estimates.py", "pose", "keypoints"),
     script:
         "../scripts/assemble_estimates.py"
 
 
-rule extract_crops:
-    """Zoomed crops of the person, from the video's own pixels."""
-    input:
-        video=video,
-        estimate=result("pose_0"),
-    output:
-        kept("frames", f"{CACHE}/crops.h5"),
-    log:
-        f"{LOGS}/extract_crops.log",
-    benchmark:
-        f"{LOGS}/extract_crops.benchmark.tsv"
-    priority: in_order
-    conda:
-        ENVIRONMENT
-    params:
-        fps=fps,
-        content=content(video),
-        code=code_digest("extract_crops.py"),
-    script:
-        "../scripts/extract_crops.py"
-
-
 rule assemble_truth:
-    """The ground truth of the joints, in the frames that are used."""
+    """The ground truth of the joints in the frames that are used, and that of the flow if there is one."""
     input:
-        unpack(source_files("truth")),
+        unpack(labels),
         frames=result("frames"),
+        # A true flow without masks needs to know where the person is.
+        estimate=lambda w: (
+            sequence(w).file("pose_0") if sequence(w).has_true_flow else []
+        ),
+        keypoints=lambda w: (
+            sequence(w).file("keypoints") if sequence(w).has_true_flow else []
+        ),
     output:
-        f"{CACHE}/truth.h5",
+        joints=f"{CACHE}/truth.h5",
+        flow=kept("true_flow", f"{CACHE}/true_flow.h5") if dataset.has_true_flow else [],
     log:
         f"{LOGS}/assemble_truth.log",
-    priority: TRUTH_PRIORITY
+    # Before the flows, so that bad labels are found early.
+    priority: 1
     conda:
-        reader_environment("truth")
+        lambda w: environment(sequence(w).environment("truth", "true_flow"))
     params:
-        sources=lambda w: sequence(w).sources("truth"),
-        content=content(source_files("truth")),
-        code=code("assemble_truth.py", "truth"),
+        sources=lambda w: sequence(w).sources("truth", "true_flow"),
+        content=content(labels),
+        code=lambda w: sequence(w).code("assemble_truth.py", "truth", "true_flow"),
     script:
         "../scripts/assemble_truth.py"
-
-
-rule assemble_true_flow:
-    """The true flow between the frames that are used, if the data set has it."""
-    input:
-        unpack(source_files("true_flow")),
-        estimate=result("pose_0"),
-        keypoints=result("keypoints"),
-    output:
-        kept("flows", f"{CACHE}/true_flow.h5"),
-    log:
-        f"{LOGS}/assemble_true_flow.log",
-    priority: TRUTH_PRIORITY
-    conda:
-        reader_environment("true_flow")
-    params:
-        sources=lambda w: sequence(w).sources("true_flow"),
-        content=content(source_files("true_flow")),
-        code=code("assemble_true_flow.py", "true_flow"),
-    script:
-        "../scripts/assemble_true_flow.py"
 
 
 rule make_labels:

@@ -1,54 +1,118 @@
-# What a person does: ranges of motion, repetitions and steps, and a video and a page that show them.
+# An application: what a person does, with a video and a page that show it. See docs/motion.md.
+from flowpose.motion.announcement import announce_motion
+from flowpose.motion.exports.writers import MOTION_WRITERS
+from planning.end_of_run import list_further_targets
+from planning.given_files import digest_files
 
-MOTIONS = [f"{TABLES}/{name}/motion.csv" for name in dataset.reported]
+WRITERS |= MOTION_WRITERS
+EXPORTS |= {
+    name: [f"{RESULTS}/{name}"]
+    for name in [*MOTION_WRITERS, "page.html", "overlay.mp4"]
+}
+EXPORTS["motion.csv"] = [f"{TABLES}/motion.csv"]
+if HAS_DEFAULT_EXPORTS and config["preset"] == "video":
+    config["exports"] += ["page.html", "motion.csv", "overlay.mp4"]
+
+ONLY_SEQUENCE = dataset.reported if len(dataset.reported) == 1 else []
+ANNOUNCEMENTS.append(lambda: announce_motion(Path(TABLES, *ONLY_SEQUENCE), STARTED))
+
+PAGE = report(
+    f"{RESULTS}/page.html",
+    caption="../report/page.rst",
+    category="Pages",
+    labels={"sequence": "{sequence}"},
+)
+OVERLAY = f"{RESULTS}/overlay.mp4"
+# With the table, the page also compares before and after, so it waits for the flows and the scores.
+COMPARES = "table.csv" in config["exports"]
+# Starting a job takes longer than writing a pose. So one job writes all that is wanted together.
+JOINS_PAGE = not COMPARES and bool(
+    {"page.html", "overlay.mp4"} & set(config["exports"])
+)
+JOINED_POSES = [
+    name
+    for name in ("pose.npz", "pose.csv")
+    if JOINS_PAGE and name in config["exports"]
+]
+
+frame_rates = lambda w: [recording.settings.fps for recording in sequence(w).recordings]
+further_targets = lambda w: list_further_targets(dataset, w.sequence)
+videos_to_join = videos if JOINS_PAGE else lambda w: []
+# The videos of earlier runs, which this config does not have.
+earlier_motions = lambda w: [
+    str(path)
+    for path in sorted(Path(TABLES).glob("*/motion.csv"))
+    if not dataset.entry(path.parent.name) and path.parent.name not in dataset.missing
+]
 
 
 rule measure_motion:
-    """The ranges of motion, repetitions and steps of a sequence."""
+    """The ranges of motion, repetitions and steps of a sequence. For own videos, also its other files."""
     input:
         unpack(pose_before_and_after),
+        videos=videos_to_join,
     output:
         csv=f"{RESULTS}/motion.csv",
         md=f"{RESULTS}/motion.md",
+        poses=[f"{RESULTS}/{name}" for name in JOINED_POSES],
+        page=[PAGE, OVERLAY] if JOINS_PAGE else [],
     log:
         f"{LOGS}/measure_motion.log",
-    # After pose.csv.
-    priority: POSE_PRIORITY - 1
+    priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
+    threads: 4 if JOINS_PAGE else 1
     params:
-        code=code_digest("measure_motion.py"),
+        writers=[WRITERS[name].function for name in JOINED_POSES],
+        fps=frame_rates,
+        further_targets=further_targets if JOINS_PAGE else None,
+        content=content(videos_to_join),
+        code=code_digest(
+            "measure_motion.py", *(WRITERS[name].module for name in JOINED_POSES)
+        ),
     script:
         "../scripts/measure_motion.py"
 
 
-rule join_motions:
-    """The motion of all sequences, with a row for each."""
+rule draw_page:
+    """The video with the refined pose, and a page with it, the angles and the tables."""
     input:
-        MOTIONS,
+        unpack(pose_before_and_after),
+        videos=videos,
+        truth=result("truth") if COMPARES else [],
+        pose_scores=f"{CACHE}/pose_scores.h5" if COMPARES else [],
+        flow_scores=lambda w: first_and_last(flow_scores(w)) if COMPARES else [],
+        flows=lambda w: first_and_last(flows(w)) if COMPARES else [],
     output:
-        csv=update(f"{TABLES}/motion.csv"),
-        md=update(f"{TABLES}/motion.md"),
+        PAGE,
+        OVERLAY,
     log:
-        f"{FOLDER}/logs/{DATASET}/join_motions.log",
-    localrule: True
+        f"{LOGS}/draw_page.log",
+    benchmark:
+        f"{LOGS}/draw_page.benchmark.tsv"
+    priority: in_order
     conda:
         ENVIRONMENT
+    threads: 4
     params:
-        dataset=DATASET,
-        missing=list(dataset.missing),
-        code=code_digest("join_motions.py"),
+        fps=frame_rates,
+        further_targets=further_targets,
+        content=content(videos),
+        code=code_digest("draw_page.py"),
     script:
-        "../scripts/join_motions.py"
+        "../scripts/draw_page.py"
+
+
+ruleorder: measure_motion > draw_page > export_pose
 
 
 rule all_motions:
-    """That table with the videos of earlier runs."""
+    """A table with a row for each sequence, and one that also has the videos of earlier runs."""
     input:
-        lambda w: with_earlier_runs(MOTIONS, TABLES, "*/motion.csv"),
+        [f"{TABLES}/{name}/motion.csv" for name in dataset.reported],
     output:
-        csv=update(f"{TABLES}/all_motions.csv"),
-        md=update(f"{TABLES}/all_motions.md"),
+        own=update(multiext(f"{TABLES}/motion", ".csv", ".md")),
+        with_earlier=update(multiext(f"{TABLES}/all_motions", ".csv", ".md")),
     log:
         f"{FOLDER}/logs/{DATASET}/all_motions.log",
     localrule: True
@@ -57,51 +121,9 @@ rule all_motions:
     params:
         dataset=DATASET,
         missing=list(dataset.missing),
+        # These are no inputs, as this config could not make them again.
+        earlier=earlier_motions,
+        content=lambda w: digest_files(earlier_motions(w)),
         code=code_digest("all_motions.py"),
     script:
         "../scripts/all_motions.py"
-
-
-rule draw_overlay:
-    """The video of a sequence with its refined pose. Several views are side by side."""
-    input:
-        unpack(pose_before_and_after),
-        videos=videos,
-    output:
-        f"{RESULTS}/overlay.mp4",
-    log:
-        f"{LOGS}/draw_overlay.log",
-    benchmark:
-        f"{LOGS}/draw_overlay.benchmark.tsv"
-    conda:
-        ENVIRONMENT
-    threads: 4
-    params:
-        fps=lambda w: [view.settings.fps for view in views(w)],
-        content=content(videos),
-        code=code_digest("draw_overlay.py"),
-    script:
-        "../scripts/draw_overlay.py"
-
-
-rule draw_page:
-    """The overlay, the angles and the tables in a browser."""
-    input:
-        unpack(pose_before_and_after),
-        overlay=f"{RESULTS}/overlay.mp4",
-    output:
-        report(
-            f"{RESULTS}/page.html",
-            caption="../report/page.rst",
-            category="Pages",
-            labels={"sequence": "{sequence}", "shows": "motion"},
-        ),
-    log:
-        f"{LOGS}/draw_page.log",
-    conda:
-        ENVIRONMENT
-    params:
-        further_targets=lambda w: list_further_targets(dataset, w.sequence),
-        code=code_digest("draw_page.py"),
-    script:
-        "../scripts/draw_page.py"

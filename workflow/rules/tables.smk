@@ -1,4 +1,7 @@
 # Errors of each frame and joint, and their means in tables.
+from flowpose.pipeline import name_method
+
+EXPORTS["table.csv"] = [f"{FOLDER}/table.csv"]
 
 
 rule score_poses:
@@ -23,7 +26,14 @@ rule score_poses:
 rule score_flow:
     """How far a cycle's flow is from the true motion, and from that of its pose."""
     input:
-        unpack(results_of_cycle),
+        pose=lambda w: sequence(w).file(sequence(w).plan.poses[int(w.cycle)]),
+        flow=lambda w: sequence(w).file(sequence(w).plan.flows[int(w.cycle)]),
+        # If our method finetunes the network, its own flow is scored, too.
+        network_flow=lambda w: (
+            sequence(w).file(sequence(w).plan.network_flows[int(w.cycle)])
+            if sequence(w).plan.network_flows
+            else []
+        ),
         truth=result("truth"),
         true_flow=true_flow,
         # For the photometric error, on the same pixels in every cycle.
@@ -41,7 +51,7 @@ rule score_flow:
     conda:
         ENVIRONMENT
     params:
-        as_paper=is_paper,
+        as_paper=lambda w: sequence(w).is_paper,
         code=code_digest("score_flow.py"),
     script:
         "../scripts/score_flow.py"
@@ -51,7 +61,7 @@ rule make_tables:
     """Mean metrics of every sequence and cycle, of the data set, and for Human3.6M of every action."""
     input:
         **dataset.score_files(),
-        check=data_check,
+        check=lambda w: data_check.for_tables(),
     output:
         # `update` keeps the old table if the job fails.
         csv=report(
@@ -74,6 +84,8 @@ rule make_tables:
             if config["human36m"]
             else []
         ),
+        # These paths are the same for all configs.
+        copies=update(multiext(f"{FOLDER}/table", ".csv", ".md")),
     log:
         f"{FOLDER}/logs/{DATASET}/make_tables.log",
     # This job is too short for the queue of a cluster.
@@ -87,29 +99,65 @@ rule make_tables:
         "../scripts/make_tables.py"
 
 
-rule current_table:
-    """The table of this config, at a path that is the same for all configs."""
-    input:
-        # Another data set changes these paths, so Snakemake runs the job again.
-        multiext(f"{TABLES}/table", ".csv", ".md"),
-    output:
-        csv=update(f"{FOLDER}/table.csv"),
-        md=update(f"{FOLDER}/table.md"),
-    log:
-        f"{FOLDER}/logs/current_table.log",
-    localrule: True
-    conda:
-        ENVIRONMENT
-    params:
-        code=code_digest("current_table.py"),
-    script:
-        "../scripts/current_table.py"
+if config["ablation"]:
+    FURTHER_TARGETS.append(f"{TABLES}/ablation.csv")
+
+    rule ablation:
+        """Mean metrics of the variants of the config, and their differences."""
+        input:
+            check=lambda w: data_check.for_tables(),
+            # All sequences of a row, then those of the next one.
+            poses=[
+                Path(TABLES, row.variant, name + dataset.cache, "pose_scores.h5")
+                for row in dataset.ablation_rows
+                for name in dataset.reported
+            ],
+            flows=[
+                Path(
+                    TABLES,
+                    row.variant,
+                    name + dataset.cache,
+                    f"flow_scores_{row.cycle}.h5",
+                )
+                for row in dataset.ablation_rows
+                for name in dataset.reported
+            ],
+        output:
+            csv=report(
+                update(f"{TABLES}/ablation.csv"),
+                caption="../report/ablation.rst",
+                category="Ablation",
+                labels={"shows": "as a table"},
+            ),
+            md=update(f"{TABLES}/ablation.md"),
+            tex=update(f"{TABLES}/ablation.tex"),
+        log:
+            f"{FOLDER}/logs/{DATASET}/ablation.log",
+        localrule: True
+        conda:
+            ENVIRONMENT
+        params:
+            contents=dataset.describe_tables(),
+            rows=[
+                {
+                    "name": row.name,
+                    "method": name_method(dataset.variants[row.variant]),
+                    "compared_with": row.compared_with,
+                    "cycle": row.cycle,
+                }
+                for row in dataset.ablation_rows
+            ],
+            code=code_digest("ablation.py"),
+        script:
+            "../scripts/ablation.py"
 
 
 rule all_runs:
     """The tables of this config and of all other data sets in the results, as one."""
     input:
-        lambda w: with_earlier_runs([f"{TABLES}/table.csv"], FOLDER, "*/table.csv"),
+        lambda w: sorted(
+            {f"{TABLES}/table.csv", *map(str, Path(FOLDER).glob("*/table.csv"))}
+        ),
     output:
         csv=update(f"{FOLDER}/all_runs.csv"),
         md=update(f"{FOLDER}/all_runs.md"),

@@ -1,4 +1,4 @@
-"""Join the motion of all videos that have been run in one table."""
+"""Join the motion of the config's sequences in a table, and that of all runs in another one."""
 
 from pathlib import Path
 
@@ -8,6 +8,10 @@ from flowpose.storage.tables import mark_incomplete
 
 with job(snakemake):
     params, output = snakemake.params, snakemake.output
-    files = {Path(path).parent.name: path for path in sorted(snakemake.input)}
-    write_motion_overview(output.csv, output.md, files, params.dataset)
-    mark_incomplete(output, params.missing)
+    for tables, paths in (
+        (output.own, [*snakemake.input]),
+        (output.with_earlier, [*snakemake.input, *params.earlier]),
+    ):
+        files = {Path(path).parent.name: path for path in sorted(paths)}
+        write_motion_overview(*tables, files, params.dataset)
+        mark_incomplete(tables, params.missing)

@@ -5,14 +5,16 @@ from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
 from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.storage.loss_file import read_loss
 from flowpose.viz.figures import draw_angle_curves, draw_figure
-from flowpose.viz.previews import read_preview
+from flowpose.viz.previews import extract_preview
 from flowpose.viz.scene import read_scene
 
 with job(snakemake):
     inputs, output, title = snakemake.input, snakemake.output, snakemake.wildcards.sequence
     metrics = read_sequence_metrics(MetricFiles(inputs.pose_scores, inputs.flow_scores))
     scene = read_scene(inputs.poses, inputs.truth)
-    preview = read_preview(inputs.preview)
+    preview = extract_preview(
+        inputs.frames, inputs.flows, inputs.flow_scores, inputs.true_flow or None
+    )
     losses = [read_loss(path) for path in inputs.losses]
     draw_figure(
         preview, scene, metrics, output.figure, output.figure_pdf, title=title, losses=losses

@@ -1,20 +1,30 @@
-"""Show the overlay, angles, steps and repetitions of a sequence in a page for the browser."""
+"""Draw the overlay and the page of a sequence. With scores, they compare before and after."""
 
-from pathlib import Path
-
-from jobs import job
+from jobs import job, progress
+from flowpose.motion.evaluation import read_evaluation
 from flowpose.motion.measures import measure_motion
-from flowpose.motion.page import write_motion_page
-from flowpose.pose.comparison_files import read_refined_pose
-from flowpose.video.encoding import compute_slowdown
+from flowpose.motion.page import draw_page
+from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.video.source import VideoSource
 
 with job(snakemake):
-    pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
-    write_motion_page(
-        snakemake.output[0],
+    inputs, params = snakemake.input, snakemake.params
+    pose, evaluation = read_pose_comparison(inputs.before, inputs.after), None
+    if inputs.flows:
+        poses = list(dict.fromkeys([inputs.before, inputs.after]))
+        evaluation = read_evaluation(
+            poses, inputs.truth, inputs.pose_scores, inputs.flow_scores, inputs.flows
+        )
+    videos = [
+        VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
+        for path, fps in zip(inputs.videos, params.fps, strict=True)
+    ]
+    draw_page(
+        *snakemake.output,
+        pose,
         measure_motion(pose),
-        Path(snakemake.input.overlay),
+        videos,
         title=snakemake.wildcards.sequence,
-        slowdown=compute_slowdown(pose.header.video.fps),
-        further_targets=snakemake.params.further_targets,
+        further_targets=params.further_targets,
+        evaluation=evaluation,
     )

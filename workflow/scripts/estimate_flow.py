@@ -24,7 +24,7 @@ with (
     open_frames(inputs.frames) as frames,
 ):
     window = snakemake.wildcards.get("window")
-    pairs = select_pairs(len(frames) - 1, window, held_out=snakemake.params.held_out)
+    pairs = select_pairs(len(frames) - 1, window, held_out=snakemake.wildcards.flow != "flow_0")
     flows = estimate_flow(frames, estimator, pairs)
     write_flows(
         snakemake.output[0],

@@ -6,6 +6,6 @@ from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
 
 with job(snakemake), open_flows(snakemake.input.flow) as flows:
-    header = read_header(snakemake.input.estimate)
+    header = read_header(snakemake.input.before)
     fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))
-    export_flow(snakemake.output[0], fields, header, snakemake.wildcards.format)
+    export_flow(snakemake.output[0], fields, header, snakemake.params.format)

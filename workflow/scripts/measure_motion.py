@@ -1,11 +1,26 @@
-"""Measure the ranges of motion, repetitions and steps of a sequence."""
+"""Measure the motion of a sequence, and write the other files that the config wants with it."""
 
-from jobs import job
+from pkgutil import resolve_name
+
+from jobs import job, progress
 from flowpose.motion.measures import measure_motion
+from flowpose.motion.page import draw_page
 from flowpose.motion.report import write_motion
-from flowpose.pose.comparison_files import read_refined_pose
+from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.video.source import VideoSource
 
 with job(snakemake):
-    pose = read_refined_pose(snakemake.input.after, snakemake.input.before)
+    inputs, output, params = snakemake.input, snakemake.output, snakemake.params
+    title = snakemake.wildcards.sequence
+    pose = read_pose_comparison(inputs.before, inputs.after)
+    for path, writer in zip(output.poses, params.writers, strict=True):
+        resolve_name(writer)(path, pose)
     motion = measure_motion(pose)
-    write_motion(snakemake.output.csv, snakemake.output.md, motion, snakemake.wildcards.sequence)
+    write_motion(output.csv, output.md, motion, title)
+    if output.page:
+        videos = [
+            VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
+            for path, fps in zip(inputs.videos, params.fps, strict=True)
+        ]
+        further = params.further_targets
+        draw_page(*output.page, pose, motion, videos, title=title, further_targets=further)

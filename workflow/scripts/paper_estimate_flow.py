@@ -2,6 +2,7 @@
 
 from jobs import get_device, job, progress
 from flowpose.flow.opening import open_network
+from flowpose.flow.pairs import select_pairs
 from flowpose.settings import FlowSettings
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 from flowpose.storage.flow_file import write_flows
@@ -18,12 +19,13 @@ with (
 ):
     first = read_first_estimate(inputs.estimate, inputs.keypoints)
     mode, has_true_flow = settings["finetuning"]["mode"], snakemake.params.has_true_flow
-    flows = paper_estimate_flow(frames, network, mode, None if has_true_flow else first)
-    bar = progress(snakemake, "pair", len(frames) - 1)
+    pairs = select_pairs(len(frames) - 1, snakemake.wildcards.get("window"))
+    flows = paper_estimate_flow(frames, network, mode, None if has_true_flow else first, pairs)
     write_flows(
         snakemake.output[0],
-        bar(flows),
+        progress(snakemake, "pair", len(pairs))(flows),
         provenance,
+        pairs=pairs,
         lossless=True,
         precision=network.precision,
         device=network.device,

@@ -7,13 +7,10 @@ read the frames and the first estimate, which are the same in every cycle. `comp
 step: it gives another form of a checkpoint, which a stage may use in place of it.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 from flowpose.settings import FlowSettings, Settings
-
-# The result of the stage `fuse_views`, which reads the last pose of each view.
-FUSED_POSE = "fused_pose"
 
 
 @dataclass(frozen=True)
@@ -21,7 +18,7 @@ class Step:
     """One call of a stage.
 
     Attributes:
-        stage: The name of its function in `flowpose.stages`, and of its rule.
+        stage: The name of its function in `flowpose.stages`, and of its script.
         inputs: The results that it reads, by their role.
         settings: The values of the keys on which its result depends.
     """
@@ -79,18 +76,6 @@ def name_method(settings: Settings) -> str:
     name = "paper" if settings.mode == "paper" else "ours"
     is_finetuned = settings.mode == "paper" or settings.flow.adaptation == "finetune"
     return f"{name} ({settings.finetuning.mode})" if is_finetuned else name
-
-
-def add_fusion(plan: Plan) -> Plan:
-    """Plan a sequence with several views.
-
-    Args:
-        plan: That of its first view.
-
-    Returns:
-        The same plan, in which the fused pose is the pose of the last cycle.
-    """
-    return replace(plan, poses=[*plan.poses[:-1], FUSED_POSE])
 
 
 def _plan_default(settings: Settings) -> Plan:

@@ -7,8 +7,7 @@ from typing import Any
 
 from flowpose.errors import InputError, check
 from flowpose.settings import without
-from flowpose.views.settings import check_for_views
-from planning.configuration import Config, parse_config, spell_out
+from planning.configuration import Config
 
 # The names of the first two rows: before the method, and after it with the config itself.
 ESTIMATED = "as estimated"
@@ -36,11 +35,14 @@ class Row:
     compared_with: str | None
 
 
-def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[Row]]:
+def expand_variants(
+    values: Mapping[str, Any], model: type[Config] = Config
+) -> tuple[dict[str, Config], list[Row]]:
     """Make a config for each variant, from the keys `mode` and `ablation`.
 
     Args:
         values: The config without defaults, because these depend on the `mode` of a variant.
+        model: The class that validates it.
 
     Returns:
         Each config by the folder of its variant, the config itself first; and the table's rows.
@@ -51,12 +53,10 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
     """
     configs, paper_values = {}, None
     if values.get("mode") == "both":
-        paper_values = spell_out(_select_keys(values, "paper", other="default"))
-        configs[PAPER] = Config.parse(paper_values)
-        if configs[PAPER].has_views:
-            check_for_views(configs[PAPER])
-        values = _select_keys(values, "default", other="paper")
-    configs = {"": parse_config(values)} | configs
+        paper_values = model.spell_out(_select_keys(values, model, "paper", other="default"))
+        configs[PAPER] = model.parse(paper_values)
+        values = _select_keys(values, model, "default", other="paper")
+    configs = {"": model.read(values)} | configs
     base = configs[""]
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
     rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED)
@@ -68,15 +68,12 @@ def expand_variants(values: Mapping[str, Any]) -> tuple[dict[str, Config], list[
         check(variant.mode != "both", f"{where}.mode", "a row has one method: default or paper")
         changes = variant.model_dump(exclude_unset=True, exclude={"compared_with"})
         if parts := changes.pop("estimates", None):
-            check(not base.has_views, f"{where}.estimates", "not possible with views")
             changes |= _change_estimates(base, parts)
-        inherited = spell_out(values)
+        inherited = model.spell_out(values)
         if changes.get("mode", base.mode) != base.mode:
             inherited = paper_values or without(inherited, _SCHEDULE_KEYS)
         try:
-            configs[folder] = Config.parse_changed(without(inherited, ["ablation"]), changes)
-            if base.has_views:
-                check_for_views(configs[folder])
+            configs[folder] = model.parse_changed(without(inherited, ["ablation"]), changes)
         except InputError as error:
             lines = (f"{where}.{line}" for line in str(error).splitlines())
             raise InputError("\n".join(lines)) from error
@@ -109,10 +106,12 @@ def _change_estimates(config: Config, parts: Mapping[str, Any]) -> dict[str, Any
     return {"estimates": config.estimates.model_dump() | parts}
 
 
-def _select_keys(values: Mapping[str, Any], mode: str, other: str) -> dict[str, Any]:
+def _select_keys(
+    values: Mapping[str, Any], model: type[Config], mode: str, other: str
+) -> dict[str, Any]:
     """Give one of both methods its keys. One that neither of them uses stays, to be refused."""
     unused, unused_by_other = (
-        Config.complete(spell_out(values) | {"mode": name}).find_unused_keys()
+        model.complete(model.spell_out(values) | {"mode": name}).find_unused_keys()
         for name in (mode, other)
     )
     of_other = [name for name in unused if not unused_by_other.keys() & {name, name.split(".")[0]}]

@@ -2,7 +2,9 @@
 
 import os
 from collections.abc import Mapping
-from typing import Annotated, Any, Literal, Self
+from functools import cached_property
+from pathlib import Path
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
@@ -25,12 +27,13 @@ from flowpose.settings import (
     key,
     merge,
 )
-from flowpose.views.settings import (
-    ViewSettings,
-    check_for_views,
-)
 from planning.human36m import PAPER_ESTIMATES
-from planning.named_videos import SOURCES, expand_sequences
+from planning.named_videos import (
+    sequence_from_video,
+    sequence_name,
+    sequences_from_folder,
+    sequences_from_table,
+)
 
 
 def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
@@ -54,35 +57,11 @@ SequenceName = _matching(
 DownloadName = _matching(
     r"^[A-Za-z0-9_][A-Za-z0-9_-]*$", 'a name of letters, digits and dashes, but not "logs"', "logs"
 )
-Export = Literal[
-    "table.csv",
-    "figure.png",
-    "pose.npz",
-    "pose.csv",
-    "pose.bvh",
-    "pose.trc",
-    "pose.c3d",
-    "pose.mot",
-    "pose.coco.json",
-    "openpose",
-    "flow/flo",
-    "flow/kitti",
-    "whole_flow/flo",
-    "whole_flow/kitti",
-    "motion.csv",
-    "page.html",
-    "overlay.mp4",
-    "comparison.html",
-    "comparison.mp4",
-]
 Subject = Literal["S1", "S5", "S6", "S7", "S8", "S9", "S11"]
 Action = _matching(
     rf"^({'|'.join(ACTIVITIES)})( \d)?$",
     f"one of {', '.join(ACTIVITIES)}, with or without a number",
 )
-Views = Annotated[
-    list[File], Field(min_length=2), expects("a list of two or more videos, such as [a.mp4, b.mp4]")
-]
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
 
 
@@ -131,7 +110,7 @@ class Published(Model):
 class Human36m(Model):
     """Where the files of Human3.6M are, and which part is used."""
 
-    folder: File = key("data/h36m", "the videos of [Human3.6M](../README.md#human36m)")
+    folder: File = key("data/h36m", "the videos of [Human3.6M](../docs/benchmarks.md#human36m)")
     labels_3d: File = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
     labels_2d: File = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
     raw: dict[str, File] = key(
@@ -143,18 +122,9 @@ class Human36m(Model):
         None, "actions to use, if not all. `Walking` selects each take, `Walking 1` only that one"
     )
     cameras: Annotated[list[Camera], Field(min_length=1)] = key(["60457274"], "cameras to use")
-    as_views: bool = key(
-        False, "`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence"
-    )
     without_shifted: bool = key(
         False, "`true` leaves out three recordings of S9 whose labels are shifted"
     )
-
-    @model_validator(mode="after")
-    def _check_views(self) -> Self:
-        if self.as_views and len(set(self.cameras)) < 2:
-            raise make_error([(("as_views",), "needs two or more cameras in human36m.cameras")])
-        return self
 
 
 class ThreeDpw(Model):
@@ -170,15 +140,10 @@ class ThreeDpw(Model):
     )
 
 
-class SequenceEntry(ViewSettings, VideoSettings):
+class SequenceEntry(VideoSettings):
     """A video with its ground truth. The settings that it has replace those of the config."""
 
-    video: File | None = key(None, "a video, or a folder of numbered images")
-    views: Views | None = key(
-        None,
-        "instead of `video`, [several views](../docs/views.md) of one person: videos, or the names "
-        "of other sequences",
-    )
+    video: File = key(..., "a video, or a folder of numbered images")
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
         None,
         "ground truth of the joints, in one of [these formats](../docs/own-estimates.md#formats)",
@@ -189,24 +154,13 @@ class SequenceEntry(ViewSettings, VideoSettings):
     subject: Text | None = key(None, "label for the table")
     action: Text | None = key(None, "label for the table")
 
-    @model_validator(mode="after")
-    def _check_video(self) -> Self:
-        if self.video and self.views:
-            raise make_error([(("views",), "video is set, too; set only one of them")])
-        if not (self.video or self.views):
-            raise make_error([(("video",), "this key must be set")])
-        unused = [name for name in ViewSettings.model_fields if getattr(self, name) is not None]
-        if unused and not self.views:
-            raise make_error([((name,), "no effect without views") for name in unused])
-        return self
-
     def list_replaced_keys(self) -> set[str]:
         """List the keys of the config that this sequence replaces, such as `frames.step`."""
         frames = set(self.frames.model_fields_set)
         for pair in ALTERNATIVES:
             if any(getattr(self.frames, name) for name in pair):
                 frames.update(pair)
-        shared = {*VideoSettings.model_fields, *ViewSettings.model_fields} - {"frames"}
+        shared = VideoSettings.model_fields.keys() - {"frames"}
         return (self.model_fields_set & shared) | {f"frames.{name}" for name in frames}
 
 
@@ -232,8 +186,11 @@ class Variant(Model):
         return self
 
 
-class Config(ViewSettings, Settings):
+class Config(Settings):
     """A config of flowpose. config/README.md explains its keys."""
+
+    # The keys that name videos. A config has one of them.
+    SOURCES: ClassVar[tuple[str, ...]] = ("video", "videos", "sequences", "human36m", "threedpw")
 
     mode: Literal["default", "paper", "both"] = key(
         "default",
@@ -241,15 +198,8 @@ class Config(ViewSettings, Settings):
         "[`both`](#both-methods) runs them on the same frames, into one table",
     )
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
-    video: File | None = key(
-        None,
-        "one video, or a folder of images. Set this, `videos`, `views`, `sequences`, `human36m` "
-        "or `threedpw`",
-    )
+    video: File | None = key(None, "one video, or a folder of images")
     videos: File | None = key(None, "a folder of videos")
-    views: Views | None = key(
-        None, "videos of one person from [several cameras](../docs/views.md) at rest"
-    )
     # By now, a table has been replaced by its sequences.
     sequences: dict[SequenceName, SequenceEntry] = key(
         {}, "the name and [keys](#keys-of-a-sequence) of each sequence, or the path of a table"
@@ -258,15 +208,18 @@ class Config(ViewSettings, Settings):
     results: Annotated[Folder, AfterValidator(os.path.normpath)] = key(
         "results", "folder for all results"
     )
-    exports: list[Export] = key(
-        ["table.csv", "figure.png"],
-        "what a run without a target makes: these two, and [further files](../docs/exports.md)",
+    # The rules know the names, and check them.
+    exports: list[Text] | None = key(
+        None,
+        "the [files](../docs/exports.md) that a run without a target makes. The default is "
+        "`[table.csv, figure.png]`, or with `preset: video` [these](../docs/own-video.md#results)",
     )
     cache_folder: _matching(r"^[\w-]+$", "the name of a folder") | None = key(
         None, "a subfolder of each sequence for its HDF5 files and logs"
     )
     windows: Count = key(1, "number of jobs among which the flow of a long video is divided")
     allow_missing: bool = key(False, "`true` leaves out sequences whose files are missing")
+    skip_failed: bool = key(False, "`true` leaves out sequences that have failed in the last run")
     allow_long_run: bool = key(
         False,
         "`true` starts a run that would take [more than a day on a CPU]"
@@ -281,28 +234,92 @@ class Config(ViewSettings, Settings):
     threedpw: ThreeDpw | None = None
 
     @classmethod
-    def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
-        """Add the defaults that the preset has for the workflow.
+    def names_videos(cls, values: Mapping[str, Any]) -> bool:
+        """Tell whether a user's keys say what to work on. If not, they only change the demo."""
+        return any(values.get(name) is not None for name in cls.SOURCES)
+
+    @classmethod
+    def read(cls, values: Mapping[str, Any]) -> Self:
+        """Validate a config, and fill in its defaults.
 
         Args:
-            values: The keys as a user has written them.
+            values: The keys as a user has written them, in files or after --config.
+
+        Returns:
+            The config. `video`, `videos` or a table have been turned into `sequences`.
+
+        Raises:
+            InputError: Keys are unknown, missing or have no effect, or values are not allowed. Each
+                has one line.
         """
+        config = cls.parse(cls.spell_out(values))
+        problem = f"one of {', '.join(cls.SOURCES)} must be set"
+        has_videos = config.sequences or config.human36m or config.threedpw
+        check(has_videos, "config", problem, "such as --config video=my.mp4")
+        problems = []
+        for name, entry in config.sequences.items():
+            own = entry.model_dump(exclude_unset=True)
+            unused = config.settings_for(own).find_unused_keys()
+            problems += [
+                f"sequences.{name}.{field}: {unused[field]}"
+                for field, value in own.items()
+                if field in unused and value is not None
+            ]
+        if problems:
+            raise InputError("\n".join(problems))
+        return config
+
+    @classmethod
+    def spell_out(cls, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Choose the preset for a user's keys, and list the videos that they name in `sequences`.
+
+        Raises:
+            InputError: Several of SOURCES are set, or the videos cannot be listed.
+        """
+        # `human36m: {}` is valid: all its keys have defaults.
+        sections = [name for name in ("human36m", "threedpw") if values.get(name) is not None]
+        sources = [name for name in cls.SOURCES if values.get(name) or name in sections]
+        problem = f"only one of {', '.join(cls.SOURCES)} may be set"
+        check(len(sources) < 2, " and ".join(sources), problem)
+        is_own = set(sources) - {"sequences", *sections} or "dataset" not in values
+        spelled_out = {"preset": "video" if is_own else "none", **values}
+
+        readers = {
+            "video": sequence_from_video,
+            "videos": sequences_from_folder,
+            "sequences": lambda path: sequences_from_table(path, cls.SOURCES, cls.name_row),
+        }
+        for name in sources:
+            # The model checks values that are not text.
+            if name in readers and isinstance(values[name], str):
+                spelled_out["sequences"] = readers[name](str(Path(values[name]).expanduser()))
+
+        estimates = values.get("estimates", {})
+        # The short form, with `file`, sets both parts.
+        has_parts = isinstance(estimates, Mapping) and "file" not in estimates
+        if "human36m" in sources and has_parts:
+            spelled_out["estimates"] = PAPER_ESTIMATES | estimates
+        return spelled_out
+
+    @classmethod
+    def name_row(cls, cells: Mapping[str, str]) -> str:
+        """Name a row of a table of sequences after its video."""
+        return sequence_name(cells.get("video", ""))
+
+    @classmethod
+    def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Add the defaults that the preset has for the workflow."""
         defaults = super().choose_defaults(values)
         if values.get("preset") == "video":
-            exports = ["page.html", "motion.csv", "overlay.mp4", "pose.npz", "pose.csv"]
-            defaults |= {"dataset": "video", "exports": exports, "cache_folder": "cache"}
+            defaults |= {"dataset": "video", "cache_folder": "cache"}
         return defaults
 
     def find_unused_keys(self) -> dict[str, str]:
         """Add the keys that have no effect in the chosen method, or with this data set."""
         unused = super().find_unused_keys()
-        if self.mode == "paper" and self.windows != 1:
-            unused["windows"] = "no effect in mode: paper"
         if self.mode == "default":
             names = [f"published.{name}" for name in Published.model_fields]
             unused |= dict.fromkeys(names, "no effect without mode: paper")
-        if not self.has_views:
-            unused |= dict.fromkeys(ViewSettings.model_fields, "no effect without views")
         return self._find_unused_in_benchmark() | self._find_replaced_by_sequences() | unused
 
     def _find_unused_in_benchmark(self) -> dict[str, str]:
@@ -314,7 +331,6 @@ class Config(ViewSettings, Settings):
         if self.threedpw and self.person != "largest":
             unused["person"] = "no effect with threedpw, whose labels select the person"
         if self.human36m:
-            unused["offset"] = "no effect with human36m, whose cameras are synchronised"
             if self.human36m.raw:
                 names = ["human36m.labels_3d", "human36m.labels_2d"]
                 unused |= dict.fromkeys(names, "no effect with human36m.raw")
@@ -328,103 +344,30 @@ class Config(ViewSettings, Settings):
         names = set.intersection(*own) if own else ()
         return dict.fromkeys(names, "no effect, as every sequence sets its own")
 
-    @property
-    def has_views(self) -> bool:
-        """Whether any sequence has several views."""
-        of_sequences = any(entry.views for entry in self.sequences.values())
-        return of_sequences or bool(self.human36m and self.human36m.as_views)
-
     def list_estimates(self) -> list[EstimateSettings]:
         """List the estimates of all videos."""
-        estimates = []
-        for entry in self.sequences.values():
-            videos = entry.views or [entry.video]
-            # A view that is another sequence has its own entry.
-            if entry.video or videos[0] not in self.sequences:
-                estimates.append(self.get_estimates(entry))
-            estimates += [EstimateSettings() for view in videos[1:] if view not in self.sequences]
-        return estimates or [self.estimates]
+        return list(map(self.get_estimates, self.sequences.values())) or [self.estimates]
 
     def get_estimates(self, entry: SequenceEntry) -> EstimateSettings:
-        """Get a sequence's own estimates, or else those of the config.
-
-        Args:
-            entry: One of `sequences`.
-        """
+        """Get a sequence's own estimates, or else those of the config."""
         return entry.estimates if "estimates" in entry.model_fields_set else self.estimates
 
     def settings_for(self, entry: Mapping[str, Any]) -> Settings:
-        """Combine the config with the keys of a sequence.
-
-        Args:
-            entry: The keys that the sequence sets.
-        """
-        shared = self.model_dump(include=set(Settings.model_fields))
+        """Combine the config with the keys that a sequence sets."""
         own = {name: value for name, value in entry.items() if name in VideoSettings.model_fields}
+        return self._combine(own) if own else self._shared_settings
+
+    @cached_property
+    def _shared_settings(self) -> Settings:
+        """The settings of all sequences that have none of their own. There may be thousands."""
+        return self._combine({})
+
+    def _combine(self, own: Mapping[str, Any]) -> Settings:
+        """Validate the settings of the config with these changes."""
+        shared = self.model_dump(include=set(Settings.model_fields))
         return Settings.model_validate(fill_in_step(merge(shared, own)))
 
     def list_downloads(self) -> dict[str, dict[str, str]]:
         """The keys of each download, also of those that every config has."""
         own = {name: item.model_dump(exclude_none=True) for name, item in self.downloads.items()}
         return DEFAULT_DOWNLOADS | own
-
-
-def names_videos(values: Mapping[str, Any]) -> bool:
-    """Tell whether a config says what to work on. If not, it only changes the demo.
-
-    Args:
-        values: The keys as a user has written them.
-    """
-    return any(values.get(name) is not None for name in SOURCES)
-
-
-def parse_config(values: Mapping[str, Any]) -> Config:
-    """Validate a config, and fill in its defaults.
-
-    Args:
-        values: The keys as a user has written them, in files or after --config.
-
-    Returns:
-        The config. `video`, `videos` or a table have been turned into `sequences`.
-
-    Raises:
-        InputError: Keys are unknown, missing or have no effect, or values are not allowed. Each has
-            one line.
-    """
-    config = Config.parse(spell_out(values))
-    problem = f"one of {', '.join(SOURCES)} must be set"
-    has_videos = config.sequences or config.human36m or config.threedpw
-    check(has_videos, "config", problem, "such as --config video=my.mp4")
-    if config.has_views:
-        check_for_views(config)
-    problems = []
-    for name, entry in config.sequences.items():
-        own = entry.model_dump(exclude_unset=True)
-        unused = config.settings_for(own).find_unused_keys()
-        problems += [
-            f"sequences.{name}.{field}: {unused[field]}"
-            for field, value in own.items()
-            if field in unused and value is not None
-        ]
-    if problems:
-        raise InputError("\n".join(problems))
-    return config
-
-
-def spell_out(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Choose the preset of a config, and list its sequences.
-
-    Args:
-        values: The keys as a user has written them.
-
-    Raises:
-        InputError: The videos cannot be listed.
-    """
-    is_own = any(map(values.get, ("video", "videos", "views"))) or "dataset" not in values
-    spelled_out = {"preset": "video" if is_own else "none"} | expand_sequences(values)
-    estimates = values.get("estimates", {})
-    # The short form, with `file`, sets both parts.
-    has_parts = isinstance(estimates, Mapping) and "file" not in estimates
-    if values.get("human36m") is not None and has_parts:
-        spelled_out["estimates"] = PAPER_ESTIMATES | estimates
-    return spelled_out

@@ -4,9 +4,8 @@ The constants were measured on a real video with frames of 1000 x 1000 px, on a 
 tests/workflow/test_cost.py compares them with real files.
 """
 
-import csv
+import json
 import math
-import re
 import shutil
 import sys
 from collections import defaultdict
@@ -22,11 +21,12 @@ from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out, select_pairs
 from flowpose.flow.schedule import choose_schedule
 from flowpose.settings import FinetuningMode, FlowSettings, Settings
+from flowpose.storage.provenance import JobRecord, read_records
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
-from planning.internals import Capacity
 from planning.memory import TYPICAL_UPDATES
-from planning.sequence import Sequence
+from planning.options import Capacity
+from planning.sequence import FRAME_KEYS, Sequence
 
 # Bytes for each pixel of a frame, or of a pair of frames.
 _FRAME_BYTES = 1.3
@@ -50,12 +50,12 @@ _ESTIMATES_PER_STEP = {"exact": 3.5, "fast": 1.4}
 _CORES_PER_GPU = 165
 
 _MAX_CPU_S = 24 * 3600
-# The time of a shorter job is mostly its start, and says little of the other jobs.
-_MIN_TIMED_S = 60
-_FRAME_RULES = ("extract_frames", "extract_crops")
-_FLOW_RULES = ("estimate_flow", "import_flow", "adapt_flow", "join_flow", "paper_estimate_flow")
-_TRAINING_RULES = ("finetune_raft", "paper_finetune_raft")
-_RULES = (*_FRAME_RULES, *_FLOW_RULES, *_TRAINING_RULES, "export_flow")
+# The threads of the rules with a network.
+_THREADS = 4
+_IMAGES = ("frames", "crops")
+
+# A sequence, and the name of one of its results or of an export of its flow.
+Item = tuple[Sequence, str]
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ class Extent:
 
 @dataclass(frozen=True)
 class Work:
-    """The cost of a job.
+    """The cost of a result.
 
     Attributes:
         steps: Its training steps.
@@ -91,47 +91,53 @@ class Work:
 
 
 class Cost:
-    """The cost of the jobs of a run. Videos that cannot be opened yet are left out.
+    """The cost of the large results that a run still has to make.
+
+    Videos that cannot be opened yet are left out.
 
     Args:
         dataset: The data set of the run.
-        jobs: Snakemake's jobs that have to run.
-        capacity: How many of them can run at the same time.
+        wanted: The results that lead to its targets, be they finished or not.
+        capacity: How many jobs can run at the same time.
+        has_gpu: Whether the networks run on a GPU.
 
     Attributes:
-        pairs: The number of pairs of frames in each sequence that has such jobs.
-        work: The cost of each job that has large outputs, or runs RAFT.
-        is_unknown: Whether there are such jobs, but Snakemake's environment cannot open videos.
+        pairs: The number of pairs of frames in each sequence that has such results.
+        work: The cost of each result.
+        is_unknown: Whether there are such results, but Snakemake's environment cannot open videos.
     """
 
-    def __init__(self, dataset: Dataset, jobs: Iterable[Any], capacity: Capacity) -> None:
-        self._dataset, self._capacity = dataset, capacity
+    def __init__(
+        self, dataset: Dataset, wanted: Iterable[Item], capacity: Capacity, has_gpu: bool
+    ) -> None:
+        self._dataset, self._capacity, self._has_gpu = dataset, capacity, has_gpu
         self.pairs: dict[str, int] = {}
-        self.work: dict[Any, Work] = {}
+        self.work: dict[Item, Work] = {}
         # What the finetunings would cost in each mode.
-        self._finetunings: dict[FinetuningMode, dict[Any, Work]] = {"exact": {}, "fast": {}}
+        self._finetunings: dict[FinetuningMode, dict[Item, Work]] = {"exact": {}, "fast": {}}
         self._chosen_modes: set[FinetuningMode] = set()
-        jobs = [job for job in jobs if job.rule.name in _RULES]
-        self.is_unknown = bool(jobs) and find_spec("av") is None
-        for job in jobs:
-            sequence = Sequence(dataset, job.wildcards.sequence)
-            video = dataset.sequences.get(sequence.name, {}).get("video")
+        self._on_gpu: set[Item] = set()
+        pending = [item for item in wanted if not _is_finished(*item)]
+        self.is_unknown = bool(pending) and find_spec("av") is None
+        for sequence, result in pending:
+            video = dataset.entry(sequence.name).get("video")
             if video and (extent := measure_frames(video, sequence.settings)):
                 self.pairs[sequence.name] = extent.n_pairs
-                self._add(job, sequence, extent)
-        self._on_gpu = {job for job in self.work if job.resources.get("gpu")}
-        self._unfinished = {job.jobid: job for job in self.work}
+                self._add(sequence, result, extent)
 
-    def _add(self, job: Any, sequence: Sequence, extent: Extent) -> None:
-        """Estimate the cost of a job."""
-        if job.rule.name not in _TRAINING_RULES:
-            self.work[job] = _estimate_work(job, sequence, extent)
+    def _add(self, sequence: Sequence, result: str, extent: Extent) -> None:
+        """Estimate the cost of a result."""
+        item = sequence, result
+        if self._has_gpu and result in sequence.plan.steps and sequence.step(result).runs_network:
+            self._on_gpu.add(item)
+        if not result.startswith("raft_"):
+            self.work[item] = _estimate_work(sequence, result, extent)
             return
         for mode, work in self._finetunings.items():
             offered = mode if sequence.settings.flow.kind == "raft" else "exact"
-            work[job] = _estimate_finetuning(sequence, extent, offered)
+            work[item] = _estimate_finetuning(sequence, extent, offered)
         self._chosen_modes.add(sequence.settings.finetuning.mode)
-        self.work[job] = self._finetunings[sequence.settings.finetuning.mode][job]
+        self.work[item] = self._finetunings[sequence.settings.finetuning.mode][item]
 
     @property
     def steps(self) -> int:
@@ -144,19 +150,18 @@ class Cost:
         lasting = 0.0
         # Both by sequence: only some sequences have such files at the same time.
         temporary, scratch = defaultdict[str, float](float), defaultdict[str, float](float)
-        for job, work in self.work.items():
-            output = job.output[0]
-            # While the jobs with RAFT wait for the GPU, the frames of all videos are extracted.
-            runs_ahead = job.rule.name in _FRAME_RULES and self._on_gpu and not self._is_cluster
-            if output.is_flagged("temp") and not runs_ahead:
+        for (sequence, result), work in self.work.items():
+            # While the networks wait for the GPU, the frames of all videos are extracted.
+            runs_ahead = result in _IMAGES and self._on_gpu and not self._is_cluster
+            if not self._dataset.keeps(result) and not runs_ahead:
                 # The variants of an ablation work on a sequence together.
-                temporary[Path(job.wildcards.sequence).name] += work.output_bytes
+                temporary[sequence.name] += work.output_bytes
             else:
-                replaced = Path(output).stat().st_size if Path(output).is_file() else 0
-                lasting += work.output_bytes - replaced
+                output = Path(sequence.file(result))
+                lasting += work.output_bytes - (output.stat().st_size if output.is_file() else 0)
             # On a cluster, this file is on the disk of the node.
             if work.scratch_bytes and not self._is_cluster:
-                scratch[job.wildcards.sequence] = work.scratch_bytes
+                scratch[sequence.folder] = work.scratch_bytes
         at_once = (sorted(sizes.values())[-self._n_parallel :] for sizes in (temporary, scratch))
         return max(0, lasting + sum(map(sum, at_once)))
 
@@ -169,24 +174,27 @@ class Cost:
     @property
     def cpu_s(self) -> float:
         """The time until the jobs that have no GPU are finished, s."""
-        return self._time_on_cpus({job: self.work[job] for job in self.work.keys() - self._on_gpu})
+        return self._time_on_cpus(
+            {item: self.work[item] for item in self.work.keys() - self._on_gpu}
+        )
 
-    def _time_on_cpus(self, work: Mapping[Any, Work]) -> float:
-        """Estimate the time of some jobs on the cores of this run, s."""
-        by_part = defaultdict[tuple[str, str], float](float)
-        for job, item in work.items():
-            by_part[job.wildcards.sequence, job.wildcards.get("window")] += item.core_s
+    def _time_on_cpus(self, work: Mapping[Item, Work]) -> float:
+        """Estimate the time for some results on the cores of this run, s."""
+        by_sequence = defaultdict[str, float](float)
+        for (sequence, result), item in work.items():
+            windows = 1 if result.startswith("raft_") else self._dataset.config["windows"]
+            by_sequence[sequence.folder] += item.core_s / windows
         cores = self._capacity.cores * (self._capacity.cluster_jobs or 1)
-        # The jobs of a sequence, or of one of its windows, mostly wait for each other.
-        longest_s = max(by_part.values(), default=0) / self._threads
-        return max(sum(by_part.values()) / cores, longest_s)
+        # The jobs of a sequence mostly wait for each other. Only its windows do not.
+        longest_s = max(by_sequence.values(), default=0) / self._threads
+        return max(sum(item.core_s for item in work.values()) / cores, longest_s)
 
     def describe(self) -> str:
         """Say what the run costs, and what its finetunings cost in both modes."""
         cores = "the cluster's CPUs" if self._is_cluster else _count(self._capacity.cores, "core")
         time = f"about {_format_time(self.cpu_s)} for flows and finetunings, on {cores}"
         if self._on_gpu:
-            time = f"the first job of {self._slowest_rule} will tell, as it depends on the GPU"
+            time = "it depends on the GPU, and the progress bar of the first job will tell"
         lines = [
             f"Work: {_count(len(self.pairs), 'sequence')}, {sum(self.pairs.values()):,} pairs of "
             f"frames, {self.steps:,} training steps",
@@ -209,7 +217,7 @@ class Cost:
                 f"{_format_time(gpu_s)} on a GPU, "
                 f"with {_format_gb(scratch_bytes)} of temporary disk"
             )
-        outputs = (Path(job.output[0]) for job in self._finetunings["exact"])
+        outputs = (Path(sequence.file(result)) for sequence, result in self._finetunings["exact"])
         if any(output.with_suffix(".checkpoint").exists() for output in outputs):
             lines.append("  Steps of earlier runs are not repeated if their inputs are the same.")
         return "\n".join(lines)
@@ -237,35 +245,14 @@ class Cost:
             )
         return obstacles
 
-    def report_progress(self, jobid: int) -> None:
-        """Note that a job has finished. The first of the slowest rule shows how long the run takes.
-
-        Args:
-            jobid: Snakemake's number of the job.
-        """
-        job = self._unfinished.pop(jobid, None)
-        if job is None or job.rule.name != self._slowest_rule or not (took_s := _read_time(job)):
-            return
-        work, rest = self.work[job], [self.work[other] for other in self._unfinished.values()]
-        self._unfinished.clear()
-        if rest and (job.rule.name in _TRAINING_RULES or took_s >= _MIN_TIMED_S):
-            rest_s = took_s / work.core_s * sum(other.core_s for other in rest)
-            speed = f", {took_s / work.steps:.2g} s for each step" if work.steps else ""
-            device = "one GPU" if job in self._on_gpu else _count(job.threads, "core")
-            print(
-                f"Time: the first job of {job.rule.name} took {_format_time(took_s)}{speed}. "
-                f"At this speed, the rest takes about {_format_time(rest_s)} on {device}.",
-                file=sys.stderr,
-            )
-
     @property
     def _is_cluster(self) -> bool:
         return self._capacity.cluster_jobs is not None
 
     @property
     def _threads(self) -> int:
-        """The cores that a job with RAFT gets."""
-        return max((job.threads for job in self.work), default=1)
+        """The cores that a job with a network gets."""
+        return min(_THREADS, self._capacity.cores)
 
     @property
     def _n_parallel(self) -> int:
@@ -274,20 +261,11 @@ class Cost:
         local = capacity.gpus if self._on_gpu else max(1, capacity.cores // self._threads)
         return capacity.cluster_jobs or local
 
-    @property
-    def _slowest_rule(self) -> str:
-        """The rule whose jobs take the longest together. Empty if none takes any time."""
-        by_rule = defaultdict[str, float](float, {"": 0})
-        for job, work in self.work.items():
-            by_rule[job.rule.name] += work.core_s
-        return max(by_rule, key=by_rule.__getitem__)
-
 
 def announce_cost(cost: Cost, *, is_dry_run: bool) -> None:
     """Show the cost of a run, and end the run if it costs too much.
 
     Args:
-        cost: The cost of its jobs.
         is_dry_run: Whether only to say that a real run would not start.
     """
     if cost.is_unknown:
@@ -353,29 +331,67 @@ def _read_header(video: str) -> tuple[int, float, tuple[int, int]]:
         raise InputError(video) from error
 
 
-def _estimate_work(job: Any, sequence: Sequence, extent: Extent) -> Work:
-    """Estimate the cost of a job that trains nothing."""
-    rule, settings = job.rule.name, sequence.settings
-    is_held_out = job.wildcards.get("flow", "").startswith("network_")
-    n_pairs = len(select_pairs(extent.n_pairs, job.wildcards.get("window"), held_out=is_held_out))
+@cache
+def _is_finished(sequence: Sequence, result: str) -> bool:
+    """Whether earlier jobs have made a result, and all before it, with today's settings and code.
+
+    This is a guess at what Snakemake decides. It does not notice that a user's file has changed.
+    """
+    sequence = sequence.maker(result)
+    records = _find_records(sequence.folder, result)
+    if result == "frames":
+        return _count_made_with(records, settings=sequence.select(*FRAME_KEYS)) > 0
+    if result == "crops":
+        return bool(records) and _is_finished(sequence, "frames")
+    if result not in sequence.plan.steps:
+        return Path(sequence.folder, result).exists()
+    step = sequence.step(result)
+    records = [record for record in records if record.code == step.code]
+    n_jobs = sequence.dataset.config["windows"] if "flow_" in result else 1
+    inputs = [name for name in step.inputs.values() if name in sequence.plan.steps]
+    return (
+        _count_made_with(records, settings=step.settings) >= n_jobs
+        and (Path(sequence.file(result)).exists() or not sequence.dataset.keeps(result))
+        and all(_is_finished(sequence, name) for name in ["frames", *inputs])
+    )
+
+
+def _find_records(folder: str, result: str) -> list[JobRecord]:
+    """Find the records of the jobs that have made a result of a sequence, or its windows."""
+    return [
+        record
+        for record in read_records(folder)
+        if any(Path(path).name.partition(".")[0] == result for path in record.outputs)
+    ]
+
+
+def _count_made_with(records: Iterable[JobRecord], settings: Any) -> int:
+    """Count the records of jobs with these settings."""
+    as_recorded = json.loads(json.dumps(settings))
+    return sum(record.parameters.get("settings") == as_recorded for record in records)
+
+
+def _estimate_work(sequence: Sequence, result: str, extent: Extent) -> Work:
+    """Estimate the cost of frames, crops, a flow or its export."""
+    step = sequence.step(result) if result in sequence.plan.steps else None
+    n_pairs = len(select_pairs(extent.n_pairs, held_out=result.startswith("network_")))
     total_px = n_pairs * extent.frame_px
     input_px: float = extent.frame_px
-    if rule in ("extract_crops", "adapt_flow"):
+    if result == "crops" or (step and step.stage == "adapt_flow"):
         input_px = min(extent.frame_px, _CROP_FRACTION * extent.video_px)
-    if rule in _FRAME_RULES:
+    if result in _IMAGES:
         is_jpeg = sequence.is_paper and not Path(sequence.entry["video"]).is_dir()
         bytes_per_px = _JPEG_BYTES if is_jpeg else _FRAME_BYTES
         return Work(output_bytes=(n_pairs + 1) * input_px * bytes_per_px)
-    if rule == "export_flow":
-        kind = "uncompressed" if job.wildcards.format == "flo" else "dis"
+    if step is None:
+        kind = "uncompressed" if result.endswith("flo") else "dis"
         return Work(output_bytes=total_px * _FLOW_BYTES[kind])
 
-    flow = settings.flow.for_crops if rule == "adapt_flow" else settings.flow
-    core_s = n_pairs * _estimate_pair_s(flow, input_px / 1e6, sequence.is_paper)
-    kind = "dis" if settings.flow.model == "dis" else "raft"
+    core_s = n_pairs * _estimate_pair_s(step.flow, input_px / 1e6, sequence.is_paper)
+    kind = "dis" if sequence.settings.flow.model == "dis" else "raft"
     if sequence.is_paper:
         kind = "float32" if sequence.has_true_flow else "paper"
-    return Work(0, 0 if rule == "join_flow" else core_s, total_px * _FLOW_BYTES[kind])
+    return Work(0, core_s, total_px * _FLOW_BYTES[kind])
 
 
 def _estimate_finetuning(sequence: Sequence, extent: Extent, mode: FinetuningMode) -> Work:
@@ -396,15 +412,6 @@ def _estimate_pair_s(flow: FlowSettings, megapixels: float, is_paper: bool) -> f
     updates = flow.updates or TYPICAL_UPDATES
     update_s, correlation_s = _RAFT_S[kind]
     return (_ENCODER_UPDATES + updates) * update_s * megapixels + correlation_s * megapixels**2
-
-
-def _read_time(job: Any) -> float | None:
-    """Read how long a job took, s. None if that is not known, or if it did only a part."""
-    with suppress(OSError, KeyError, ValueError, StopIteration):
-        if not re.search("continues after|is not trained again", Path(job.log[0]).read_text()):
-            with Path(job.benchmark).open() as file:
-                return float(next(csv.DictReader(file, dialect="excel-tab"))["s"])
-    return None
 
 
 def _format_time(seconds: float) -> str:

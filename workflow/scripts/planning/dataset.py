@@ -3,7 +3,6 @@
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
 from functools import cached_property
 from itertools import product
 from pathlib import Path
@@ -17,34 +16,21 @@ from flowpose.pipeline import name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, EstimateSettings, FlowSettings, Settings
 from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.ablation import PAPER, expand_variants
+from planning.configuration import Config
+from planning.failures import recall_failures
 from planning.given_files import digest_files, suggest_path, was_read
 from planning.human36m import (
     choose_downloads,
     find_missing_videos,
     find_unknown_actions,
     human36m_sequences,
-    join_cameras,
 )
 from planning.placeholders import fill_placeholders, is_named_by
+from planning.sequence import Sequence
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
-from planning.views import expand_views
 
 # The inputs of a sequence that have a format.
 KINDS = ("pose", "keypoints", "truth", "true_flow")
-
-
-@contextmanager
-def exit_on_input_error() -> Iterator[None]:
-    """End the run with the message of an InputError, without a traceback.
-
-    Yields:
-        Nothing.
-    """
-    try:
-        yield
-    except InputError as error:
-        # In an input function, Snakemake would ignore an exception if there are results already.
-        sys.exit(str(error))
 
 
 class Dataset:
@@ -64,17 +50,18 @@ class Dataset:
         folder: The folder of the results.
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
-        sequences: The keys that each sequence sets. Each view is a sequence, too.
-        views: The names of the views of each sequence that has several.
+        sequences: The keys that each sequence sets, by its name.
         left_out: The sequences that the data set's protocol leaves out, with the reason.
-        missing: Those that `allow_missing` leaves out, with the reason.
+        missing: Those that `allow_missing` and `skip_failed` leave out, with the reason.
     """
+
+    config_class = Config
 
     def __init__(
         self, values: Mapping[str, Any], is_module: bool = False, has_storage: bool = False
     ) -> None:
         self.is_module, self.has_storage = is_module, has_storage
-        self.variants, self.ablation_rows = expand_variants(values)
+        self.variants, self.ablation_rows = expand_variants(values, self.config_class)
         base = self.variants[""]
         self.methods = {name: self.variants[name] for name in (PAPER, "") if name in self.variants}
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
@@ -83,46 +70,57 @@ class Dataset:
         self.folder = f"{base.results}/{base.dataset}"
         self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
-        self.sequences = config["sequences"] = {
+        config["sequences"] = {
             name: entry.model_dump(mode="json", exclude_unset=True)
             for name, entry in base.sequences.items()
         }
         self.left_out: dict[str, str] = {}
         self.missing: dict[str, str] = {}
         self._settings: dict[tuple[str, str], Settings] = {}
+        self._by_wildcard: dict[str, Sequence] = {}
         self._downloaded: dict[str, str] = {}
         if base.human36m:
             estimates = (variant.estimates.model_dump() for variant in self.variants.values())
             paths = [text for parts in estimates for _, text in _iter_texts(parts)]
             self._downloaded = choose_downloads(config["downloads"], paths, self.folder)
-            self.sequences, self.left_out = human36m_sequences(
-                config["human36m"], labels=self.labels
-            )
-        if base.threedpw:
-            self.sequences = threedpw_sequences(
-                config["threedpw"], results=self.folder, cache=self.cache
-            )
-        self._only_views: set[str] = set()
-        self._missing_views: dict[str, str] = {}
-        if base.human36m and base.human36m.as_views:
-            self._only_views = set(self.sequences)
-            recordings, self._missing_views = join_cameras(self.sequences, base.human36m.cameras)
-            self.sequences |= recordings
-        self.sequences, added = expand_views(base, self.sequences)
-        self._only_views |= added
-        self.views: dict[str, list[str]] = {
-            name: entry["views"] for name, entry in self.sequences.items() if entry.get("views")
-        }
+        self.sequences = self._list_sequences()
         self._check_weights()
         self._check_estimates()
         self._check_flow_folders()
         if base.allow_missing:
-            self._leave_out_missing()
+            self._leave_out(self._find_missing())
+        if base.skip_failed:
+            self._leave_out(recall_failures(self.folder))
+
+    @property
+    def reported(self) -> list[str]:
+        """The sequences that have a row in the tables."""
+        return list(self.sequences)
 
     @cached_property
-    def reported(self) -> list[str]:
-        """The sequences that have a row in the tables: all but those that are only views."""
-        return [name for name in self.sequences if name not in self._only_views]
+    def has_true_flow(self) -> bool:
+        """Whether any sequence has a dense ground truth."""
+        return any(entry.get("true_flow") for entry in self.sequences.values())
+
+    def keeps(self, result: str) -> bool:
+        """Tell whether a result, such as `flow_0`, stays after its last use; see the key `keep`."""
+        # New frames would repeat all that follows. The paper's are small, as they are JPEGs.
+        if result == "frames" and any(method.mode == "paper" for method in self.methods.values()):
+            return True
+        if result in ("frames", "crops"):
+            return self.config["keep"]["frames"]
+        return self.config["keep"]["flows"] or not re.fullmatch(r"(\w+_)?flow(_\d+)?", result)
+
+    def entry(self, name: str) -> dict[str, Any]:
+        """Get the keys that a sequence sets. There are none if the config lacks it."""
+        return self.sequences.get(name, {})
+
+    def sequence(self, wildcard: str) -> Sequence:
+        """Get the sequence for a value of `{sequence}`, such as `cam01` or `paper/cam01`."""
+        wildcard = wildcard.lstrip("/")
+        if wildcard not in self._by_wildcard:
+            self._by_wildcard[wildcard] = self._make_sequence(wildcard)
+        return self._by_wildcard[wildcard]
 
     def settings(self, name: str, variant: str = "") -> Settings:
         """Get the settings of the method for a sequence.
@@ -138,7 +136,7 @@ class Dataset:
             InputError: The sequence has no value for a placeholder.
         """
         if (name, variant) not in self._settings:
-            config, entry = self.variants[variant], self.sequences.get(name, {})
+            config, entry = self.variants[variant], self.entry(name)
             if name in config.sequences:
                 # A variant may have changed them.
                 own = config.sequences[name].model_dump(include={"estimates"}, exclude_unset=True)
@@ -163,8 +161,7 @@ class Dataset:
             if there is no true flow.
         """
         if kind in ("pose", "keypoints"):
-            tracked = self.views.get(name, [name])[0]
-            own = {"format": "people", "file": f"{self.folder}/{tracked}{self.cache}/people.h5"}
+            own = {"format": "people", "file": f"{self.folder}/{name}{self.cache}/people.h5"}
             return getattr(self.settings(name, variant).estimates, kind) or own
         return self.sequences[name].get(kind) or ({"format": "none"} if kind == "truth" else None)
 
@@ -256,31 +253,11 @@ class Dataset:
             paths += [DETECTOR, self.config["mediapipe_model"]]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
-    def sequence_pattern(self, *modes: str, kind: str | None = None) -> str:
-        """Constrain the wildcard `{sequence}` to the variants of some modes.
-
-        Args:
-            *modes: The modes that match.
-            kind: If given, only variants with this kind of `flow.model` match.
-
-        Returns:
-            A regular expression for the sequences of these variants.
-        """
+    def sequence_pattern(self, *modes: str) -> str:
+        """Make a regular expression for the wildcard `{sequence}` in the variants of some modes."""
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
-        names = [
-            name
-            for name, config in self.variants.items()
-            if config.mode in modes and kind in (None, config.flow.kind)
-        ]
+        names = [name for name, config in self.variants.items() if config.mode in modes]
         return f"(?:{any_of(f'{name}/' if name else '' for name in names)})[^/]+"
-
-    def folders(self, name: str) -> list[str]:
-        """List the folders of a sequence, one for each method.
-
-        Args:
-            name: The name of the sequence.
-        """
-        return [Path(self.folder, variant, name).as_posix() for variant in self.methods]
 
     def score_files(self) -> dict[str, list[str]]:
         """List the scores that the table reads.
@@ -300,6 +277,7 @@ class Dataset:
     def describe_tables(self) -> dict[str, Any]:
         """List what the tables show apart from the scores: the fields of `TableContents`."""
         config, published = self.config, self.methods.get(PAPER, self.methods[""]).published
+        entries = {name: self.entry(name) for name in self.reported}
         by_column = {"mpjpe_mm": published.mpjpe_mm, "epe_reference": published.epe_px}
         return {
             "dataset": config["dataset"],
@@ -309,21 +287,16 @@ class Dataset:
             "left_out": self.left_out,
             "recordings": {
                 name: [entry.get("subject") or "", entry.get("action") or ""]
-                for name, entry in self.sequences.items()
-                if (entry.get("subject") or entry.get("action")) and name not in self._only_views
+                for name, entry in entries.items()
+                if entry.get("subject") or entry.get("action")
             },
             "published": by_column,
             "note": ABOUT_JOINTS if config["threedpw"] else "",
         }
 
-    def pass_on_failures(self, reasons: Mapping[str, str]) -> dict[str, str]:
-        """Let a sequence with several views fail for the same reason as one of them.
-
-        Args:
-            reasons: Why sequences have no results, by their names.
-        """
-        pairs = ((name, view) for name, views in self.views.items() for view in views)
-        return {**reasons, **{name: reasons[view] for name, view in pairs if view in reasons}}
+    def find_affected(self, reasons: Mapping[str, str]) -> dict[str, str]:
+        """Given why some sequences have no results, say the same of all that depend on them."""
+        return dict(reasons)
 
     def check_human36m(self) -> None:
         """Check that all files of Human3.6M exist which the workflow cannot download.
@@ -332,12 +305,12 @@ class Dataset:
             InputError: Files are missing, or an action has no video. The message names them all.
         """
         human36m = self.config["human36m"]
-        missing = find_missing_videos(human36m) or list(self._missing_views.values())
+        missing = self._find_missing_videos()
         # In a module, the user's own rules may make the other files.
         if not self.is_module:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
             missing += [path for path in labels if self._is_missing(path, self.folder)]
-            for name in (name for name in self.sequences if name not in self.views):
+            for name in self.sequences:
                 paths = self.source_files(name, "pose", "keypoints").values()
                 missing += [
                     path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
@@ -346,13 +319,30 @@ class Dataset:
             listing = "".join(f"    {path}\n" for path in missing)
             raise InputError(
                 f"human36m: these files are missing in {Path.cwd()}:\n{listing}"
-                "README.md, Human3.6M, says how to get them. To use only a part of the data set, "
+                "docs/benchmarks.md says how to get them. To use only a part of the data set, "
                 "set human36m.subjects, human36m.actions, human36m.cameras or allow_missing."
             )
         found = [entry["action"] for entry in self.sequences.values()]
         unknown = ", ".join(find_unknown_actions(human36m, found))
         problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
         check(not unknown, "human36m.actions", problem, "take it out, or leave out its number")
+
+    def _list_sequences(self) -> dict[str, dict[str, Any]]:
+        """List the keys of each sequence: those of the config, or those of a benchmark."""
+        if human36m := self.config["human36m"]:
+            sequences, self.left_out = human36m_sequences(human36m, labels=self.labels)
+            return sequences
+        if threedpw := self.config["threedpw"]:
+            return threedpw_sequences(threedpw, results=self.folder, cache=self.cache)
+        return dict(self.config["sequences"])
+
+    def _make_sequence(self, wildcard: str) -> Sequence:
+        """Make the result of `sequence`."""
+        return Sequence(self, wildcard)
+
+    def _find_missing_videos(self) -> list[str]:
+        """List the videos of Human3.6M that should exist, and do not."""
+        return find_missing_videos(self.config["human36m"])
 
     def _check_weights(self) -> None:
         """Refuse weights that this run may write: Snakemake would drop their finetuning."""
@@ -367,15 +357,14 @@ class Dataset:
         self, name: str, variant: str, estimates: EstimateSettings
     ) -> EstimateSettings:
         """Turn the estimates of the config into those of a sequence."""
-        first_view = self.views.get(name, [name])[0]
-        entry, parts = self.sequences[first_view], {}
+        entry, parts = self.sequences[name], {}
         for kind, source in estimates:
             parts[kind] = dict(source) if source else entry.get("tracks")
             for key, value in (source or {}).items():
                 if isinstance(value, str):
                     path = self._downloaded.get(value, value)
                     where = self._name_key(variant, f"estimates.{kind}.{key}")
-                    parts[kind][key] = fill_placeholders(path, first_view, entry, where)
+                    parts[kind][key] = fill_placeholders(path, name, entry, where)
         return estimates.model_copy(update=parts)
 
     def _check_estimates(self) -> None:
@@ -384,7 +373,7 @@ class Dataset:
         are_different = any(self.config[key] for key in ("videos", "human36m", "threedpw"))
         for variant, kind in product(self.variants, ("pose", "keypoints")):
             owners: dict[str, str] = {}
-            for name in (name for name in self.sequences if name not in self.views):
+            for name in self.sequences:
                 source = self.source(name, kind, variant)
                 owner = owners.setdefault(str(source), name)
                 if owner == name or source == {"format": "none"}:
@@ -401,12 +390,13 @@ class Dataset:
 
     def _check_flow_folders(self) -> None:
         """Refuse unknown placeholders, and one folder of flows for several sequences."""
-        names = [name for name in self.sequences if name not in self.views]
         for variant in (name for name, config in self.variants.items() if config.flow.folder):
-            folders = {self.flow_folder(name, variant) for name in names}
+            folders = {self.flow_folder(name, variant) for name in self.sequences}
             problem = "several sequences would have the same folder"
             where = self._name_key(variant, "flow.model")
-            check(len(folders) == len(names), where, problem, "put {sequence} into its path")
+            check(
+                len(folders) == len(self.sequences), where, problem, "put {sequence} into its path"
+            )
 
     def _name_key(self, variant: str, key: str) -> str:
         """Put the row of the ablation before a key, for a message."""
@@ -415,28 +405,27 @@ class Dataset:
 
     def _list_files(self, name: str) -> list[str]:
         """List the files and folders of a sequence in all variants."""
-        entry = self.sequences[name]
-        paths = [entry["video"], entry.get("calibration")]
+        paths = [self.sequences[name]["video"]]
         for variant in self.variants:
             paths += self.source_files(name, *KINDS, variant=variant).values()
-            paths += [self.flow_folder(name, variant)] if name not in self.views else []
+            paths.append(self.flow_folder(name, variant))
         return list(filter(None, dict.fromkeys(paths)))
 
-    def _leave_out_missing(self) -> None:
-        """Move the sequences with missing files to `missing`."""
-        reasons = {name: f"{path}: no such file" for name, path in self._missing_views.items()}
+    def _find_missing(self) -> dict[str, str]:
+        """Name a missing file of each sequence that has one."""
+        reasons: dict[str, str] = {}
         for name in self.sequences:
-            first_view = self.views.get(name, [name])[0]
-            folders = [Path(self.folder, variant, first_view) for variant in self.variants]
+            folders = [Path(self.folder, variant, name) for variant in self.variants]
             for path in self._list_files(name):
                 if all(self._is_missing(path, str(folder)) for folder in folders):
                     reasons.setdefault(name, f"{path}: no such file or folder")
-        reasons = self.pass_on_failures(reasons)
-        self.missing = {name: reasons[name] for name in reasons if name not in self._only_views}
-        self.views = {name: views for name, views in self.views.items() if name not in reasons}
-        unused = self._only_views.difference(*self.views.values())
-        for name in unused | reasons.keys():
-            self.sequences.pop(name, None)
+        return reasons
+
+    def _leave_out(self, reasons: Mapping[str, str]) -> None:
+        """Move sequences to `missing`, with the reason for each."""
+        for name, reason in reasons.items():
+            if self.sequences.pop(name, None):
+                self.missing[name] = reason
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
@@ -460,9 +449,13 @@ class Dataset:
         texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(self.config))
         keys = {text: key for key, text in texts if is_named_by(path, text)}
         key = keys[max(keys, key=len)]
-        if self.config["views"] and key.startswith("sequences."):
-            return "views"
-        return "video" if key.startswith("sequences.") and path == self.config["video"] else key
+        # `video` and the like have been turned into sequences.
+        sources = [name for name in self.config_class.SOURCES if self.config[name]]
+        return (
+            sources[0]
+            if key.startswith("sequences.") and sources[0] not in ("videos", "sequences")
+            else key
+        )
 
 
 def _iter_texts(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, str]]:
@@ -472,8 +465,8 @@ def _iter_texts(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[
             yield from _iter_texts(value, f"{prefix}{name}.")
         elif isinstance(value, str):
             yield prefix + name, value
-        elif name == "views" and value:
-            yield from ((prefix + name, view) for view in value)
+        elif isinstance(value, list):
+            yield from ((prefix + name, item) for item in value if isinstance(item, str))
 
 
 def any_of(names: Iterable[str]) -> str:

@@ -2,12 +2,14 @@
 
 import hashlib
 import os
-from collections.abc import Iterable
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
 
-from flowpose.errors import check
+from flowpose.errors import InputError, check
 from flowpose.storage.atomic import sha256
 from flowpose.storage.provenance import read_records
 
@@ -29,6 +31,16 @@ VIDEO_SUFFIXES = (
 # Only this much of a video is hashed, at its beginning and at its end, where its index is. Other
 # files are hashed in full: they are smaller, and may be corrected anywhere.
 _END_BYTES = 2**17
+
+
+@contextmanager
+def exit_on_input_error() -> Iterator[None]:
+    """End the run with the message of an InputError, without a traceback."""
+    try:
+        yield
+    except InputError as error:
+        # In an input function, Snakemake would ignore an exception if there are results already.
+        sys.exit(str(error))
 
 
 @cache

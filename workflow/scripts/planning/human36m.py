@@ -78,32 +78,6 @@ def human36m_sequences(
     return sequences, left_out
 
 
-def join_cameras(
-    sequences: Mapping[str, dict[str, Any]], cameras: list[str]
-) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
-    """Make a sequence of each recording, with its cameras as views.
-
-    Args:
-        sequences: The result of `human36m_sequences`.
-        cameras: The cameras, the first view first.
-
-    Returns:
-        The entry of each complete recording by its name, and a missing video of each other one.
-    """
-    recordings, missing = {}, {}
-    for entry in sequences.values():
-        name = f"{entry['subject']} {entry['action']}"
-        views = {f"{name} {camera}": camera for camera in cameras}
-        if absent := [camera for view, camera in views.items() if view not in sequences]:
-            missing[name] = str(
-                Path(entry["video"]).with_suffix("").with_suffix(f".{absent[0]}.mp4")
-            )
-        else:
-            # The cameras were synchronised.
-            recordings[name] = {"views": list(views), "offset": 0}
-    return recordings, missing
-
-
 def _is_selected(action: str, actions: Collection[str] | None) -> bool:
     """Whether a list names an action such as `Walking 1`, or its activity. None selects all."""
     return actions is None or action in actions or action.partition(" ")[0] in actions

@@ -3,7 +3,7 @@
 import csv
 import re
 import unicodedata
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -11,47 +11,7 @@ from snakemake.utils import update_config
 
 from flowpose.errors import check
 from flowpose.video.file_names import is_image_file, natural_sort_key
-from flowpose.views.settings import (
-    name_views,
-)
 from planning.given_files import VIDEO_SUFFIXES, suggest_path
-
-# A config has one of these.
-SOURCES = ("video", "videos", "views", "sequences", "human36m", "threedpw")
-
-
-def expand_sequences(config: Mapping[str, Any]) -> dict[str, Any]:
-    """Turn the video, the folder of videos, the views or the table of a config into `sequences`.
-
-    Args:
-        config: A config as the user wrote it.
-
-    Returns:
-        A copy in which `sequences` has an entry for each video.
-
-    Raises:
-        InputError: More than one source is set, there are no videos, two have the same name, or
-            the table is not valid.
-    """
-    sources = [key for key in SOURCES[:-2] if config.get(key)]
-    # `human36m: {}` is valid: all its keys have defaults.
-    sources += [key for key in SOURCES[-2:] if config.get(key) is not None]
-    problem = f"only one of {', '.join(SOURCES)} may be set"
-    check(len(sources) < 2, " and ".join(sources), problem)
-    readers = {
-        "video": _sequence_from_video,
-        "videos": _sequences_from_folder,
-        "sequences": _sequences_from_table,
-    }
-    for source in sources:
-        # The model checks values that are not text.
-        if source in readers and isinstance(config[source], str):
-            path = str(Path(config[source]).expanduser())
-            return {**config, "sequences": readers[source](path)}
-    if isinstance(views := config.get("views"), list | tuple) and len(views) > 1:
-        paths = [str(Path(str(view)).expanduser()) for view in views]
-        return {**config, "sequences": {_join_names(paths): {"views": paths}}}
-    return dict(config)
 
 
 def sequence_name(video: str) -> str:
@@ -70,12 +30,7 @@ def sequence_name(video: str) -> str:
     return f"video {name}".rstrip() if name in ("", "mean") else name
 
 
-def _join_names(views: list[str]) -> str:
-    """Name a sequence after its views."""
-    return "+".join(map(sequence_name, name_views(views)))
-
-
-def _sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
+def sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
     """The sequence of a video, or of a folder of images."""
     is_video = not Path(video).is_dir() or any(map(is_image_file, Path(video).iterdir()))
     remedy = f"for all videos in it: --config videos={video}"
@@ -83,7 +38,7 @@ def _sequence_from_video(video: str) -> dict[str, dict[str, Any]]:
     return {sequence_name(video): {"video": video}}
 
 
-def _sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
+def sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
     """A sequence for each video in a folder."""
     remedy = f"for one video: video={folder}"
     check(not Path(folder).is_file(), f"videos: {folder}", "a file, not a folder", remedy)
@@ -100,11 +55,20 @@ def _sequences_from_folder(folder: str) -> dict[str, dict[str, Any]]:
     return sequences
 
 
-def _sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
-    """The sequences of a table, whose columns are keys of a sequence, separated by tabs.
+def sequences_from_table(
+    table: str, columns: Collection[str], name_row: Callable[[Mapping[str, str]], str]
+) -> dict[str, dict[str, Any]]:
+    """Read the sequences of a table, whose columns are keys of a sequence, separated by tabs.
 
     Nested keys have dots: `estimates.file`. Lists are written as in YAML. Empty cells are ignored.
-    A sequence without a name gets that of its video.
+
+    Args:
+        table: The file.
+        columns: The columns that can name videos. It must have one of them.
+        name_row: Makes a name from the cells of a row that has none.
+
+    Raises:
+        InputError: The table is not valid.
     """
     check(Path(table).is_file(), f"sequences: {table}", "no such file", suggest_path(table))
     sequences: dict[str, dict[str, Any]] = {}
@@ -112,18 +76,16 @@ def _sequences_from_table(table: str) -> dict[str, dict[str, Any]]:
     with Path(table).open(encoding="utf-8-sig", errors="replace", newline="") as file:
         rows = csv.DictReader(file, dialect="excel-tab")
         remedy = "save it as text in UTF-8, with tabs between the columns"
-        check({"video", "views"} & set(rows.fieldnames or ()), table, "no column video", remedy)
+        check(set(columns) & set(rows.fieldnames or ()), table, "no column video", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
             check(None not in row, where, "more cells than the first line has columns")
             cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
             if not cells:
                 continue
-            views = [view.strip(" \"'") for view in cells.pop("views", "").strip("[]").split(",")]
-            own_name = _join_names(views) if any(views) else sequence_name(cells.get("video", ""))
-            name = cells.pop("sequence", "") or own_name
+            name = cells.pop("sequence", "") or name_row(cells)
             check(name not in sequences, where, f"a second sequence {name!r}", "rename one")
-            sequences[name] = {"views": views} if any(views) else {}
+            sequences[name] = {}
             for column, cell in cells.items():
                 update_config(sequences[name], _nested(column, cell))
     check(bool(sequences), table, "a table without sequences")

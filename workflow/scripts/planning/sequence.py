@@ -2,28 +2,24 @@
 
 import hashlib
 from functools import cached_property
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from snakemake.exceptions import WorkflowError
 
 from flowpose.formats import Format, find_formats
-from flowpose.pipeline import FUSED_POSE, Plan, Step, add_fusion, make_plan
-from flowpose.settings import FlowSettings, Settings
-from planning.code_digest import code_digest, digest_source
-from planning.dataset import Dataset, exit_on_input_error
-from planning.given_files import check_same_video
+from flowpose.pipeline import Plan, make_plan
+from flowpose.settings import Settings
+from planning.code_digest import code_digest
+from planning.given_files import check_same_video, exit_on_input_error
 from planning.named_videos import sequence_name
+from planning.step import PlannedStep
 
-# What `flowpose.flow.opening` imports on demand, for each kind of `flow.model`.
-_MODULES_OF_ESTIMATORS = {
-    "dis": ("dis",),
-    "raft": ("raft.network", "raft.openvino_estimator"),
-    "function": ("dis", "plain_network"),
-    "ptlflow": ("dis", "plain_network", "ptlflow_network"),
-}
-# The settings on which the first estimate depends.
-ASSEMBLY_KEYS = ("fps", "frames", "crop", "person", "focal_length", "intrinsics")
+if TYPE_CHECKING:
+    from planning.dataset import Dataset
+
+# The settings on which the frames depend, and those of the first estimate.
+FRAME_KEYS = ("fps", "frames", "crop", "person")
+ASSEMBLY_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 # The results that are the same with other estimates, if the frames are. In the paper's first flow,
 # the estimates only decide which pixels are stored without rounding.
 _WITHOUT_ESTIMATES = ("frames", "truth", "raft_0", "flow_0")
@@ -38,22 +34,23 @@ class Sequence:
 
     Attributes:
         name: The name of the sequence, without the variant.
+        variant: The folder of its variant.
         folder: The folder of its results.
         settings: The settings of the method, with the changes of its variant.
         is_paper: Whether its mode is `paper`.
     """
 
-    def __init__(self, dataset: Dataset, wildcard: str) -> None:
-        self._variant, _, self.name = wildcard.rpartition("/")
+    def __init__(self, dataset: "Dataset", wildcard: str) -> None:
+        self.variant, _, self.name = wildcard.rpartition("/")
         self.dataset, self.folder = dataset, f"{dataset.folder}/{wildcard}"
-        self.settings: Settings = dataset.settings(self.name, self._variant)
+        self.settings: Settings = dataset.settings(self.name, self.variant)
         self.is_paper = self.settings.mode == "paper"
 
     @property
     def entry(self) -> dict[str, Any]:
         """The keys that it sets in the config's `sequences`."""
         self._check_configured()
-        return self.dataset.sequences[self.name]
+        return self.dataset.entry(self.name)
 
     def _check_configured(self) -> None:
         """Raise unless the config has this sequence.
@@ -61,7 +58,7 @@ class Sequence:
         Only the rules that read the user's files check this. Snakemake then accepts the later
         results of other sequences as they are, so that these can be inputs.
         """
-        if self.name not in self.dataset.sequences:
+        if not self.dataset.entry(self.name):
             raise WorkflowError(f"The config has no sequence {self.name!r}.")
 
     # --- The cycles ---
@@ -69,28 +66,27 @@ class Sequence:
     @cached_property
     def plan(self) -> Plan:
         """The steps of its method."""
-        return add_fusion(self.views[0].plan) if self.views else make_plan(self.settings)
+        return make_plan(self.settings)
 
-    @cached_property
-    def views(self) -> list["Sequence"]:
-        """Its views in the same variant, if it has several."""
-        names = self.dataset.views.get(self.name, [])
-        return [Sequence(self.dataset, f"{self._variant}/{name}".lstrip("/")) for name in names]
+    @property
+    def recordings(self) -> list["Sequence"]:
+        """The sequences of the videos that show its pose."""
+        return [self]
 
-    def step(self, result: str) -> Step:
-        """Get the step that makes a result.
-
-        Args:
-            result: Its name in the plan, such as `pose_1`.
-        """
+    def step(self, result: str) -> PlannedStep:
+        """Get the step that makes a result of the plan, such as `pose_1`."""
         if result not in self.plan.steps:
             raise WorkflowError(f"With this config, there is no {result}: see cycles and flow.")
-        return self.plan.steps[result]
+        return PlannedStep(self, result)
+
+    def maker(self, result: str) -> "Sequence":
+        """Find the first of the variants that make a result in the same way. Only it does."""
+        return next(
+            (other for other in self._earlier_variants if self._shares(result, other)), self
+        )
 
     def file(self, result: str) -> Any:
-        """Locate a result. Of the variants that make it in the same way, the first one has it.
-
-        A sequence with several views has only the fused pose. The rest is that of its first view.
+        """Locate a result.
 
         Args:
             result: A name in the plan, or that of another HDF5 file, such as `frames`.
@@ -101,20 +97,8 @@ class Sequence:
         if result == "raft_0":
             weights = self.settings.flow.weights_file
             return self.as_input(weights) if weights else []
-        if self.views and result != FUSED_POSE:
-            return self.views[0].file(result)
-        others = () if self.views else self._earlier_variants
-        folder = next((other for other in others if self._shares(result, other)), self).folder
         suffix = ".pt" if result.startswith("raft_") else ".h5"
-        return f"{folder}{self.dataset.cache}/{result}{suffix}"
-
-    def step_files(self, result: str) -> dict[str, str]:
-        """Locate the results that a step reads, by their role.
-
-        Args:
-            result: The name of the result that the step makes.
-        """
-        return {role: self.file(name) for role, name in self.step(result).inputs.items()}
+        return f"{self.maker(result).folder}{self.dataset.cache}/{result}{suffix}"
 
     def loss_files(self) -> list[str]:
         """Locate the raft_k.h5 of each finetuning."""
@@ -138,8 +122,8 @@ class Sequence:
         """The same sequence in the variants before its own that have the same method."""
         names = list(self.dataset.variants)
         return [
-            Sequence(self.dataset, f"{variant}/{self.name}".lstrip("/"))
-            for variant in names[: names.index(self._variant)]
+            self.dataset.sequence(f"{variant}/{self.name}")
+            for variant in names[: names.index(self.variant)]
             if self.dataset.variants[variant].mode == self.settings.mode
         ]
 
@@ -147,7 +131,9 @@ class Sequence:
         """Whether another variant makes a result from the same inputs and settings."""
         if self.settings.estimates != other.settings.estimates:
             has_same_frames = self._describe_frames() == other._describe_frames()
-            if not (result in _WITHOUT_ESTIMATES and has_same_frames):
+            # With a true flow, the job of the truth reads the estimates.
+            needs_estimates = result == "truth" and self.dataset.has_true_flow
+            if result not in _WITHOUT_ESTIMATES or needs_estimates or not has_same_frames:
                 return False
         step = self.plan.steps.get(result)
         inputs = step.inputs.values() if step else ()
@@ -171,8 +157,6 @@ class Sequence:
 
     def video(self) -> str:
         """Locate the video. End the run if it would replace another video's results."""
-        if self.views:
-            return self.views[0].video()
         video = self.entry["video"]
         # Snakemake calls this whenever it plans a sequence, so earlier results are checked here.
         if self.name == sequence_name(video):
@@ -187,7 +171,7 @@ class Sequence:
             *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
         """
         self._check_configured()
-        paths = self.dataset.source_files(self.name, *kinds, variant=self._variant)
+        paths = self.dataset.source_files(self.name, *kinds, variant=self.variant)
         return {name: self.as_input(path) for name, path in paths.items()}
 
     def sources(self, *kinds: str) -> dict[str, dict[str, Any]]:
@@ -196,11 +180,11 @@ class Sequence:
         Args:
             *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
         """
-        files = self.dataset.source_files(self.name, *kinds, variant=self._variant)
+        files = self.dataset.source_files(self.name, *kinds, variant=self.variant)
         return {
             kind: {key: source[key] for key in source if f"{kind}_{key}" not in files}
             for kind in kinds
-            if (source := self.dataset.source(self.name, kind, self._variant))
+            if (source := self.dataset.source(self.name, kind, self.variant))
         }
 
     def formats(self, *kinds: str) -> list[Format]:
@@ -225,6 +209,31 @@ class Sequence:
         return self.settings.crop == "person"
 
     @property
+    def has_fixed_crop(self) -> bool:
+        """Whether that crop must rest, as a true flow does not contain the motion of a crop."""
+        return self.crops_to_person and self.has_true_flow
+
+    @property
+    def allows_nobody(self) -> bool:
+        """Whether it can be evaluated even if MediaPipe finds nobody: that needs a true flow."""
+        are_tracked = self.settings.estimates.are_tracked
+        return self.has_true_flow and are_tracked and not (self.is_paper or self.crops_to_person)
+
+    @property
+    def search_settings(self) -> dict[str, Any]:
+        """The keys that the search for people reads. It finds them before the frames are cut."""
+        settings = self.select("fps", "crop", "frames")
+        settings["frames"] |= dict.fromkeys(["count", "width", "max_side"])
+        return settings | ({"crop": None} if self.crops_to_person else {})
+
+    @property
+    def images_for_estimates(self) -> dict[str, str]:
+        """What the first estimate needs of the video. Its own people.h5 has all of that."""
+        if not self.settings.estimates.are_tracked:
+            return {"frames": self.file("frames"), "video": self.video()}
+        return {"video": self.video()} if self.settings.estimates.keypoints else {}
+
+    @property
     def sources_of_frames(self) -> list[str]:
         """The kinds of estimates that decide which frames are used, and where the person is."""
         if self.settings.estimates.are_tracked:
@@ -243,56 +252,37 @@ class Sequence:
         """
         return self.settings.model_dump(mode="json", include=set(keys))
 
-    # --- The code ---
-
-    def unused_modules(self, script: str) -> tuple[str, ...]:
-        """List the modules that a script imports on demand, and that this sequence does not need.
-
-        Args:
-            script: The name of a file in workflow/scripts.
-        """
-        if script in ("extract_frames.py", "assemble_estimates.py"):
-            # The paper's method only shows a lifted pose and feet. That is not worth a finetuning.
-            is_lifted = self.sources("pose")["pose"]["format"] == "none"
-            is_used = {
-                "flowpose.pose.person_crop": self.crops_to_person,
-                "flowpose.pose.lifting": is_lifted and not self.is_paper,
-                "flowpose.pose.feet": not self.is_paper,
-                "flowpose.pose.sparse_flow": not self.is_paper,
-            }
-            return tuple(module for module, used in is_used.items() if not used)
-        flow = self.settings.flow.for_crops if script == "adapt_flow.py" else self.settings.flow
-        needed = set(_MODULES_OF_ESTIMATORS.get(flow.kind, ()))
-        if script == "adapt_flow.py":
-            # For the backward flow.
-            needed.add("dis")
-        unused = set().union(*_MODULES_OF_ESTIMATORS.values()) - needed
-        return tuple(f"flowpose.flow.{name}" for name in sorted(unused))
-
-    def code(self, script: str, *kinds: str) -> str:
-        """Hash the code that a script runs for this sequence.
-
-        Args:
-            script: The name of a file in workflow/scripts.
-            *kinds: The kinds of input that it reads with the readers of their formats.
-        """
-        readers = (file_format.module for file_format in self.formats(*kinds))
-        return code_digest(script, *readers, without=self.unused_modules(script))
-
-    def network_code(self, script: str, result: str) -> str:
-        """Hash the code of a step that estimates or finetunes, with that of the user's network.
-
-        Args:
-            script: The name of a file in workflow/scripts.
-            result: The name of the result that the step makes.
-        """
-        flow = FlowSettings(**self.step(result).settings["flow"])
-        if flow.kind != "function":
-            return self.code(script)
-        return f"{self.code(script)}+{digest_source(Path(flow.model.rpartition(':')[0]))}"
-
     def flow_folder(self) -> str:
         """Locate the flows that `flow.model` names."""
         self._check_configured()
         with exit_on_input_error():
-            return self.as_input(self.dataset.flow_folder(self.name, self._variant))
+            return self.as_input(self.dataset.flow_folder(self.name, self.variant))
+
+    def depth_network(self) -> Any:
+        """Locate the weights of the network for the depth. An empty list stands for ours."""
+        network = self.settings.pose.network
+        return self.as_input(network) if isinstance(network, str) else []
+
+    # --- The code of the first stages ---
+
+    def environment(self, *kinds: str) -> str:
+        """Name the conda environment for reading some kinds of input."""
+        return "raft" if any(item.needs_torch for item in self.formats(*kinds)) else "base"
+
+    @cached_property
+    def unused_modules(self) -> tuple[str, ...]:
+        """The modules that the first stages import on demand, and that it does not need."""
+        # The paper's method only shows a lifted pose and feet. That is not worth a finetuning.
+        is_lifted = self.sources("pose")["pose"]["format"] == "none"
+        is_used = {
+            "flowpose.pose.person_crop": self.crops_to_person,
+            "flowpose.pose.lifting": is_lifted and not self.is_paper,
+            "flowpose.pose.feet": not self.is_paper,
+            "flowpose.pose.sparse_flow": not self.is_paper,
+        }
+        return tuple(module for module, used in is_used.items() if not used)
+
+    def code(self, script: str, *kinds: str) -> str:
+        """Hash the code that a script runs for this sequence, if it reads these kinds of input."""
+        readers = (file_format.module for file_format in self.formats(*kinds))
+        return code_digest(script, *readers, without=self.unused_modules)

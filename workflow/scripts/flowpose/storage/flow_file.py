@@ -26,6 +26,7 @@ class FlowReader:
             finetuned network's own flow lack some pairs.
         precision: The precision in which the flow was computed.
         device: The name of the device that computed it.
+        lossless: Whether it is stored as float32.
         fb_errors: The maps of the forward-backward error, px; None if not stored.
     """
 
@@ -34,6 +35,7 @@ class FlowReader:
         self.precision = hdf5.read_text_attribute(h5, "precision")
         self.device = hdf5.read_text_attribute(h5, "device")
         self._flows = hdf5.read_stream(h5, "flow") if self.pairs else []
+        self.lossless = bool(self.pairs) and h5["flow"].dtype == np.float32
         self._units_px = hdf5.read(h5, "flow_unit")
         self.fb_errors: Stream[FbErrorMap] | None = None
         if "fb_error" in h5:
@@ -150,6 +152,7 @@ def join_flow(path: File, windows: Sequence[File], provenance: Provenance) -> No
             (flows.results[n] for flows in readers for n in range(len(flows))),
             provenance,
             pairs=[t for flows in readers for t in flows.pairs],
+            lossless=any(flows.lossless for flows in readers),
             precision="fast" if any(flows.precision == "fast" for flows in readers) else "exact",
             device=", ".join(sorted({flows.device for flows in readers})),
         )

@@ -1,26 +1,19 @@
 """The formats that this application adds to those of `flowpose.exports.writers`."""
 
-from importlib.util import find_spec
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
 from flowpose.errors import check
-from flowpose.exports.writers import POSE_WRITERS
+from flowpose.exports.writers import POSE_WRITERS, Writer
 
 MOTION_WRITERS = {
-    "pose.trc": "flowpose.motion.exports.markers:write_trc",
-    "pose.c3d": "flowpose.motion.exports.markers:write_c3d",
-    "pose.bvh": "flowpose.motion.exports.bvh:write_bvh",
-    "pose.mot": "flowpose.motion.exports.opensim_motion:write_mot",
-    "pose.osim": "flowpose.motion.exports.opensim_motion:write_osim",
+    "pose.trc": Writer("flowpose.motion.exports.markers:write_trc"),
+    "pose.c3d": Writer("flowpose.motion.exports.markers:write_c3d"),
+    "pose.bvh": Writer("flowpose.motion.exports.bvh:write_bvh"),
+    "pose.osim": Writer("flowpose.motion.exports.opensim_motion:write_osim", "opensim"),
+    "pose.mot": Writer("flowpose.motion.exports.opensim_motion:write_mot", "opensim", "pose.osim"),
 }
-
-
-def check_opensim(path: Path | str) -> None:
-    """Raise an InputError that names this export, unless the optional package opensim is there."""
-    remedy = "type pip install opensim; it exists for Python 3.11 to 3.13"
-    check(find_spec("opensim"), path, "needs the package opensim", remedy)
 
 
 def export_pose(path: Path, pose: Any) -> None:
@@ -40,8 +33,8 @@ def export_pose(path: Path, pose: Any) -> None:
     }
     endings = [ending for ending in writers if path.name.endswith(ending)]
     check(endings, path, "unknown format", f"end the name with one of {', '.join(writers)}")
-    if path.suffix in (".mot", ".osim"):
-        check_opensim(path)
-    resolve_name(writers[endings[0]])(path, pose)
-    if path.suffix == ".mot":
-        export_pose(path.with_suffix(".osim"), pose)
+    writer = writers[endings[0]]
+    writer.check_package(path)
+    resolve_name(writer.function)(path, pose)
+    if writer.companion:
+        export_pose(path.with_suffix(Path(writer.companion).suffix), pose)

@@ -1,7 +1,6 @@
 """Sequences with several views. Each view becomes a sequence of its own."""
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +11,7 @@ from flowpose.views.settings import (
     name_views,
     reset_for_further_view,
 )
-from planning.configuration import Config
+from flowpose.views.workflow.configuration import Config
 from planning.named_videos import sequence_name
 
 _VIEW_KEYS = ("views", *ViewSettings.model_fields)
@@ -95,19 +94,27 @@ def _name_in_results(views: Entries) -> list[str]:
         return list(views)
 
 
-def check_calibration(path: str, names: Sequence[str]) -> None:
-    """Check that a calibration has a camera for each video.
+def join_cameras(
+    sequences: Mapping[str, dict[str, Any]], cameras: list[str]
+) -> tuple[dict[str, dict[str, Any]], dict[str, str]]:
+    """Make a sequence of each recording, with its cameras as views.
 
     Args:
-        path: The TOML file. If a rule has yet to make or fetch it, only the job checks it.
-        names: The names of the views.
+        sequences: The result of `human36m_sequences`.
+        cameras: The cameras, the first view first.
 
-    Raises:
-        InputError: The file is malformed, or a video has no camera.
+    Returns:
+        The entry of each complete recording by its name, and a missing video of each other one.
     """
-    # With --sdm conda, Snakemake's own environment may lack NumPy and OpenCV.
-    with suppress(ModuleNotFoundError):
-        from flowpose.views.calibration_file import read_calibration
-
-        if Path(path).exists():
-            read_calibration(path, names)
+    recordings, missing = {}, {}
+    for entry in sequences.values():
+        name = f"{entry['subject']} {entry['action']}"
+        views = {f"{name} {camera}": camera for camera in cameras}
+        if absent := [camera for view, camera in views.items() if view not in sequences]:
+            missing[name] = str(
+                Path(entry["video"]).with_suffix("").with_suffix(f".{absent[0]}.mp4")
+            )
+        else:
+            # The cameras were synchronised.
+            recordings[name] = {"views": list(views), "offset": 0}
+    return recordings, missing

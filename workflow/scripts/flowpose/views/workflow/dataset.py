@@ -1,0 +1,145 @@
+"""A data set in which sequences may have several views.
+
+Each view is an ordinary sequence. A sequence with views has only one result of its own, the fused
+pose. Its frames, flows and ground truth are those of its first view.
+"""
+
+import sys
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from flowpose.pipeline import Plan
+from flowpose.settings import DOWNLOADS
+from flowpose.views.workflow.configuration import Config
+from flowpose.views.workflow.sequences import Entries, expand_views, join_cameras
+from planning import dataset
+from planning.given_files import exit_on_input_error
+from planning.sequence import Sequence
+
+# The result of the stage `fuse_views`, which reads the last pose of each view.
+FUSED_POSE = "fused_pose"
+
+
+class Dataset(dataset.Dataset):
+    """A config with its sequences, of which `sequences` has only those of single videos.
+
+    Attributes:
+        fused: The keys of each sequence with several views; see `expand_views`.
+        only_views: The sequences that are only views, and have no row in the tables.
+    """
+
+    config_class = Config
+
+    @property
+    def reported(self) -> list[str]:
+        """The sequences that have a row in the tables."""
+        return [name for name in self._order if self.entry(name) and name not in self.only_views]
+
+    def entry(self, name: str) -> dict[str, Any]:
+        """Get the keys that a sequence sets. There are none if the config lacks it."""
+        return self.fused.get(name) or super().entry(name)
+
+    def downloads(self) -> list[str]:
+        """List the downloaded files that the config uses, with its calibrations."""
+        paths = dict.fromkeys(filter(None, (entry["calibration"] for entry in self.fused.values())))
+        return super().downloads() + [
+            path for path in paths if Path(path).is_relative_to(DOWNLOADS)
+        ]
+
+    def find_affected(self, reasons: Mapping[str, str]) -> dict[str, str]:
+        """Let a sequence with several views fail for the same reason as one of them."""
+        pairs = ((name, view) for name, entry in self.fused.items() for view in entry["views"])
+        return {**reasons, **{name: reasons[view] for name, view in pairs if view in reasons}}
+
+    def _list_sequences(self) -> Entries:
+        sequences, config = super()._list_sequences(), self.variants[""]
+        self.only_views: set[str] = set()
+        # A missing video of each recording of Human3.6M that lacks a camera.
+        self._missing_views: dict[str, str] = {}
+        if config.human36m and config.human36m.as_views:
+            self.only_views = set(sequences)
+            recordings, self._missing_views = join_cameras(sequences, config.human36m.cameras)
+            sequences |= recordings
+        sequences, added = expand_views(config, sequences)
+        self.only_views |= added
+        self._order = list(sequences)
+        self.fused = {name: entry for name, entry in sequences.items() if entry.get("views")}
+        return {name: entry for name, entry in sequences.items() if name not in self.fused}
+
+    def _make_sequence(self, wildcard: str) -> Sequence:
+        is_fused = wildcard.rpartition("/")[2] in self.fused
+        return FusedSequence(self, wildcard) if is_fused else Sequence(self, wildcard)
+
+    def _find_missing_videos(self) -> list[str]:
+        return super()._find_missing_videos() or list(self._missing_views.values())
+
+    def _find_missing(self) -> dict[str, str]:
+        self.missing |= {
+            name: f"{path}: no such file" for name, path in self._missing_views.items()
+        }
+        reasons = super()._find_missing()
+        for name, entry in self.fused.items():
+            path = entry["calibration"]
+            if path and self._is_missing(path, f"{self.folder}/{name}"):
+                reasons[name] = f"{path}: no such file or folder"
+        return reasons
+
+    def _leave_out(self, reasons: Mapping[str, str]) -> None:
+        for name, reason in self.find_affected(reasons).items():
+            entry = self.fused.pop(name, None) or self.sequences.pop(name, None)
+            if entry and name not in self.only_views:
+                self.missing[name] = reason
+        for name in self.only_views.difference(*(entry["views"] for entry in self.fused.values())):
+            self.sequences.pop(name, None)
+
+
+class FusedSequence(Sequence):
+    """A sequence with several views."""
+
+    @cached_property
+    def recordings(self) -> list[Sequence]:
+        """Its views, in the same variant."""
+        return [self.dataset.sequence(f"{self.variant}/{name}") for name in self.entry["views"]]
+
+    @cached_property
+    def plan(self) -> Plan:
+        """The plan of its first view, in which the fused pose is the pose of the last cycle."""
+        plan = self.recordings[0].plan
+        return replace(plan, poses=[*plan.poses[:-1], FUSED_POSE])
+
+    def maker(self, result: str) -> Sequence:
+        """Find the sequence that makes a result."""
+        return self if result == FUSED_POSE else self.recordings[0].maker(result)
+
+    def video(self) -> str:
+        """Locate the video of its first view."""
+        return self.recordings[0].video()
+
+    def people(self) -> dict[str, str]:
+        """Locate the people.h5 of view n as `people<n>`, unless its estimates are given."""
+        return {
+            f"people{n}": view.file("people")
+            for n, view in enumerate(self.recordings)
+            if not (view.settings.estimates.pose or view.settings.estimates.keypoints)
+        }
+
+    def calibration(self) -> Any:
+        """Locate its calibration, if one is given. A bad one ends the run before its first job."""
+        path = self.entry["calibration"]
+        if not path:
+            return []
+        file = self.as_input(path)
+        if Path(file).resolve() == Path(self.folder, "calibration.toml").resolve():
+            sys.exit(f"calibration: {file}: this run would replace it (give a copy of it)")
+        # With --sdm conda, Snakemake's own environment may lack NumPy and OpenCV.
+        with exit_on_input_error(), suppress(ModuleNotFoundError):
+            from flowpose.views.calibration_file import read_calibration
+
+            # If a rule has yet to make or fetch the file, only the job checks it.
+            if Path(path).exists():
+                read_calibration(path, self.entry["names"])
+        return file
