@@ -137,7 +137,7 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
     write_ablation_table(table, "mine", paths)
     lines = paths[1].read_text().partition("## Further")[0].splitlines()
     rows = [[cell.strip() for cell in line.split("|")[1:]] for line in lines if "|" in line]
-    bones = rows[0].index("Bone variation (mm)")
+    bones = rows[0].index("Bone length SD (mm)")
     mean_row, difference_row = (row for row in rows if row[1] == "b")
     assert mean_row[bones] == "**3.0**"
     # Not bold, because it has no interval.
@@ -192,6 +192,14 @@ def test_files_have_rounded_numbers_and_the_best_in_bold(written):
     assert tex.count(r"\toprule") == tex.count(r"\bottomrule") == 2
     cell = rf"\textbf{{{means[1]:.1f}}} {{\scriptsize $\pm$ {halves[1]:.1f}}}"
     assert rf"with flow\_1 & {cell} &" in tex
+
+
+def test_the_headings_of_all_metrics_differ_and_are_plain_latex():
+    headings = [metric.heading for metric in METRICS_BY_NAME.values()]
+    assert len(set(headings)) == len(headings)
+    cells = pd.DataFrame([["a", *["1.0"] * len(headings)]], columns=["variant", *headings])
+    tex = _format_latex_table(cells, ["variant"], "caption", "tab:a")
+    assert tex.isascii() and "Flow--pose consistency (px)" in tex
 
 
 def test_special_characters_are_escaped_for_latex():

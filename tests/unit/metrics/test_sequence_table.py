@@ -216,7 +216,7 @@ def test_markdown_has_titles_units_and_rounded_numbers(written):
     assert rows[2][:4] == ["walk", "0", "10", "8"]
     cells = dict(zip(rows[0], rows[2], strict=True))
     assert cells["MPJPE (mm)"] == cells["PCK at 150 mm (%)"] == "4.1"
-    assert cells["EPE (px)"] == cells["EPE, reference's count (px)"] == "4.123"
+    assert cells["EPE (px)"] == cells["EPE, authors' protocol (px)"] == "4.123"
     assert rows[3][:4] == ["sit", "", "", ""]
     assert rows[3][-1] == "no such video"
     assert rows[4][:2] == ["mean", "0"]

@@ -73,7 +73,7 @@ def test_a_panel_without_values_says_so(drawn):
 @pytest.mark.parametrize(
     ("with_2d_truth", "expected"),
     [
-        ({}, ["Pose from flow", "Pose from detections", "Acceleration"]),
+        ({}, ["Flow–pose consistency", "Reprojection error", "Acceleration"]),
         ({"error_2d_px": 5, "epe_px": 4}, ["EPE", "2D error", "Acceleration"]),
     ],
 )

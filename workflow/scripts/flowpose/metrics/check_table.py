@@ -72,10 +72,6 @@ def write_check(
 def show_check(csv: File, markdown: File) -> None:
     """Print the result of `write_check`, without the rows of the sequences.
 
-    Args:
-        csv: Its CSV file.
-        markdown: Its Markdown file.
-
     Raises:
         InputError: Some sequences could not be scored.
     """

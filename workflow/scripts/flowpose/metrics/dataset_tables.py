@@ -28,7 +28,6 @@ class TableContents:
     """What the tables of a data set show, apart from the scores.
 
     Attributes:
-        dataset: Its name.
         methods: The number of cycles of each method, by the name that `name_method` gives it.
         sequences: The names of the sequences that have scores.
         missing: Why each sequence that should have scores has none. Each table names them first.
@@ -54,7 +53,6 @@ def make_tables(
     """Write the means of each sequence and cycle, of each cycle, and perhaps of each action.
 
     Args:
-        contents: The sequences, and what else the tables show.
         poses: The pose_scores.h5 of all methods and sequences; see `group_metric_files`.
         flows: Their flow_scores_k.h5.
         paths: table.csv and table.md; summary.csv, .md and .tex; and for Human3.6M by_action.csv,
@@ -100,14 +98,9 @@ def make_ablation_tables(
     flows: Sequence[File],
     paths: Sequence[File],
 ) -> None:
-    """Write the means of the variants of an ablation, and their differences.
+    """Write the means of an ablation's variants and their differences, as CSV, Markdown and LaTeX.
 
-    Args:
-        contents: The sequences, and what else the tables show.
-        rows: The variants; see `list_variants`.
-        poses: Their pose_scores.h5, in the order that `list_variants` takes.
-        flows: The same for their flow_scores_k.h5.
-        paths: The CSV, the Markdown and the LaTeX file to write.
+    `list_variants` describes `rows`, `poses` and `flows`.
 
     Raises:
         InputError: A file is missing or damaged, or no metric has a value.
@@ -118,22 +111,15 @@ def make_ablation_tables(
 
 
 def copy_tables(sources: Sequence[File], paths: Sequence[File]) -> None:
-    """Copy tables, so that no reader sees half of one.
-
-    Args:
-        sources: The files to read.
-        paths: The file to write for each.
-    """
+    """Copy tables, so that no reader sees half of one."""
     for source, path in zip(sources, paths, strict=True):
         write_text(path, Path(source).read_text(encoding="utf-8"))
 
 
 def join_runs(sources: Sequence[File], paths: Sequence[File]) -> None:
-    """Write the tables of several data sets as one.
+    """Join the table.csv of several data sets, and write the result as CSV and Markdown.
 
-    Args:
-        sources: The table.csv of each, in a folder that has its name.
-        paths: The CSV and the Markdown file to write.
+    Each source is in a folder with the name of its data set.
 
     Raises:
         InputError: A file is missing, or is not such a table.

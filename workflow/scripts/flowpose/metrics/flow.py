@@ -74,15 +74,7 @@ class FlowCase:
         return summarise_pixel_errors((self.flows[t], true) for t, true in pairs)
 
     def compute_photometric_error(self, t: int, flow: Flow) -> float:
-        """Compute the mean photometric error on the person in one pair.
-
-        Args:
-            t: The number of the pair.
-            flow: Its flow, px.
-
-        Returns:
-            The error in grey levels; NaN without a person.
-        """
+        """Compute the mean error on the person in pair t, in grey levels; NaN without a person."""
         person = self.persons[t]
         if not person.any():
             return np.nan
@@ -99,7 +91,7 @@ def _epe(case: FlowCase) -> np.ndarray:
 
 
 @FLOW_METRICS.define(
-    "epe_height_percent", "EPE per person height", "%", digits=2, span=2, at_true_joints=True
+    "epe_height_percent", "Normalized EPE", "%", digits=2, span=2, at_true_joints=True
 )
 def _relative_epe(case: FlowCase) -> np.ndarray:
     """The same in percent of the person's size."""
@@ -115,19 +107,19 @@ def _epe_on_person(case: FlowCase) -> np.ndarray:
     return case.pixel_errors["person"]
 
 
-@FLOW_METRICS.define("epe_border_px", "EPE at the border", "px", digits=3, span=None)
+@FLOW_METRICS.define("epe_border_px", "EPE at the boundary", "px", digits=3, span=None)
 def _epe_at_border(case: FlowCase) -> np.ndarray:
     """The same within 2 % of the person's size from their outline, on both sides."""
     return case.pixel_errors["border"]
 
 
-@FLOW_METRICS.define("epe_background_px", "EPE off the person", "px", digits=3, span=None)
+@FLOW_METRICS.define("epe_background_px", "EPE on the background", "px", digits=3, span=None)
 def _epe_in_background(case: FlowCase) -> np.ndarray:
     """The same outside the person."""
     return case.pixel_errors["background"]
 
 
-@FLOW_METRICS.define("epe_everywhere_px", "EPE everywhere", "px", digits=3, span=None)
+@FLOW_METRICS.define("epe_everywhere_px", "EPE all", "px", digits=3, span=None)
 def _epe_everywhere(case: FlowCase) -> np.ndarray:
     """The same for all pixels.
 
@@ -169,7 +161,7 @@ def _below_5_px(case: FlowCase) -> np.ndarray:
     return case.pixel_errors["below_5"]
 
 
-@FLOW_METRICS.define("fl_percent", "Fl", "%", digits=2, span=None)
+@FLOW_METRICS.define("fl_percent", "Fl-all", "%", digits=2, span=None)
 def _outliers(case: FlowCase) -> np.ndarray:
     """Percentage of all pixels with an error above 3 px and 5 % of their motion.
 
@@ -189,9 +181,7 @@ def _photometric_error(case: FlowCase) -> np.ndarray:
     return np.array([case.compute_photometric_error(t, case.flows[t]) for t in pairs])
 
 
-@FLOW_METRICS.define(
-    "network_epe_px", "Network's own EPE", "px", digits=3, span=2, at_true_joints=True
-)
+@FLOW_METRICS.define("network_epe_px", "Held-out EPE", "px", digits=3, span=2, at_true_joints=True)
 def _network_epe(case: FlowCase) -> np.ndarray:
     """EPE at the joints of the network's own flow, on the pairs that it is not finetuned on.
 
@@ -204,7 +194,7 @@ def _network_epe(case: FlowCase) -> np.ndarray:
 
 
 @FLOW_METRICS.define(
-    "network_epe_person_px", "Network's own EPE on the person", "px", digits=3, span=None
+    "network_epe_person_px", "Held-out EPE on the person", "px", digits=3, span=None
 )
 def _network_epe_on_person(case: FlowCase) -> np.ndarray:
     """The same on the person, where the true flow is known."""
@@ -212,7 +202,7 @@ def _network_epe_on_person(case: FlowCase) -> np.ndarray:
 
 
 @FLOW_METRICS.define(
-    "network_epe_background_px", "Network's own EPE off the person", "px", digits=3, span=None
+    "network_epe_background_px", "Held-out EPE on the background", "px", digits=3, span=None
 )
 def _network_epe_in_background(case: FlowCase) -> np.ndarray:
     """The same outside the person."""
@@ -220,7 +210,7 @@ def _network_epe_in_background(case: FlowCase) -> np.ndarray:
 
 
 @FLOW_METRICS.define(
-    "network_photometric_error", "Network's own photometric error", "grey levels", digits=2, span=2
+    "network_photometric_error", "Held-out photometric error", "grey levels", digits=2, span=2
 )
 def _network_photometric_error(case: FlowCase) -> np.ndarray:
     """The photometric error of that flow."""
@@ -230,7 +220,7 @@ def _network_photometric_error(case: FlowCase) -> np.ndarray:
     return errors
 
 
-@FLOW_METRICS.define("epe_reference", "EPE, reference's count", "px", digits=3, span=2)
+@FLOW_METRICS.define("epe_reference", "EPE, authors' protocol", "px", digits=3, span=2)
 def _paper_epe(case: FlowCase) -> np.ndarray:
     """The end-point error as in the authors' code: the flow is read at the nearest pixel, joints on
     the same pixel count once, and the sum is divided by 32 joints.
@@ -238,14 +228,14 @@ def _paper_epe(case: FlowCase) -> np.ndarray:
     return paper_end_point_errors(case.flows, case.true_joints, case.as_paper).values
 
 
-@FLOW_METRICS.define("pose_flow_px", "Pose from flow", "px", digits=3, span=2)
+@FLOW_METRICS.define("pose_flow_px", "Flow–pose consistency", "px", digits=3, span=2)
 def _distance_from_pose(case: FlowCase) -> np.ndarray:
     """Mean distance between the joints' motion and the flow there. It needs no ground truth."""
     return case.joint_errors[0]
 
 
 @FLOW_METRICS.define(
-    "pose_flow_height_percent", "Pose from flow per person height", "%", digits=2, span=2
+    "pose_flow_height_percent", "Normalized flow–pose consistency", "%", digits=2, span=2
 )
 def _relative_distance_from_pose(case: FlowCase) -> np.ndarray:
     """The same in percent of the person's size."""
@@ -263,20 +253,9 @@ def score_flow(
     network_flows: Mapping[int, Flow] | None = None,
     as_paper: bool = False,
 ) -> dict[str, MetricValues]:
-    """Compute all FLOW_METRICS of a cycle.
+    """Compute all FLOW_METRICS of a cycle, by name. `FlowCase` describes the arguments.
 
-    Args:
-        flows: The T-1 flows to evaluate, px.
-        pose: The pose of the same cycle.
-        truth: The true joints.
-        frames: The T frames.
-        first: The first estimate, which says where the person is.
-        true_flows: The dense ground truth, if there is one.
-        network_flows: The network's own flow of the held-out pairs, if our method finetunes it.
-        as_paper: See `paper_end_point_errors`.
-
-    Returns:
-        The values of the metrics, by name.
+    `pose` is that of the same cycle. `first` says where the person is, for the photometric error.
 
     Raises:
         InputError: The numbers of frames differ.
@@ -298,14 +277,7 @@ def score_flow(
 def write_flow_scores(
     path: File, scores: Mapping[str, MetricValues], truth: GroundTruth, provenance: Provenance
 ) -> None:
-    """Write flow_scores_k.h5.
-
-    Args:
-        path: The file to write.
-        scores: The result of `score_flow`.
-        truth: Has the names of the true joints.
-        provenance: Is stored in the new file.
-    """
+    """Write the result of `score_flow` as flow_scores_k.h5. `truth` names the true joints."""
     with hdf5.create(path, provenance) as h5:
         for metric in FLOW_METRICS:
             joint_names = truth.names_2d if metric.at_true_joints else METRO_14.joints
@@ -352,7 +324,7 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, as_paper: bool = Fals
             x, y = map(round, joints[t, joint].tolist())
             if as_paper:
                 problem = f"joint {joint} at ({x}, {y}) outside {width} x {height} px"
-                remedy = "the reference cannot count such a joint: use mode: default"
+                remedy = "the authors' code cannot count such a joint: use mode: default"
                 check(-width <= x < width and -height <= y < height, "truth", problem, remedy)
             if as_paper or (0 <= x < width and 0 <= y < height):
                 true_flow[y % height, x % width] = displacements[joint]

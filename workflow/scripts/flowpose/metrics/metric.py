@@ -18,12 +18,10 @@ class Metric:
 
     Attributes:
         name: Its column in CSV files, and its dataset in HDF5 files.
-        title: Its name for readers.
-        unit: The unit of its values.
+        title: Its name in Markdown, LaTeX and figures.
         compute: Computes its values; see `MetricValues`. Its docstring is the definition.
         digits: The number of decimals to show.
         span: The number of consecutive frames that one value needs. None means all frames.
-        better: Whether lower or higher values are better.
         at_true_joints: Whether it is measured at the joints of the 2D ground truth, which may have
             another skeleton than the pose.
     """
@@ -52,17 +50,7 @@ class MetricList(list[Metric]):
     """Metrics in the order of their definitions, which is that of the table's columns."""
 
     def define(self, name: str, title: str, unit: str, **options: Any) -> Callable[[Any], Any]:
-        """Make a function a metric.
-
-        Args:
-            name: Its column in CSV files, and its dataset in HDF5 files.
-            title: Its name for readers.
-            unit: The unit of its values.
-            **options: The other fields of `Metric`.
-
-        Returns:
-            A decorator that adds its function to this list.
-        """
+        """Return a decorator that adds its function to this list, as a `Metric`."""
 
         def add(compute: Callable[[Any], np.ndarray]) -> Callable[[Any], np.ndarray]:
             self.append(Metric(name, title, unit, compute, **options))
@@ -89,31 +77,16 @@ class MetricValues:
         return np.isfinite(self.values)
 
     def mean(self) -> float:
-        """Average over all frames and joints.
-
-        Returns:
-            The mean of the valid values; NaN if there are none.
-        """
+        """Average the valid values of all frames and joints; NaN if there are none."""
         return float(self.values[self.valid].mean()) if self.valid.any() else float("nan")
 
     def frame_means(self) -> Values:
-        """Average over the joints.
-
-        Returns:
-            The mean of the valid values of each row, shape (n,); NaN if a row has none.
-        """
+        """Average the valid values of each row; NaN if a row has none. The shape is (n,)."""
         return np.array([MetricValues(np.ravel(row)).mean() for row in self.values])
 
 
 def pooled_mean(sequences: Iterable[MetricValues]) -> float:
-    """Average a metric over the frames of several sequences, so that a longer one counts more.
-
-    Args:
-        sequences: Its values in each of them.
-
-    Returns:
-        The mean of all valid values; NaN if there are none.
-    """
+    """Average the valid values of several sequences, so that a longer one counts more."""
     return MetricValues(np.concatenate([item.values for item in sequences], axis=None)).mean()
 
 
@@ -126,12 +99,8 @@ def add_metric(
 ) -> None:
     """Store the values of a metric as the dataset `<name>`, and their mask as `valid_<name>`.
 
-    Args:
-        group: The HDF5 group to add them to.
-        metric: Gives the name and the unit.
-        values: The values.
-        joints: The names of their columns, if they have columns.
-        axes: The names of the axes of rows and columns, such as ("frame", "joint").
+    `joints` names the columns, if there are any. `axes` names the axes of rows and columns, such as
+    ("frame", "joint").
     """
     ndim = values.values.ndim
     axis_names = " ".join(axes[:ndim])
@@ -143,15 +112,7 @@ def add_metric(
 
 
 def read_metrics(group: h5py.Group, metrics: Iterable[Metric]) -> dict[str, MetricValues]:
-    """Read what `add_metric` has stored.
-
-    Args:
-        group: The HDF5 group.
-        metrics: The metrics to read.
-
-    Returns:
-        Their values by name.
-    """
+    """Read what `add_metric` has stored, by the names of the metrics."""
     results = {}
     for metric in metrics:
         # Files of earlier versions have numbers instead of NaN where a value is not valid.

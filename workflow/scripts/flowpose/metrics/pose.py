@@ -228,7 +228,7 @@ def _acceleration_error(case: PoseCase) -> np.ndarray:
     return derivative_magnitude(case.residuals_3d, case.time, 2)
 
 
-@POSE_METRICS.define("path_mm", "Path error", "mm")
+@POSE_METRICS.define("path_mm", "Trajectory error", "mm")
 def _path_error(case: PoseCase) -> np.ndarray:
     """Mean distance of the hips from their true path, if both paths have the same mean."""
     # A constant offset is no error, because the distance from the camera is ambiguous without the
@@ -252,14 +252,14 @@ def _auc(case: PoseCase) -> np.ndarray:
     return _percent_correct(_mpjpe(case), *range(0, _PCK_MM + 1, _AUC_STEP_MM))
 
 
-@POSE_METRICS.define("flexion_deg", "Flexion error", "degrees")
+@POSE_METRICS.define("flexion_deg", "Flexion MAE", "degrees")
 def _flexion_error(case: PoseCase) -> np.ndarray:
     """Mean absolute error of the flexion of hips, knees and elbows."""
     angles, true_angles = joint_angles(case.joints_3d), joint_angles(case.true_3d)
     return angle_differences(angles["flexion"], true_angles["flexion"])
 
 
-@POSE_METRICS.define("motion_px", "Motion error", "px", digits=3, span=2)
+@POSE_METRICS.define("motion_px", "2D velocity error", "px", digits=3, span=2)
 def _motion_error(case: PoseCase) -> np.ndarray:
     """Mean error of the joints' motion in the image, from frame to frame."""
     return norm(np.diff(case.residuals_2d, axis=0))
@@ -280,13 +280,13 @@ def _pck_2d(case: PoseCase) -> np.ndarray:
     return _percent_correct(_error_2d(case), _PCK_2D_FRACTION * person_height(case.true_2d))
 
 
-@POSE_METRICS.define("pose_detections_px", "Pose from detections", "px", digits=2)
+@POSE_METRICS.define("pose_detections_px", "Reprojection error", "px", digits=2)
 def _distance_from_keypoints(case: PoseCase) -> np.ndarray:
     """Mean distance of the joints from the repaired 2D keypoints. It needs no ground truth."""
     return norm(case.joints_2d.astype(float) - case.keypoints)
 
 
-@POSE_METRICS.define("bone_sd_mm", "Bone variation", "mm", span=None)
+@POSE_METRICS.define("bone_sd_mm", "Bone length SD", "mm", span=None)
 def _bone_variation(case: PoseCase) -> np.ndarray:
     """Mean standard deviation of a bone's length over time. It needs no ground truth."""
     lengths = np.ma.masked_invalid(_MM_PER_M * vectors.bone_lengths(case.joints_3d.astype(float)))
@@ -313,7 +313,6 @@ class PoseScores:
     """The metrics of the poses of all cycles.
 
     Attributes:
-        has_person: False if nobody was detected.
         scored: The frames that have both a 3D estimate and a 3D ground truth.
         metrics: For each pose, POSE_METRICS by name.
         repair_flags: For each pose, the frames that have each of REPAIR_FLAGS.
@@ -328,17 +327,10 @@ class PoseScores:
 def score_poses(
     poses: Sequence[RefinedPose], truth: GroundTruth, keypoints: Keypoints
 ) -> PoseScores:
-    """Compute all POSE_METRICS of every cycle.
+    """Compute all POSE_METRICS for the first estimate and for each refined pose after it.
 
     Only the joints that the first estimate has are evaluated, so that the cycles are comparable.
-
-    Args:
-        poses: The first estimate, and the pose after each refinement.
-        truth: The true joints.
-        keypoints: The detected keypoints. All poses are compared with them after the last repair.
-
-    Returns:
-        The values for each frame and joint.
+    All poses are compared with the keypoints as they are after the last repair.
 
     Raises:
         InputError: A later pose lacks joints of the first estimate. Or the ground truth has another
@@ -373,13 +365,7 @@ def score_poses(
 
 
 def write_pose_scores(path: File, scores: PoseScores, provenance: Provenance) -> None:
-    """Write pose_scores.h5.
-
-    Args:
-        path: The file to write.
-        scores: The result of `score_poses`.
-        provenance: Is stored in the new file.
-    """
+    """Write the result of `score_poses` as pose_scores.h5."""
     with hdf5.create(path, provenance) as h5:
         h5.attrs["has_person"] = scores.has_person
         hdf5.add(h5, "scored", scores.scored, axes="frame")

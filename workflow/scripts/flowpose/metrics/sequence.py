@@ -35,13 +35,9 @@ PANEL_METRICS = (
 
 
 def select_table_metrics(available: Mapping[str, Iterable[object]]) -> list[Metric]:
-    """Select the metrics that a table shows.
+    """Select the metrics that have any value, without the substitutes that are not needed.
 
-    Args:
-        available: For the name of each metric, whether it has a value in each sequence and cycle.
-
-    Returns:
-        The metrics that have any value, without the substitutes that are not needed.
+    `available` says for each metric whether it has a value in each sequence and cycle.
     """
     redundant = {name for name, original in SUBSTITUTE_FOR.items() if all(available[original])}
     return [
@@ -95,7 +91,6 @@ class SequenceMetrics:
         poses: POSE_METRICS by name, for the first estimate and after each refinement.
         repair_flags: For each of these poses, the frames that have each of REPAIR_FLAGS.
         flows: FLOW_METRICS by name, for each cycle.
-        has_person: False if nobody was detected.
     """
 
     scored: FrameMask
@@ -105,56 +100,25 @@ class SequenceMetrics:
     has_person: bool = True
 
     def by_cycle(self) -> list[dict[str, MetricValues]]:
-        """Combine the metrics of poses and flows.
-
-        Returns:
-            For each cycle, all metrics by name.
-        """
+        """List the metrics of both pose and flow for each cycle, by name."""
         return [{**self.poses[self.pose_index(k)], **flow} for k, flow in enumerate(self.flows)]
 
     def pose_index(self, cycle: int) -> int:
-        """Find the pose of a cycle. The last cycle may have kept the pose of the one before.
-
-        Args:
-            cycle: The number of the cycle.
-
-        Returns:
-            An index into `poses` and `repair_flags`.
-        """
+        """Find a cycle's index in `poses`. The last cycle may keep the pose of the one before."""
         return min(cycle, len(self.poses) - 1)
 
     def history(self, metric: Metric) -> list[MetricValues]:
-        """Follow a metric through the cycles.
-
-        Args:
-            metric: A metric of the pose or of the flow.
-
-        Returns:
-            Its values for each pose, or for each flow.
-        """
+        """List the values of a metric for each pose, or for each flow."""
         stages = (*self.poses, *self.flows)
         return [stage[metric.name] for stage in stages if metric.name in stage]
 
     def has_values(self, metric: Metric) -> bool:
-        """Test whether a metric is available.
-
-        Args:
-            metric: A metric of the pose or of the flow.
-
-        Returns:
-            Whether it has a valid value in any cycle.
-        """
+        """Test whether a metric has a valid value in any cycle."""
         return any(values.valid.any() for values in self.history(metric))
 
 
 def read_sequence_metrics(files: MetricFiles) -> SequenceMetrics:
-    """Read the metrics of a sequence.
-
-    Args:
-        files: Its files.
-
-    Returns:
-        The metrics of all poses, and of the flows that `files` lists.
+    """Read the metrics of all poses, and of the flows that `files` lists.
 
     Raises:
         InputError: A file is missing or damaged.

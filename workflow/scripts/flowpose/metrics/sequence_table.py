@@ -42,8 +42,8 @@ _MAIN_COLUMNS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg"
 POOLED = "(all frames)"
 PUBLISHED = "(published)"
 _ABOUT_POOLED = (
-    "These are means over all frames, with the authors' count of the EPE (docs/paper.md, 9 and "
-    "10). The key `published` adds the paper's own numbers."
+    "These are means over all frames, with the authors' protocol for the EPE (docs/paper.md, 9 "
+    "and 10). The key `published` adds the paper's own numbers."
 )
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
@@ -62,8 +62,6 @@ def build_table(
     """Tabulate the mean of each metric for every sequence and cycle.
 
     Args:
-        dataset: The name of the data set.
-        files: The files of each sequence, by its name.
         left_out: For each sequence without files, the reason.
         recordings: The subject and the action of the sequences that have them.
         published: For the paper's method, its published `mpjpe_mm` and `epe_reference` in each
@@ -98,26 +96,13 @@ def build_table(
 
 
 def join_methods(tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
-    """Join the tables of the methods of a data set.
-
-    Args:
-        tables: The result of `build_table` for each method, by its name.
-
-    Returns:
-        All their rows, with the column `method`.
-    """
+    """Join the results of `build_table` for each method, and add the column `method`."""
     named = (table.assign(method=method) for method, table in tables.items())
     return _tidy(pd.concat(named, ignore_index=True))
 
 
 def join_tables(paths: Sequence[File]) -> pd.DataFrame:
-    """Join the tables of several data sets.
-
-    Args:
-        paths: CSV files that `write_table` has written.
-
-    Returns:
-        All their rows, with the union of their columns.
+    """Join CSV files that `write_table` has written, with the union of their columns.
 
     Raises:
         InputError: A file is missing, or is not such a table.
@@ -136,17 +121,11 @@ def join_tables(paths: Sequence[File]) -> pd.DataFrame:
 
 
 def write_table(table: pd.DataFrame, csv: File, markdown: File, note: str = "") -> None:
-    """Write a table as CSV and as Markdown.
+    """Write the result of `join_methods` or `join_tables` as CSV and as Markdown.
 
     If there is ground truth, the Markdown begins with the numbers that the authors' code prints,
-    for their method, and with the means of the main errors. A section with all columns follows for
-    each data set.
-
-    Args:
-        table: The result of `join_methods` or `join_tables`.
-        csv: The CSV file to write.
-        markdown: The Markdown file to write.
-        note: What a reader has to know about the main errors.
+    for their method, and with the `note` and the means of the main errors. A section with all
+    columns follows for each data set.
     """
     write_csv(table, csv)
     sections = []

@@ -60,7 +60,8 @@ _CONFIDENCE_LEVEL = 0.95
 _MIN_SEQUENCES = 3
 # LaTeX tables with more columns are scaled to the width of the page.
 _MAX_UNSCALED_COLUMNS = 5
-_LATEX_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | {"±": r"$\pm$", "²": "$^2$", "³": "$^3$"})
+_LATEX_SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--"}
+_LATEX_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _LATEX_SYMBOLS)
 
 
 @dataclass(frozen=True)
@@ -70,8 +71,6 @@ class _Markup:
     Attributes:
         half_width: The template for ± half the width of an interval.
         bounds: The template for the two bounds of an interval.
-        bold: The template for bold text.
-        minus: The minus sign.
     """
 
     half_width: str
@@ -126,8 +125,6 @@ class Variant:
     """A variant of the method: one row of an ablation table.
 
     Attributes:
-        name: The name of the row.
-        method: The name of its method.
         compared_with: The name of the variant that is its baseline, or None.
         cycle: The number of the cycle whose pose and flow are evaluated.
         files: The files of each sequence. Their `flows` have only the file of this cycle.
@@ -141,15 +138,7 @@ class Variant:
 
 
 def list_cycles(method: str, files: Mapping[str, MetricFiles]) -> list[Variant]:
-    """Make each cycle a row of a table, to compare it with cycle 0.
-
-    Args:
-        method: The name of the method.
-        files: The files of each sequence, by its name.
-
-    Returns:
-        The rows for `build_ablation_table`.
-    """
+    """Make each cycle a row for `build_ablation_table`, to compare it with cycle 0."""
     return [
         Variant(
             name=f"cycle {k}",
@@ -172,7 +161,6 @@ def list_variants(
 
     Args:
         rows: The `name`, `method`, `compared_with` and `cycle` of each row.
-        sequences: The names of the sequences.
         poses: The pose_scores.h5 of all sequences of a row, then those of the next one.
         flows: The flow_scores_k.h5 in the same order.
 
@@ -237,7 +225,6 @@ def write_ablation_table(
 
     Args:
         table: The result of `build_ablation_table`.
-        dataset: The name of the data set, for the captions.
         paths: The CSV, the Markdown and the LaTeX file to write.
         title: The first word of the heading and of the LaTeX labels.
         note: What a reader has to know about the means. It is added to their caption.
@@ -284,8 +271,6 @@ def build_action_table(
     """Tabulate each metric by action, as papers on Human3.6M do.
 
     Args:
-        method: The name of the method.
-        files: The files of each sequence, by its name.
         actions: The action of each sequence.
         order: All actions, in the order of the columns.
 
@@ -318,13 +303,7 @@ def build_action_table(
 
 
 def write_action_table(table: pd.DataFrame, dataset: str, paths: Sequence[File]) -> None:
-    """Write the table by action.
-
-    Args:
-        table: The result of `build_action_table`.
-        dataset: The name of the data set, for the caption.
-        paths: The CSV, the Markdown and the LaTeX file to write.
-    """
+    """Write the result of `build_action_table` as CSV, Markdown and LaTeX."""
     csv, markdown, latex = paths
     write_csv(table, csv)
     caption = (
