@@ -1,195 +1,41 @@
-# `make table` installs flowpose and computes the table of the demo. `make test` runs the tests.
-# Comments below explain the other targets.
+# The targets for users. `make help` lists those that have a comment after ##.
 
 PYTHON ?= python3
-# cpu or cuda. Without it, the config decides.
-DEVICE ?=
 CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
 SNAKEMAKE = $(BIN)/snakemake --cores $(CORES)
 CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
-PIP := $(BIN)/python -m pip install --disable-pip-version-check
-# uv takes half of pip's time.
-INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(PIP)) --require-hashes
-# One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
-PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: table paper h36m pose ptlflow test test-slow test-slurm test-browser test-pythons test-conda unit lint lint-python lint-workflow golden faults bench scenes takes gpu-check docs api-docs lock
-.PHONY: results-demo results-paper results-clips results-scenes results-views
+.PHONY: table paper h36m pose ptlflow gpu-check help
 .DELETE_ON_ERROR:
 
 # Each of the two views gets half of the cores. That is faster than one view after the other.
 table: THREADS = $(shell echo $$((($(CORES) + 1) / 2)))
-table: .venv/workflow
+table: .venv/workflow ## Install flowpose and compute the demo's table (default).
 	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG) \
-	  --set-threads paper_finetune_raft=$(THREADS) paper_estimate_flow=$(THREADS)
+	  --set-threads finetune_raft=$(THREADS) estimate_flow=$(THREADS)
 
-# The paper's exact finetuning against the fast one, in results/demo-paper/ablation.md.
-paper: .venv/workflow
+paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) ablation --configfile config/demo_paper.yaml $(CONFIG)
 
-# Both methods on Human3.6M, in results/all_runs.md. README.md lists the licensed files that it needs.
-h36m: .venv/workflow
+h36m: .venv/workflow ## Run both methods on Human3.6M. It needs licensed files.
 	$(SNAKEMAKE) results/table.csv --configfile config/h36m.yaml $(CONFIG)
 	$(SNAKEMAKE) all_runs --configfile config/h36m.yaml config/h36m_ours.yaml $(CONFIG)
 
-# Install only what the pose of your own videos needs: a tenth of the download, without PyTorch.
-pose: .venv/pose
+pose: .venv/pose ## Install only what your own videos need, without PyTorch.
 
-# Add the flow networks of ptlflow to the installation (docs/own-network.md).
-ptlflow: .venv/ptlflow
+.venv/workflow: ## Install the whole workflow, with PyTorch.
 
-test: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
+ptlflow: .venv/ptlflow ## Add the flow networks of ptlflow (docs/own-network.md).
 
-# The large RAFT, ptlflow, the oldest Snakemake, random kills, a training of our network, and other long runs.
-test-slow: .venv/dev .venv/ptlflow
-	$(BIN)/python -m pytest $(PARALLEL) -m slow
-
-# Tests of profiles/slurm. Run them as root on Debian: they install SLURM and start it on this machine.
-test-slurm: .venv/dev
-	FLOWPOSE_SLURM=1 $(BIN)/python -m pytest tests/workflow/test_slurm.py
-
-# Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
-test-browser: .venv/dev
-	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/motion/test_page_in_browser.py
-
-# An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
-test-pythons: .venv/dev
-	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
-
-# `snakemake --sdm conda` from a Snakemake without other packages. micromamba installs conda.
-test-conda: .venv/dev
-	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
-
-# The tests of the library alone, which take two minutes.
-unit: .venv/dev
-	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit
-
-lint: lint-python lint-workflow api-docs
-
-lint-python: .venv/dev
-	$(BIN)/ruff check .
-	$(BIN)/ruff format --check .
-	$(BIN)/mypy
-	cd workflow/scripts && PYTHONPATH=. ../../$(BIN)/lint-imports --no-cache ../../pyproject.toml
-
-lint-workflow: .venv/dev
-	$(BIN)/snakefmt --check Snakefile workflow
-	$(BIN)/snakemake --lint
-
-# Compare `mode: paper` with results of the authors' code in tests/golden.
-# The random weights of RAFT are not stored there, but generated from their seed.
-golden: .venv/workflow
-	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
-	$(BIN)/python tests/helpers/golden_check.py tests/golden --weights .venv/raft-random.pth
-
-# Interrupt twenty runs at random moments, and finish them. `make test-slow` does this with two.
-faults: .venv/dev
-	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
-
-# Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
-# BASELINE=<commit> compares the demo, VIDEO=<file> or SCENES="walk run" with
-# that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
-BASELINE_PRECISION ?= auto
-bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES),data/scenes)
-ifdef BASELINE
-	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
-	  --baseline-precision $(BASELINE_PRECISION)
-else
-	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
-endif
-
-# Render the scenes of config/scenes.yaml to data/scenes.
-scenes: .venv/scenes/installed
-	PYTHONPATH=.venv/scenes $(BIN)/python benchmarks/scenes/render.py
-
-# Render motions that three cameras film to data/takes.
-takes: .venv/scenes/installed
-	PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/scenes/render_takes.py
-
-# Check flowpose on a GPU. DEVICE=cpu tries the checks without one.
 gpu-check: DEVICE = cuda
-gpu-check: .venv/dev
+gpu-check: .venv/dev ## Check flowpose on a GPU. DEVICE=cpu tries it without one.
 	$(BIN)/python benchmarks/gpu_check.py --device $(DEVICE)
 
-# Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
-docs: .venv/workflow
-	PYTHONPATH=workflow/scripts $(BIN)/python docs/generate.py
+help: ## Show this list.
+	@awk -F ':.* ## ' '/^[a-z.].* ## / { printf "make %-16s%s\n", $$1, $$2 }' Makefile
+	@echo
+	@echo "Options: CORES=4, PYTHON=python3.12, DEVICE=cpu or DEVICE=cuda."
+	@echo "maintainers.mk has the targets for tests, linters, benchmarks and docs."
 
-# Run an experiment, and write its tables into the documents.
-WRITE_TABLES := PYTHONPATH=workflow/scripts $(BIN)/python docs/result_tables.py
-
-results-demo: table
-	$(WRITE_TABLES) demo
-
-results-paper: paper
-	$(WRITE_TABLES) paper
-
-results-clips: .venv/pose
-	$(SNAKEMAKE) results/table.csv ablation --configfile config/evidence.yaml
-	$(WRITE_TABLES) clips
-
-results-scenes: data/scenes
-	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
-	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
-	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
-	$(WRITE_TABLES) scenes
-
-results-views: data/takes
-	$(SNAKEMAKE) --configfile config/demo_views.yaml
-	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_views.py
-	$(WRITE_TABLES) views
-
-data/takes:
-	$(MAKE) takes
-
-data/scenes:
-	$(MAKE) scenes
-
-# Build the reference of the Python API in site/. A warning about a docstring is an error.
-api-docs: .venv/dev
-	$(BIN)/mkdocs build
-
-# Update the versions of all packages.
-lock: .venv/dev
-	cd envs && for name in requirements requirements-pose requirements-dev; do \
-	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
-	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
-	for name in envs/requirements-ptlflow benchmarks/scenes/requirements; do \
-	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
-	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
-
-.venv/bin/python:
-	@$(PYTHON) -c 'import sys; v = sys.version_info; (3, 11) <= v < (3, 15) or sys.exit( \
-	  f"Python 3.11 to 3.14 is needed, {sys.executable} is {v[0]}.{v[1]}: make PYTHON=python3.12 ...")'
-	$(PYTHON) -m venv .venv
-
-# The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
-# there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
-.venv/pose: envs/requirements-pose.txt | .venv/bin/python
-	$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
-	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \
-	  'immutables; python_version >= "3.14"'
-	@for file in .venv/lib/python3.14/site-packages/immutables-*/WHEEL; do \
-	  if [ -f $$file ]; then printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; fi; done
-	$(INSTALL) -r $<
-	@touch $@
-
-.venv/workflow: envs/requirements.txt .venv/pose
-	$(INSTALL) -r $<
-	@touch $@
-
-.venv/dev: envs/requirements-dev.txt .venv/workflow
-	$(INSTALL) -r $<
-	@touch $@
-
-# Without its dependencies, which would replace our pandas, SciPy and OpenCV. The file lists what it needs.
-.venv/ptlflow: envs/requirements-ptlflow.txt .venv/workflow
-	$(INSTALL) --no-deps -r $<
-	@touch $@
-
-# In a folder of its own, so that the workflow's packages stay as they are locked.
-.venv/scenes/installed: benchmarks/scenes/requirements.txt .venv/workflow
-	$(PIP) --require-hashes --no-deps --upgrade --target $(@D) -r $<
-	@touch $@
+include envs/install.mk maintainers.mk

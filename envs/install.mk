@@ -1,0 +1,39 @@
+# How the Makefile installs packages into .venv. Each empty file there marks a finished installation.
+
+PIP := $(BIN)/python -m pip install --disable-pip-version-check
+# uv takes half of pip's time.
+INSTALL := $(if $(shell command -v uv),uv pip install --python $(BIN)/python,$(PIP)) --require-hashes
+
+.venv/bin/python:
+	@$(PYTHON) -c 'import sys; v = sys.version_info; (3, 11) <= v < (3, 15) or sys.exit( \
+	  f"Python 3.11 to 3.14 is needed, {sys.executable} is {v[0]}.{v[1]}: make PYTHON=python3.12 ...")'
+	$(PYTHON) -m venv .venv
+
+# The package immutables has no wheel for Python 3.14, and not everybody has a C compiler. The wheel for 3.13 works
+# there, too: it also contains the same in Python. Its tag has to say so, or uv would replace it.
+.venv/pose: envs/requirements-pose.txt | .venv/bin/python
+	$(PIP) --require-hashes --constraint $< --no-deps --upgrade \
+	  --only-binary=:all: --python-version=3.13 --target .venv/lib/python3*/site-packages \
+	  'immutables; python_version >= "3.14"'
+	@for file in .venv/lib/python3.14/site-packages/immutables-*/WHEEL; do \
+	  if [ -f $$file ]; then printf 'Wheel-Version: 1.0\nTag: py3-none-any\n' > $$file; fi; done
+	$(INSTALL) -r $<
+	@touch $@
+
+.venv/workflow: envs/requirements.txt .venv/pose
+	$(INSTALL) -r $<
+	@touch $@
+
+.venv/dev: envs/requirements-dev.txt .venv/workflow
+	$(INSTALL) -r $<
+	@touch $@
+
+# Without its dependencies, which would replace our pandas, SciPy and OpenCV. The file lists what it needs.
+.venv/ptlflow: envs/requirements-ptlflow.txt .venv/workflow
+	$(INSTALL) --no-deps -r $<
+	@touch $@
+
+# In a folder of its own, so that the workflow's packages stay as they are locked.
+.venv/scenes/installed: benchmarks/scenes/requirements.txt .venv/workflow
+	$(PIP) --require-hashes --no-deps --upgrade --target $(@D) -r $<
+	@touch $@

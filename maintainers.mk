@@ -1,0 +1,127 @@
+# The targets for maintainers. The Makefile includes this file.
+
+# One worker per core, at most 4. Each runs whole test files, in the order that tests/conftest.py sets.
+PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
+# The renderers start one process per core.
+RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
+
+.PHONY: test test-slow test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: lint lint-python lint-workflow bench scenes takes docs api-docs lock
+.PHONY: results-demo results-paper results-clips results-scenes results-views
+
+test: .venv/dev
+	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
+
+# The large RAFT, ptlflow, the oldest Snakemake, random kills, a training of our network, and other long runs.
+test-slow: .venv/dev .venv/ptlflow
+	$(BIN)/python -m pytest $(PARALLEL) -m slow
+
+# Tests of profiles/slurm. Run them as root on Debian: they install SLURM and start it on this machine.
+test-slurm: .venv/dev
+	FLOWPOSE_SLURM=1 $(BIN)/python -m pytest tests/workflow/test_slurm.py
+
+# Tests of the page of a sequence in a browser. As root on Debian, they install Chromium if needed.
+test-browser: .venv/dev
+	FLOWPOSE_BROWSER=1 $(BIN)/python -m pytest tests/motion/test_page_in_browser.py
+
+# An own video, `pip install .` and the unit tests with Python 3.11 and 3.14, which micromamba installs.
+test-pythons: .venv/dev
+	FLOWPOSE_PYTHONS=1 $(BIN)/python -m pytest tests/workflow/test_pythons.py
+
+# `snakemake --sdm conda` from a Snakemake without other packages. micromamba installs conda.
+test-conda: .venv/dev
+	FLOWPOSE_CONDA=1 $(BIN)/python -m pytest tests/workflow/test_conda.py
+
+# The tests of the library alone, without runs of the workflow.
+unit: .venv/dev
+	$(BIN)/python -m pytest $(PARALLEL) -m "not slow" tests/unit tests/motion tests/views \
+	  --ignore tests/motion/test_motion_run.py --ignore tests/views/test_views_run.py
+
+lint: lint-python lint-workflow api-docs
+
+lint-python: .venv/dev
+	$(BIN)/ruff check .
+	$(BIN)/ruff format --check .
+	$(BIN)/mypy
+	cd workflow/scripts && PYTHONPATH=. ../../$(BIN)/lint-imports --no-cache ../../pyproject.toml
+
+lint-workflow: .venv/dev
+	$(BIN)/snakefmt --check Snakefile workflow
+	$(BIN)/snakemake --lint
+
+# Compare `mode: paper` with results of the authors' code in tests/golden.
+# The random weights of RAFT are not stored there, but generated from their seed.
+golden: .venv/workflow
+	$(BIN)/python tests/golden/random_raft.py .venv/raft-random.pth
+	$(BIN)/python tests/helpers/golden_check.py tests/golden --weights .venv/raft-random.pth
+
+# Interrupt twenty runs at random moments, and finish them. `make test-slow` does this with two.
+faults: .venv/dev
+	FAULTS=20 $(BIN)/python -m pytest tests/workflow/test_faults.py
+
+# Compare the fast finetuning with the exact one, ptlflow in flowpose with a direct call, and other speeds with the authors' code.
+# BASELINE=<commit> compares the demo, VIDEO=<file or folder> or SCENES="walk run" with
+# that commit: see benchmarks/bench_baseline.py. Each number is the median of REPEATS runs, by default 3.
+BASELINE_PRECISION ?= auto
+bench: $(if $(and $(BASELINE),$(VIDEO)),.venv/pose,.venv/workflow) $(if $(SCENES),data/scenes)
+ifdef BASELINE
+	$(BIN)/python benchmarks/bench_baseline.py "$(BASELINE)" --video "$(VIDEO)" --scenes $(SCENES) \
+	  --baseline-precision $(BASELINE_PRECISION)
+else
+	$(BIN)/python benchmarks/bench.py --device $(or $(DEVICE),cpu)
+endif
+
+# Render the scenes of config/scenes.yaml to data/scenes.
+scenes: .venv/scenes/installed
+	$(RENDER) benchmarks/scenes/render.py
+
+# Render motions that three cameras film to data/takes.
+takes: .venv/scenes/installed
+	$(RENDER) benchmarks/scenes/render_takes.py
+
+# Write what follows from the code: the schema, the tables of keys, formats and metrics, and the pictures of the rules.
+docs: .venv/workflow
+	PYTHONPATH=workflow/scripts $(BIN)/python docs/generate.py
+
+# Run an experiment, and write its tables into the documents.
+WRITE_TABLES := PYTHONPATH=workflow/scripts $(BIN)/python docs/result_tables.py
+
+results-demo: table
+	$(WRITE_TABLES) demo
+
+results-paper: paper
+	$(WRITE_TABLES) paper
+
+results-clips: .venv/pose
+	$(SNAKEMAKE) results/table.csv ablation --configfile config/evidence.yaml
+	$(WRITE_TABLES) clips
+
+results-scenes: data/scenes
+	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml
+	$(SNAKEMAKE) results/table.csv --configfile config/scenes.yaml \
+	  --config dataset=scenes-crops "flow={model: dis, crop_model: raft_large}"
+	$(WRITE_TABLES) scenes
+
+results-views: data/takes
+	$(SNAKEMAKE) --configfile config/demo_views.yaml
+	PYTHONPATH=workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python benchmarks/check_views.py
+	$(WRITE_TABLES) views
+
+data/takes:
+	$(MAKE) takes
+
+data/scenes:
+	$(MAKE) scenes
+
+# Build the reference of the Python API in site/. A warning about a docstring is an error.
+api-docs: .venv/dev
+	$(BIN)/mkdocs build
+
+# Update the versions of all packages.
+lock: .venv/dev
+	cd envs && for name in requirements requirements-pose requirements-dev; do \
+	  ../$(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --generate-hashes \
+	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done
+	for name in envs/requirements-ptlflow benchmarks/scenes/requirements; do \
+	  $(BIN)/uv pip compile --quiet --upgrade --universal --python-version 3.11 --no-deps --generate-hashes \
+	    --no-emit-index-url --no-annotate --no-header $$name.in --output-file $$name.txt; done

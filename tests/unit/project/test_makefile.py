@@ -1,0 +1,34 @@
+"""`make help` fits on one screen, and the targets that it lists exist."""
+
+import re
+import subprocess
+from pathlib import Path
+
+ROOT = Path(__file__).parents[3]
+
+
+def make(*arguments):
+    command = ["make", "--no-print-directory", *arguments]
+    return subprocess.check_output(command, cwd=ROOT, text=True)
+
+
+def list_commands(*targets):
+    """What make would run in a new clone."""
+    return make("--dry-run", "--always-make", *targets)
+
+
+def test_the_help_fits_on_one_screen():
+    lines = make("help").splitlines()
+    assert len(lines) <= 24
+    assert max(map(len, lines)) <= 80
+
+
+def test_each_target_of_the_help_does_something():
+    targets = re.findall(r"^make (\S+)", make("help"), re.MULTILINE)
+    assert {"table", "pose", "help"} <= set(targets)
+    for target in targets:
+        assert "Nothing to be done" not in list_commands(target), target
+
+
+def test_make_without_a_target_makes_the_table():
+    assert list_commands() == list_commands("table")
