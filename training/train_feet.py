@@ -11,17 +11,17 @@ a random camera. Then the typical errors of a refined pose and of MediaPipe's fe
 In shapes, n is the number of examples, and k the number of times in a window.
 """
 
-import argparse
 import csv
-import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 import torch
+from common import Perceptron, make_parser, randn, save_weights, set_up_torch, train
 from scipy.spatial.transform import Rotation
 from torch import Tensor, nn
-from train_lifter import Clips, Perceptron  # This also puts flowpose on the path.
+from train_lifter import Clips
 
 from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES
 from flowpose.geometry.vectors import norm
@@ -53,9 +53,7 @@ _LANDMARK_SLOPE_SIGMA_RAD = np.radians(5)
 
 _HIDDEN_WIDTH = 192
 _BATCH_SIZE = 256
-# The learning rate rises linearly during the warm-up, and then decays linearly to 0.
 _LEARNING_RATE = 2e-3
-_WARMUP_STEPS = 200
 # Examples are made in chunks of this size, which fit into the processor's cache.
 _CHUNK_SIZE = 1000
 
@@ -102,11 +100,6 @@ def load_clips(folder: Path, *, held_out: bool) -> dict[str, Clips]:
 
 
 # --- Augmenting the motion ---
-
-
-def _randn(rng: np.random.Generator, *shape: int) -> np.ndarray:
-    """Sample from the standard normal distribution, in float32."""
-    return rng.standard_normal(shape, np.float32)
 
 
 def _sometimes(
@@ -164,7 +157,7 @@ def _vary_gait(rng: np.random.Generator, motion: Motion) -> Motion:
     stride = _sometimes(rng, 0.45, rng.uniform(-0.1, 1, (n, 1, 1, 1)).clip(0), 1)
     body_shift = (stride - 1) * _dot(pelvis, heading) * heading
     ankles = joints[:, :, ANKLES]
-    lead = _sometimes(rng, 0.25, 0.05 * _randn(rng, n, 1, 2, 1), 0)
+    lead = _sometimes(rng, 0.25, 0.05 * randn(rng, n, 1, 2, 1), 0)
     ankles = ankles + ((stride - 1) * _dot(ankles, heading) + lead) * heading
     # Short steps mostly have a low swing and flat feet. Marching has a high swing.
     lift = _sometimes(rng, 0.75, stride + (1 - stride) * rng.uniform(0.2, 1, (n, 1, 2, 1)), 1.6)
@@ -273,7 +266,7 @@ def _sample_drift(
     n, k = times.shape
     rad_s, phase = 2 * np.pi * rng.random((2, n, 1, 3), np.float32)
     waves = np.sin(max_hz * rad_s * times[..., None] + phase)
-    return (waves @ _randn(rng, n, 3, np.prod(shape)) / 1.5**0.5).reshape(n, k, *shape)
+    return (waves @ randn(rng, n, 3, np.prod(shape)) / 1.5**0.5).reshape(n, k, *shape)
 
 
 def _sample_stretches(rng: np.random.Generator, times: np.ndarray, max_s: float) -> np.ndarray:
@@ -288,13 +281,13 @@ def _disturb_joints(
     """Add the errors of a refined pose, times `level` (n, 1, 1, 1). Most are in depth."""
     n = len(joints)
     sigma_m = np.array([0.013, 0.013, 0.03], np.float32)
-    errors = sigma_m * (_randn(rng, n, 1, 12, 3) + 0.8 * _sample_drift(rng, times, 2, 12, 3))
+    errors = sigma_m * (randn(rng, n, 1, 12, 3) + 0.8 * _sample_drift(rng, times, 2, 12, 3))
     pelvis = joints[:, :, HIPS].mean(2, keepdims=True)
     # The body leans toward the camera or away from it, and its distance drifts.
-    depth = 0.06 * _randn(rng, n, 1, 1) * (joints - pelvis)[..., 1]
+    depth = 0.06 * randn(rng, n, 1, 1) * (joints - pelvis)[..., 1]
     depth += 0.03 * _sample_drift(rng, times, 1, 1)
     # A wrong focal length stretches the path in depth.
-    depth += 0.12 * _randn(rng, n, 1, 1) * (pelvis - pelvis.mean(1, keepdims=True))[..., 2]
+    depth += 0.12 * randn(rng, n, 1, 1) * (pelvis - pelvis.mean(1, keepdims=True))[..., 2]
     return joints + level * (errors + depth[..., None] * joints / joints[..., 2:])
 
 
@@ -305,11 +298,11 @@ def _detect_feet(
     n = len(times)
     shank_length = norm(motion.joints[:, :1, KNEES] - motion.joints[:, :1, ANKLES])[..., None, None]
     # Most of the slope is the same for both feet.
-    deviation = 0.9 * _randn(rng, n, 1, 1, 1) + 0.45 * _randn(rng, n, 1, 2, 1)
+    deviation = 0.9 * randn(rng, n, 1, 1, 1) + 0.45 * randn(rng, n, 1, 2, 1)
     slope = _LANDMARK_SLOPE_RAD + _LANDMARK_SLOPE_SIGMA_RAD * deviation
     sloped = _pitch_feet(motion, -slope.astype(np.float32))
-    template = FOOT_TEMPLATE[1:].astype(np.float32) + 0.015 * _randn(rng, n, 1, 1, 2, 2)
-    template = template * shank_length * np.exp(0.07 * _randn(rng, n, 1, 1, 1, 1))
+    template = FOOT_TEMPLATE[1:].astype(np.float32) + 0.015 * randn(rng, n, 1, 1, 2, 2)
+    template = template * shank_length * np.exp(0.07 * randn(rng, n, 1, 1, 1, 1))
     landmarks = template[..., :1] * sloped.feet[..., None, :]
     landmarks += template[..., 1:] * sloped.insteps[..., None, :]
 
@@ -318,7 +311,7 @@ def _detect_feet(
     confidence = np.where(is_hidden, rng.uniform(-0.2, 0.9, (n, 1, 2)).clip(0), confidence)
     # Some detectors have no feet.
     confidence = _sometimes(rng, 0.92, confidence, 0)
-    noise = _randn(rng, n, 1, 2, 2, 3) + _sample_drift(rng, times, 6, 2, 2, 3)
+    noise = randn(rng, n, 1, 2, 2, 3) + _sample_drift(rng, times, 6, 2, 2, 3)
     sigma_m = 0.0065 * level[..., 0] + 0.025 * (1 - confidence)
     landmarks += sigma_m[..., None, None] * noise
     sight = _unit(motion.joints[:, :, ANKLES])[..., None, :]
@@ -337,7 +330,7 @@ def observe(rng: np.random.Generator, motion: Motion, times: np.ndarray) -> Obse
         The observations. In a few, the legs are swapped for a moment, but not at the time 0.
     """
     n = len(times)
-    level = np.exp(0.5 * _randn(rng, n, 1, 1, 1) - 0.1)
+    level = np.exp(0.5 * randn(rng, n, 1, 1, 1) - 0.1)
     joints = _disturb_joints(rng, motion.joints, times, level)
     landmarks, confidence = _detect_feet(rng, motion, times, level)
     is_swapped = _sample_stretches(rng, times, 0.5) & (rng.random((n, 1)) < 0.06)
@@ -384,66 +377,50 @@ def make_examples(rng: np.random.Generator, clips: dict[str, Clips], n: int) -> 
 # --- Training ---
 
 
-def _compute_error(network: Perceptron, features: Tensor, directions: Tensor) -> Tensor:
+def _make_network(n_features: int) -> Perceptron:
+    """Make a network whose feet point forward at first."""
+    network = Perceptron(n_features, _HIDDEN_WIDTH, 6)
+    with torch.no_grad():
+        network.layers[-1].weight *= 0.2
+        network.layers[-1].bias[:] = torch.tensor([1, 0, 0, 1, 0, 0])
+    return network
+
+
+def _sample_batches(examples: list[Tensor]) -> Iterator[list[Tensor]]:
+    while True:
+        indices = torch.randint(len(examples[0]), (_BATCH_SIZE,))
+        yield [part[indices] for part in examples]
+
+
+def _compute_error(network: Perceptron, batch: list[Tensor]) -> Tensor:
     """Compute the mean distance between estimated and true unit vectors, which is about in rad."""
+    features, directions = batch
     outputs = network.run_layers(features.float()).unflatten(1, (2, 3))
     return (nn.functional.normalize(outputs, dim=2) - directions).norm(dim=2).mean()
 
 
-def train(examples: list[Tensor], validation: list[Tensor], steps: int) -> Perceptron:
-    """Train a network, and print its errors.
-
-    Args:
-        examples: From `make_examples`.
-        validation: The same of the people who are held out.
-        steps: The number of batches.
-
-    Returns:
-        The network.
-    """
-    network = Perceptron(examples[0].shape[1], _HIDDEN_WIDTH, 6)
-    with torch.no_grad():
-        # At first, the feet point forward.
-        network.layers[-1].weight *= 0.2
-        network.layers[-1].bias[:] = torch.tensor([1, 0, 0, 1, 0, 0])
-    optimizer = torch.optim.AdamW(
-        network.parameters(), betas=(0.9, 0.98), weight_decay=0.05, fused=True
-    )
-    start = time.process_time()
-    for step in range(1, steps + 1):
-        schedule = min(step / _WARMUP_STEPS, 1 - (step - 1) / steps)
-        optimizer.param_groups[0]["lr"] = _LEARNING_RATE * schedule
-        batch = torch.randint(len(examples[0]), (_BATCH_SIZE,))
-        error = _compute_error(network, *(part[batch] for part in examples))
-        optimizer.zero_grad()
-        error.backward()
-        optimizer.step()
-        if step % 2000 == 0 or step == steps:
-            with torch.no_grad():
-                held_out = _compute_error(network, *validation)
-            print(
-                f"{step} of {steps} steps, {(time.process_time() - start) / 60:.1f} min: "
-                f"{error.rad2deg():.1f} degrees, held out {held_out.rad2deg():.1f}",
-                flush=True,
-            )
-    return network
-
-
 def main() -> None:
     """Train the network, and write its weights."""
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = make_parser(__doc__, n_steps=18_000, output=WEIGHTS_FILE)
     parser.add_argument("folder", type=Path, help="with index.tsv and the npz files that it lists")
     parser.add_argument("--examples", type=int, default=800_000)
-    parser.add_argument("--steps", type=int, default=18_000)
-    parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
     options = parser.parse_args()
-    torch.set_num_threads(1)
-    torch.manual_seed(options.seed)
+    set_up_torch(options.seed)
     rng = np.random.default_rng(options.seed)
     validation = make_examples(rng, load_clips(options.folder, held_out=True), 20_000)
     examples = make_examples(rng, load_clips(options.folder, held_out=False), options.examples)
-    train(examples, validation, options.steps).save(options.output)
+    network = _make_network(examples[0].shape[1])
+    train(
+        network,
+        _sample_batches(examples),
+        _compute_error,
+        lambda: f"{_compute_error(network, validation).rad2deg():.1f} degrees",
+        n_steps=options.steps,
+        learning_rate=_LEARNING_RATE,
+        weight_decay=0.05,
+        clip_gradients=False,
+    )
+    save_weights(options.output, network)
 
 
 if __name__ == "__main__":

@@ -8,10 +8,7 @@ projected by a random camera. Then the typical errors of keypoint detectors are 
 In shapes, n is the number of examples, and 9 the number of time offsets in a window.
 """
 
-import argparse
 import os
-import sys
-import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -23,23 +20,15 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
 import numpy as np
 import torch
+from common import ROOT, Perceptron, make_parser, randn, save_weights, set_up_torch, train
 from scipy.spatial.transform import Rotation
-from torch import Tensor, nn
+from torch import Tensor
 
-_ROOT = Path(__file__).parents[1]
-sys.path.insert(0, str(_ROOT / "workflow" / "scripts"))
-
-from flowpose._utils.devices import resolve_precision  # noqa: E402
-from flowpose.datasets.h36m_labels import H36M_32, read_motions  # noqa: E402
-from flowpose.geometry.interpolation import resample_linear  # noqa: E402
-from flowpose.geometry.skeletons import (  # noqa: E402
-    ANKLES,
-    HIPS,
-    METRO_14,
-    SHOULDERS,
-    convert_joints,
-)
-from flowpose.pose.lifting import (  # noqa: E402
+from flowpose._utils.devices import resolve_precision
+from flowpose.datasets.h36m_labels import H36M_32, read_motions
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, SHOULDERS, convert_joints
+from flowpose.pose.lifting import (
     AVERAGE_SIZE_M,
     MIRROR,
     TIME_OFFSETS_S,
@@ -59,11 +48,8 @@ _MAX_CLIP_WEIGHT_S = 15
 
 # The network is small, so that its weights fit into the repository and it is fast in NumPy.
 _HIDDEN_WIDTH = 512
-_N_BLOCKS = 2
 _BATCH_SIZE = 512
-# The learning rate rises linearly during the warm-up, and then decays linearly to 0.
 _LEARNING_RATE = 2e-3
-_WARMUP_STEPS = 200
 # Training is faster in bfloat16, if the CPU supports it.
 _USE_BFLOAT16 = resolve_precision(torch.device("cpu"), "auto") == "fast"
 
@@ -137,7 +123,7 @@ def load_cmu_clips(*, held_out: bool) -> Clips:
     Returns:
         The clips.
     """
-    with np.load(_ROOT / "resources" / "mocap" / "cmu.npz") as file:
+    with np.load(ROOT / "resources" / "mocap" / "cmu.npz") as file:
         names = [name for name in file.files if name.startswith(HELD_OUT_SUBJECT) == held_out]
         return Clips([file[name].astype(np.float32) / 1000 for name in names])
 
@@ -178,11 +164,6 @@ def _measure_segments(joints: np.ndarray) -> np.ndarray:
 # --- Geometry ---
 
 
-def _randn(rng: np.random.Generator, *shape: int) -> np.ndarray:
-    """Sample from the standard normal distribution, in float32."""
-    return rng.standard_normal(shape, np.float32)
-
-
 def _rotvecs_to_matrices(rotvecs: np.ndarray) -> np.ndarray:
     """Convert rotation vectors (..., 3) to matrices (..., 3, 3), in float32."""
     matrices = Rotation.from_rotvec(rotvecs.reshape(-1, 3)).as_matrix()
@@ -191,7 +172,7 @@ def _rotvecs_to_matrices(rotvecs: np.ndarray) -> np.ndarray:
 
 def _sample_rotations(rng: np.random.Generator, n: int, sigma_rad: float) -> np.ndarray:
     """Sample small rotations (n, 3, 3) with this standard deviation about each axis."""
-    return _rotvecs_to_matrices(sigma_rad * _randn(rng, n, 3))
+    return _rotvecs_to_matrices(sigma_rad * randn(rng, n, 3))
 
 
 def _compute_trunk_axes(joints: np.ndarray) -> np.ndarray:
@@ -269,9 +250,9 @@ def _synthesize_exercises(
 
     root = joints[:, :, HIPS].mean(2, keepdims=True)
     upright = (joints - root) @ _compute_trunk_axes(joints).mT
-    constant_lean = 0.06 * _randn(rng, n, 1)
+    constant_lean = 0.06 * randn(rng, n, 1)
     max_lean = rng.uniform(-0.15, 1, (n, 1))
-    lean = constant_lean + max_lean * compute_progress(0.6 * _randn(rng, n, 1))
+    lean = constant_lean + max_lean * compute_progress(0.6 * randn(rng, n, 1))
     posed = upright @ _rotvecs_to_matrices(lean[..., None] * [1, 0, 0]).mT
     # Four angles, rad: how far thigh and shank point forward, and how far they point outward.
     shared_angles = rng.uniform([0.7, -0.7, -0.05, -0.15], [1.9, 0.2, 0.45, 0.15], (n, 1, 4))
@@ -281,7 +262,7 @@ def _synthesize_exercises(
         own_angles = rng.uniform([-0.4, -1.7, -0.1, -0.2], [1.6, 0.4, 0.5, 0.3], (n, 1, 4))
         own_angles = np.where(rng.random((n, 1, 1)) < 0.7, own_angles, 0)
         angles = np.where(is_asymmetric, own_angles, shared_angles) * compute_progress()[..., None]
-        angles += 0.05 * _randn(rng, n, 1, 4)
+        angles += 0.05 * randn(rng, n, 1, 4)
         thigh, shank, thigh_outward, shank_outward = np.moveaxis(angles, -1, 0)
         # The knee stays within its range of motion.
         shank = np.clip(shank - 0.08, thigh - 2.4, thigh)
@@ -306,7 +287,7 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
     """
     n = len(time_offsets)
     source, source_lengths = clips.sample(rng, time_offsets)
-    lengths = _LEG_M * _PROPORTIONS * np.exp(0.06 * _randn(rng, n, 7))
+    lengths = _LEG_M * _PROPORTIONS * np.exp(0.06 * randn(rng, n, 7))
     scales = (lengths / source_lengths).T[..., None, None]
     shank_scale, thigh_scale, hip_scale, trunk_scale = scales[:4]
     shoulder_scale, upper_arm_scale, forearm_scale = scales[4:]
@@ -358,10 +339,10 @@ def _sample_people(rng: np.random.Generator, clips: Clips, time_offsets: np.ndar
 
 def _sample_camera_rotations(rng: np.random.Generator, n: int) -> np.ndarray:
     """Sample rotations (n, 3, 3) into cameras on all sides, most of which look slightly down."""
-    typical_pitch = 0.12 + 0.15 * _randn(rng, n)
+    typical_pitch = 0.12 + 0.15 * randn(rng, n)
     pitch = np.where(rng.random(n) < 0.7, typical_pitch, rng.uniform(-0.3, 0.6, n))
     yaw = rng.uniform(-np.pi, np.pi, n)
-    roll = 0.08 * _randn(rng, n)
+    roll = 0.08 * randn(rng, n)
     # With a large roll, people look as if they lay or stood on their hands.
     roll = np.where(rng.random(n) < 0.06, rng.uniform(-np.pi, np.pi, n), roll)
     # The half turn about x changes from y up to y down and z forward.
@@ -387,13 +368,13 @@ def _sample_confidence(rng: np.random.Generator, n: int) -> np.ndarray:
 def _sample_keypoint_errors(rng: np.random.Generator, confidence: np.ndarray) -> np.ndarray:
     """Sample errors (n, 9, 12, 2) of keypoints, m: jitter, outliers, and a bias if occluded."""
     n = len(confidence)
-    noise = _randn(rng, n, _N_OFFSETS + 1, 12, 2)
+    noise = randn(rng, n, _N_OFFSETS + 1, 12, 2)
     # The jitter is correlated in time, and up to seven times as large at a low confidence.
     errors = 0.012 * (0.8 * noise[:, 1:] + 0.6 * noise[:, :-1]) * (7 - 6 * confidence[..., None])
     is_outlier = rng.random(confidence.shape) < 0.004
-    errors += np.where(is_outlier[..., None], 0.15, 0) * _randn(rng, *errors.shape)
+    errors += np.where(is_outlier[..., None], 0.15, 0) * randn(rng, *errors.shape)
     occlusion = 1 - confidence.min(1, keepdims=True)[..., None]
-    return errors + 0.05 * occlusion * _randn(rng, n, 1, 12, 2)
+    return errors + 0.05 * occlusion * randn(rng, n, 1, 12, 2)
 
 
 def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np.ndarray:
@@ -407,9 +388,9 @@ def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np
     """
     n = len(joints)
     trend = np.tanh(TIME_OFFSETS_S / 0.4)[:, None]
-    errors = _randn(rng, n, 1, 12) + 0.5 * trend * _randn(rng, n, 1, 12)
-    errors += 0.25 * _randn(rng, n, _N_OFFSETS, 12)
-    errors *= 0.12 * np.exp(0.5 * _randn(rng, n, 1, 1))
+    errors = randn(rng, n, 1, 12) + 0.5 * trend * randn(rng, n, 1, 12)
+    errors += 0.25 * randn(rng, n, _N_OFFSETS, 12)
+    errors *= 0.12 * np.exp(0.5 * randn(rng, n, 1, 1))
     true_depths = joints[..., 2] - joints[..., HIPS, 2].mean(-1, keepdims=True)
 
     # Three of the errors rotate the hips, lean the trunk, and rotate the shoulders.
@@ -427,8 +408,8 @@ def _sample_estimated_depths(rng: np.random.Generator, joints: np.ndarray) -> np
             bone = sign * (true_depths[..., end] - true_depths[..., start])
             depths[..., end] = depths[..., start] + bone + 0.6 * errors[..., end]
     # The whole body is tilted, and has a wrong scale in depth.
-    depths += 0.1 * _randn(rng, n, 1, 1) * joints[..., 1]
-    depths *= np.exp(0.1 * _randn(rng, n, 1, 1))
+    depths += 0.1 * randn(rng, n, 1, 1) * joints[..., 1]
+    depths *= np.exp(0.1 * randn(rng, n, 1, 1))
     return np.where(rng.random((n, 1, 1)) < 0.25, np.nan, depths)
 
 
@@ -461,7 +442,7 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
     distance_m = np.exp(rng.uniform(np.log(2), np.log(9), n)).astype(np.float32)
 
     # A detector's landmark is a little beside its joint, always on the same side of the body.
-    bias = 0.015 * _randn(rng, n, 1, 12, 3) @ _compute_trunk_axes(joints)
+    bias = 0.015 * randn(rng, n, 1, 12, 3) @ _compute_trunk_axes(joints)
     landmarks = (joints + bias) @ to_camera
     landmarks[..., 2] = np.maximum(landmarks[..., 2] + distance_m[:, None, None], 0.3)
     confidence = _sample_confidence(rng, n)
@@ -483,51 +464,6 @@ def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tenso
 
 
 # --- The network and its training ---
-
-
-class Perceptron(nn.Module):
-    """A perceptron with residual blocks. `flowpose.pose.perceptron` runs it in NumPy.
-
-    Args:
-        n_inputs: The number of features.
-        width: The number of units in each hidden layer.
-        n_outputs: The number of outputs.
-    """
-
-    def __init__(self, n_inputs: int, width: int, n_outputs: int) -> None:
-        super().__init__()
-        hidden = [nn.Linear(width, width) for _ in range(2 * _N_BLOCKS)]
-        first = nn.Linear(n_inputs, width)
-        last = nn.Linear(width, n_outputs)
-        self.layers = nn.ModuleList([first, *hidden, last])
-        with torch.no_grad():
-            # At first, the residual blocks add only their biases.
-            for layer in hidden[1::2]:
-                layer.weight.zero_()
-
-    def run_layers(self, features: Tensor) -> Tensor:
-        """Compute the outputs.
-
-        Args:
-            features: Shape (n, n_inputs).
-
-        Returns:
-            The outputs of the last layer, shape (n, n_outputs).
-        """
-        first, *hidden, last = self.layers
-        x = _gelu(first(features))
-        for linear_1, linear_2 in zip(hidden[::2], hidden[1::2], strict=True):
-            x = x + linear_2(_gelu(linear_1(_layer_norm(x))))
-        return last(_layer_norm(x))
-
-    def save(self, file: Path) -> None:
-        """Write the weights in half precision.
-
-        Args:
-            file: An npz file.
-        """
-        weights = {name: value.half().numpy() for name, value in self.state_dict().items()}
-        np.savez_compressed(file, **weights)
 
 
 class Network(Perceptron):
@@ -554,78 +490,53 @@ class Network(Perceptron):
         return x[:, :36].unflatten(1, (12, 3)), x[:, 36:]
 
 
-def _gelu(x: Tensor) -> Tensor:
-    """Apply GELU in its tanh approximation, because NumPy has no error function."""
-    return nn.functional.gelu(x, approximate="tanh")
-
-
-def _layer_norm(x: Tensor) -> Tensor:
-    """Normalise each example to mean 0 and variance 1."""
-    return nn.functional.layer_norm(x, x.shape[1:])
-
-
-def _prefetch_batches(
-    rng: np.random.Generator, clips: Clips, n_batches: int
-) -> Iterator[tuple[Tensor, Tensor]]:
+def _prefetch_batches(rng: np.random.Generator, clips: Clips) -> Iterator[tuple[Tensor, Tensor]]:
     """Make the next batch in another thread while the caller trains on this one."""
     with ThreadPoolExecutor(1) as pool:
         future = pool.submit(make_examples, rng, clips, _BATCH_SIZE)
-        for _ in range(n_batches):
+        while True:
             batch = future.result()
             future = pool.submit(make_examples, rng, clips, _BATCH_SIZE)
             yield batch
 
 
-def _compute_losses(network: Network, features: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
-    """Compute the MPJPE (m), and the loss of the errors that the network expects."""
+def _compute_errors(network: Network, batch: tuple[Tensor, Tensor]) -> tuple[Tensor, Tensor]:
+    """Compute the errors of the joints (n, 12), m, and the logarithms of the expected errors."""
+    features, target = batch
     with torch.autocast("cpu", enabled=_USE_BFLOAT16):
         joints, log_errors = (output.float() for output in network(features))
-    errors = (joints - target).norm(dim=-1)
+    return (joints - target).norm(dim=-1), log_errors
+
+
+def _compute_loss(network: Network, batch: tuple[Tensor, Tensor]) -> Tensor:
+    """Add up the MPJPE and the loss of the errors that the network expects."""
+    errors, log_errors = _compute_errors(network, batch)
     # The negative log-likelihood of an exponential distribution. It does not move the joints.
     nll = errors.detach() * torch.exp(-log_errors) + log_errors
-    return errors.mean(), nll.mean()
-
-
-def _train(clips: Clips, held_out: Clips, steps: int, seed: int) -> Network:
-    """Train a network, and print its error on the held-out clips."""
-    torch.set_num_threads(1)
-    torch.manual_seed(seed)
-    validation = make_examples(np.random.default_rng(seed + 1), held_out, 2000)
-    network = Network()
-    optimizer = torch.optim.AdamW(network.parameters(), betas=(0.9, 0.98), weight_decay=1e-2)
-    start = time.monotonic()
-    for step, batch in enumerate(_prefetch_batches(np.random.default_rng(seed), clips, steps), 1):
-        schedule = min(step / _WARMUP_STEPS, 1 - (step - 1) / steps)
-        optimizer.param_groups[0]["lr"] = _LEARNING_RATE * schedule
-        mpjpe, nll = _compute_losses(network, *batch)
-        optimizer.zero_grad()
-        (10 * mpjpe + 0.3 * nll).backward()
-        nn.utils.clip_grad_norm_(network.parameters(), 1)
-        optimizer.step()
-        if step % 500 == 0 or step == steps:
-            with torch.no_grad():
-                validation_mpjpe, _ = _compute_losses(network, *validation)
-            print(
-                f"{step} of {steps} steps, {(time.monotonic() - start) / 60:.1f} min: "
-                f"{1000 * mpjpe:.0f} mm, held out {1000 * validation_mpjpe:.0f} mm",
-                flush=True,
-            )
-    return network
+    return 10 * errors.mean() + 0.3 * nll.mean()
 
 
 def main() -> None:
-    """Train the network, and write its weights in half precision."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--steps", type=int, default=50_000)
-    parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
+    """Train the network, and write its weights."""
+    parser = make_parser(__doc__, n_steps=50_000, output=WEIGHTS_FILE)
     parser.add_argument("--human36m", type=Path, help="learn from this data_3d_h36m.npz instead")
     options = parser.parse_args()
     if options.human36m and options.output == WEIGHTS_FILE:
         parser.error("Human3.6M is for research only: name another file with --output")
+    set_up_torch(options.seed)
     load = partial(_load_human36m_clips, options.human36m) if options.human36m else load_cmu_clips
-    network = _train(load(held_out=False), load(held_out=True), options.steps, options.seed)
-    network.save(options.output)
+    validation = make_examples(np.random.default_rng(options.seed + 1), load(held_out=True), 2000)
+    network = Network()
+    train(
+        network,
+        _prefetch_batches(np.random.default_rng(options.seed), load(held_out=False)),
+        _compute_loss,
+        lambda: f"{1000 * _compute_errors(network, validation)[0].mean():.0f} mm",
+        n_steps=options.steps,
+        learning_rate=_LEARNING_RATE,
+        fused=False,  # as for the weights in the repository
+    )
+    save_weights(options.output, network)
 
 
 if __name__ == "__main__":

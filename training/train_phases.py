@@ -9,16 +9,15 @@ Each example is synthetic. A window of a clip gets another gait, and is seen by 
 the errors of detector_errors.py. Dolls add pauses, lunges, jumps and pedalling.
 """
 
-import argparse
-import time
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
+from itertools import cycle, islice
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 import torch
-import train_lifter  # noqa: F401 (This puts flowpose on the path.)
+from common import make_parser, save_weights, set_up_torch, train
 from detector_errors import see_legs
 from other_gaits import (
     change_gait,
@@ -72,7 +71,6 @@ _SUCCESSORS = {
 }
 _WIDTH = 64
 _LEARNING_RATE = 3e-3
-_WARMUP_STEPS = 200
 _UP = np.array([0.0, 1, 0])
 
 
@@ -285,39 +283,6 @@ def compute_loss(network: Network, batch: Batch) -> Tensor:
     return (loss + 0.3 * side_loss * (swinging >= 0)).mean()
 
 
-def train(batches: list[Batch], validation: list[Batch], n_steps: int) -> Network:
-    """Train a network, and print its loss now and then.
-
-    Args:
-        batches: The examples to learn from.
-        validation: Examples of other people.
-        n_steps: The number of steps of the optimiser.
-
-    Returns:
-        The network.
-    """
-    network = Network(batches[0].features.shape[-1])
-    optimiser = torch.optim.AdamW(network.parameters(), _LEARNING_RATE, (0.9, 0.98), fused=True)
-    schedule = torch.optim.lr_scheduler.LambdaLR(
-        optimiser, lambda step: min((step + 1) / _WARMUP_STEPS, 1 - step / n_steps)
-    )
-    start, losses = time.monotonic(), []
-    for step in range(1, n_steps + 1):
-        loss = compute_loss(network, batches[step % len(batches)])
-        optimiser.zero_grad()
-        loss.backward()
-        nn.utils.clip_grad_norm_(network.parameters(), 1)
-        optimiser.step()
-        schedule.step()
-        losses.append(loss.item())
-        if step % 1000 == 0 or step == n_steps:
-            with torch.no_grad():
-                other = np.mean([compute_loss(network, batch).item() for batch in validation])
-            elapsed, mean = time.monotonic() - start, np.mean(losses[-1000:])
-            print(f"step {step}, {elapsed:.0f} s: {mean:.4f}, validation {other:.4f}", flush=True)
-    return network
-
-
 def count_transitions(batches: list[Batch]) -> np.ndarray:
     """Estimate the probabilities of the transitions between the phases.
 
@@ -337,24 +302,29 @@ def count_transitions(batches: list[Batch]) -> np.ndarray:
 
 def main() -> None:
     """Train the model, and write its weights."""
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = make_parser(__doc__, n_steps=45_000, output=WEIGHTS_FILE)
     parser.add_argument("folder", type=Path, help="with index.tsv and the npz files that it lists")
     parser.add_argument("--batches", type=int, default=9000)
-    parser.add_argument("--steps", type=int, default=45_000)
     parser.add_argument("--dolls", type=int, default=3000)
-    parser.add_argument("--output", type=Path, default=WEIGHTS_FILE)
     options = parser.parse_args()
-    torch.set_num_threads(1)
-    torch.manual_seed(0)
+    set_up_torch(options.seed)
     clips = load_clips(options.folder, "training", options.dolls)
+    seeds = options.seed + 1, options.seed + 2
     with ProcessPoolExecutor(2) as pool:
-        first, second = pool.map(partial(make_batches, clips, options.batches // 2), (1, 2))
+        first, second = pool.map(partial(make_batches, clips, options.batches // 2), seeds)
     clips = load_clips(options.folder, "validation", options.dolls // 10 + 1)
-    network = train(
-        first + second, make_batches(clips, options.batches // 60 + 1, 0), options.steps
+    validation = make_batches(clips, options.batches // 60 + 1, options.seed)
+    network = Network(first[0].features.shape[-1])
+    train(
+        network,
+        # The training of the weights in the repository began with the second batch.
+        islice(cycle(first + second), 1, None),
+        compute_loss,
+        lambda: f"{np.mean([compute_loss(network, batch).item() for batch in validation]):.4f}",
+        n_steps=options.steps,
+        learning_rate=_LEARNING_RATE,
     )
-    weights = {name: tensor.half().numpy() for name, tensor in network.state_dict().items()}
-    np.savez_compressed(options.output, transitions=count_transitions(first), **weights)
+    save_weights(options.output, network, transitions=count_transitions(first))
 
 
 if __name__ == "__main__":

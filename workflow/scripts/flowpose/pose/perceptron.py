@@ -1,4 +1,4 @@
-"""A perceptron with residual blocks in NumPy, like `Perceptron` in training/train_lifter.py."""
+"""A perceptron with residual blocks in NumPy, like `Perceptron` in training/common.py."""
 
 from collections.abc import Callable
 from functools import cache
