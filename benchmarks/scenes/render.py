@@ -1,34 +1,31 @@
 """Render the scenes with their ground truth. See README.md in this folder."""
 
-import argparse
-import zlib
 from pathlib import Path
 
 import cv2
 import numpy as np
 from catalog import SCENES, Scene
-from clothing import Appearance
 from ground_truth import compute_ground_truth
-from jaxtyping import Float, UInt8
-from rasterizer import Camera, rasterize
+from jaxtyping import UInt8
+from rasterizer import Camera
+from rendering import (
+    LOOK_AT_HEIGHT_M,
+    Person,
+    interpolate_motion,
+    main,
+    make_rng,
+    to_frame,
+    write_joints,
+)
 from room import draw_room, make_room_texture
-from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
-from skinning import MOCAP_JOINTS, Body, compute_normals, load_body, measure_leg_ratio, pose_body
+from skinning import pose_body
 
-MOCAP_FILE = Path(__file__).parents[2] / "resources" / "mocap" / "scenes.npz"
-MOCAP_HZ = 30
-# The motion capture has this many frames before and after a video, for the exposure and the spline.
-MOCAP_MARGIN_FRAMES = 3
 FRAME_COUNT = 12
 SIZE_PX = (512, 384)
 FOCAL_PX = 560.0
 EXPOSURE_S = 1 / 60
 SUBFRAME_COUNT = 13
-NOISE_GREY_LEVELS = 1.5
-AMBIENT_LIGHT = 0.55
-DIFFUSE_LIGHT = 0.55
-LOOK_AT_HEIGHT_M = 0.95
 
 
 class Shot:
@@ -36,24 +33,20 @@ class Shot:
 
     def __init__(self, scene: Scene) -> None:
         self.scene = scene
-        # Seeded by the name, so that a new scene does not change the others.
-        self.rng = np.random.default_rng(zlib.crc32(scene.name.encode()))
+        self.rng = make_rng(scene.name)
         self.times = (np.arange(FRAME_COUNT) - (FRAME_COUNT - 1) / 2) / scene.fps
-        self.appearance = Appearance(load_body(scene.phenotype), scene.outfit, self.rng)
-        self.body = self.appearance.dress()
+        self.person = Person(scene, "scenes.npz", self.rng)
         self.room_texture = make_room_texture(self.rng)
         light = np.array([self.rng.uniform(-1, 1), 1, 1])
         self.light = light / np.linalg.norm(light)
 
-        mocap = np.load(MOCAP_FILE)[scene.name] / 1000
-        mocap *= measure_leg_ratio(self.body, mocap[0])
+        mocap = self.person.mocap
         middle = mocap[len(mocap) // 2]
         left = middle[3] - middle[2]
         yaw = np.arctan2(left[2], left[0]) + np.radians(scene.azimuth_deg)
         mocap = mocap - middle[2:4].mean(0) * [1, 0, 1]
         mocap = mocap @ Rotation.from_euler("y", yaw).as_matrix().T
-        times = self.times[0] + (np.arange(len(mocap)) - MOCAP_MARGIN_FRAMES) / MOCAP_HZ
-        self.motion = CubicSpline(times, mocap)
+        self.motion = interpolate_motion(mocap, self.times[0])
 
     def move_camera(self, time: float) -> Camera:
         """Return the camera at a time in s."""
@@ -71,37 +64,29 @@ class Shot:
         steps = np.arange(SUBFRAME_COUNT)[:, None] * [1, 3, 9]
         samples = (steps % SUBFRAME_COUNT + 0.5) / SUBFRAME_COUNT - 0.5
         image = sum(self._draw(time + EXPOSURE_S * at[0], at[1:]) for at in samples) / len(samples)
-        image = 255 * image + self.rng.normal(0, NOISE_GREY_LEVELS, image.shape)
-        return image.clip(0, 255).round().astype(np.uint8).reshape(*SIZE_PX[::-1], 3)
+        return to_frame(image, self.rng.standard_normal(image.shape), SIZE_PX)
 
     def _draw(self, time: float, offset_px: np.ndarray) -> np.ndarray:
         camera = self.move_camera(time)
         pixels = camera.list_pixels() + offset_px
-        vertices, _ = pose_body(self.body, self.motion(time))
-        fragments = rasterize(vertices, self.body.faces, camera, pixels)
-        normals = fragments.interpolate(compute_normals(vertices, self.body.faces))
-        shading = AMBIENT_LIGHT + DIFFUSE_LIGHT * np.maximum(normals @ self.light, -0.2)
-        albedo = self.appearance.paint(fragments.interpolate(self.appearance.attributes))
+        vertices, _ = pose_body(self.person.body, self.motion(time))
+        covered, colours = self.person.draw(vertices, camera, pixels, self.light)
         image = draw_room(self.room_texture, camera, pixels)
-        image[fragments.index] = albedo * shading[:, None]
+        image[covered] = colours
         return image
 
 
 def write_scene(scene: Scene, folder: Path) -> None:
-    """Write the frames and the ground truth of a scene.
-
-    Args:
-        scene: What to render.
-        folder: The scene's own folder. It is created if needed.
-    """
+    """Write the frames and the ground truth of a scene. The folder is created if needed."""
 
     def name_file(kind: str, frame: int, suffix: str = ".png") -> str:
         (folder / kind).mkdir(parents=True, exist_ok=True)
         return str(folder / kind / f"{frame:04d}{suffix}")
 
     shot = Shot(scene)
-    body, cameras = shot.body, [shot.move_camera(time) for time in shot.times]
-    vertices, heads = zip(*(pose_body(body, shot.motion(time)) for time in shot.times), strict=True)
+    body, cameras = shot.person.body, [shot.move_camera(time) for time in shot.times]
+    mocap = shot.motion(shot.times)
+    vertices = [pose_body(body, pose)[0] for pose in mocap]
     for frame, time in enumerate(shot.times):
         cv2.imwrite(name_file("frames", frame), shot.expose(time)[..., ::-1])
         # The last frame has no successor, and only needs its person mask.
@@ -113,53 +98,8 @@ def write_scene(scene: Scene, folder: Path) -> None:
             cv2.imwrite(name_file("occlusions", frame), truth.occluded * np.uint8(255))
             cv2.writeOpticalFlow(name_file("flow", frame, ".flo"), truth.flow.astype(np.float32))
 
-    write_joints(folder / "joints.npz", select_joints(body, np.array(heads)), cameras)
-
-
-def select_joints(body: Body, heads: Float[np.ndarray, "T B 3"]) -> Float[np.ndarray, "T 14 3"]:
-    """Select flowpose's joints from the heads of a body's bones."""
-    limbs = heads[:, [body.find_bone(joint) for joint in MOCAP_JOINTS[:12]]]
-    neck = limbs[:, 8:10].mean(1, keepdims=True)
-    # The head's bone starts between the ears, where flowpose has its joint.
-    return np.concatenate([limbs, neck, heads[:, [body.bone_names.index("head")]]], 1)
-
-
-def write_joints(path: Path, joints: Float[np.ndarray, "T 14 3"], cameras: list[Camera]) -> None:
-    """Write true joints in the format `multiview` (resources/demo/README.md).
-
-    That format has fixed cameras, so the joints are stored in camera coordinates.
-
-    Args:
-        path: The npz file.
-        joints: World coordinates in m.
-        cameras: The camera of each frame.
-    """
-    local = [camera.transform(pose) for camera, pose in zip(cameras, joints, strict=True)]
-    (x, y), focal = cameras[0].principal_point, cameras[0].focal_px
-    np.savez(
-        path,
-        cameras=["camera"],
-        joints_world_mm=1000 * np.array(local),
-        K=[[[focal, 0, x], [0, focal, y], [0, 0, 1]]],
-        R=[np.eye(3)],
-        t_mm=np.zeros((1, 3)),
-        distortion=np.zeros((1, 4)),
-        video_to_calibration_scale=np.ones(1),
-        video_to_calibration_offset_px=np.zeros((1, 2)),
-    )
-
-
-def main() -> None:
-    names = [scene.name for scene in SCENES]
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("output", nargs="?", type=Path, default=Path("data/scenes"))
-    parser.add_argument("--only", nargs="+", choices=names, default=names, help="these scenes")
-    arguments = parser.parse_args()
-    for scene in SCENES:
-        if scene.name in arguments.only:
-            write_scene(scene, arguments.output / scene.name)
-            print(arguments.output / scene.name, flush=True)
+    write_joints(folder / "joints.npz", shot.person.compute_joints(mocap), cameras)
 
 
 if __name__ == "__main__":
-    main()
+    main(__doc__, SCENES, write_scene, Path("data/scenes"))

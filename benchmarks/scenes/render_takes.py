@@ -1,32 +1,26 @@
 """Film motions with three cameras that start at different times. See README.md in this folder."""
 
-import argparse
 import json
-import zlib
-from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
 from catalog import TAKES, Take
-from clothing import Appearance
 from jaxtyping import Float, UInt8
-from rasterizer import Camera, rasterize
-from render import (
+from rasterizer import Camera
+from rendering import (
     AMBIENT_LIGHT,
-    DIFFUSE_LIGHT,
     LOOK_AT_HEIGHT_M,
-    MOCAP_FILE,
-    MOCAP_HZ,
-    MOCAP_MARGIN_FRAMES,
-    NOISE_GREY_LEVELS,
-    select_joints,
+    Person,
+    interpolate_motion,
+    main,
+    make_rng,
+    to_frame,
     write_joints,
 )
 from room import draw_room, make_room_texture
-from scipy.interpolate import CubicSpline
 from scipy.spatial.transform import Rotation
-from skinning import compute_normals, load_body, measure_leg_ratio, pose_body
+from skinning import pose_body
 
 from flowpose.video.encoding import create_video
 
@@ -64,15 +58,12 @@ class Recording:
     """The person of a take, and the phones that film them."""
 
     def __init__(self, take: Take) -> None:
-        self.rng = np.random.default_rng(zlib.crc32(take.name.encode()))
-        self.appearance = Appearance(load_body(take.phenotype), take.outfit, self.rng)
-        self.body = self.appearance.dress()
-        mocap = np.load(MOCAP_FILE.with_name("takes.npz"))[take.name] / 1000
-        mocap *= measure_leg_ratio(self.body, mocap[0])
+        self.rng = make_rng(take.name)
+        self.person = Person(take, "takes.npz", self.rng)
+        mocap = self.person.mocap
         hips = mocap[:, 2:4].mean(1) * [1, 0, 1]
         self.mocap = mocap - (hips.max(0) + hips.min(0)) / 2
-        times = (np.arange(len(mocap)) - MOCAP_MARGIN_FRAMES) / MOCAP_HZ
-        self.motion = CubicSpline(times, self.mocap)
+        self.motion = interpolate_motion(self.mocap)
         first_deg = self.rng.uniform(0, 360)
         self.phones = {
             name: self._place_phone(first_deg + self.rng.uniform(*degrees))
@@ -108,8 +99,7 @@ class Recording:
         with create_video(path, camera.size, phone.fps, title=path.stem) as add_frame:
             for time in times:
                 add_frame(self._expose(phone, room, pixels, time), time, time + 1 / phone.fps)
-        heads = [pose_body(self.body, self.motion(phone.start_s + time))[1] for time in times]
-        joints = select_joints(self.body, np.array(heads))
+        joints = self.person.compute_joints(self.motion(phone.start_s + times))
         write_joints(path.with_suffix(".npz"), joints, [phone.camera_of_take] * len(times))
 
     def _expose(
@@ -118,17 +108,15 @@ class Recording:
         """Draw the person over the room."""
         image, light = room.copy(), phone.turn @ np.array([0.4, 1, 0.4]) / 1.15
         for at in SAMPLES:
-            vertices, _ = pose_body(self.body, self.motion(phone.start_s + time + at[0]))
+            vertices, _ = pose_body(self.person.body, self.motion(phone.start_s + time + at[0]))
             vertices = vertices @ phone.turn.T
             near = _find_pixels_near(phone.camera, vertices)
-            fragments = rasterize(vertices, self.body.faces, phone.camera, pixels[near] + at[1:])
-            normals = fragments.interpolate(compute_normals(vertices, self.body.faces))
-            shading = 0.15 + AMBIENT_LIGHT + DIFFUSE_LIGHT * np.maximum(normals @ light, -0.2)
-            albedo = self.appearance.paint(fragments.interpolate(self.appearance.attributes))
-            covered = near[fragments.index]
-            image[covered] += (albedo * shading[:, None] - room[covered]) / len(SAMPLES)
-        image = 255 * image + NOISE_GREY_LEVELS * self.rng.standard_normal(image.shape, np.float32)
-        return image.clip(0, 255).round().astype(np.uint8).reshape(*phone.camera.size[::-1], 3)
+            index, colours = self.person.draw(
+                vertices, phone.camera, pixels[near] + at[1:], light, ambient=AMBIENT_LIGHT + 0.15
+            )
+            covered = near[index]
+            image[covered] += (colours - room[covered]) / len(SAMPLES)
+        return to_frame(image, self.rng.standard_normal(image.shape, np.float32), phone.camera.size)
 
 
 def _find_pixels_near(camera: Camera, vertices: np.ndarray) -> np.ndarray:
@@ -139,13 +127,8 @@ def _find_pixels_near(camera: Camera, vertices: np.ndarray) -> np.ndarray:
     return (camera.size[0] * rows[:, None] + columns).ravel()
 
 
-def write_take(take: Take, folder: Path) -> Path:
-    """Write the videos of a take, their true joints, and truth.json with the cameras.
-
-    Args:
-        take: What to render.
-        folder: The take's own folder. It is created if needed.
-    """
+def write_take(take: Take, folder: Path) -> None:
+    """Write the videos of a take, their true joints, and truth.json with the cameras."""
     folder.mkdir(parents=True, exist_ok=True)
     recording, cameras = Recording(take), {}
     for name, phone in recording.phones.items():
@@ -159,22 +142,9 @@ def write_take(take: Take, folder: Path) -> Path:
             "rotation": camera.rotation.tolist(),
             "position": camera.position.tolist(),
         }
-    height = np.ptp(recording.appearance.body.vertices[:, 1])
+    height = np.ptp(recording.person.appearance.body.vertices[:, 1])
     (folder / "truth.json").write_text(json.dumps({"height": height, "cameras": cameras}))
-    return folder
-
-
-def main() -> None:
-    names = [take.name for take in TAKES]
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("output", nargs="?", type=Path, default=Path("data/takes"))
-    parser.add_argument("--only", nargs="+", choices=names, default=names, help="these takes")
-    arguments = parser.parse_args()
-    takes = [take for take in TAKES if take.name in arguments.only]
-    with ProcessPoolExecutor() as pool:
-        for folder in pool.map(write_take, takes, [arguments.output / take.name for take in takes]):
-            print(folder, flush=True)
 
 
 if __name__ == "__main__":
-    main()
+    main(__doc__, TAKES, write_take, Path("data/takes"))
