@@ -105,7 +105,6 @@ def run_benchmarks(arguments: argparse.Namespace) -> Iterator[dict[str, object]]
 
 
 def main() -> None:
-    """Run the benchmarks, and print and write their table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", type=torch.device, default="cpu", help="of RAFT: cpu or cuda")
     parser.add_argument("--frames", type=int, nargs="*", default=[50, 1000], help="of the pose")

@@ -86,7 +86,6 @@ def make_model(precision: str, device: torch.device) -> RAFT:
 
 
 def zero_flows(frames: np.ndarray) -> np.ndarray:
-    """Make a flow of zeros for each pair of frames."""
     return np.zeros_like(frames[1:, ..., :2], np.float32)
 
 

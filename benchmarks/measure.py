@@ -21,11 +21,7 @@ def _time_call(run: Callable[[], object]) -> float:
 def time_alternately(*runs: Callable[[], object]) -> tuple[float, ...]:
     """Time functions alternately, so that changes in the speed of the machine affect all of them.
 
-    Args:
-        *runs: The functions. Each is called once more at first, as a warm-up.
-
-    Returns:
-        The median wall time of each, s.
+    Each is called once more at first, as a warm-up. Returns the median wall time of each, s.
     """
     for run in runs:
         run()
@@ -36,17 +32,7 @@ def time_alternately(*runs: Callable[[], object]) -> tuple[float, ...]:
 def make_row(
     name: str, value: float, unit: str, baseline: float | None = None
 ) -> dict[str, object]:
-    """Make a row of the table of benchmarks.
-
-    Args:
-        name: What was measured.
-        value: The measurement of flowpose.
-        unit: Its unit.
-        baseline: The measurement that it is compared with, if there is one.
-
-    Returns:
-        The arguments, and `ratio`, which is the baseline divided by the value.
-    """
+    """Make a row of the table of benchmarks. Its `ratio` is the baseline divided by the value."""
     return {
         "name": name,
         "value": value,
@@ -57,11 +43,7 @@ def make_row(
 
 
 def write_rows(rows: Iterable[dict[str, object]]) -> None:
-    """Print the table of benchmarks, and write it to results/bench.csv.
-
-    Args:
-        rows: The results of `make_row`.
-    """
+    """Print the rows of `make_row` as a table, and write it to results/bench.csv."""
     measured = list(rows)
     # Only after the measurements: the peak memory of a child process counts that of its parent.
     import pandas as pd

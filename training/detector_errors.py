@@ -48,31 +48,17 @@ class SeenLegs(NamedTuple):
 
 
 def wander(rng: np.random.Generator, shape: tuple[int, ...], sigma_s: float) -> np.ndarray:
-    """Sample noise that changes slowly.
-
-    Args:
-        rng: The source of randomness.
-        shape: That of the result, with the frames first.
-        sigma_s: White noise is smoothed by this much.
-
-    Returns:
-        Noise with the standard deviation 1.
-    """
+    """Sample white noise, smoothed by `sigma_s` along the first axis. Its variance is 1."""
     sigma = sigma_s * RATE_HZ
     noise = gaussian_filter1d(rng.standard_normal(shape), sigma, axis=0, truncate=3, mode="reflect")
     return noise * np.sqrt(2 * np.sqrt(np.pi) * sigma)
 
 
 def see_legs(rng: np.random.Generator, legs: np.ndarray, noise: float = 1.0) -> SeenLegs:
-    """Add errors to exact legs. Each of the `FAULTS` happens by chance.
+    """Add errors to exact legs, as flowpose would find them. Each of `FAULTS` happens by chance.
 
-    Args:
-        rng: The source of randomness.
-        legs: Hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3).
-        noise: A factor for the bias, the drift and the jitter. 1 is typical of a refined pose.
-
-    Returns:
-        The legs as flowpose would find them.
+    `legs` are hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3). `noise` is a factor for the
+    bias, the drift and the jitter. 1 is typical of a refined pose.
     """
     faults = {name for name, share in FAULTS.items() if rng.random() < share}
     n_frames = len(legs)

@@ -1,4 +1,7 @@
-"""Motions of the legs that motion capture lacks, for train_phases.py and for benchmarks."""
+"""Motions of the legs that motion capture lacks, for train_phases.py and for benchmarks.
+
+Legs are hips, knees and ankles in m with y up, at 30 Hz, shape (T, 3, 2, 3).
+"""
 
 import numpy as np
 from scipy.interpolate import CubicSpline
@@ -13,13 +16,9 @@ _UP = np.array([0.0, 1, 0])
 
 
 def repeat_strides(joints: np.ndarray) -> list[np.ndarray]:
-    """Make long runs that each repeat one stride. Most captured runs last only a second.
+    """Make runs of 10 s that each repeat one stride. Most captured runs last only a second.
 
-    Args:
-        joints: WITH_FEET of a runner in m with y up, at 30 Hz, shape (T, 18, 3).
-
-    Returns:
-        Runs of 10 s in the same form.
+    The joints and the runs are WITH_FEET in m with y up, at 30 Hz, shape (T, 18, 3).
     """
     runs = []
     for bout in find_true_bouts(joints):
@@ -50,9 +49,6 @@ def _place_knees(legs: np.ndarray, forward: np.ndarray, bone_m: float) -> np.nda
 
 def make_doll(rng: np.random.Generator) -> np.ndarray:
     """Make somebody who moves from footprint to footprint: a walk, steps on the spot, or lunges.
-
-    Args:
-        rng: The source of randomness.
 
     Returns:
         WITH_FEET in m with y up, at 30 Hz. Only the legs are set, and they face +x.
@@ -105,14 +101,7 @@ def make_doll(rng: np.random.Generator) -> np.ndarray:
 
 
 def make_jumper(rng: np.random.Generator) -> np.ndarray:
-    """Make somebody whose feet move at the same time: jumping jacks, scissor jumps or hops.
-
-    Args:
-        rng: The source of randomness.
-
-    Returns:
-        Hips, knees and ankles in m with y up, at 30 Hz, shape (T, 3, 2, 3).
-    """
+    """Make the legs of somebody whose feet move together: jumping jacks, scissor jumps or hops."""
     jumps = (np.arange(300)[:, None, None] / RATE_HZ / rng.uniform(0.33, 0.9) - 1).clip(0)
     # Each jump is followed by a contact, in which the knees give way.
     flight = (jumps % 1 / rng.uniform(0.45, 1)).clip(max=1)
@@ -133,14 +122,7 @@ def make_jumper(rng: np.random.Generator) -> np.ndarray:
 
 
 def make_cyclist(rng: np.random.Generator) -> np.ndarray:
-    """Make somebody who pedals, upright or lying back, on the spot or on a road.
-
-    Args:
-        rng: The source of randomness.
-
-    Returns:
-        Hips, knees and ankles in m with y up, at 30 Hz, shape (T, 3, 2, 3).
-    """
+    """Make the legs of somebody who pedals, upright or lying back, on the spot or on a road."""
     times = np.arange(300)[:, None] / RATE_HZ
     crank = 2 * np.pi * times * rng.uniform(0.4, 1.7) + [0, np.pi]
     radius, slope = rng.uniform(0.1, 0.2), rng.uniform(0.12, 0.5 if rng.random() < 0.7 else 1.6)
@@ -153,15 +135,9 @@ def make_cyclist(rng: np.random.Generator) -> np.ndarray:
 
 
 def change_gait(rng: np.random.Generator, legs: np.ndarray, gait: str) -> np.ndarray:
-    """Change a walk or a run on a level floor, so that the feet keep their timing.
+    """Change the legs of a walk or a run on a level floor, so that the feet keep their timing.
 
-    Args:
-        rng: The source of randomness.
-        legs: Hips, knees and ankles in m with y up, shape (T, 3, 2, 3).
-        gait: "shuffling", "on the spot", "step-to", "crouched" or "stiff knee".
-
-    Returns:
-        The new legs.
+    `gait` is "shuffling", "on the spot", "step-to", "crouched" or "stiff knee".
     """
     right = gaussian_filter1d(legs[:, 0, 0] - legs[:, 0, 1], 8, axis=0)
     forward = normalize(np.cross(_UP, right))[:, None]
@@ -194,15 +170,7 @@ def change_gait(rng: np.random.Generator, legs: np.ndarray, gait: str) -> np.nda
 
 
 def is_level_gait(legs: np.ndarray, phases: np.ndarray) -> bool:
-    """Tell whether `change_gait` suits a clip.
-
-    Args:
-        legs: Hips, knees and ankles in m with y up, shape (T, 3, 2, 3).
-        phases: Their phases.
-
-    Returns:
-        Whether the person mostly walks or runs with long steps, on a level floor.
-    """
+    """Tell whether `change_gait` suits a clip: mostly gait, with long steps on a level floor."""
     reach = norm(legs[:, 2, 0] - legs[:, 2, 1])
     is_level = np.ptp(legs[:, 0, 0, 1]) < 0.2
     return bool(is_level and np.mean(phases != Phase.NO_GAIT) > 0.6 and reach.std() > 0.1)

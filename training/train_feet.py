@@ -78,14 +78,9 @@ class Observed(NamedTuple):
 
 
 def load_clips(folder: Path, *, held_out: bool) -> dict[str, Clips]:
-    """Load motion capture with feet.
+    """Load the clips of each activity from a folder like resources/mocap/feet.
 
-    Args:
-        folder: It has index.tsv and the npz files that this lists.
-        held_out: Whether to load the people whose number ends in 5 or 7, instead of all others.
-
-    Returns:
-        The clips of each activity.
+    The people whose number ends in 5 or 7 are held out.
     """
     with Path(folder / "index.tsv").open() as file:
         rows = list(csv.DictReader(file, delimiter="\t"))
@@ -194,16 +189,9 @@ def _raise_heels(rng: np.random.Generator, motion: Motion, times: np.ndarray) ->
 def sample_motion(
     rng: np.random.Generator, clips: Clips, activity: str, times: np.ndarray
 ) -> Motion:
-    """Sample windows of an activity, and vary them.
+    """Sample windows from the clips of an activity, and vary them. The result has y up.
 
-    Args:
-        rng: The source of random numbers.
-        clips: The clips of the activity.
-        activity: Its name.
-        times: The times of each window, s from its centre, shape (n, k).
-
-    Returns:
-        The motion, with y up.
+    `times` are the times of each window, s from its centre, shape (n, k).
     """
     n = len(times)
     # A limp: time runs faster in the step of one leg than in that of the other.
@@ -230,14 +218,9 @@ def sample_motion(
 
 
 def place_camera(rng: np.random.Generator, motion: Motion) -> Motion:
-    """See a motion from random cameras. Most are nearly level, and some are steep or rolled.
+    """Convert a motion with y up to the coordinates of random cameras.
 
-    Args:
-        rng: The source of random numbers.
-        motion: The motion, with y up.
-
-    Returns:
-        The motion in camera coordinates.
+    Most cameras are nearly level, and some are steep or rolled.
     """
     n, k = motion.joints.shape[:2]
     is_level = rng.random(n) < 0.6
@@ -319,15 +302,10 @@ def _detect_feet(
 
 
 def observe(rng: np.random.Generator, motion: Motion, times: np.ndarray) -> Observed:
-    """Simulate what the refinement and the detector make of a motion.
+    """Simulate what the refinement and the detector make of a motion in camera coordinates.
 
-    Args:
-        rng: The source of random numbers.
-        motion: The motion in camera coordinates.
-        times: The times of each window, s, shape (n, k).
-
-    Returns:
-        The observations. In a few, the legs are swapped for a moment, but not at the time 0.
+    `times` are the times of each window, s, shape (n, k). In a few windows, the legs are swapped
+    for a moment, but not at the time 0.
     """
     n = len(times)
     level = np.exp(0.5 * randn(rng, n, 1, 1, 1) - 0.1)
@@ -348,12 +326,7 @@ def _mirror(motion: Motion) -> Motion:
 
 
 def make_examples(rng: np.random.Generator, clips: dict[str, Clips], n: int) -> list[Tensor]:
-    """Make random examples.
-
-    Args:
-        rng: The source of random numbers.
-        clips: The clips of each activity.
-        n: The number of examples, which is rounded up to whole chunks.
+    """Make n random examples. n is rounded up to whole chunks.
 
     Returns:
         The features in half precision, and the directions of the feet in the features' axes, shape

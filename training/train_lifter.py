@@ -72,8 +72,7 @@ _LEG_M = 0.86
 class Clips:
     """Motion capture clips, from which training windows are sampled.
 
-    Args:
-        clips: The joints of each clip at 30 Hz, m with y up, shape (frames, 12, 3).
+    Each clip has the joints at 30 Hz, m with y up, shape (frames, 12, 3).
     """
 
     def __init__(self, clips: list[np.ndarray]) -> None:
@@ -89,9 +88,7 @@ class Clips:
     ) -> tuple[np.ndarray, np.ndarray]:
         """Sample windows from random clips, played at random speeds.
 
-        Args:
-            rng: The source of random numbers.
-            time_offsets: The times of each window, s from its centre, shape (n, 9).
+        `time_offsets` are the times of each window, s from its centre, shape (n, 9).
 
         Returns:
             The joints, m, shape (n, 9, 12, 3), and the lengths of the segments of these bodies in
@@ -115,14 +112,7 @@ class Clips:
 
 
 def load_cmu_clips(*, held_out: bool) -> Clips:
-    """Load clips of the CMU motion capture database from resources/mocap.
-
-    Args:
-        held_out: Whether to load those of `HELD_OUT_SUBJECT` instead of all others.
-
-    Returns:
-        The clips.
-    """
+    """Load the CMU clips in resources/mocap: those of `HELD_OUT_SUBJECT`, or all others."""
     with np.load(ROOT / "resources" / "mocap" / "cmu.npz") as file:
         names = [name for name in file.files if name.startswith(HELD_OUT_SUBJECT) == held_out]
         return Clips([file[name].astype(np.float32) / 1000 for name in names])
@@ -422,12 +412,7 @@ def _sample_swaps(rng: np.random.Generator, n: int) -> np.ndarray:
 
 
 def make_examples(rng: np.random.Generator, clips: Clips, n: int) -> tuple[Tensor, Tensor]:
-    """Make random training examples.
-
-    Args:
-        rng: The source of random numbers.
-        clips: The motions.
-        n: The number of examples.
+    """Make n random training examples.
 
     Returns:
         The network's input, shape (n, 432), and its target: the joints relative to their centroid
@@ -477,10 +462,7 @@ class Network(Perceptron):
             self.layers[-1].bias[36:] = -2.5
 
     def forward(self, features: Tensor) -> tuple[Tensor, Tensor]:
-        """Estimate poses.
-
-        Args:
-            features: From `compute_features`, shape (n, 432).
+        """Estimate poses from the result of `compute_features`, shape (n, 432).
 
         Returns:
             The joints, m, shape (n, 12, 3), and the logarithms of their expected errors in m,

@@ -91,29 +91,13 @@ class Batch(NamedTuple):
 
 
 def label(joints: np.ndarray) -> Clip:
-    """Label a clip.
-
-    Args:
-        joints: Exact WITH_FEET in m with y up, at 30 Hz, shape (T, 18, 3).
-
-    Returns:
-        Its legs and its labels.
-    """
+    """Label exact WITH_FEET joints in m with y up, at 30 Hz, shape (T, 18, 3)."""
     times = np.arange(len(joints) * _SAMPLES_PER_FRAME) / _SAMPLES_PER_FRAME / RATE_HZ
     return Clip(joints[:, LIMBS[0]], *label_phases(find_true_bouts(joints), times))
 
 
 def load_clips(folder: Path, split: str, n_dolls: int) -> dict[str, list[Clip]]:
-    """Load and label motion capture, and add dolls.
-
-    Args:
-        folder: It has index.tsv and the npz files that this lists.
-        split: The people to load; see `read_recordings`.
-        n_dolls: The number of clips of dolls.
-
-    Returns:
-        The clips of each activity.
-    """
+    """Label the clips of `read_recordings`, add dolls, and group all by activity."""
     rng = np.random.default_rng(n_dolls)
     clips = {"doll": [label(make_doll(rng)) for _ in range(n_dolls)]}
     for legs in (make(rng) for make in [make_cyclist, make_jumper] * (n_dolls // 10)):
@@ -202,16 +186,7 @@ def _film(
 
 
 def make_batches(clips: dict[str, list[Clip]], n_batches: int, seed: int) -> list[Batch]:
-    """Make random examples.
-
-    Args:
-        clips: The result of `load_clips`.
-        n_batches: The number of batches.
-        seed: That of the random numbers.
-
-    Returns:
-        The batches.
-    """
+    """Make batches of random examples from the result of `load_clips`."""
     rng = np.random.default_rng(seed)
     flat = [clip for group in clips.values() for clip in group]
     # A long recording counts more than a short one, but not in proportion.
@@ -234,11 +209,7 @@ def make_batches(clips: dict[str, list[Clip]], n_batches: int, seed: int) -> lis
 
 
 class Network(nn.Module):
-    """Residual blocks of dilated convolutions in time. `run_network` is the same in NumPy.
-
-    Args:
-        n_features: The number of features of a frame.
-    """
+    """Residual blocks of dilated convolutions in time. `run_network` is the same in NumPy."""
 
     def __init__(self, n_features: int) -> None:
         super().__init__()
@@ -248,13 +219,9 @@ class Network(nn.Module):
         self.last = nn.Linear(_WIDTH, len(Phase) + 1)
 
     def forward(self, features: Tensor) -> Tensor:
-        """Compute the logits.
+        """Compute logits (n, T, 6) from features (n, T, features).
 
-        Args:
-            features: Shape (n, T, features).
-
-        Returns:
-            Those of the phases, and that of the left foot being in the air, shape (n, T, 6).
+        Five logits are for the phases. The last is for the left foot being in the air.
         """
         x = self.first(features)
         for dilation, look, mix in zip(DILATIONS, self.look, self.mix, strict=True):
@@ -265,15 +232,7 @@ class Network(nn.Module):
 
 
 def compute_loss(network: Network, batch: Batch) -> Tensor:
-    """Compute the cross entropy of the phases and of the swinging leg.
-
-    Args:
-        network: The network.
-        batch: The examples.
-
-    Returns:
-        The mean loss of a frame.
-    """
+    """Compute the cross entropy of the phases and of the swinging leg, as the mean over frames."""
     features, phases, swinging = (torch.from_numpy(array).float() for array in batch)
     logits = network(features)
     loss = -(phases * logits[..., :-1].log_softmax(-1)).sum(-1)
@@ -284,14 +243,7 @@ def compute_loss(network: Network, batch: Batch) -> Tensor:
 
 
 def count_transitions(batches: list[Batch]) -> np.ndarray:
-    """Estimate the probabilities of the transitions between the phases.
-
-    Args:
-        batches: The examples.
-
-    Returns:
-        The probability to go from the phase of a row to that of a column, shape (5, 5).
-    """
+    """Estimate the probability (5, 5) to go from the phase of a row to that of a column."""
     counts = np.ones((len(Phase), len(Phase)))
     for batch in batches:
         path = batch.phases.argmax(-1)

@@ -66,14 +66,9 @@ class Recording(NamedTuple):
 
 
 def read_recordings(folder: Path, split: str) -> Iterator[Recording]:
-    """Read the motion capture of some people.
+    """Read the motion capture of some people from a folder like resources/mocap/feet.
 
-    Args:
-        folder: It has index.tsv and the npz files that this lists, like resources/mocap/feet.
-        split: "training", "validation" for the people on whom limits were chosen, or "test".
-
-    Yields:
-        Their recordings.
+    `split` is "training", "validation" for the people on whom limits were chosen, or "test".
     """
     with Path(folder / "index.tsv").open() as file:
         rows = list(csv.DictReader(file, delimiter="\t"))
@@ -86,14 +81,7 @@ def read_recordings(folder: Path, split: str) -> Iterator[Recording]:
 
 
 def to_joints(array: np.ndarray) -> np.ndarray:
-    """Convert an array of a file of motion capture.
-
-    Args:
-        array: The joints in mm, in the order of resources/mocap/README.md, shape (T, 18, 3).
-
-    Returns:
-        WITH_FEET in m.
-    """
+    """Convert joints (T, 18, 3) in mm, ordered as in resources/mocap, to WITH_FEET in m."""
     order = [_FILE_JOINTS.index(joint) for joint in WITH_FEET.joints]
     return np.ascontiguousarray(array[:, order] / 1000)
 
@@ -127,14 +115,9 @@ def find_true_bouts(joints: np.ndarray) -> list[list[Swing]]:
 
 
 def count_true_steps(bouts: list[list[Swing]], legs: np.ndarray) -> int:
-    """Count the steps that flowpose should find.
+    """Count the steps that flowpose should find: the strikes in the bouts that are walks.
 
-    Args:
-        bouts: The result of `find_true_bouts`.
-        legs: The exact hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3).
-
-    Returns:
-        The number of strikes in the bouts that are walks.
+    `legs` are the exact hips, knees and ankles in m at 30 Hz, shape (T, 3, 2, 3).
     """
     time, unknown = np.arange(len(legs)) / RATE_HZ, np.full((len(legs), 2), np.nan)
 
@@ -291,15 +274,9 @@ class _Feet:
 
 
 def label_phases(bouts: list[list[Swing]], time: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Give the `Phase` at any times, and the leg that is in the air.
+    """Give the `Phase` and the leg in the air at increasing times in s. All have the shape (n,).
 
-    Args:
-        bouts: The result of `find_true_bouts`.
-        time: Increasing times in s, shape (n,).
-
-    Returns:
-        The phases, and the legs: 0 for the right one, 1 for the left one, and -1 outside of single
-        support. Both have the shape (n,).
+    The leg is 0 for the right one, 1 for the left one, and -1 outside of single support.
     """
     phases, legs = np.zeros(len(time), int), np.full(len(time), -1)
     for bout in bouts:

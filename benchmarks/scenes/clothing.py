@@ -59,14 +59,7 @@ class Appearance:
         return replace(self.body, vertices=self.body.vertices + thickness[:, None] * normals)
 
     def paint(self, attributes: Float[np.ndarray, "N 5"]) -> Float[np.ndarray, "N 3"]:
-        """Compute the albedo of surface points.
-
-        Args:
-            attributes: `self.attributes`, interpolated at the points.
-
-        Returns:
-            RGB from 0 to about 1.
-        """
+        """Compute the albedo, RGB from 0 to about 1, from `self.attributes` at surface points."""
         points, region = attributes[:, :3], self._segment(attributes)
         colour = self.colours[region]
         for garment, pattern in ((TOP, self.outfit.top), (TROUSERS, self.outfit.trousers)):

@@ -25,15 +25,9 @@ def compute_ground_truth(
     faces: Int[np.ndarray, "F 3"],
     cameras: tuple[Camera, Camera],
 ) -> GroundTruth:
-    """Follow the surface point of each pixel from one frame to the next.
+    """Follow the surface point of each pixel from one frame to the next, even if it is occluded.
 
-    Args:
-        vertices: The mesh in both frames, in world coordinates in m.
-        faces: The triangles of the mesh.
-        cameras: The camera in both frames.
-
-    Returns:
-        The flow, also of occluded pixels, and the masks.
+    The vertices (world, m) and the cameras are those of both frames.
     """
     camera, next_camera = cameras
     pixels = camera.list_pixels()

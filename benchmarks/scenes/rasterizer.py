@@ -65,16 +65,13 @@ def rasterize(
     camera: Camera,
     points: Float[np.ndarray, "N 2"],
 ) -> Fragments:
-    """Find the nearest triangle at each image point.
+    """Find the nearest triangle at each image point that a mesh covers.
 
-    Args:
-        vertices: World coordinates in m, all in front of the camera.
-        faces: Indices of the vertices. Both sides of a triangle are visible.
-        camera: The camera.
-        points: Image points in px. They may lie outside of the image.
+    The vertices are in the world, m. Both sides of a triangle are visible. The points are in px,
+    and may lie outside of the image.
 
-    Returns:
-        The fragments of the points that the mesh covers.
+    Raises:
+        ValueError: If a vertex is not in front of the camera.
     """
     vertex_depth = camera.transform(vertices)[:, 2]
     if vertex_depth.min() <= 0:

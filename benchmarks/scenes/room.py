@@ -12,14 +12,9 @@ PATCH_COUNT = 500
 
 
 def intersect_room(camera: Camera, pixels: Float[np.ndarray, "N 2"]) -> Float[np.ndarray, "N 3"]:
-    """Find the points of the floor or the wall that a camera sees.
+    """Find the points of the floor or the wall (world, m) that a camera sees at image points (px).
 
-    Args:
-        camera: A camera above the floor. Each of its rays must meet the floor or the wall.
-        pixels: Image points in px.
-
-    Returns:
-        World coordinates in m.
+    The camera must be above the floor, and each of its rays must meet the floor or the wall.
     """
     rays = camera.unproject(pixels)
     _, height, z = camera.position
@@ -30,11 +25,7 @@ def intersect_room(camera: Camera, pixels: Float[np.ndarray, "N 2"]) -> Float[np
 def make_room_texture(rng: np.random.Generator) -> Float[np.ndarray, "S S 3"]:
     """Make a texture of overlapping patches of all sizes (the dead leaves model), with grain.
 
-    Args:
-        rng: The source of all random choices.
-
-    Returns:
-        RGB from 0 to 1. The upper half is for the wall, the lower half for the floor.
+    It is RGB from 0 to 1. The upper half is for the wall, the lower half for the floor.
     """
     size = TEXTURE_SIZE_PX
     base = rng.uniform(0.4, 0.6) + rng.uniform(-0.08, 0.08, 3)
@@ -56,15 +47,9 @@ def make_room_texture(rng: np.random.Generator) -> Float[np.ndarray, "S S 3"]:
 def draw_room(
     texture: Float[np.ndarray, "S S 3"], camera: Camera, pixels: Float[np.ndarray, "N 2"]
 ) -> Float[np.ndarray, "N 3"]:
-    """Look up the colours of the room.
+    """Look up the room's RGB from 0 to 1. The texture is mirrored at its borders.
 
-    Args:
-        texture: From `make_room_texture`. It is mirrored at its borders.
-        camera: The camera.
-        pixels: One image point in px for each pixel of the camera, row by row.
-
-    Returns:
-        RGB from 0 to 1.
+    `pixels` has one image point in px for each pixel of the camera, row by row.
     """
     x, y, z = intersect_room(camera, pixels).T
     # Fold the texture along the foot of the wall: y is 0 on the floor, z constant on the wall.

@@ -60,14 +60,7 @@ class Body:
 
 
 def load_body(phenotype: dict[str, float]) -> Body:
-    """Shape anny's body.
-
-    Args:
-        phenotype: anny's parameters from 0 to 1, such as `gender`, `age` and `weight`.
-
-    Returns:
-        The body at rest.
-    """
+    """Shape anny's body by its parameters from 0 to 1, such as `gender`, `age` and `weight`."""
     # Imported here, so that the rest can be tested without it.
     import anny
 
@@ -88,11 +81,9 @@ def load_body(phenotype: dict[str, float]) -> Body:
 def pose_body(
     body: Body, mocap: Float[np.ndarray, "18 3"]
 ) -> tuple[Float[np.ndarray, "V 3"], Float[np.ndarray, "B 3"]]:
-    """Give the bones the directions of the motion capture, and apply linear blend skinning.
+    """Give the bones the directions of `MOCAP_JOINTS` in m, and apply linear blend skinning.
 
-    Args:
-        body: The body at rest. It keeps the lengths of its bones.
-        mocap: Positions of `MOCAP_JOINTS` in m.
+    The bones keep their lengths.
 
     Returns:
         The vertices and the heads of the bones in m. The hips are centred on those of `mocap`.
