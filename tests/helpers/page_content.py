@@ -1,28 +1,30 @@
 """Synthetic content for the page of a sequence: six frames with known poses and errors."""
 
-from dataclasses import replace
-
 import numpy as np
 from far_poses import far_pose
+from video_files import write_video
 
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.metrics.flow import FLOW_METRICS
+from flowpose.metrics.flow import FLOW_METRICS, write_flow_scores
 from flowpose.metrics.metric import MetricValues
 from flowpose.metrics.pose import score_poses, write_pose_scores
-from flowpose.metrics.sequence import MetricFiles, read_sequence_metrics
-from flowpose.storage import hdf5
-from flowpose.storage.images_file import ImageReader, ImageWriter
+from flowpose.motion.evaluation import read_evaluation
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.page import draw_page
+from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.storage.flow_file import write_flows
 from flowpose.storage.pose_file import write_pose
 from flowpose.storage.truth_file import write_truth
 from flowpose.types.ground_truth import GroundTruth
 from flowpose.types.pose import Keypoints, RefinedPose, Repairs
-from flowpose.viz.scene import read_scene
+from flowpose.video.source import VideoSource
 
 N, WIDTH, HEIGHT = 6, 320, 240
 TIME = np.arange(N) / 10
-# Each frame has another grey.
-GREYS = 40 + 30 * np.arange(N)
+GREY = 120
+WHOLE_IMAGE = CropTransform((0, 0, WIDTH, HEIGHT))
+TITLE = 'walk <b>&"1"</b>'
 # End-point errors of the first flow, px: t + j / 100 for joint j in pair t. The last flow has half.
 EPE = np.arange(N - 1)[:, None] + np.arange(14) / 100
 
@@ -32,21 +34,11 @@ def centered_pose(joints, missing=()):
     return far_pose(joints, 100, [WIDTH / 2, HEIGHT / 2], missing)
 
 
-def flow_scores(epe):
-    """Metrics of a flow: its EPE, and half of that as distance from the pose. Others are NaN."""
-    available = {"epe_px": epe, "pose_flow_px": epe / 2}
-    unknown = np.full_like(epe, np.nan)
-    scores = {}
-    for metric in FLOW_METRICS:
-        values = available.get(metric.name, unknown)
-        scores[metric.name] = MetricValues(values)
-    return scores
+def write_results(folder, joints, true, provenance, *, missing=(), cycles=1, crop=WHOLE_IMAGE):
+    """Write the results for every second frame of a video. Return the files for `read_evaluation`.
 
-
-def make_page_content(
-    folder, joints, true, provenance, *, missing=(), refined=True, true_3d=None
-) -> dict:
-    """The arguments of `write_comparison_page`.
+    The poses have neither feet nor a world frame. The legs were repaired in frame 3. The first flow
+    is 5 px to the right. The last is 5 px to the left, except in pair 1, where it is 0.
 
     Args:
         joints: the refined pose, (N, 14, 3), m. In the first estimate, the joints are 1, 2, 3, ...
@@ -54,45 +46,44 @@ def make_page_content(
         true: ground truth, (N, 14, 3), m; NaN where it is not known.
         missing: frames without an estimate.
     """
-    shift = np.zeros((14, 3))
-    shift[:, 0] = np.arange(1, 15) / 100
-    poses = [centered_pose(joints + shift, missing), centered_pose(joints, missing)][: 1 + refined]
-    true_2d = centered_pose(true).joints_2d
-    truth = GroundTruth(true if true_3d is None else true_3d, true_2d, METRO_14.joints, TIME)
-    flags = [{"repaired": np.arange(N) == k, "masked": np.zeros(N, bool)} for k in (1, 3)]
-    path = folder / "pose_scores.h5"
-    keypoints = Keypoints(poses[-1].joints_2d, np.ones((N, 14)))
-    scored = score_poses([RefinedPose(pose) for pose in poses], truth, keypoints)
-    write_pose_scores(path, replace(scored, repair_flags=flags), provenance)
-    scores = read_sequence_metrics(MetricFiles(path, []))
-    epe = np.where(np.isfinite(np.diff(true_2d, axis=0)).all(-1), EPE, np.nan)
-    flows = [flow_scores(epe), flow_scores(epe / 2)]
-    for metrics in flows if np.isnan(epe).all() else ():
-        metrics["pose_flow_px"] = MetricValues(EPE)
-    video = VideoInfo((WIDTH, HEIGHT), 50.0, 5 * N)
-    header = FramesHeader(np.arange(N) * 5, TIME, video, CropTransform((0, 0, WIDTH, HEIGHT)))
-    with hdf5.create(folder / "small.h5", provenance) as h5:
-        images = ImageWriter(h5)
-        for t, grey in enumerate(GREYS):
-            images.add(5 * t, np.full((HEIGHT, WIDTH, 3), grey, np.uint8), 1)
-        images.finish(header)
-    files, swapped = (
-        [folder / f"pose_{k}.h5" for k in range(len(poses))],
-        np.zeros((2, N, 3), bool),
-    )
+    shift = np.outer(np.arange(1, 15) / 100, [1, 0, 0])
+    swapped = np.zeros((2, N, 3), bool)
     swapped[0, 3, 1] = True
-    for file, pose in zip(files, poses, strict=True):
-        write_pose(
-            file,
-            RefinedPose(pose, Repairs(*swapped, np.zeros((N, 14), bool))),
-            provenance,
-            header,
-        )
-    write_truth(folder / "truth.h5", truth, provenance)
-    return {
-        "scene": read_scene(files, folder / "truth.h5"),
-        "metrics": replace(scores, flows=flows),
-        "frames": ImageReader(folder / "small.h5"),
-        "title": 'walk <b>&"1"</b>',
-        "cycles": 2,
-    }
+    repairs = Repairs(*swapped, np.zeros((N, 14), bool))
+    poses = [
+        RefinedPose(centered_pose(joints + shift, missing)),
+        RefinedPose(centered_pose(joints, missing), repairs),
+    ][: 1 + cycles]
+    header = FramesHeader(2 * np.arange(N), TIME, VideoInfo((WIDTH, HEIGHT), 20.0, 2 * N), crop)
+    truth = GroundTruth(true, centered_pose(true).joints_2d, METRO_14.joints, TIME)
+    files = {name: folder / f"{name}.h5" for name in ("truth", "pose_scores")}
+    for name, stem in (("poses", "pose"), ("flows", "flow"), ("flow_scores", "flow_scores")):
+        files[name] = [folder / f"{stem}_{k}.h5" for k in range(len(poses))]
+    write_truth(files["truth"], truth, provenance)
+    keypoints = Keypoints(poses[-1].pose.joints_2d, np.ones((N, 14)))
+    write_pose_scores(files["pose_scores"], score_poses(poses, truth, keypoints), provenance)
+
+    has_truth = np.isfinite(np.diff(true, axis=0)).all(-1)
+    for k, pose in enumerate(poses):
+        write_pose(files["poses"][k], pose, provenance, header)
+        flows = np.zeros((N - 1, *crop.size[::-1], 2), np.float32)
+        flows[..., 0] = np.reshape([-5, 0, -5, -5, -5], (-1, 1, 1)) if k else 5
+        write_flows(files["flows"][k], flows, provenance)
+        errors = {"epe_px": np.where(has_truth, EPE, np.nan), "pose_flow_px": EPE}
+        scores = {
+            metric.name: MetricValues(errors.get(metric.name, np.nan * EPE) / (1 + k))
+            for metric in FLOW_METRICS
+        }
+        write_flow_scores(files["flow_scores"][k], scores, truth, provenance)
+    return files
+
+
+def draw_results(folder, files):
+    """Write overlay.mp4 and page.html for these files and a grey video. Return the page's path."""
+    images = np.full((2 * N, HEIGHT, WIDTH, 3), GREY, np.uint8)
+    video = VideoSource(write_video(folder / "walk.avi", images, "ffv1", fps=20))
+    pose = read_pose_comparison(files["poses"][0], files["poses"][-1])
+    page, overlay = folder / "page.html", folder / "overlay.mp4"
+    options = {"title": TITLE, "further_targets": {}, "evaluation": read_evaluation(**files)}
+    draw_page(page, overlay, pose, measure_motion(pose), [video], **options)
+    return page

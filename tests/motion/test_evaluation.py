@@ -1,42 +1,66 @@
-"""The curves and data of comparison.html. test_page_in_browser.py tests its script."""
+"""What an evaluation adds to the page and the overlay. The script is tested in a browser."""
 
 import json
 import re
+import subprocess
+import sys
 from dataclasses import replace
-from html.parser import HTMLParser
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import numpy as np
 import pytest
-from page_content import EPE, TIME, N, make_page_content
+from page_content import (
+    EPE,
+    GREY,
+    HEIGHT,
+    TIME,
+    WIDTH,
+    N,
+    centered_pose,
+    draw_results,
+    write_results,
+)
+from scipy.spatial.transform import Rotation
+from video_files import decode, write_video
 
-from flowpose.geometry.frames import CropTransform, TrackingCrop
+import flowpose
+from flowpose.errors import InputError
+from flowpose.geometry.frames import TrackingCrop
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.comparison_page import _compute_curves, write_comparison_page
+from flowpose.motion.evaluation import read_evaluation
+from flowpose.motion.overlay import write_overlay
+from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.types.ground_truth import GroundTruth
+from flowpose.types.pose import Repairs
+from flowpose.video.source import VideoSource
+from flowpose.viz.palette import GREEN, YELLOW, to_rgb
 
-STILL = CropTransform((0, 0, 99, 99))
-WRIST, HIP = METRO_14.index["l_wrist"], METRO_14.index["r_hip"]
-AGREEMENT_AND_MOTION = ["Pose from flow", "Pose from detections", "Acceleration", "Motion"]
+WRIST = METRO_14.index["l_wrist"]
+WITHOUT_TRUTH = ["Pose from flow", "Pose from detections", "Acceleration"]
+# The colours of a flow to the right, and of none.
+RED, WHITE = (255, 0, 0), (255, 255, 255)
 
 
 @pytest.fixture
-def curves(tmp_path, provenance):
-    """The curves of a pose and its truth, by title."""
-
-    def run(joints, true, change=lambda content: content, view=STILL, **more):
-        content = change(make_page_content(tmp_path, joints, true, provenance, **more))
-        scene = replace(content["scene"], header=replace(content["scene"].header, crop=view))
-        return {metric.title: lines for metric, lines in _compute_curves(scene, content["metrics"])}
-
-    return run
+def results(tmp_path, walk, provenance):
+    """Writes the results of `walk`, given its truth."""
+    return lambda true, **more: write_results(tmp_path, walk, true, provenance, **more)
 
 
-def test_with_a_truth_there_are_errors_before_and_after(curves, walk):
-    charts = curves(walk, walk)
+def read_curves(files, **changes):
+    """The curves of each chart by its title, with a row for each frame."""
+    errors = replace(read_evaluation(**files), **changes).compute_errors()
+    return {metric.title: {k: v.T for k, v in curves.items()} for metric, curves in errors}
+
+
+def read_data(page):
+    return json.loads(re.search(r'id="data">(.*?)</script>', page.read_text())[1])
+
+
+def test_with_a_truth_there_are_errors_before_and_after(results, walk):
+    charts = read_curves(results(walk))
     errors = ["MPJPE", "2D error", "Acceleration error", "Motion error", "EPE"]
-    assert list(charts) == [*errors, *AGREEMENT_AND_MOTION]
+    assert list(charts) == [*errors, *WITHOUT_TRUTH]
     assert all(list(charts[title]) == ["before", "after"] for title in errors)
     # Before, joint j is j + 1 cm off, and the middle of hips 2 and 3 by 3.5 cm.
     expected = np.abs(10 * np.arange(1, 15) - 35.0)
@@ -49,8 +73,8 @@ def test_with_a_truth_there_are_errors_before_and_after(curves, walk):
     np.testing.assert_allclose(error_2d[:, :14], np.tile(np.arange(1.0, 15), (N, 1)), atol=1e-3)
 
 
-def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(curves, walk):
-    charts = curves(walk, walk)
+def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(results, walk):
+    charts = read_curves(results(walk))
     epe = charts["EPE"]
     np.testing.assert_allclose(epe["before"][:-1, :14], EPE)
     np.testing.assert_allclose(epe["after"][:-1, 14], EPE.mean(1) / 2)
@@ -59,161 +83,106 @@ def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(curv
     assert valid.tolist() == [False, True, True, True, True, False]
 
 
-def test_motion_and_acceleration_are_those_of_the_joints(curves, body):
-    """One wrist flies off by t² / 2 times 2 m/s² beside a body that goes 0.1 m in a frame."""
-    joints = np.tile(body, (N, 1, 1)) + np.arange(N)[:, None, None] * [0.1, 0, 0]
-    true = joints.copy()
-    true[:, WRIST, 1] += 2 * TIME**2 / 2
-    charts = curves(joints, true)
-    motion = charts["Motion"]
-    assert list(motion) == ["truth", "before", "after"]
-    np.testing.assert_allclose(motion["after"][:-1], 10, atol=1e-3)
-    np.testing.assert_allclose(motion["truth"][:-1, HIP], 10, atol=1e-3)
-    down = np.diff(2 * TIME**2 / 2) * 100
-    np.testing.assert_allclose(motion["truth"][:-1, WRIST], np.hypot(10, down), atol=1e-3)
-    acceleration = charts["Acceleration"]
-    assert list(acceleration) == ["before", "after", "truth"]
-    np.testing.assert_allclose(acceleration["truth"][1:-1, WRIST], 2, atol=1e-6)
-    np.testing.assert_allclose(acceleration["truth"][1:-1, 14], 2 / 14, atol=1e-6)
-    np.testing.assert_allclose(acceleration["after"][1:-1], 0, atol=1e-4)
-
-
-def test_motion_does_not_contain_that_of_the_view(curves, walk):
-    """Every frame shows a part of the video that lies 3 px to the right of the one before."""
-    crops = np.array([[3 * t, 0, 99, 99] for t in range(N)])
-    joints = walk[:1] + np.zeros((N, 1, 1))
-    motion = curves(joints, joints, view=TrackingCrop(crops, (99, 99)))["Motion"]
-    np.testing.assert_allclose(motion["after"][:-1], 3, atol=1e-4)
-
-
-def test_without_ground_truth_there_are_no_errors(curves, walk):
-    charts = curves(walk, np.full_like(walk, np.nan))
-    assert list(charts) == AGREEMENT_AND_MOTION
-    assert all(list(lines) == ["before", "after"] for lines in charts.values())
-
-
-def test_a_missing_joint_has_a_gap_in_its_curve(curves, walk):
+def test_missing_joints_and_interpolated_frames_are_gaps(results, walk):
     true = walk.copy()
     true[2, WRIST] = np.nan
-    true[4] = np.nan
-    charts = curves(walk, true)
-    unknown = np.isnan(charts["MPJPE"]["before"])
-    assert np.argwhere(unknown[:, WRIST]).ravel().tolist() == [2, 4]
-    assert np.argwhere(unknown[:, -1]).ravel().tolist() == [4]
-    gaps = np.isnan(charts["Motion"]["truth"][:, WRIST])
-    assert np.argwhere(gaps).ravel().tolist() == [1, 2, 3, 4, 5]
+    unknown = np.isnan(read_curves(results(true, missing=(4,)))["MPJPE"]["after"])
+    assert np.flatnonzero(unknown[:, WRIST]).tolist() == [2, 4]
+    assert np.flatnonzero(unknown[:, -1]).tolist() == [4]
 
 
-def test_a_frame_that_was_interpolated_has_no_values(curves, walk):
-    charts = curves(walk, walk, missing=(3,))
-    for title, frames in (("MPJPE", [3]), ("Motion", [2, 3, 5]), ("Acceleration", [0, 2, 3, 4, 5])):
-        unknown = np.isnan(charts[title]["after"]).all(-1)
-        assert np.flatnonzero(unknown).tolist() == frames, title
+def test_joints_of_the_truth_are_found_by_name(results, walk):
+    """Here the truth has them in reverse order."""
+    truth = GroundTruth(walk, walk[..., :2], METRO_14.joints[::-1], TIME)
+    epe = read_curves(results(walk), truth=truth)["EPE"]["before"]
+    np.testing.assert_allclose(epe[:-1, :14], EPE[:, ::-1])
 
 
-def test_a_pose_that_was_not_refined_has_no_after(curves, walk):
-    charts = curves(walk, walk, refined=False)
-    assert list(charts["MPJPE"]) == ["before"]
-    assert list(charts["Motion"]) == ["truth", "before"]
-    assert list(charts["EPE"]) == ["before", "after"]
-
-
-def test_joints_of_the_truth_are_found_by_name(curves, walk):
-    """Of three, METRO_14 has two; the mean is over all three."""
-
-    def keep_three_joints(content):
-        joints_2d = content["scene"].truth.joints_2d[:, [WRIST, 0, HIP]]
-        truth = GroundTruth(walk, joints_2d, ("l_wrist", "nose", "r_hip"), TIME)
-        flows = [
-            {
-                name: replace(metric_values, values=metric_values.values[:, :3])
-                if name == "epe_px"
-                else metric_values
-                for name, metric_values in flow.items()
-            }
-            for flow in content["metrics"].flows
-        ]
-        return {
-            "scene": replace(content["scene"], truth=truth),
-            "metrics": replace(content["metrics"], flows=flows),
-        }
-
-    epe = curves(walk, walk, keep_three_joints)["EPE"]["before"][:-1]
-    np.testing.assert_allclose(epe[:, WRIST], EPE[:, 0])
-    np.testing.assert_allclose(epe[:, HIP], EPE[:, 2])
-    np.testing.assert_allclose(epe[:, -1], EPE[:, :3].mean(1))
-    assert np.isnan(np.delete(epe[:, :14], [WRIST, HIP], axis=1)).all()
-
-
-@pytest.fixture
-def content(tmp_path, walk, provenance):
-    return make_page_content(tmp_path, walk, walk + [0.5, 0, 1], provenance, missing=(5,))
-
-
-class Elements(HTMLParser):
-    """The title, and the content of every script."""
-
-    def __init__(self, text):
-        super().__init__()
-        self.tag, self.texts, self.attributes = "", {}, []
-        self.feed(text)
-
-    def handle_starttag(self, tag, attributes):
-        self.tag = tag
-        self.attributes += attributes
-
-    def handle_data(self, data):
-        self.texts.setdefault(self.tag, []).append(data)
-
-
-def page_data(content):
-    with TemporaryDirectory() as folder:
-        write_comparison_page(path := Path(folder, "page.html"), **content)
-        return json.loads(Elements(path.read_text()).texts["script"][0])
-
-
-def test_the_page_is_self_contained(tmp_path, content):
-    write_comparison_page(tmp_path / "page.html", **content)
-    text = (tmp_path / "page.html").read_text()
-    page = Elements(text)
-    assert page.texts["title"][0] == page.texts["h1"][0] == 'walk <b>&"1"</b>'
-    scripts = [script for script in page.texts["script"] if script.strip()]
-    assert len(scripts) == 3
-    assert len(json.loads(scripts[0])["frames"]) == N
-    links = [value for name, value in page.attributes if name in ("src", "href")]
-    assert links == ["data:,"]
-    assert not re.search("https?:", text)
-
-
-def test_poses_are_root_relative_in_3d_and_in_px_in_2d(content, walk):
-    truth, before, after = page_data(content)["poses"]
-    hips = walk[:, [2, 3]].mean(1, keepdims=True)
-    for shown in (truth, after):
-        np.testing.assert_allclose(shown["joints3d"], walk - hips, atol=1e-6)
-    for shown, series in ((before, "before"), (after, "after")):
-        np.testing.assert_allclose(shown["joints2d"], content["scene"].joints_2d[series], atol=1e-4)
-
-
-def test_frames_are_named_as_in_the_video_and_marked(content):
-    data = page_data(content)
-    assert data["captions"][3:] == [
-        "0.30 s, frame 15, left and right keypoints repaired: legs",
-        "0.40 s, frame 20",
-        "0.50 s, frame 25, no estimate: pose interpolated",
+def test_remarks_say_what_was_done(results, walk):
+    (keypoints, pose), outliers = np.zeros((2, 4, 3), bool), np.zeros((4, 14), bool)
+    keypoints[1, 1] = keypoints[2] = pose[2, 2] = True
+    outliers[2, [6, 13]] = outliers[3, 0] = True
+    repairs = Repairs(keypoints, pose, outliers)
+    evaluation = replace(read_evaluation(**results(walk)), repairs=repairs)
+    assert evaluation.describe_frames(np.array([True, True, True, False])) == [
+        "",
+        "left and right keypoints repaired: legs",
+        "left and right keypoints repaired: hips, legs, arms; "
+        "left and right of the pose repaired: arms; "
+        "keypoints ignored: r_wrist, head",
+        "no estimate: pose interpolated; keypoints ignored: r_ankle",
     ]
-    assert [time for time, _ in data["events"]] == [0.3, 0.5]
 
 
-def test_a_missing_truth_and_refined_pose_are_not_named(tmp_path, walk, provenance):
-    content = make_page_content(
-        tmp_path, walk, np.full_like(walk, np.nan), provenance, refined=False
-    )
-    assert [pose["name"] for pose in page_data(content)["poses"]] == ["before"]
+def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, tmp_path):
+    page = draw_results(tmp_path, results(walk))
+    truth, before, after = read_data(page)["angles"]["Trunk lean right"]
+    assert [line["series"] for line in (truth, before, after)] == ["truth", "before", "after"]
+    np.testing.assert_allclose(truth["values"], after["values"], atol=0.11)
+    # In the first estimate, the neck is 9.5 cm further from the hips, sideways.
+    assert np.abs(np.subtract(before["values"], after["values"])).min() > 5
+    assert not re.search("https?:", page.read_text())
 
 
-def test_a_2d_ground_truth_alone_is_shown(tmp_path, walk, provenance):
-    content = make_page_content(
-        tmp_path, walk, walk, provenance, true_3d=np.full_like(walk, np.nan)
-    )
-    shown = page_data(content)["poses"][0]
-    assert set(np.ravel(shown["joints3d"])) == {None} and np.isfinite(shown["joints2d"]).all()
+def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
+    files = results(walk)
+    evaluation, pose = read_evaluation(**files), read_pose_comparison(*files["poses"])
+    rotation = Rotation.from_rotvec(np.outer(TIME, [0, 0, 1])).as_matrix()
+    truth = replace(evaluation.truth, joints_3d=walk @ rotation, moving_camera=True)
+    filmed = replace(pose, camera=replace(pose.camera, rotation=rotation))
+    actual = replace(evaluation, truth=truth).compute_angles(filmed)["truth"]
+    expected = evaluation.compute_angles(pose)["truth"]
+    np.testing.assert_allclose(actual["trunk lean right"], expected["trunk lean right"], atol=1e-3)
+
+
+def test_without_cycles_and_truth_nothing_is_made_up(results, walk, tmp_path):
+    data = read_data(draw_results(tmp_path, results(np.nan * walk, cycles=0)))
+    charts = data["evaluation"]["charts"]
+    assert [chart["title"].split(" (")[0] for chart in charts] == WITHOUT_TRUTH
+    assert all(list(chart["curves"]) == ["before"] for chart in charts)
+    assert {line["series"] for lines in data["angles"].values() for line in lines} == {"after"}
+    image = decode(tmp_path / "overlay.mp4", range(1))[1][0]
+    # There is no legend, and no second flow.
+    np.testing.assert_allclose(image[[10, HEIGHT + 100], [10, 460]], [[GREY] * 3, WHITE], atol=6)
+
+
+def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, walk, tmp_path):
+    """The crop moves 5 px to the right in each pair, which adds to the flow."""
+    crop = TrackingCrop(np.array([[5 * t, 0, 280, HEIGHT] for t in range(N)]), (280, HEIGHT))
+    true = walk + [-0.7, 0, 0]
+    true[4] = np.nan
+    draw_results(tmp_path, results(true, crop=crop))
+    _, images = decode(tmp_path / "overlay.mp4", range(99))
+    assert images.shape == (2 * N - 1, HEIGHT + 360, 720, 3)
+
+    def colour(frame, point):
+        x, y = np.round(point).astype(int)
+        return images[frame, y, x]
+
+    wrists = crop.to_video(centered_pose(walk).joints_2d)[:, METRO_14.index["r_wrist"]]
+    for t in (1, 5):
+        np.testing.assert_allclose(colour(2 * t, wrists[t] + [7, 0]), to_rgb(YELLOW), atol=45)
+        np.testing.assert_allclose(colour(2 * t, wrists[t] - [70, 0]), to_rgb(GREEN), atol=45)
+    np.testing.assert_allclose(colour(8, wrists[4] - [70, 0]), GREY, atol=6)
+    np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 11, atol=12)
+    # Pair 1 lasts for frames 2 and 3. Its 5 px are half of the wheel's 10 px.
+    after = [WHITE] * 2 + [(255, 128, 128)] * 2 + [WHITE] * 7
+    np.testing.assert_allclose(images[:, HEIGHT + 100, 460], after, atol=12)
+
+
+@pytest.mark.parametrize(
+    ("shape", "message"),
+    [((9, HEIGHT, WIDTH), "it ends before frame 10"), ((12, 32, 64), "64 x 32 px, expected 320")],
+)
+def test_another_video_is_refused(results, walk, tmp_path, shape, message):
+    pose = read_pose_comparison(*results(walk)["poses"])
+    video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
+    with pytest.raises(InputError, match=message):
+        write_overlay(tmp_path / "overlay.mp4", VideoSource(video), pose, title="")
+    assert not list(tmp_path.glob("*overlay*"))
+
+
+def test_the_page_alone_imports_nothing_of_the_evaluation():
+    slow = ("matplotlib", "flowpose.metrics", "flowpose.flow", "flowpose.storage.flow_file")
+    code = f"import sys, flowpose.motion.page; assert not set({slow}) & set(sys.modules)"
+    subprocess.run([sys.executable, "-c", code], cwd=Path(flowpose.__file__).parents[1], check=True)

@@ -1,6 +1,5 @@
 """Steps of people who do not walk like the textbook, and motions that are no walks."""
 
-import json
 import re
 from dataclasses import replace
 
@@ -15,7 +14,7 @@ from stepper import BONE_M, find_all_walks, on_treadmill, stepping, to_legs
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.motion.gait import compare_sides, find_walks
 from flowpose.motion.measures import measure_motion
-from flowpose.motion.page import write_motion_page
+from flowpose.motion.page import _average_gait_cycles
 from flowpose.motion.phases import estimate_phases
 from flowpose.motion.summary import describe_doubts, describe_motion
 from flowpose.motion.tables import build_tables, compute_totals
@@ -227,17 +226,14 @@ def test_steps_count_only_in_frames_with_an_estimate():
     )
 
 
-def test_the_page_has_the_mean_gait_cycle(tmp_path):
+def test_the_page_has_the_mean_gait_cycle():
     motion = measure_motion(from_the_side(*stepping(n=10)))
     # The right knee is at 0 at each strike, and rises steadily to the next.
     strikes = [step.time for step in motion.walks[0].steps[::2]]
     cycle = np.interp(motion.time, strikes, range(5))
     motion.angles["right knee flexion"] = 50 * (cycle % 1) + 4 * (cycle // 1 % 2)
     motion.angles["left knee flexion"][:] = np.nan
-    overlay, path = tmp_path / "overlay.mp4", tmp_path / "page.html"
-    overlay.touch()
-    write_motion_page(path, motion, overlay, title="", slowdown=1.0)
-    cycles = json.loads(re.search(r'id="data">(.*?)</script>', path.read_text())[1])["cycles"]
+    cycles = _average_gait_cycles(motion)
     assert list(cycles) == ["Hip flexion", "Knee flexion", "Ankle dorsiflexion"]
     assert list(cycles["Knee flexion"]) == [SIDE_COLOURS["right"]]
     knee = cycles["Knee flexion"][SIDE_COLOURS["right"]]

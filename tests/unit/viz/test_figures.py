@@ -1,29 +1,21 @@
 """The numbers that figures show, and the previews from which they are drawn."""
 
-import cv2
 import numpy as np
 import pytest
 from matplotlib.colors import to_hex
 from matplotlib.figure import Figure
-from video_files import all_frames
+from page_content import centered_pose, write_results
 
-from flowpose.errors import InputError
+from flowpose.geometry.frames import TrackingCrop
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import MetricValues, add_metric
 from flowpose.metrics.sequence import PANEL_METRICS, read_sequence_metrics
 from flowpose.storage import hdf5
-from flowpose.storage.frames_file import add_header
-from flowpose.storage.images_file import ImageReader
 from flowpose.viz.figures import _bin_means, _draw_angle, _draw_change, _draw_metric
 from flowpose.viz.palette import COLOURS
 from flowpose.viz.panels import _save_figure
-from flowpose.viz.previews import (
-    PreviewPair,
-    choose_preview_pair,
-    read_preview,
-    shrink_frames,
-    write_preview,
-)
+from flowpose.viz.previews import PreviewPair, choose_preview_pair
+from flowpose.viz.scene import read_scene
 
 
 @pytest.fixture
@@ -106,14 +98,6 @@ def test_the_pair_that_changed_most_is_found(tmp_path, provenance):
     assert choose_preview_pair(*agreement) == 2
 
 
-def test_a_preview_is_read_as_it_was_written(tmp_path, provenance, rng):
-    preview = PreviewPair(
-        7, rng.integers(0, 255, (6, 8, 3), np.uint8), *rng.normal(size=(3, 6, 8, 2))
-    )
-    write_preview(tmp_path / "moment.h5", preview, provenance)
-    np.testing.assert_equal(vars(read_preview(tmp_path / "moment.h5")), vars(preview))
-
-
 def test_an_angle_has_its_curves_and_mean_errors():
     curves = {
         "truth": np.array([170.0, 10.0, np.nan]),
@@ -151,18 +135,6 @@ def test_error_maps_are_of_the_true_flow_or_else_of_the_change():
         np.testing.assert_array_equal(axes.images[0].get_array().filled(np.nan).ravel(), expected)
 
 
-def shrink(frames, folder, provenance):
-    with hdf5.create(folder / "frames.h5", provenance) as h5:
-        hdf5.add(h5, "frames", frames, axes="frame row column rgb")
-        add_header(h5, all_frames(np.arange(len(frames)) / 10, frames.shape[2:0:-1]))
-    shrink_frames(folder / "small.h5", folder / "frames.h5", provenance)
-    return ImageReader(folder / "small.h5")
-
-
-def decode(reader, indices):
-    return [cv2.imdecode(jpeg, cv2.IMREAD_COLOR_RGB) for _, jpeg in reader.read_jpegs(indices)]
-
-
 def test_the_same_figure_gives_the_same_file(tmp_path):
     for name in ("a", "b"):
         figure = Figure(figsize=(1, 1))
@@ -172,26 +144,12 @@ def test_the_same_figure_gives_the_same_file(tmp_path):
         assert (tmp_path / f"a.{kind}").read_bytes() == (tmp_path / f"b.{kind}").read_bytes()
 
 
-def test_all_frames_are_there_and_look_as_they_were(tmp_path, provenance):
-    colours = np.array([[200, 30, 30], [30, 200, 30], [30, 30, 200]], np.uint8)
-    small = shrink(np.tile(colours[:, None, None], (1, 480, 800, 1)), tmp_path, provenance)
-    for image, colour in zip(decode(small, range(3)), colours, strict=True):
-        assert image.shape == (384, 640, 3)
-        assert np.abs(image.astype(int) - colour).max() < 6
-
-
-def test_the_more_frames_the_smaller_they_are(rng, tmp_path, provenance, monkeypatch):
-    frames = np.tile(rng.integers(0, 255, (360, 640, 3), np.uint8), (3, 1, 1, 1))
-    for side in (640, 480, 400, 320, 240, 200, 160, 160):
-        small = shrink(frames, tmp_path, provenance)
-        assert decode(small, [0])[0].shape[1] == side
-        n_bytes = sum(len(jpeg) for _, jpeg in small.read_jpegs(range(3)))
-        monkeypatch.setattr("flowpose.viz.previews._MAX_BYTES", n_bytes - 1)
-
-
-def test_damaged_small_frames_are_named(rng, tmp_path, provenance):
-    small = shrink(rng.integers(0, 255, (3, 64, 64, 3), np.uint8), tmp_path, provenance)
-    path = tmp_path / "small.h5"
-    path.write_bytes(path.read_bytes().replace(b"JFIF", b"JFIG"))
-    with pytest.raises(InputError, match=r"small\.h5.*damaged"):
-        decode(small, range(3))
+def test_the_scene_has_the_poses_that_exist_and_their_motion(tmp_path, walk, provenance):
+    """Each frame shows a part of the video that lies 3 px to the right of the one before."""
+    crop = TrackingCrop(np.array([[3 * t, 0, 99, 99] for t in range(6)]), (99, 99))
+    files = write_results(tmp_path, walk, np.full_like(walk, np.nan), provenance, crop=crop)
+    scene = read_scene(files["poses"], files["truth"])
+    assert list(scene.joints_2d) == ["before", "after"]
+    joints = centered_pose(walk).joints_2d
+    expected = joints[3] - joints[2] + [3, 0]
+    np.testing.assert_allclose(scene.compute_displacements("after", 2), expected, atol=1e-3)

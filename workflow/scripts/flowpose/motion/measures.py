@@ -107,6 +107,14 @@ class Motion:
         return self.exercises[0].repetitions if self.exercises else []
 
 
+def select_reported_angles(angles: dict[str, np.ndarray]) -> dict[str, Angle]:
+    """Pick the angles of `Motion` from the result of `joint_angles`, by their clinical names."""
+    return {
+        name: angles[angle][:, METRO_14.index[joint]].astype(float)
+        for name, (angle, joint) in _REPORTED_ANGLES.items()
+    }
+
+
 def measure_motion(pose: PoseComparison) -> Motion:
     """Measure the joint angles, steps and repetitions of a refined pose.
 
@@ -117,13 +125,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         The measurements.
     """
     time = pose.header.time
-    all_angles = pose.angles(pose.after)
-    angles = {
-        name: all_angles[angle][:, METRO_14.index[joint]].astype(float)
-        for name, (angle, joint) in _REPORTED_ANGLES.items()
-    }
-    # For an hour of video, these are 50 MB.
-    del all_angles
+    angles = select_reported_angles(pose.angles(pose.after))
 
     readings, legs, feet_seen = _read_walks(pose)
     exercises, uncounted, doubts = _count_repetitions(pose, readings[0])

@@ -1,16 +1,17 @@
-"""The video of a sequence with one skeleton, to show to a patient or an athlete."""
+"""The video of a sequence with its pose, and with an evaluation also with its flow."""
 
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, combinations
+from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
-from jaxtyping import Bool
+from jaxtyping import Bool, Float
 
 from flowpose.arrays import File, JointMask, Pixels, Points2D, RgbImage, Size, Times
-from flowpose.geometry.frames import CropTransform, VideoInfo, is_in_image
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo, is_in_image
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import FLOW_BONES, HIPS, WITH_FEET
 from flowpose.pose.comparison import PoseComparison
@@ -18,18 +19,24 @@ from flowpose.types.views import FittedView
 from flowpose.video.decoding import probe_video
 from flowpose.video.encoding import compute_slowdown, create_video
 from flowpose.video.source import VideoSource
-from flowpose.viz.palette import SIDE_COLOURS, WHITE, draw_lines, to_rgb
+from flowpose.viz import palette
+from flowpose.viz.palette import GREEN, SIDE_COLOURS, WHITE, YELLOW, draw_lines, to_rgb
+
+if TYPE_CHECKING:
+    from flowpose.motion.evaluation import Evaluation
 
 # The longer side of the video: about as large as the page shows it. More takes longer to encode.
 _MAX_SIDE_PX = 720
 # Each of several views is smaller: 605 px of two, and 509 px of four.
 _SHRINKING_EXPONENT = 0.25
-# OpenCV's face and scale for their names.
+# OpenCV's face and scale for labels.
 _FONT = cv2.FONT_HERSHEY_SIMPLEX, 0.6
 # Frames are skipped as long as the playback keeps this rate, which looks fluid.
 _MIN_PLAYBACK_HZ = 24
 # The width of the lines, relative to the size of the person.
 _LINE_WIDTH_FRACTION = 1 / 120
+# The label and the colour of the thin skeletons. Red and blue are taken by the sides.
+_COMPARED = {"before": ("first estimate", YELLOW), "truth": ("ground truth", GREEN)}
 
 # Each foot is a triangle.
 _FEET = zip(*map(WITH_FEET.sides, ("ankle", "heel", "toe")), strict=True)
@@ -48,17 +55,13 @@ def write_overlay(
     *,
     title: str,
     further_videos: Sequence[VideoSource] = (),
+    evaluation: "Evaluation | None" = None,
 ) -> None:
     """Write overlay.mp4: the video with the visible joints of the refined pose.
 
-    A video with a high frame rate is played in slow motion. Several views are shown side by side.
-
-    Args:
-        path: The file to write.
-        video: The original video.
-        pose: Its pose, which is interpolated between the frames that were used.
-        title: The title in the file's metadata.
-        further_videos: The video of each of the pose's views after the first.
+    A video with a high frame rate is played in slow motion. Several views are side by side, and
+    `further_videos` has those after the first. An evaluation adds the first estimate, the ground
+    truth and the flows of the first view.
 
     Raises:
         InputError: The video is missing, or is not the one that the pose was estimated from.
@@ -73,25 +76,37 @@ def write_overlay(
     playback_time = slowdown * (np.append(time, time[-1] + step / info.fps) - time[0])
     rate = len(time) / playback_time[-1]
 
-    joints, visible = pose.after.joints_2d, pose.visible
-    if not np.array_equal(frames, header.index):
-        joints = resample_cubic(joints, header.time, time)
-        visible = resample_linear(visible.astype(float), header.time, time) >= 0.5
+    joints = _resample_joints(pose.after.joints_2d, header, frames)
+    visible = resample_linear(pose.visible.astype(float), header.time, time) >= 0.5
     max_side = round(_MAX_SIDE_PX / (1 + len(further_videos)) ** _SHRINKING_EXPONENT)
     # A joint may be visible in another view only.
     in_image = is_in_image(joints, info.size)
     images = _draw_frames(video, info, frames, joints, visible & in_image, max_side)
+    if evaluation:
+        images = _add_compared_poses(images, evaluation, pose, frames)
     if further_videos:
         views = zip(further_videos, pose.views[1:], strict=True)
         others = [_draw_view(source, view, pose, time, visible, max_side) for source, view in views]
         names = [view.name for view in pose.views]
         images = (_make_mosaic(tiles, names) for tiles in zip(images, *others, strict=False))
+    if evaluation:
+        images = _add_flows(images, evaluation, header, frames, max_side // 2)
 
     first = next(images)
     size = first.shape[1], first.shape[0]
-    with create_video(path, size, rate, title=title, threads=video.threads, fast=True) as add_frame:
+    fast = evaluation is None
+    with create_video(path, size, rate, title=title, threads=video.threads, fast=fast) as add_frame:
         for t, image in enumerate(chain([first], images)):
             add_frame(image, playback_time[t], playback_time[t + 1])
+
+
+def _resample_joints(
+    joints: Points2D, header: FramesHeader, frames: range
+) -> Float[np.ndarray, "n J 2"]:
+    """Return the joints in some frames of the video, interpolated between those that were used."""
+    if np.isin(frames, header.index).all():
+        return joints[np.searchsorted(header.index, frames)]
+    return resample_cubic(joints, header.time, np.interp(frames, header.index, header.time))
 
 
 def _choose_size(info: VideoInfo, max_side: int) -> Size:
@@ -158,10 +173,16 @@ def _make_mosaic(tiles: Sequence[RgbImage], names: Sequence[str]) -> RgbImage:
         top = n // columns * height + (height - tile.shape[0]) // 2
         left = n % columns * width + (width - tile.shape[1]) // 2
         mosaic[top : top + tile.shape[0], left : left + tile.shape[1]] = tile
-        (text_width, text_height), _ = cv2.getTextSize(name, *_FONT, 1)
-        mosaic[top : top + text_height + 12, left : left + text_width + 12] = 0
-        cv2.putText(mosaic, name, (left + 6, top + text_height + 4), *_FONT, to_rgb(WHITE))
+        _draw_label(mosaic[top:, left:], name)
     return mosaic
+
+
+def _draw_label(image: RgbImage, text: str, colour: str = WHITE, line: int = 0) -> None:
+    """Write a text on black into one of the lines at the top left of an image."""
+    (width, height), _ = cv2.getTextSize(text, *_FONT, 1)
+    top = line * (height + 12)
+    image[top : top + height + 12, : width + 12] = 0
+    cv2.putText(image, text, (6, top + height + 4), *_FONT, to_rgb(colour))
 
 
 def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J"]) -> None:
@@ -175,3 +196,49 @@ def _draw_skeleton(image: RgbImage, joints: Pixels, visible: Bool[np.ndarray, "J
     for colour, is_of_side in _SIDES.items():
         draw_lines(image, joints[bones[is_of_side[bones].all(1)]], colour, width)
     draw_lines(image, joints[visible, None], WHITE, 2 * width)
+
+
+def _add_compared_poses(
+    images: Iterator[RgbImage], evaluation: "Evaluation", pose: PoseComparison, frames: range
+) -> Iterator[RgbImage]:
+    """Draw the ground truth and the first estimate as thin lines, with a legend."""
+    bones = np.array([HIPS, *FLOW_BONES])
+    poses = {
+        _COMPARED[series]: _resample_joints(joints, pose.header, frames)
+        for series, joints in evaluation.locate_joints(pose).items()
+    }
+    for t, image in enumerate(images):
+        scale = np.divide(image.shape[1::-1], pose.header.video.size)
+        # In a mosaic, the first line has the name of the view.
+        for line, ((label, colour), joints) in enumerate(poses.items(), 1 if pose.views else 0):
+            points = (joints[t] + 0.5) * scale - 0.5
+            draw_lines(image, points[bones], colour, 1)
+            draw_lines(image, points[:, None], colour, 4)
+            _draw_label(image, label, colour, line)
+        yield image
+
+
+def _add_flows(
+    images: Iterator[RgbImage],
+    evaluation: "Evaluation",
+    header: FramesHeader,
+    frames: range,
+    side: int,
+) -> Iterator[RgbImage]:
+    """Put the flows in squares of `side` px below a wide image, or beside a tall one."""
+    pairs = np.searchsorted(header.index[1:-1], frames, "right").tolist()
+    titles = ["flow before", "flow after"] if len(evaluation.flows) > 1 else ["flow"]
+    wheel = palette.render_colour_wheel(side // 6)
+    coloured = evaluation.colour_flows(header, pairs, side)
+    for image, (flows, magnitude) in zip(images, coloured, strict=False):
+        height, width, _ = image.shape
+        corners = [(height, n * side) if width > height else (n * side, width) for n in range(2)]
+        size = np.maximum((height, width), np.add(corners[-1], side))
+        canvas = np.full((*(size + size % 2), 3), 255, np.uint8)
+        canvas[:height, :width] = image
+        for (top, left), title, flow in zip(corners, titles, flows, strict=False):
+            square = canvas[top : top + side, left : left + side]
+            square[: flow.shape[0], : flow.shape[1]] = flow
+            square[-len(wheel) :, -len(wheel) :] = wheel
+            _draw_label(square, f"{title} (wheel: {magnitude:.3g} px)")
+        yield canvas

@@ -2,19 +2,31 @@
 
 import base64
 import html
-from collections.abc import Mapping
+import json
+import re
+from collections.abc import Mapping, Sequence
 from itertools import pairwise, product
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
 
-from flowpose.arrays import File
+from flowpose import __version__
+from flowpose.arrays import Angle, File
+from flowpose.geometry.skeletons import METRO_14
 from flowpose.motion.gait import SIDES, Walk, resample_gait_cycles
 from flowpose.motion.measures import Motion
-from flowpose.motion.page_frame import to_json_list, write_page
+from flowpose.motion.overlay import write_overlay
 from flowpose.motion.summary import describe_motion
 from flowpose.motion.tables import build_tables, format_table
-from flowpose.viz.palette import BLACK, SIDE_COLOURS
+from flowpose.pose.comparison import PoseComparison
+from flowpose.storage.atomic import write_text
+from flowpose.video.encoding import compute_slowdown
+from flowpose.video.source import VideoSource
+from flowpose.viz.palette import BLACK, ORANGE, SIDE_COLOURS, format_joint
+
+if TYPE_CHECKING:
+    from flowpose.motion.evaluation import Evaluation
 
 # A larger video is not copied into the page, and has to stay beside it. This is about two minutes.
 _MAX_EMBEDDED_BYTES = 20_000_000
@@ -22,50 +34,97 @@ _MAX_EMBEDDED_BYTES = 20_000_000
 _CYCLE_ANGLES = ("hip flexion", "knee flexion", "ankle dorsiflexion")
 
 
-def write_motion_page(
-    path: File,
+def draw_page(
+    page: File,
+    overlay: File,
+    pose: PoseComparison,
     motion: Motion,
-    overlay: Path,
+    videos: Sequence[VideoSource],
     *,
     title: str,
-    slowdown: float,
-    further_targets: Mapping[str, str] | None = None,
+    further_targets: Mapping[str, str],
+    evaluation: "Evaluation | None" = None,
 ) -> None:
-    """Write page.html.
+    """Write overlay.mp4, and then page.html, which needs no network.
 
-    Args:
-        path: The file to write.
-        motion: The angles, repetitions and steps to show.
-        overlay: overlay.mp4, in the same folder as the page.
-        title: The title of the page.
-        slowdown: How many times slower than real time the overlay plays.
-        further_targets: The results that the workflow makes on request: what each is, by its path.
+    Both must be in the same folder. `videos` has the original video of each view. `further_targets`
+    describes the results that the workflow makes on request, by their paths. An evaluation adds the
+    first estimate of `pose`, the ground truth, the flows and the errors.
+
+    Raises:
+        InputError: A video is missing, or is not the one that the pose was estimated from.
     """
-    video = overlay.name
-    if overlay.stat().st_size <= _MAX_EMBEDDED_BYTES:
-        video = "data:video/mp4;base64," + base64.b64encode(overlay.read_bytes()).decode()
+    first, *others = videos
+    write_overlay(overlay, first, pose, title=title, further_videos=others, evaluation=evaluation)
+    data = _collect_data(pose, motion, evaluation)
+    tables = ""
+    for name, table in build_tables(motion).items():
+        rows = format_table(table).to_html(index=False, border=0)
+        tables += f'<h2>{name.capitalize()}</h2><div class="table">{rows}</div>'
+    fragments = SIDE_COLOURS | {
+        "title": html.escape(title),
+        "version": __version__,
+        "orange": ORANGE,
+        # `</` in a text would end the script element.
+        "data": json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c"),
+        "video": _link_video(Path(overlay)),
+        "sentences": "".join(f"<li>{html.escape(line)}</li>" for line in describe_motion(motion)),
+        "tables": tables,
+        "further": _describe_targets(further_targets) if further_targets else "",
+    }
+    template = Path(__file__).with_suffix(".html").read_text("utf-8")
+    write_text(page, re.sub(r"{{(\w+)}}", lambda match: fragments[match[1]], template))
+
+
+def _link_video(path: Path) -> str:
+    """Return a URL that contains the video, or only its name if it is large."""
+    if path.stat().st_size > _MAX_EMBEDDED_BYTES:
+        return path.name
+    return "data:video/mp4;base64," + base64.b64encode(path.read_bytes()).decode()
+
+
+def _collect_data(pose: PoseComparison, motion: Motion, evaluation: "Evaluation | None") -> dict:
+    """Collect what the script of the page gets as the variable `page`."""
     # A repetition that the video cuts off has no end. Its band ends at its peak.
     bands = [
         [repetition.start, np.fmax(repetition.end, motion.time[repetition.peak_frame])]
         for repetition in motion.repetitions
     ]
     steps = [step for walk in motion.walks for step in walk.steps]
-    data = {
+    compared = evaluation.compute_angles(pose) if evaluation else {}
+    return {
         "time": motion.time.round(4).tolist(),
-        "slowdown": slowdown,
-        "panels": _group_angles(motion),
+        "slowdown": compute_slowdown(pose.header.video.fps),
+        "angles": _group_angles(compared | {"after": motion.angles}),
         "cycles": _average_gait_cycles(motion),
         "bands": bands,
-        "events": [[step.time, SIDE_COLOURS[step.side]] for step in steps],
+        "contacts": [[step.time, SIDE_COLOURS[step.side]] for step in steps],
+        "evaluation": _collect_errors(pose, evaluation) if evaluation else None,
     }
-    sentences = "".join(f"<li>{html.escape(line)}</li>" for line in describe_motion(motion))
-    tables = ""
-    for name, table in build_tables(motion).items():
-        rows = format_table(table).to_html(index=False, border=0)
-        tables += f'<h2>{name.capitalize()}</h2><div class="table">{rows}</div>'
-    fragments = {**SIDE_COLOURS, "video": video, "sentences": sentences, "tables": tables}
-    fragments["further"] = _describe_targets(further_targets) if further_targets else ""
-    write_page(path, Path(__file__).with_suffix(".html"), title, data, **fragments)
+
+
+def _collect_errors(pose: PoseComparison, evaluation: "Evaluation") -> dict:
+    """Collect the charts and the remarks of the section "Before and after"."""
+    charts = [
+        {
+            "title": metric.heading,
+            "summary": metric.definition[0],
+            "digits": metric.digits,
+            "curves": {series: _to_list(curves[series], metric.digits) for series in curves},
+        }
+        for metric, curves in evaluation.compute_errors()
+    ]
+    return {
+        "charts": charts,
+        "joints": [*map(format_joint, METRO_14.joints), "all joints (mean)"],
+        "frames": pose.header.index.tolist(),
+        "remarks": evaluation.describe_frames(pose.estimated),
+    }
+
+
+def _to_list(values: np.ndarray, digits: int) -> list:
+    """Round an array for JSON, which has None instead of NaN."""
+    return np.ma.masked_invalid(values.astype(float).round(digits)).tolist()
 
 
 def _describe_targets(targets: Mapping[str, str]) -> str:
@@ -77,16 +136,17 @@ def _describe_targets(targets: Mapping[str, str]) -> str:
     )
 
 
-def _group_angles(motion: Motion) -> dict[str, dict[str, list]]:
-    """Group the curves by chart title and colour. Left and right share a chart."""
-    panels: dict[str, dict[str, list]] = {}
-    for name, angle in motion.angles.items():
-        if np.isfinite(angle).any():
+def _group_angles(angles: Mapping[str, Mapping[str, Angle]]) -> dict[str, list[dict]]:
+    """Group the curves of all series by chart title. Left and right share a chart."""
+    charts: dict[str, list[dict]] = {}
+    for name, series in product(angles["after"], angles):
+        if np.isfinite(angle := angles[series][name]).any():
             side, _, name_without_side = name.partition(" ")
             title = name_without_side if side in SIDE_COLOURS else name
-            curves = panels.setdefault(title.capitalize(), {})
-            curves[SIDE_COLOURS.get(side, BLACK)] = to_json_list(angle, 1)
-    return panels
+            colour = SIDE_COLOURS.get(side, BLACK)
+            line = {"series": series, "colour": colour, "values": _to_list(angle, 1)}
+            charts.setdefault(title.capitalize(), []).append(line)
+    return charts
 
 
 def _average_gait_cycles(motion: Motion) -> dict[str, dict[str, dict]]:
@@ -98,8 +158,8 @@ def _average_gait_cycles(motion: Motion) -> dict[str, dict[str, dict]]:
         if cycles.count():
             panels.setdefault(name.capitalize(), {})[SIDE_COLOURS[side]] = {
                 "count": int(cycles.count(1).astype(bool).sum()),
-                "mean": to_json_list(cycles.mean(0).filled(np.nan), 1),
-                "deviation": to_json_list(cycles.std(0).filled(np.nan), 1),
+                "mean": _to_list(cycles.mean(0).filled(np.nan), 1),
+                "deviation": _to_list(cycles.std(0).filled(np.nan), 1),
                 "toeOff": _find_toe_off_percent(motion.walks, side),
             }
     return panels

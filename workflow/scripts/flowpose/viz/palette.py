@@ -19,6 +19,7 @@ ORANGE = "#E69F00"
 SKY_BLUE = "#56B4E9"
 VERMILION = "#D55E00"
 WHITE = "#FFFFFF"
+YELLOW = "#F0E442"
 SIDE_COLOURS = {"right": VERMILION, "left": BLUE}
 # The series that are compared, in drawing order. "pose" is the motion of the estimated pose, which
 # stands in for a missing ground truth.

@@ -1,0 +1,160 @@
+"""What the page and the overlay show of the first estimate, the ground truth and the flow."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import Angle, File, FrameMask, Joints2D, RgbImage
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.joint_angles import joint_angles, unwrap_degrees
+from flowpose.geometry.sampling import compensate_crop_motion
+from flowpose.geometry.skeletons import LIMB_GROUPS, METRO_14, Skeleton, convert_joints
+from flowpose.geometry.vectors import mask_points
+from flowpose.metrics.metric import Metric, MetricValues
+from flowpose.metrics.sequence import (
+    METRICS_BY_NAME,
+    MetricFiles,
+    SequenceMetrics,
+    read_sequence_metrics,
+)
+from flowpose.motion.measures import select_reported_angles
+from flowpose.pose.comparison import PoseComparison
+from flowpose.storage.flow_file import open_flows
+from flowpose.storage.pose_file import read_repairs
+from flowpose.storage.truth_file import read_truth
+from flowpose.types.ground_truth import GroundTruth
+from flowpose.types.pose import Repairs
+from flowpose.viz.palette import estimate_max_magnitude, flow_to_rgb
+
+# The metrics that get a chart if they have values. The last three need no ground truth.
+_CHART_METRICS = (
+    "mpjpe_mm",
+    "error_2d_px",
+    "accel_mm",
+    "motion_px",
+    "epe_px",
+    "pose_flow_px",
+    "pose_detections_px",
+    "pose_accel_m_s2",
+)
+# The scale of the flow's colours is chosen from about this many pairs of frames.
+_N_SAMPLE_PAIRS = 50
+
+# The values of METRO_14's joints in each frame. The last row has their mean.
+JointCurves = Float[np.ndarray, "15 T"]
+
+
+@dataclass(frozen=True)
+class Evaluation:
+    """The ground truth, the scores and the flows of a sequence, or of its first view.
+
+    Attributes:
+        truth: The true joints; NaN where they are not known.
+        metrics: The scores before and after the method.
+        flows: The first flow_k.h5, and the last if it is another one.
+        repairs: What the last refinement has repaired or ignored.
+        is_refined: False if the first estimate is also the last pose.
+    """
+
+    truth: GroundTruth
+    metrics: SequenceMetrics
+    flows: Sequence[File]
+    repairs: Repairs | None
+    is_refined: bool
+
+    def locate_joints(self, pose: PoseComparison) -> dict[str, Joints2D]:
+        """Return the joints "before" and "truth" in px of the video, if there are any."""
+        joints = {"truth": pose.header.crop.to_video(self.truth.metro_joints_2d())}
+        if self.is_refined:
+            first = pose.before.joints_2d[:, : len(METRO_14)]
+            joints["before"] = mask_points(first, pose.estimated[:, None])
+        return {series: points for series, points in joints.items() if np.isfinite(points).any()}
+
+    def compute_angles(self, pose: PoseComparison) -> dict[str, dict[str, Angle]]:
+        """Return the angles of `Motion` in degrees, for "truth" and "before"."""
+        joints = self.truth.joints_3d
+        if self.truth.moving_camera and pose.camera.rotation is not None:
+            # The vertical is known in the axes of the first frame.
+            joints = joints @ pose.camera.rotation.mT
+        true = select_reported_angles(joint_angles(joints, pose.up))
+        angles = {"truth": {name: unwrap_degrees(angle) for name, angle in true.items()}}
+        if self.is_refined:
+            angles["before"] = select_reported_angles(pose.angles(pose.before))
+        return angles
+
+    def compute_errors(self) -> Iterator[tuple[Metric, dict[str, JointCurves]]]:
+        """Yield each metric that has values, with its curves "before" and, if any, "after"."""
+        candidates = (METRICS_BY_NAME[name] for name in _CHART_METRICS)
+        for metric in filter(self.metrics.has_values, candidates):
+            history = self.metrics.history(metric)
+            curves = {"before": self._to_curves(metric, history[0])}
+            if len(history) > 1:
+                curves["after"] = self._to_curves(metric, history[-1])
+            yield metric, curves
+
+    def _to_curves(self, metric: Metric, values: MetricValues) -> JointCurves:
+        """Convert values to METRO_14's joints, append their mean, and pad them to all frames."""
+        skeleton = Skeleton(self.truth.names_2d) if metric.at_true_joints else METRO_14
+        per_joint = convert_joints(values.values[..., None], skeleton, METRO_14)[..., 0]
+        curves = np.c_[per_joint, values.frame_means()]
+        # A value of two frames goes to the first one, and a value of three to the middle one.
+        n_missing = len(self.truth.time) - len(curves)
+        padding = n_missing // 2, (n_missing + 1) // 2
+        return np.pad(curves, (padding, (0, 0)), constant_values=np.nan).T
+
+    def describe_frames(self, estimated: FrameMask) -> list[str]:
+        """Say what was interpolated, repaired or ignored in each frame. Most texts are empty."""
+        remarks = [[] if found else ["no estimate: pose interpolated"] for found in estimated]
+        if repairs := self.repairs:
+            for repair, names, flags in (
+                ("left and right keypoints repaired", [*LIMB_GROUPS], repairs.keypoints_swapped),
+                ("left and right of the pose repaired", [*LIMB_GROUPS], repairs.pose_swapped),
+                ("keypoints ignored", METRO_14.joints, repairs.outliers),
+            ):
+                for t in np.flatnonzero(flags.any(1)):
+                    remarks[t].append(f"{repair}: {', '.join(np.array(names)[flags[t]])}")
+        return ["; ".join(frame_remarks) for frame_remarks in remarks]
+
+    def colour_flows(
+        self, header: FramesHeader, pairs: Sequence[int], side: int
+    ) -> Iterator[tuple[list[RgbImage], float]]:
+        """Colour the flows of some pairs of frames, without the motion of the crop.
+
+        Yields:
+            For each pair, an image of each of `flows`, whose longer side has `side` px. And the
+            magnitude that has the full saturation in all images, in px of the frames.
+        """
+        size = [max(1, length * side // max(header.crop.size)) for length in header.crop.size]
+        with ExitStack() as files:
+            streams = [files.enter_context(open_flows(path)) for path in self.flows]
+
+            def read(t: int) -> list[np.ndarray]:
+                flows = (compensate_crop_motion(stream[t], header.crop, t) for stream in streams)
+                # Colouring is slow, so the flow is scaled first.
+                return [cv2.resize(flow, size) for flow in flows]
+
+            samples = pairs[:: 1 + len(pairs) // _N_SAMPLE_PAIRS]
+            magnitude = estimate_max_magnitude(flow for t in samples for flow in read(t))
+            for t in pairs:
+                yield [flow_to_rgb(flow / magnitude) for flow in read(t)], magnitude
+
+
+def read_evaluation(
+    poses: Sequence[File],
+    truth: File,
+    pose_scores: File,
+    flow_scores: Sequence[File],
+    flows: Sequence[File],
+) -> Evaluation:
+    """Read an evaluation. Each list has the first and the last file, or one if they are the same.
+
+    Raises:
+        InputError: A file is missing or damaged.
+    """
+    metrics = read_sequence_metrics(MetricFiles(pose_scores, [*dict.fromkeys(flow_scores)]))
+    repairs, is_refined = read_repairs(poses[-1]), poses[0] != poses[-1]
+    return Evaluation(read_truth(truth), metrics, [*dict.fromkeys(flows)], repairs, is_refined)
