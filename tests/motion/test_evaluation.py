@@ -1,0 +1,188 @@
+"""What an evaluation adds to the page and the overlay. The script is tested in a browser."""
+
+import json
+import re
+import subprocess
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+from page_content import (
+    EPE,
+    GREY,
+    HEIGHT,
+    TIME,
+    WIDTH,
+    N,
+    centered_pose,
+    draw_results,
+    write_results,
+)
+from scipy.spatial.transform import Rotation
+from video_files import decode, write_video
+
+import flowpose
+from flowpose.errors import InputError
+from flowpose.geometry.frames import TrackingCrop
+from flowpose.geometry.skeletons import METRO_14
+from flowpose.motion.evaluation import read_evaluation
+from flowpose.motion.overlay import write_overlay
+from flowpose.pose.comparison_files import read_pose_comparison
+from flowpose.types.ground_truth import GroundTruth
+from flowpose.types.pose import Repairs
+from flowpose.video.source import VideoSource
+from flowpose.viz.palette import GREEN, YELLOW, to_rgb
+
+WRIST = METRO_14.index["l_wrist"]
+WITHOUT_TRUTH = ["Pose from flow", "Pose from detections", "Acceleration"]
+# The colours of a flow to the right, and of none.
+RED, WHITE = (255, 0, 0), (255, 255, 255)
+
+
+@pytest.fixture
+def results(tmp_path, walk, provenance):
+    """Writes the results of `walk`, given its truth."""
+    return lambda true, **more: write_results(tmp_path, walk, true, provenance, **more)
+
+
+def read_curves(files, **changes):
+    """The curves of each chart by its title, with a row for each frame."""
+    errors = replace(read_evaluation(**files), **changes).compute_errors()
+    return {metric.title: {k: v.T for k, v in curves.items()} for metric, curves in errors}
+
+
+def read_data(page):
+    return json.loads(re.search(r'id="data">(.*?)</script>', page.read_text())[1])
+
+
+def test_with_a_truth_there_are_errors_before_and_after(results, walk):
+    charts = read_curves(results(walk))
+    errors = ["MPJPE", "2D error", "Acceleration error", "Motion error", "EPE"]
+    assert list(charts) == [*errors, *WITHOUT_TRUTH]
+    assert all(list(charts[title]) == ["before", "after"] for title in errors)
+    # Before, joint j is j + 1 cm off, and the middle of hips 2 and 3 by 3.5 cm.
+    expected = np.abs(10 * np.arange(1, 15) - 35.0)
+    mpjpe = charts["MPJPE"]
+    np.testing.assert_allclose(mpjpe["before"][:, :14], np.tile(expected, (N, 1)), atol=1e-4)
+    np.testing.assert_allclose(mpjpe["before"][:, 14], expected.mean(), atol=1e-4)
+    np.testing.assert_allclose(mpjpe["after"], 0, atol=1e-4)
+    # 100 px a metre.
+    error_2d = charts["2D error"]["before"]
+    np.testing.assert_allclose(error_2d[:, :14], np.tile(np.arange(1.0, 15), (N, 1)), atol=1e-3)
+
+
+def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(results, walk):
+    charts = read_curves(results(walk))
+    epe = charts["EPE"]
+    np.testing.assert_allclose(epe["before"][:-1, :14], EPE)
+    np.testing.assert_allclose(epe["after"][:-1, 14], EPE.mean(1) / 2)
+    assert np.isnan(epe["before"][-1]).all()
+    valid = np.isfinite(charts["Acceleration error"]["after"]).all(-1)
+    assert valid.tolist() == [False, True, True, True, True, False]
+
+
+def test_missing_joints_and_interpolated_frames_are_gaps(results, walk):
+    true = walk.copy()
+    true[2, WRIST] = np.nan
+    unknown = np.isnan(read_curves(results(true, missing=(4,)))["MPJPE"]["after"])
+    assert np.flatnonzero(unknown[:, WRIST]).tolist() == [2, 4]
+    assert np.flatnonzero(unknown[:, -1]).tolist() == [4]
+
+
+def test_joints_of_the_truth_are_found_by_name(results, walk):
+    """Here the truth has them in reverse order."""
+    truth = GroundTruth(walk, walk[..., :2], METRO_14.joints[::-1], TIME)
+    epe = read_curves(results(walk), truth=truth)["EPE"]["before"]
+    np.testing.assert_allclose(epe[:-1, :14], EPE[:, ::-1])
+
+
+def test_remarks_say_what_was_done(results, walk):
+    (keypoints, pose), outliers = np.zeros((2, 4, 3), bool), np.zeros((4, 14), bool)
+    keypoints[1, 1] = keypoints[2] = pose[2, 2] = True
+    outliers[2, [6, 13]] = outliers[3, 0] = True
+    repairs = Repairs(keypoints, pose, outliers)
+    evaluation = replace(read_evaluation(**results(walk)), repairs=repairs)
+    assert evaluation.describe_frames(np.array([True, True, True, False])) == [
+        "",
+        "left and right keypoints repaired: legs",
+        "left and right keypoints repaired: hips, legs, arms; "
+        "left and right of the pose repaired: arms; "
+        "keypoints ignored: r_wrist, head",
+        "no estimate: pose interpolated; keypoints ignored: r_ankle",
+    ]
+
+
+def test_the_angle_charts_have_the_truth_and_the_first_estimate(results, walk, tmp_path):
+    page = draw_results(tmp_path, results(walk))
+    truth, before, after = read_data(page)["angles"]["Trunk lean right"]
+    assert [line["series"] for line in (truth, before, after)] == ["truth", "before", "after"]
+    np.testing.assert_allclose(truth["values"], after["values"], atol=0.11)
+    # In the first estimate, the neck is 9.5 cm further from the hips, sideways.
+    assert np.abs(np.subtract(before["values"], after["values"])).min() > 5
+    assert not re.search("https?:", page.read_text())
+
+
+def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
+    files = results(walk)
+    evaluation, pose = read_evaluation(**files), read_pose_comparison(*files["poses"])
+    rotation = Rotation.from_rotvec(np.outer(TIME, [0, 0, 1])).as_matrix()
+    truth = replace(evaluation.truth, joints_3d=walk @ rotation, moving_camera=True)
+    filmed = replace(pose, camera=replace(pose.camera, rotation=rotation))
+    actual = replace(evaluation, truth=truth).compute_angles(filmed)["truth"]
+    expected = evaluation.compute_angles(pose)["truth"]
+    np.testing.assert_allclose(actual["trunk lean right"], expected["trunk lean right"], atol=1e-3)
+
+
+def test_without_cycles_and_truth_nothing_is_made_up(results, walk, tmp_path):
+    data = read_data(draw_results(tmp_path, results(np.nan * walk, cycles=0)))
+    charts = data["evaluation"]["charts"]
+    assert [chart["title"].split(" (")[0] for chart in charts] == WITHOUT_TRUTH
+    assert all(list(chart["curves"]) == ["before"] for chart in charts)
+    assert {line["series"] for lines in data["angles"].values() for line in lines} == {"after"}
+    image = decode(tmp_path / "overlay.mp4", range(1))[1][0]
+    # There is no legend, and no second flow.
+    np.testing.assert_allclose(image[[10, HEIGHT + 100], [10, 460]], [[GREY] * 3, WHITE], atol=6)
+
+
+def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(results, walk, tmp_path):
+    """The crop moves 5 px to the right in each pair, which adds to the flow."""
+    crop = TrackingCrop(np.array([[5 * t, 0, 280, HEIGHT] for t in range(N)]), (280, HEIGHT))
+    true = walk + [-0.7, 0, 0]
+    true[4] = np.nan
+    draw_results(tmp_path, results(true, crop=crop))
+    _, images = decode(tmp_path / "overlay.mp4", range(99))
+    assert images.shape == (2 * N - 1, HEIGHT + 360, 720, 3)
+
+    def colour(frame, point):
+        x, y = np.round(point).astype(int)
+        return images[frame, y, x]
+
+    wrists = crop.to_video(centered_pose(walk).joints_2d)[:, METRO_14.index["r_wrist"]]
+    for t in (1, 5):
+        np.testing.assert_allclose(colour(2 * t, wrists[t] + [7, 0]), to_rgb(YELLOW), atol=45)
+        np.testing.assert_allclose(colour(2 * t, wrists[t] - [70, 0]), to_rgb(GREEN), atol=45)
+    np.testing.assert_allclose(colour(8, wrists[4] - [70, 0]), GREY, atol=6)
+    np.testing.assert_allclose(images[:, HEIGHT + 100, 100], [RED] * 11, atol=12)
+    # Pair 1 lasts for frames 2 and 3. Its 5 px are half of the wheel's 10 px.
+    after = [WHITE] * 2 + [(255, 128, 128)] * 2 + [WHITE] * 7
+    np.testing.assert_allclose(images[:, HEIGHT + 100, 460], after, atol=12)
+
+
+@pytest.mark.parametrize(
+    ("shape", "message"),
+    [((9, HEIGHT, WIDTH), "it ends before frame 10"), ((12, 32, 64), "64 x 32 px, expected 320")],
+)
+def test_another_video_is_refused(results, walk, tmp_path, shape, message):
+    pose = read_pose_comparison(*results(walk)["poses"])
+    video = write_video(tmp_path / "other.avi", np.zeros((*shape, 3), np.uint8), "ffv1")
+    with pytest.raises(InputError, match=message):
+        write_overlay(tmp_path / "overlay.mp4", VideoSource(video), pose, title="")
+    assert not list(tmp_path.glob("*overlay*"))
+
+
+def test_the_page_alone_imports_nothing_of_the_evaluation():
+    slow = ("matplotlib", "flowpose.metrics", "flowpose.flow", "flowpose.storage.flow_file")
+    code = f"import sys, flowpose.motion.page; assert not set({slow}) & set(sys.modules)"
+    subprocess.run([sys.executable, "-c", code], cwd=Path(flowpose.__file__).parents[1], check=True)
