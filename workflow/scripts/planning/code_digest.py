@@ -33,7 +33,7 @@ _IGNORED_FILES = (
     "flowpose/arrays.py",
     "flowpose/__init__.py",
     "flowpose/formats.py",
-    "flowpose/settings.py",
+    "flowpose/settings/*.py",
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
     # Only the scripts of OWN_MATHEMATICS run these.
@@ -104,7 +104,7 @@ def list_code(script: str, *readers: str, without: tuple[str, ...] = ()) -> list
     if script in OWN_MATHEMATICS:
         names = f"stages/{script}", *OWN_MATHEMATICS[script]
         return sorted(SCRIPTS / "flowpose" / name for name in names)
-    ignored = {SCRIPTS / name for name in _IGNORED_FILES}
+    ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
     ignored |= {SCRIPTS.joinpath(*module.split(".")).with_suffix(".py") for module in without}
     files = [
         SCRIPTS / script,

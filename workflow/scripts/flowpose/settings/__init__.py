@@ -1,0 +1,55 @@
+"""The settings of the method: the keys of a config, and the arguments of the Python API.
+
+Each key is defined once, in the module of its subject, with its type, its default and its meaning.
+`make docs` generates the JSON schema and config/README.md from them. planning/configuration.py adds
+the keys that only the workflow has.
+
+A job gets the values of its section as parameters, so it runs again if one of them changes. An edit
+of this package itself repeats nothing. So keep all computations out of it.
+"""
+
+from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS
+from flowpose.settings.estimates import EstimateSettings, SourceOf
+from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
+from flowpose.settings.flow import (
+    PTLFLOW_RAFTS,
+    FinetuningMode,
+    FinetuningSettings,
+    FlowSettings,
+    is_checkpoint_name,
+)
+from flowpose.settings.merging import fill_in_step, merge, without
+from flowpose.settings.method import Settings, raise_problems
+from flowpose.settings.pose import EnergySettings, PaperSettings, PaperWeights, PoseSettings
+from flowpose.settings.video import ALTERNATIVES, FrameSettings, VideoSettings
+
+__all__ = [
+    "ALTERNATIVES",
+    "DEFAULT_DOWNLOADS",
+    "DETECTOR",
+    "DOWNLOADS",
+    "PTLFLOW_RAFTS",
+    "Count",
+    "EnergySettings",
+    "EstimateSettings",
+    "File",
+    "FinetuningMode",
+    "FinetuningSettings",
+    "FlowSettings",
+    "Folder",
+    "FrameSettings",
+    "PaperSettings",
+    "PaperWeights",
+    "PoseSettings",
+    "Positive",
+    "Settings",
+    "SourceOf",
+    "Text",
+    "VideoSettings",
+    "fill_in_step",
+    "is_checkpoint_name",
+    "key",
+    "merge",
+    "raise_problems",
+    "without",
+]

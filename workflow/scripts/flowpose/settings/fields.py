@@ -1,0 +1,66 @@
+"""The types of values that keys may have, and `key`, which defines a key."""
+
+from typing import Annotated, Any, Literal
+
+from pydantic import (
+    Field,
+    Strict,
+)
+
+from flowpose._utils.validation import expects
+
+Count = Annotated[int, Field(ge=1), expects("a whole number from 1")]
+Index = Annotated[int, Field(ge=0), expects("a whole number from 0")]
+Positive = Annotated[float, Field(gt=0), expects("a number above 0")]
+NonNegative = Annotated[float, Field(ge=0), expects("a number from 0")]
+Text = Annotated[str, Field(min_length=1), expects("a text")]
+# Snakemake would read braces as wildcards.
+File = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without braces")]
+Folder = Annotated[
+    str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder, without braces and a final slash")
+]
+# The workflow fills in their placeholders, such as {sequence}.
+FilePattern = Annotated[
+    str,
+    Field(pattern=r"^([^{}]|\{\w+\})+$"),
+    expects("a path with braces only around placeholders, such as {sequence}"),
+]
+FolderPattern = Annotated[
+    str,
+    Field(pattern=r"^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$"),
+    expects("a folder without a final slash, and with braces only around placeholders"),
+]
+Person = Annotated[Count | Literal["largest"], expects("largest, or a number from 1")]
+Side = Annotated[int, Field(ge=16), expects("a whole number from 16")]
+Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
+_ABOVE_0 = r"(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*)"
+FocalLength = Annotated[
+    str,
+    Field(pattern=rf"^{_ABOVE_0} ?(px|mm)$"),
+    expects("a length with its unit, such as 1500 px or 26 mm"),
+]
+Width = Annotated[
+    str,
+    Field(pattern=rf"^{_ABOVE_0} ?(px|%)$"),
+    expects("a width with its unit, such as 3 % or 30 px"),
+]
+Intrinsics = Annotated[
+    tuple[Positive, Positive, Positive, Positive], Strict(False), expects("[fx, fy, cx, cy] in px")
+]
+Crop = Annotated[
+    Annotated[tuple[Index, Index, Count, Count], Strict(False)] | Literal["person"],
+    expects("[x, y, width, height] in whole px, or person"),
+]
+
+
+def key(default: Any, meaning: str) -> Any:
+    """Define a key.
+
+    Args:
+        default: Its default. `...` makes it required.
+        meaning: What it does, for config/README.md.
+
+    Returns:
+        The field of a model.
+    """
+    return Field(default, description=meaning)

@@ -1,0 +1,139 @@
+"""The sections `flow` and `finetuning`."""
+
+from typing import Annotated, Literal, Self
+
+from pydantic import (
+    Field,
+)
+
+from flowpose._utils.validation import Model, expects
+from flowpose.settings.downloads import DOWNLOADS
+from flowpose.settings.fields import Count, File, Positive, Width, key
+
+RAFTS = ("raft_large", "raft_small")
+PTLFLOW_RAFTS = ("ptlflow:raft", "ptlflow:raft_small")
+
+FlowModel = Annotated[
+    str,
+    Field(
+        pattern=r"^(raft_large|raft_small|dis|ptlflow:\w+|[^{}]+\.py:\w+|folder:([^{}]|\{\w+\})+)$"
+    ),
+    expects("raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH"),
+]
+FlowKind = Literal["dis", "folder", "raft", "ptlflow", "function"]
+FinetuningMode = Literal["fast", "exact"]
+
+
+class FlowSettings(Model):
+    """The estimators of the dense optical flow."""
+
+    model: FlowModel = key(
+        "raft_large",
+        "the estimator for the frames: `raft_large`, `raft_small`, or `dis` (dense inverse "
+        "search), which is much faster and serves the pose nearly as well. Or [any other]"
+        "(../docs/own-network.md): `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`",
+    )
+    crop_model: FlowModel | None = key(
+        None,
+        "the estimator for the zoomed crops of the person, if it is not `model`. After `dis`, "
+        "`raft_large` gives RAFT's flow on the person in half the time",
+    )
+    weights: File | None = key(
+        f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
+        "a checkpoint of the network, such as that of a finetuning. The default is only for "
+        "`raft_large`. A model of ptlflow also takes the name of a checkpoint, such as `things`",
+    )
+    updates: Count | None = key(
+        6,
+        "RAFT's updates for each pair of frames; 20 with `mode: paper`. Other networks keep their "
+        "own number, unless this is set",
+    )
+    precision: Literal["auto", "exact", "fast"] = key(
+        "auto",
+        "`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our method "
+        "estimates its flows in "
+        "[int8](../docs/method.md#raft-in-int8) instead, if that is faster and accurate. `auto` is "
+        "`fast` where the hardware supports it. The exact finetuning is always in float32",
+    )
+    adaptation: Literal["fuse", "finetune", "none"] = key(
+        "fuse",
+        "`fuse` estimates the flow again, [guided by the pose](../docs/method.md#adapting-the-flow)"
+        ". `finetune` then also trains the network toward the result. `none` keeps the first flow",
+    )
+
+    @property
+    def for_crops(self) -> Self:
+        """The settings whose `model` is the estimator for the crops."""
+        return self.model_copy(update={"model": self.crop_model or self.model})
+
+    @property
+    def kind(self) -> FlowKind:
+        """What `model` names."""
+        return classify_model(self.model)
+
+    @property
+    def folder(self) -> str:
+        """The path of the flows, if `model` is a folder. Otherwise it is empty."""
+        return self.model.removeprefix("folder:") if self.kind == "folder" else ""
+
+    @property
+    def is_network(self) -> bool:
+        """Whether `model` is a network in PyTorch."""
+        return self.kind not in ("dis", "folder")
+
+    @property
+    def network(self) -> Self | None:
+        """The settings whose `model` is the network of `weights`. None if no network runs."""
+        used = [self] if self.adaptation == "none" else [self, self.for_crops]
+        return next((flow for flow in used if flow.is_network), None)
+
+    @property
+    def weights_file(self) -> str | None:
+        """The file of the network's weights, unless it finds them by itself."""
+        if not (self.network and self.weights):
+            return None
+        is_name = self.network.kind == "ptlflow" and is_checkpoint_name(self.weights)
+        return None if is_name else self.weights
+
+
+def classify_model(model: str) -> FlowKind:
+    """Say what a value of `flow.model` names."""
+    if model in RAFTS:
+        return "raft"
+    if model == "dis":
+        return "dis"
+    if model.startswith("folder:"):
+        return "folder"
+    return "ptlflow" if model.startswith("ptlflow:") else "function"
+
+
+def is_checkpoint_name(weights: object) -> bool:
+    """Tell one of ptlflow's names for checkpoints, such as `things`, from the path of a file."""
+    return not {".", "/"} & set(str(weights))
+
+
+class FinetuningSettings(Model):
+    """How the network is finetuned. The defaults of the fields are those of the paper's method."""
+
+    mode: FinetuningMode = key(
+        "fast",
+        "`exact` trains the whole network, as the paper's authors do. [`fast`]"
+        "(../docs/paper.md#the-fast-finetuning) approximates that in a small part of the time. "
+        "Only RAFT offers it",
+    )
+    epochs: Count = key(
+        8,
+        "passes over the pairs of frames, with one step for each. `fast` takes a quarter of them, "
+        "and raises the learning rate to match",
+    )
+    learning_rate: Positive = key(
+        1e-5, "Adam's learning rate; `2.5e-5` in [our method](../docs/method.md#finetuning)"
+    )
+    loss: Literal["smooth_l1", "l1", "l2"] = key(
+        "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method"
+    )
+    limb_width: Width = key(
+        "3 %",
+        "how wide `mode: paper` draws the limbs into the target, in % of the frame's longer side "
+        "or in px. The authors use `30 px` in frames of 1000 px",
+    )

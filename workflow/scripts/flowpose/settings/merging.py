@@ -1,0 +1,70 @@
+"""Reading, merging and removing keys as a user writes them, before they are validated."""
+
+import copy
+from collections.abc import Iterable, Mapping
+from functools import reduce
+from typing import Any
+
+from flowpose.settings.video import ALTERNATIVES
+
+
+def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Change some keys of settings, also within their sections.
+
+    Args:
+        base: Keys as a user writes them.
+        changes: The keys that replace these. Setting `frames.rate` also removes `frames.step`, and
+            likewise for the other alternatives. `estimates` is replaced as a whole.
+
+    Returns:
+        The keys of both. The arguments are not changed.
+    """
+    merged = dict(base)
+    for pair in ALTERNATIVES:
+        if any(get_value(changes, name) is not None for name in pair):
+            merged = {name: value for name, value in merged.items() if name not in pair}
+    for name, value in changes.items():
+        are_sections = isinstance(value, Mapping) and isinstance(merged.get(name), Mapping)
+        merged[name] = merge(merged[name], value) if are_sections and name != "estimates" else value
+    return merged
+
+
+def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Use every fifth frame, as the paper does, if settings have neither a step nor a rate.
+
+    Args:
+        values: Keys as a user writes them. They are not changed.
+
+    Returns:
+        The keys, with `frames.step` or `frames.rate`.
+    """
+    is_chosen = any(get_value(values, f"frames.{name}") is not None for name in ("step", "rate"))
+    # A `frames` that is no section stays, to be refused.
+    is_section = isinstance(values.get("frames", {}), Mapping)
+    return merge(values, {"frames": {"step": 5}} if is_section and not is_chosen else {})
+
+
+def without(values: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Remove keys from settings, as far as they have them.
+
+    Args:
+        values: Keys as a user writes them. They are not changed.
+        names: Keys such as `flow.updates`.
+
+    Returns:
+        The other keys.
+    """
+    others = copy.deepcopy(dict(values))
+    for name in names:
+        *sections, last = name.split(".")
+        section = reduce(lambda parent, key: parent.get(key, {}), sections, others)
+        if isinstance(section, dict):
+            section.pop(last, None)
+    return others
+
+
+def get_value(values: Any, name: str) -> Any:
+    """Get the value of a key such as `flow.model`; None if it is not set, or is empty."""
+    for part in name.split("."):
+        values = values.get(part) if isinstance(values, Mapping) else None
+    return None if isinstance(values, Mapping | str) and values in ({}, "null") else values

@@ -1,0 +1,92 @@
+"""How the pose is refined: the section `pose` for our method, and `paper` for the paper's."""
+
+from typing import Annotated, Literal
+
+from pydantic import (
+    Field,
+)
+
+from flowpose._utils.validation import Model, expects
+from flowpose.settings.fields import Count, File, NonNegative, Positive, key
+
+
+class EnergySettings(Model):
+    """The weights of the energy of the pose (docs/method.md).
+
+    Each residual is divided by its sigma, which is the size that it is expected to have. So a
+    smaller sigma makes a term stronger. Lengths are in m at the person, also those in the image.
+    Time is in units of 0.1 s: a speed of 1 m/s is 0.1 m.
+    """
+
+    sigma_prior_m: Positive = key(
+        0.05,
+        "expected distance of a joint from the first estimate. A smaller sigma makes its term of "
+        "[the energy](../docs/method.md#refining-the-pose) stronger. Speeds are in m per 0.1 s",
+    )
+    sigma_keypoint_m: Positive = key(0.03, "distance of a projected joint from its keypoint")
+    sigma_flow_m: Positive = key(0.03, "difference between a projected joint's motion and the flow")
+    sigma_flow_per_speed: Positive = key(
+        0.2,
+        "fraction of the joint's speed that is added to that, as the flow's error grows with it",
+    )
+    sigma_bone_m: Positive = key(0.01, "rate at which the length of a bone changes")
+    sigma_trunk_m: Positive = key(0.05, "the same from hip to shoulder, where the back bends")
+    sigma_contact_m: Positive = key(0.02, "speed of an ankle whose foot is on the ground")
+    sigma_stance_m: Positive = key(0.004, "the same if the contact lasts for half a second")
+    sigma_acceleration_m: Positive = key(
+        0.05, "acceleration of a joint relative to the root; more where the estimate moves fast"
+    )
+    sigma_acceleration_per_speed: Positive = key(
+        0.3, "fraction of the joint's speed that is added to that, as fast limbs accelerate more"
+    )
+    sigma_root_xy_m: Positive = key(0.1, "acceleration of the root parallel to the image")
+    sigma_root_z_m: Positive = key(
+        0.004,
+        "acceleration of the root in depth. It is small, because errors of the person's size look "
+        "like motion. In a jump, it rises up to `sigma_root_xy_m`",
+    )
+    sigma_rotation_deg: Positive = key(12.0, "rotation of the whole estimate against the true pose")
+
+
+class PoseSettings(Model):
+    """How our method refines the pose."""
+
+    flow: Literal["dense", "sparse"] = key(
+        "dense",
+        "the flow against which the first cycle refines the pose. `sparse` is the flow at the "
+        "joints alone: then the pose needs neither frames nor a dense flow",
+    )
+    network: Annotated[bool | File, expects("true, false, or the path of weights")] = key(
+        True,
+        "whether [our networks](../docs/lifter.md) correct MediaPipe's depth and feet, or a file "
+        "with other weights for the depth",
+    )
+    repair: bool = key(True, "whether left/right swaps and outliers are repaired")
+    follow_flow: bool = key(True, "`false` uses the flow only for the repair and for foot contacts")
+    smooth: Literal["gaussian", "savitzky_golay"] | None = key(
+        None,
+        "`gaussian` or `savitzky_golay` only smooths the estimate, for comparison. It ignores a "
+        "camera's motion",
+    )
+    energy: EnergySettings = Field(default_factory=EnergySettings)
+
+
+class PaperWeights(Model):
+    """The weights of the terms of the paper's energy. The defaults are the authors'."""
+
+    prior: NonNegative = key(
+        400.0, "weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)"
+    )
+    temporal: NonNegative = key(300.0, "weight of the joints' motion")
+    bones: NonNegative = key(10000.0, "weight of changing bone lengths")
+    camera: NonNegative = key(0.1, "weight of the camera's motion")
+    keypoints: NonNegative = key(0.01, "weight of the keypoints")
+    flow: NonNegative = key(0.01, "weight of the flow")
+
+
+class PaperSettings(Model):
+    """How `mode: paper` refines the pose. The defaults are the authors'."""
+
+    steps: Count = key(1500, "maximum number of Adam's steps for the pose of `mode: paper`")
+    learning_rate: Positive = key(1e-3, "their learning rate")
+    weights: PaperWeights = Field(default_factory=PaperWeights)

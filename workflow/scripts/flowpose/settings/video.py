@@ -1,0 +1,80 @@
+"""The keys of a video and of the person in it, with the section `frames`."""
+
+from typing import Annotated, Self
+
+from pydantic import (
+    Field,
+    model_validator,
+)
+
+from flowpose._utils.validation import Model, expects, make_error
+from flowpose.settings.estimates import EstimateSettings
+from flowpose.settings.fields import (
+    Count,
+    Crop,
+    FocalLength,
+    Height,
+    Index,
+    Intrinsics,
+    NonNegative,
+    Person,
+    Positive,
+    Side,
+    key,
+)
+
+# Keys of `frames` of which only one can be set.
+ALTERNATIVES = (("step", "rate"), ("width", "max_side"))
+
+
+class FrameSettings(Model):
+    """Which frames of a video are used, and their size."""
+
+    first: Index = key(1, "the first frame used, counted from 0 at `start`")
+    step: Count | None = key(None, "use every n-th frame; 5 unless `rate` is set")
+    rate: Positive | None = key(None, "instead of `step`, use about this many frames per second")
+    count: Annotated[int, Field(ge=3), expects("a whole number from 3")] | None = key(
+        None, "use at most this many frames"
+    )
+    start: NonNegative | None = key(None, "start of the part to use, in seconds")
+    end: NonNegative | None = key(None, "its end")
+    width: Side | None = key(None, "scale the crop to this width in px")
+    max_side: Side | None = key(None, "instead of `width`, scale it down until no side is longer")
+
+    @model_validator(mode="after")
+    def _check_alternatives(self) -> Self:
+        for one, other in ALTERNATIVES:
+            if getattr(self, one) is not None and getattr(self, other) is not None:
+                both = f"{{{one}: {getattr(self, one)}, {other}: null}}"
+                problem = f"{other} is set, too; set one of them to null: frames={both}"
+                raise make_error([((one,), problem)])
+        return self
+
+
+class VideoSettings(Model):
+    """The settings of a video and of the person in it. Each sequence may have its own."""
+
+    fps: Positive | None = key(
+        None,
+        "frame rate of the recording, for images and slow motion; `frames` then refers to the "
+        "corrected times",
+    )
+    focal_length: FocalLength | None = key(
+        None,
+        "`1500 px` of the video, or `26 mm` as on 35 mm film. Otherwise it is read from the file, "
+        "or is 0.85 of the image's longer side",
+    )
+    intrinsics: Intrinsics | None = key(
+        None,
+        "`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set, "
+        "`focal_length` is not used. Human3.6M and 3DPW have their own",
+    )
+    height: Height | None = key(None, "the person's height in m, which scales joints and path")
+    crop: Crop | None = key(
+        None,
+        "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the "
+        "whole image",
+    )
+    person: Person = key("largest", "`largest`, or a number in `people.png`")
+    frames: FrameSettings = Field(default_factory=FrameSettings)
+    estimates: EstimateSettings = Field(default_factory=EstimateSettings)
