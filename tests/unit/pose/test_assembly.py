@@ -12,7 +12,8 @@ from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import HIPS, MEDIAPIPE_33, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
-from flowpose.pose.assembly import _select_person, assemble_pose
+from flowpose.pose.assembly import assemble_pose
+from flowpose.pose.assembly.selection import select_person
 from flowpose.types.estimates import Detections, Joints
 
 F, SIZE, FPS = 10, (640, 480), 30
@@ -537,5 +538,5 @@ def test_the_order_of_detections_does_not_matter(order, step):
         skeleton=METRO_14,
     )
     used = header(range(0, F, step), None, None)
-    joints_2d, _ = _select_person(estimates, used, None, METRO_14)
+    joints_2d, _ = select_person(estimates, used, None, METRO_14)
     np.testing.assert_allclose(joints_2d, points[::step])

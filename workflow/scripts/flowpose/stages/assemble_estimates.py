@@ -7,7 +7,8 @@ from flowpose._utils.rounding import round_joints
 from flowpose.arrays import File, Joints2D, Progress, Size
 from flowpose.geometry.camera import PinholeCamera, set_intrinsics
 from flowpose.geometry.frames import FramesHeader
-from flowpose.pose.assembly import assemble_pose, convert_detections_to_video, make_empty_estimates
+from flowpose.pose.assembly import assemble_pose, make_empty_estimates
+from flowpose.pose.assembly.numbering import convert_detections_to_video
 from flowpose.pose.back_projection import back_project
 from flowpose.pose.frame_choice import choose_frames
 from flowpose.pose.sources import (

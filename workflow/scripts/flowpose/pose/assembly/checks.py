@@ -1,0 +1,88 @@
+"""Checking that estimates cover the frames, lie inside them, and are of the same person."""
+
+import logging
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import (
+    Joints2D,
+)
+from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.vectors import is_finite, norm
+from flowpose.types.estimates import (
+    Detections,
+    Estimates,
+)
+from flowpose.types.pose import Keypoints, Pose
+
+# Estimates that cover a smaller fraction of the frames are probably of another sequence.
+_MIN_COVERED_FRACTION = 0.5
+# So are keypoints that are farther from the pose, as a fraction of the person's size.
+MAX_DISTANCE_FRACTION = 0.2
+# If the person is smaller, the keypoints have another unit, or optical flow is useless.
+_MIN_PERSON_SIZE_PX = 16
+# If a smaller fraction of the joints lies inside the frames, the crop probably misses the person.
+_MIN_INSIDE_FRACTION = 0.5
+
+_log = logging.getLogger(__name__)
+
+
+def check_coverage(estimates: Estimates, n_covered: int, n_used: int) -> None:
+    """Raise an InputError, or warn, if there are estimates in too few frames."""
+    # Somebody whom flowpose has tracked may be away for most of the time.
+    if n_covered >= (_MIN_COVERED_FRACTION * n_used if estimates.is_external else 1):
+        return
+    problem = f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half"
+    remedy = "are they of another sequence? If not, use their part: frames.start and frames.end"
+    # Keypoints with the video's own frame numbers cannot be of the wrong frames.
+    is_certain = isinstance(estimates, Detections) and estimates.numbering == "video"
+    check(is_certain and n_covered, estimates.source, problem, remedy)
+    _log.warning("%s: %s (%s)", estimates.source, problem, remedy)
+
+
+def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
+    """Raise an InputError if the pose is only a few px large, or mostly outside the frames."""
+    joints_2d = pose.joints_2d
+    size = np.array(header.crop.size)
+    frames = f"frames of {size[0]} x {size[1]} px"
+    person_px = float(np.median(measure_person_size(joints_2d)))
+    check(
+        person_px >= _MIN_PERSON_SIZE_PX,
+        where,
+        f"the person is {person_px:.1f} px large in {frames}, less than {_MIN_PERSON_SIZE_PX} px",
+        "are joints in the image given in px of the video, and not as fractions of it?",
+    )
+    # The video may show only the upper body, so up to half of the joints may be outside it.
+    in_video = header.crop.to_video(joints_2d)
+    n_in_video = ((in_video >= 0) & (in_video < header.video.size)).all(-1).sum()
+    n_expected = max(n_in_video, is_finite(joints_2d).sum() / 2)
+    inside = float(((joints_2d >= 0) & (joints_2d <= size - 1)).all(-1).sum() / n_expected)
+    check(
+        inside >= _MIN_INSIDE_FRACTION,
+        where,
+        f"{inside:.0%} of the joints lie in the {frames}, less than {_MIN_INSIDE_FRACTION:.0%}",
+        "does the sequence's crop miss the person?",
+    )
+
+
+def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> None:
+    """Raise an InputError if the keypoints are far from the pose in the image."""
+    distances = norm(keypoints.detected_joints() - pose_2d)
+    has_keypoints = np.isfinite(distances).any(1)
+    mean_distances = np.nanmean(distances[has_keypoints], axis=1)
+    # Each frame's own size would not do, because a frame with a single joint has none.
+    person_px = np.median(measure_person_size(pose_2d[has_keypoints]))
+    fraction = float(np.median(mean_distances) / person_px)
+    check(
+        fraction < MAX_DISTANCE_FRACTION,
+        where,
+        f"the distance between detections and pose is {fraction:.1f} times the person's size",
+        "are they of another sequence or person? For MediaPipe, the key person selects one",
+    )
+
+
+def measure_person_size(points: Float[np.ndarray, "*n 14 2"]) -> Float[np.ndarray, "*n"]:
+    """Measure the diagonal of the bounding box of the finite joints, px."""
+    return norm(np.nanmax(points, axis=-2) - np.nanmin(points, axis=-2))

@@ -1,0 +1,135 @@
+"""Selecting the joints and the keypoints of one person in the frames that are used."""
+
+import logging
+from itertools import compress
+
+import numpy as np
+from jaxtyping import Float
+
+from flowpose.arrays import (
+    FrameMask,
+    Joints2D,
+    Points2D,
+)
+from flowpose.errors import check
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.interpolation import Samples, Series, fill_gaps, resample_linear
+from flowpose.geometry.skeletons import (
+    HEAD,
+    HEAD_ABOVE_NECK,
+    METRO_14,
+    NECK,
+    WITH_FEET,
+    Skeleton,
+    convert_confidence,
+    convert_joints,
+)
+from flowpose.geometry.vectors import is_finite, mask_points, norm, root_relative
+from flowpose.geometry.weak_perspective import Crop, WeakCamera
+from flowpose.pose.assembly.checks import (
+    MAX_DISTANCE_FRACTION,
+    check_coverage,
+    measure_person_size,
+)
+from flowpose.pose.assembly.numbering import (
+    count_frames_from_zero,
+    index_in_used_frames,
+)
+from flowpose.types.estimates import (
+    Detections,
+    Joints,
+)
+from flowpose.types.pose import Keypoints
+
+_log = logging.getLogger(__name__)
+
+
+def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, FrameMask]:
+    """Make METRO_14 joints with a row for each used frame, and tell which rows are interpolated."""
+    n_frames = len(header.index)
+    source = joints.source
+    check((np.diff(joints.frames) > 0).all(), source, "the numbers of the frames do not increase")
+    used_index = index_in_used_frames(joints.frames, joints, header)
+    is_used = used_index >= 0
+    points = np.full((n_frames, len(METRO_14), 3), np.nan, joints.points.dtype)
+    points[used_index[is_used]] = convert_joints(joints.points[is_used], joints.skeleton, METRO_14)
+    if np.isnan(points[:, HEAD]).all():
+        _log.warning("%s: no head, it is placed above the neck", source)
+        points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
+
+    has_joint = np.any(is_finite(points), axis=0)
+    missing = ~(is_finite(points[:, has_joint]).all(1) & np.isin(range(n_frames), used_index))
+    check_coverage(joints, n_frames - int(missing.sum()), n_frames)
+    if missing_frames := header.index[missing].tolist():
+        message = "%s: no estimate in %d of %d frames, which are interpolated and not scored: %s"
+        # For an own video, the summary says so.
+        level = logging.WARNING if joints.is_external else logging.INFO
+        _log.log(level, message, source, len(missing_frames), n_frames, missing_frames)
+    absent = list(compress(METRO_14.joints, ~has_joint))
+    check(not absent, source, f"all 14 joints are needed, but {absent} are not known")
+
+    def resample(values: Samples) -> Series:
+        return resample_linear(values[is_used], header.time[used_index[is_used]], header.time)
+
+    joints_2d = joints.joints_2d
+    if joints_2d is not None:
+        joints_2d = convert_joints(resample(joints_2d), joints.skeleton, METRO_14)
+    camera = joints.camera
+    if camera is not None:
+        crop = Crop(resample(camera.crop.scale), resample(camera.crop.start), camera.crop.size)
+        camera = WeakCamera(resample(camera.parameters), crop)
+    points = fill_gaps(points, header.time)
+    return Joints(source, header.index, METRO_14, points, joints_2d, camera), missing
+
+
+def select_keypoints(
+    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None
+) -> Keypoints:
+    """Select the keypoints and feet of the person nearest to a pose (px of the video)."""
+    points, confidence = select_person(detections, header, pose_2d, WITH_FEET)
+    check_coverage(detections, int((confidence > 0).any(1).sum()), len(header.index))
+    n = len(METRO_14)
+    feet = np.dstack([points[:, n:], confidence[:, n:]]) if confidence[:, n:].any() else None
+    return Keypoints(points[:, :n], confidence[:, :n], feet)
+
+
+def select_person(
+    detections: Detections, header: FramesHeader, pose_2d: Joints2D | None, skeleton: Skeleton
+) -> tuple[Points2D, Float[np.ndarray, "T J"]]:
+    """Select the detection nearest to a pose (px of the video) in each used frame.
+
+    Without a pose, there must be only one person.
+
+    Returns:
+        The joints of `skeleton` in px of the frames, and their confidence.
+    """
+    n_frames = len(header.index)
+    points = convert_joints(detections.points, detections.skeleton, skeleton)
+    confidence = np.where(detections.detected, detections.confidence, 0)
+    confidence = convert_confidence(confidence, detections.skeleton, skeleton)
+    detected = confidence > 0
+    # The first joints of the skeleton are those that the pose has, too.
+    main_joints = mask_points(points, detected)[:, : len(METRO_14)]
+    frames = count_frames_from_zero(detections, header, main_joints, pose_2d)
+    used_index = index_in_used_frames(frames, detections, header)
+    rows = np.flatnonzero((used_index >= 0) & detected.any(1))
+    if pose_2d is not None:
+        # Undetected joints count as far away, so that a fragment does not win.
+        poses = pose_2d[used_index[rows]]
+        max_distance = MAX_DISTANCE_FRACTION * measure_person_size(poses)[:, None]
+        distances = np.fmin(norm(main_joints[rows] - poses), max_distance)
+        rows = rows[np.argsort(distances.mean(1), kind="stable")]
+    # The rows are sorted by distance, so the first row of each frame is the nearest person.
+    covered, first, n_people = np.unique(used_index[rows], return_index=True, return_counts=True)
+    crowded = header.index[covered[n_people > 1]].tolist()
+    check(
+        pose_2d is not None or not crowded,
+        detections.source,
+        f"several people in frames {crowded[:3]}, and the pose does not show whose it is",
+        "give detections of one person, or a pose estimate with a camera",
+    )
+    selected_points = np.full((n_frames, len(skeleton), 2), np.nan, points.dtype)
+    selected_points[covered] = points[rows[first]]
+    selected_confidence = np.zeros((n_frames, len(skeleton)), confidence.dtype)
+    selected_confidence[covered] = confidence[rows[first]]
+    return header.crop.to_frame(selected_points), selected_confidence
