@@ -5,12 +5,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import cv2
 import numpy as np
 
 from flowpose.arrays import File, Joints3D
 from flowpose.errors import check, wrap_parse_errors
 from flowpose.formats import reader
+from flowpose.geometry.calibration import DISTORTION_LENGTHS, project_with_distortion
 from flowpose.geometry.skeletons import METRO_14, Skeleton, convert_joints, find_skeleton
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.readers.npz import get_numbers, get_strings, make_camera_reader, read_npz
@@ -19,8 +19,6 @@ from flowpose.types.ground_truth import Labels
 _M_PER_MM = 1e-3
 # If no coordinate exceeds this, the annotations are normalized by the image size and not in px.
 _MAX_NORMALIZED_COORDINATE = 2.0
-# The lengths of the distortion vectors that OpenCV accepts.
-_DISTORTION_LENGTHS = (4, 5, 8, 12, 14)
 # In OpenSim's models, the origin of each of these bodies is the centre of a joint.
 _OPENSIM_JOINTS = {
     "talus": "ankle",
@@ -147,19 +145,13 @@ def _project_to_camera(world_mm: Joints3D, calibration: File, camera: str, sourc
     camera_mm = world_mm @ read_finite("R", 3, 3).T + read_finite("t_mm", 3)
     distortion = read_finite("distortion", "n")
     check(
-        len(distortion) in _DISTORTION_LENGTHS,
+        len(distortion) in DISTORTION_LENGTHS,
         f"{calibration}: distortion",
         f"expected 4, 5, 8, 12 or 14 coefficients, found {len(distortion)}",
     )
-    calibration_px, _ = cv2.projectPoints(
-        camera_mm.reshape(-1, 3),
-        rvec=np.zeros(3),
-        tvec=np.zeros(3),
-        cameraMatrix=read_finite("K", 3, 3),
-        distCoeffs=distortion,
-    )
+    calibration_px = project_with_distortion(camera_mm, read_finite("K", 3, 3), distortion)
     # The video may be a cropped and scaled copy of the one that was calibrated.
     scale = read_finite("video_to_calibration_scale")
     offset = read_finite("video_to_calibration_offset_px", 2)
-    video_px = (calibration_px / scale - offset).reshape(-1, len(METRO_14), 2)
+    video_px = calibration_px / scale - offset
     return Labels(source, camera_mm * _M_PER_MM, METRO_14, video_px, METRO_14)

@@ -13,6 +13,8 @@ from flowpose.geometry.camera import MIN_DEPTH_M, get_focal_length, get_principa
 from flowpose.geometry.frames import VideoInfo, is_in_image
 from flowpose.geometry.vectors import is_finite, mask_points, norm, transform_points
 
+# The numbers of distortion coefficients that OpenCV accepts, except for a fisheye.
+DISTORTION_LENGTHS = (4, 5, 8, 12, 14)
 # OpenCV's default of five iterations leaves errors of several px in the corners of a wide lens.
 _UNDISTORTION_CRITERIA = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 100, 1e-6)
 
@@ -67,15 +69,10 @@ class Calibration:
         rays = local[..., :2] / np.maximum(local[..., 2:], MIN_DEPTH_M)
         # Outside the image, the polynomial of the distortion may fold back, or grow without bounds.
         excess = np.maximum(norm(rays)[..., None] / self._max_radius, 1)
-        inside = np.pad(rays / excess, ((0, 0), (0, 0), (0, 1)), constant_values=1).reshape(
-            -1, 1, 3
-        )
-        project = cv2.fisheye.projectPoints if self.fisheye else cv2.projectPoints
-        pixels, _ = project(inside, np.zeros(3), np.zeros(3), self.matrix, self.distortion)
+        inside = np.pad(rays / excess, ((0, 0), (0, 0), (0, 1)), constant_values=1)
+        pixels = project_with_distortion(inside, self.matrix, self.distortion, fisheye=self.fisheye)
         centre = self.matrix[:2, 2]
-        return mask_points(
-            centre + excess * (pixels.reshape(rays.shape) - centre), is_finite(points)
-        )
+        return mask_points(centre + excess * (pixels - centre), is_finite(points))
 
     def is_in_image(self, points: Points3D) -> JointMask:
         """Tell which points of the world are in the field of view.
@@ -110,3 +107,26 @@ class Calibration:
         undistorted = norm((corners - self.matrix[:2, 2]) / self.matrix.diagonal()[:2]).max()
         # The undistortion may fail in the corners of a very wide lens.
         return float(np.clip(norm(self.unproject(corners)).max(), undistorted, 5 * undistorted))
+
+
+def project_with_distortion(
+    points: Points3D,
+    matrix: Float[np.ndarray, "3 3"],
+    distortion: Float[np.ndarray, "k"],
+    *,
+    fisheye: bool = False,
+) -> Points2D:
+    """Project points with OpenCV's model of a lens, also those far outside the image.
+
+    Args:
+        points: Camera coordinates in any unit, shape (T, J, 3).
+        matrix: The camera matrix in px, shape (3, 3).
+        distortion: The coefficients, as in `Calibration`.
+        fisheye: Whether they are those of OpenCV's fisheye model.
+
+    Returns:
+        Positions in px, shape (T, J, 2).
+    """
+    project = cv2.fisheye.projectPoints if fisheye else cv2.projectPoints
+    pixels, _ = project(points.reshape(-1, 1, 3), np.zeros(3), np.zeros(3), matrix, distortion)
+    return pixels.reshape(*points.shape[:2], 2)
