@@ -1,8 +1,10 @@
 """The public API: its examples on the demo's clip, and its agreement with the workflow."""
 
 import doctest
+import os
 import subprocess
 import sys
+from importlib import import_module
 from pathlib import Path
 
 import cv2
@@ -14,7 +16,6 @@ from torchvision.models.optical_flow import raft_small
 from toy import N_FRAMES, ROOT, Project, copy_sources
 
 import flowpose
-from flowpose import api
 from flowpose.geometry.warping import photometric_error
 from flowpose.settings import DETECTOR, DOWNLOADS
 from flowpose.storage.flow_file import open_flows
@@ -45,8 +46,10 @@ def demo(tmp_path_factory, downloads, shared_folder):
         yield names | {"clip": clip, "flows": flows, "pose": flowpose.refine_pose(clip, flows)}
 
 
-def test_the_examples_run(demo):
-    result = doctest.testmod(api, extraglobs=demo, optionflags=doctest.ELLIPSIS)
+@pytest.mark.parametrize("name", ["api.clip", "api.steps", "motion.api", "views.api"])
+def test_the_examples_run(demo, name):
+    module = import_module(f"flowpose.{name}")
+    result = doctest.testmod(module, extraglobs=demo, optionflags=doctest.ELLIPSIS)
     assert result.attempted and not result.failed
 
 
@@ -148,6 +151,22 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     assert len(pd.read_csv("my.csv")) >= len(result.time)
     with pytest.raises(flowpose.InputError, match=r"pose.xlsx: unknown format .*\.trc"):
         result.save("pose.xlsx")
+    with pytest.raises(flowpose.InputError, match="only the result of process_views has a calib"):
+        result.save("calibration.toml")
+
+
+def test_the_steps_work_without_the_applications(demo):
+    code = f"""
+import sys
+# An import of a module that is None fails.
+sys.modules |= dict.fromkeys(["flowpose.motion", "flowpose.views"])
+from flowpose import adapt_flow, estimate_flow, estimate_pose, finetune_raft, refine_pose
+clip = estimate_pose({str(demo["video"])!r}, frames={FRAMES})
+flows = estimate_flow(clip)
+assert len(adapt_flow(clip, flows, refine_pose(clip, flows))) == 4
+"""
+    environment = os.environ | {"PYTHONPATH": str(ROOT / "workflow" / "scripts")}
+    subprocess.run([sys.executable, "-c", code], env=environment, check=True)
 
 
 @pytest.mark.parametrize(

@@ -77,7 +77,7 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
         "flow/guidance.py",
         "flow/dis.py",
         "stages/adapt_flow.py",
-        "api.py",
+        "api/*.py",
         # What a finetuning uses, apart from its own mathematics.
         "_utils/devices.py",
         "flow/checkpoints.py",

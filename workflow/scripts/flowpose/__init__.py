@@ -12,23 +12,20 @@ __version__ = "0.1.0"
 if TYPE_CHECKING:
     from flowpose.api import (
         Clip,
-        Result,
-        VideoResult,
         adapt_flow,
         estimate_flow,
         estimate_pose,
         finetune_raft,
-        measure_motion,
-        process_video,
-        process_views,
         refine_pose,
     )
     from flowpose.errors import InputError
     from flowpose.flow.raft.weights import load_raft
     from flowpose.metrics.pose import mpjpe, pa_mpjpe
+    from flowpose.motion.api import Result, VideoResult, measure_motion, process_video
     from flowpose.settings import Settings
     from flowpose.types.flow import FlowResult
     from flowpose.types.pose import Pose
+    from flowpose.views.api import process_views
 
 __all__ = [
     "Clip",
@@ -56,10 +53,15 @@ _MODULES = {
     "FlowResult": "types.flow",
     "InputError": "errors",
     "Pose": "types.pose",
+    "Result": "motion.api",
     "Settings": "settings",
+    "VideoResult": "motion.api",
     "load_raft": "flow.raft.weights",
+    "measure_motion": "motion.api",
     "mpjpe": "metrics.pose",
     "pa_mpjpe": "metrics.pose",
+    "process_video": "motion.api",
+    "process_views": "views.api",
 }
 
 

@@ -1,0 +1,158 @@
+"""The public API for the motion in one video. `flowpose.api` has the steps before it."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+
+from flowpose.api.clip import Clip, estimate_pose
+from flowpose.api.steps import chain_stages
+from flowpose.arrays import File, Times
+from flowpose.errors import check
+from flowpose.flow.opening import Module
+from flowpose.motion import measures
+from flowpose.motion.doubts import Doubt
+from flowpose.motion.exports.writers import export_pose
+from flowpose.motion.tables import compute_totals
+from flowpose.pipeline import make_plan
+from flowpose.pose.comparison import PoseComparison, compare_poses, to_single_precision
+from flowpose.types.flow import FlowResult
+from flowpose.types.pose import Pose
+from flowpose.types.views import FittedView
+
+
+@dataclass(frozen=True)
+class Result:
+    """What flowpose has measured of one person.
+
+    Attributes:
+        pose: The refined pose. `pose.joints_camera` has the shape (T, 14, 3), in m.
+        comparison: The pose before and after the refinement, in px of the video and with feet.
+        motion: The angles, walks and repetitions in detail.
+    """
+
+    pose: Pose
+    comparison: PoseComparison
+    motion: measures.Motion
+
+    @property
+    def time(self) -> Times:
+        """The time of each frame, s after the first one of the video."""
+        return self.motion.time
+
+    @property
+    def angles(self) -> pd.DataFrame:
+        """The joint angles in degrees, with a row for each time; NaN if a joint is hidden."""
+        return pd.DataFrame(self.motion.angles, index=pd.Index(self.time, name="time (s)"))
+
+    @property
+    def measures(self) -> dict[str, float]:
+        """The numbers of steps and repetitions, whether they are uncertain, and their means."""
+        return compute_totals(self.motion)
+
+    @property
+    def doubts(self) -> list[Doubt]:
+        """When and why a count may be wrong. Each has a `count`, `start`, `end` and `reason`."""
+        return self.motion.doubts
+
+    @property
+    def views(self) -> Sequence[FittedView]:
+        """After `process_views`: the offset, the camera and the reprojection error of each view."""
+        return self.comparison.views
+
+    def save(self, path: File) -> None:
+        """Write the pose in the format that the suffix names (docs/exports.md).
+
+        Args:
+            path: Ends with `.npz`, `.csv`, `.trc`, `.c3d`, `.bvh`, `.coco.json` or `.mot`. The
+                last needs the package opensim, and also writes the model, with the suffix `.osim`.
+                After `process_views`, `.toml` writes the cameras for Pose2Sim and Anipose.
+
+        Raises:
+            InputError: The suffix is unknown, or its format needs a missing package or joints.
+        """
+        is_calibration = Path(path).suffix == ".toml"
+        check(not is_calibration, path, "only the result of process_views has a calibration")
+        export_pose(Path(path), self.comparison)
+
+
+@dataclass(frozen=True)
+class VideoResult(Result):
+    """The `Result` of all cycles. What the pose did not need is computed when it is first read.
+
+    Attributes:
+        clip: The frames and the first estimate.
+    """
+
+    clip: Clip
+    _compute: Callable[[str], Any] = field(repr=False)
+
+    @property
+    def flows(self) -> list[FlowResult]:
+        """The T-1 flows of the last cycle, in px of the frames."""
+        return list(self._compute(make_plan(self.clip.settings).flows[-1]))
+
+    @property
+    def raft(self) -> Module | None:
+        """The network after the last finetuning. None if the settings have no finetuning."""
+        name = f"raft_{self.clip.settings.cycles}"
+        return self._compute(name) if name in make_plan(self.clip.settings).steps else None
+
+
+def process_video(video: File, **settings: Any) -> VideoResult:
+    """Run the whole method on a video, as `snakemake --config video=...` does.
+
+    Args:
+        video: A video file, or a folder of images.
+        **settings: Keys of a config, such as `height`, `crop`, `frames`, `estimates`, `flow`,
+            `pose` and `mode`. A section is a dictionary. config/README.md lists them.
+
+    Returns:
+        The refined pose with its angles and measures, and the flow.
+
+    Raises:
+        InputError: A setting is not valid, or the video is missing, damaged or shows nobody.
+
+    Examples:
+        >>> result = flowpose.process_video(video, height=1.7, frames={"end": 0.2})
+        >>> result.pose.joints_camera.shape
+        (6, 14, 3)
+        >>> result.measures["steps"]
+        0
+        >>> result.save("pose.trc")
+        >>> len(result.flows)
+        5
+    """
+    clip = estimate_pose(video, **settings)
+    compute = chain_stages(clip)
+    pose = compute(make_plan(clip.settings).poses[-1])
+    return VideoResult(pose, *compare_and_measure(clip, pose), clip, compute)
+
+
+def measure_motion(clip: Clip, pose: Pose) -> Result:
+    """Compute the joint angles of a pose, and find its steps and repetitions (docs/motion.md).
+
+    Args:
+        clip: The result of `estimate_pose`.
+        pose: The result of `refine_pose`.
+
+    Returns:
+        The pose with its angles and measures.
+
+    Examples:
+        >>> angles = flowpose.measure_motion(clip, pose).angles
+        >>> bool(0 < angles["left knee flexion"].mean() < 90)
+        True
+    """
+    return Result(pose, *compare_and_measure(clip, pose))
+
+
+def compare_and_measure(
+    clip: Clip, pose: Pose, views: Sequence[FittedView] = ()
+) -> tuple[PoseComparison, measures.Motion]:
+    """Compute the `comparison` and the `motion` of a `Result`. A fused pose needs its views."""
+    poses = to_single_precision(clip.pose), to_single_precision(pose)
+    comparison = compare_poses(*poses, clip.header, views)
+    return comparison, measures.measure_motion(comparison)
