@@ -23,9 +23,9 @@ from flowpose.metrics.pose import POSE_METRICS, PoseCase
 from flowpose.settings import PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.pose import Pose
-from flowpose.types.views import FusedPose
-from flowpose.views.calibration_file import write_calibration
+from flowpose.views.calibration_formats import write_calibration
 from flowpose.views.fuse_views import View, fuse_views
+from flowpose.views.fused_pose import FusedPose
 
 PAIRS = ("ab", "bc", "ca")
 METRICS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_m_s2", "flexion_deg")

@@ -12,8 +12,8 @@ from flowpose.errors import InputError
 from flowpose.geometry.vectors import transform_points
 from flowpose.storage.download import fetch
 from flowpose.types.views import FittedView
-from flowpose.views.calibration_file import read_calibration, write_calibration
-from flowpose.views.report import export_calibration
+from flowpose.views.calibration_formats import read_calibration, write_calibration
+from flowpose.views.output_files import export_calibration
 
 ANIPOSELIB = {
     "requirement": "aniposelib==0.8.0",

@@ -17,10 +17,11 @@ from flowpose.motion.summary import describe_motion
 from flowpose.pose.comparison import compare_poses
 from flowpose.settings import PoseSettings
 from flowpose.storage.pose_file import read_pose
-from flowpose.storage.views_file import read_views, write_fused_pose
+from flowpose.storage.views_file import read_views
 from flowpose.types.camera import CameraEstimate
-from flowpose.views.calibration_file import write_calibration
+from flowpose.views.calibration_formats import write_calibration
 from flowpose.views.fuse_views import fuse_views
+from flowpose.views.output_files import write_fused_pose
 
 BOXING = load_motion("box")
 FRONT = Phone("front", 10, start=1.0)
@@ -109,6 +110,7 @@ def test_the_file_keeps_the_pose_and_the_views(fused, tmp_path, provenance):
     write_fused_pose(tmp_path / "fused.h5", fused, provenance)
     pose = read_pose(tmp_path / "fused.h5")
     np.testing.assert_array_equal(pose.joints_camera, fused.refined.pose.joints_camera)
+    assert len(pose.notes) == 2 and pose.notes == fused.refined.pose.notes
     for read, written in zip(read_views(tmp_path / "fused.h5"), fused.views, strict=True):
         assert replace(read, calibration=written.calibration) == written
         np.testing.assert_equal(asdict(read.calibration), asdict(written.calibration))

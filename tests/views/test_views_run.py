@@ -14,7 +14,7 @@ from video_files import decode
 import flowpose
 from flowpose.settings import DETECTOR, DOWNLOADS
 from flowpose.storage.pose_file import read_pose
-from flowpose.views.calibration_file import read_calibration
+from flowpose.views.calibration_formats import read_calibration
 
 pytestmark = pytest.mark.slow
 

@@ -4,10 +4,9 @@ from jobs import job, progress
 from flowpose.readers.people import read_tracks
 from flowpose.settings import PoseSettings, VideoSettings
 from flowpose.storage.pose_file import read_first_estimate, read_pose, read_repairs
-from flowpose.storage.views_file import write_fused_pose
 from flowpose.types.pose import RefinedPose
 from flowpose.views.fuse_views import View, fuse_views
-from flowpose.views.report import export_calibration, write_views_table
+from flowpose.views.output_files import export_calibration, write_fused_pose, write_views_table
 
 with job(snakemake) as provenance:
     inputs, outputs, params = snakemake.input, snakemake.output, snakemake.params

@@ -1,12 +1,14 @@
 """The terms of the energy of a 3D pose, their derivatives, and its minimum."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.refinement.energy import CameraView, Observations, PoseEnergy
+from flowpose.pose.refinement.energy import Observations, PoseEnergy
 from flowpose.pose.refinement.solver import _compute_step
 from flowpose.settings import EnergySettings
 
@@ -34,7 +36,7 @@ def energy(request, rng, body):
     )
     weights, extrinsics = rng.uniform(0.3, 1, (T, 14)), np.eye(4)
     extrinsics[:3] = np.c_[Rotation.from_rotvec([0.1, 1.2, 0]).as_matrix(), [-2.5, 0, 3]]
-    further = [CameraView(observations, camera, extrinsics)] * (request.param - 1)
+    further = [replace(observations, extrinsics=extrinsics)] * (request.param - 1)
     return PoseEnergy(joints, root, observations, camera, weights, CONFIG, further)
 
 

@@ -107,7 +107,7 @@ def check_calibration(path: str, names: Sequence[str]) -> None:
     """
     # With --sdm conda, Snakemake's own environment may lack NumPy and OpenCV.
     with suppress(ModuleNotFoundError):
-        from flowpose.views.calibration_file import read_calibration
+        from flowpose.views.calibration_formats import read_calibration
 
         if Path(path).exists():
             read_calibration(path, names)

@@ -5,13 +5,12 @@ from itertools import pairwise
 
 import numpy as np
 
+from flowpose._utils.text import abridge
 from flowpose.geometry.interpolation import find_runs
 from flowpose.pose.comparison import PoseComparison
 
 # A shorter time without the person hides neither a step nor a repetition.
 _MIN_GAP_S = 0.3
-# A summary lists at most so many times in a row, so that it stays short.
-_MAX_LISTED = 3
 
 
 @dataclass(frozen=True)
@@ -81,21 +80,3 @@ def find_coverage(pose: PoseComparison) -> Coverage:
     long_gaps = [(start, end) for start, end in gaps if end - start >= _MIN_GAP_S]
     start, end = edges[runs[0].start], edges[runs[-1].stop]
     return Coverage(start, end, float(duration), long_gaps, pose.ends_at_crossing)
-
-
-def abridge(items: list[str]) -> str:
-    """List items for a summary.
-
-    Args:
-        items: The items.
-
-    Returns:
-        The items with commas between them. If there are many, dots replace those before the last.
-
-    Example:
-        >>> abridge(["1", "2", "3", "4", "5"])
-        '1, 2, ..., 5'
-    """
-    if len(items) > _MAX_LISTED:
-        items = [*items[: _MAX_LISTED - 1], "...", items[-1]]
-    return ", ".join(items)

@@ -1,9 +1,8 @@
 """Measuring joint angles, repetitions and steps. See docs/motion.md.
 
-motion_tables.py tabulates the result, and motion_summary.py describes it in words.
+tables.py tabulates the result, and summary.py describes it in words.
 """
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -25,7 +24,6 @@ from flowpose.motion.uncounted import Uncounted, find_uncounted
 from flowpose.pose.comparison import PoseComparison
 from flowpose.pose.ground import HORIZONTAL, get_both_sides
 from flowpose.types.camera import CameraEstimate
-from flowpose.types.views import FittedView
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
 _REPORTED_ANGLES = {
@@ -86,7 +84,7 @@ class Motion:
         invisibility: For each limb, such as ("left", "leg"), how often it is not seen.
         camera: How the camera moves, and its focal length if that was estimated.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
-        views: The cameras, if the pose comes from several.
+        notes: Sentences about the cameras, if the pose comes from several.
     """
 
     time: Times
@@ -99,7 +97,7 @@ class Motion:
     invisibility: dict[tuple[str, str], Invisibility]
     camera: CameraEstimate
     guessed_settings: list[str]
-    views: Sequence[FittedView] = ()
+    notes: tuple[str, ...] = ()
 
     @property
     def repetitions(self) -> list[Repetition]:
@@ -144,7 +142,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         invisibility=_measure_invisibility(pose),
         camera=pose.camera,
         guessed_settings=_list_guessed_settings(pose),
-        views=pose.views,
+        notes=pose.notes,
     )
 
 

@@ -4,7 +4,7 @@ from collections import Counter
 
 import numpy as np
 
-from flowpose.motion.coverage import abridge
+from flowpose._utils.text import abridge
 from flowpose.motion.doubts import COUNTS, Doubt
 from flowpose.motion.gait import SIDES
 from flowpose.motion.measures import Invisibility, Motion
@@ -16,7 +16,6 @@ from flowpose.motion.tables import (
     split_column,
 )
 from flowpose.types.camera import CameraEstimate
-from flowpose.views.summary import describe_views
 
 # A limb is mentioned if it is invisible in at least this fraction of the frames.
 _OFTEN_INVISIBLE_FRACTION = 0.2
@@ -62,7 +61,7 @@ def describe_motion(motion: Motion) -> list[str]:
             "In fast or unusual motions, they may be 20 degrees off."
         )
 
-    sentences += describe_views(motion.views) if motion.views else _describe_camera(motion.camera)
+    sentences += motion.notes or _describe_camera(motion.camera)
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
     if any(walk.running and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN for walk in motion.walks):

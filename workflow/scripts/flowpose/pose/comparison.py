@@ -8,23 +8,19 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import (
-    File,
     FrameMask,
     JointMask,
     Points2D,
     Points3D,
     Transform,
-    Values,
     Weights,
 )
-from flowpose.errors import check
 from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import FramesHeader, is_in_image
-from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.joint_angles import ANGLES, joint_angles, unwrap_degrees
-from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14, WITH_FEET, Skeleton
-from flowpose.geometry.vectors import is_finite, mask_points, transform_points
+from flowpose.geometry.skeletons import HIPS, METRO_14, WITH_FEET, Skeleton
+from flowpose.geometry.vectors import mask_points, transform_points
 from flowpose.pose.ground import add_world_frame
 from flowpose.pose.visibility import find_visible_joints
 from flowpose.types.camera import CameraEstimate
@@ -94,6 +90,7 @@ class PoseComparison:
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
         views: The cameras, if the refined pose comes from several. Then a joint counts as
             estimated, inside the image and visible if it is so in any of them.
+        notes: Sentences about these cameras; see `Pose`.
     """
 
     header: FramesHeader
@@ -108,6 +105,7 @@ class PoseComparison:
     ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
     views: Sequence[FittedView] = ()
+    notes: tuple[str, ...] = ()
 
     @property
     def skeleton(self) -> Skeleton:
@@ -144,11 +142,6 @@ class PoseComparison:
         """The video's frame rate in Hz, from the first frame that is used to the last."""
         return float(np.ptp(self.header.index) / np.ptp(self.header.time))
 
-    @property
-    def uniform_times(self) -> Values:
-        """Times in s at `video_fps`. The true ones may vary: phones film slower in the dark."""
-        return self.header.time[0] + np.arange(np.ptp(self.header.index) + 1) / self.video_fps
-
     def angles(self, pose: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
         """Compute the joint angles that depend only on visible joints.
 
@@ -173,42 +166,6 @@ class PoseComparison:
             for joint in np.flatnonzero(np.isfinite(values).any(0)):
                 values[:, joint] = unwrap_degrees(values[:, joint])
         return angles
-
-    def markers(self, path: File) -> Points3D:
-        """Convert the refined joints to marker trajectories, as in motion capture.
-
-        Args:
-            path: The name of the export, for the error message.
-
-        Returns:
-            The result of `ground_aligned_joints`, with NaN for joints that are not visible.
-
-        Raises:
-            InputError: A hip or an ankle has no 3D position.
-        """
-        visible = resample_linear(self.visible.astype(float), self.header.time, self.uniform_times)
-        return mask_points(self.ground_aligned_joints(path), visible >= 0.5)
-
-    def ground_aligned_joints(
-        self, path: File, required: Sequence[int] = (*HIPS, *ANKLES)
-    ) -> Points3D:
-        """Convert the refined joints to world coordinates at a constant frame rate.
-
-        Args:
-            path: The name of the export, for the error message.
-            required: The METRO_14 joints that must be finite in every frame.
-
-        Returns:
-            The joints at `uniform_times` in m, with the axes of `joints_world`.
-
-        Raises:
-            InputError: A required joint has no 3D position.
-        """
-        joints = self.joints_world
-        missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
-        problem = f"the 3D positions of {', '.join(missing)} are not known, but needed"
-        check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
-        return resample_cubic(joints, self.header.time, self.uniform_times)
 
 
 def compare_poses(
@@ -250,6 +207,7 @@ def compare_poses(
         refined.ankle_flow,
         refined.ends_at_crossing,
         views,
+        refined.notes,
     )
 
 

@@ -62,6 +62,8 @@ def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     add(h5, "estimated", pose.estimated, axes="frame")
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
     h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
+    if pose.notes:
+        write_text_attribute(h5, "notes", "\n".join(pose.notes))
     if pose.residual is not None:
         add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
     if pose.ankle_flow is not None:
@@ -101,6 +103,7 @@ def read_pose(path: File) -> Pose:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
     with open_file(path) as h5:
+        notes = read_text_attribute(h5, "notes") if "notes" in h5.attrs else ""
         return read_fields(
             h5,
             Pose,
@@ -111,6 +114,7 @@ def read_pose(path: File) -> Pose:
             needs_lifting=bool(h5.attrs["needs_lifting"]),
             ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
             height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
+            notes=tuple(notes.splitlines()),
         )
 
 

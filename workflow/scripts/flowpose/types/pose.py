@@ -51,6 +51,7 @@ class Pose:
         ankle_flow: The speed of the optical flow at the right and the left ankle in m/s, without
             the camera's rotation, shape (T, 2); NaN where unknown. A first estimate has none.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
+        notes: Sentences about the cameras of a pose from several views, for its summary.
     """
 
     joints_3d: Joints3D
@@ -70,6 +71,7 @@ class Pose:
     residual: Weights | None = None
     ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
+    notes: tuple[str, ...] = ()
 
     @property
     def joints_camera(self) -> Joints3D:

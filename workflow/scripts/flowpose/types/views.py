@@ -1,9 +1,8 @@
-"""The result of several cameras that have filmed one person at the same time."""
+"""The calibrated cameras that a pose file may list, if several have seen the person."""
 
 from dataclasses import dataclass
 
 from flowpose.geometry.calibration import Calibration
-from flowpose.types.pose import RefinedPose
 
 
 @dataclass(frozen=True)
@@ -35,16 +34,3 @@ class FittedView:
     reprojection_error_m: float
     swapped_fraction: float
     person: int
-
-
-@dataclass(frozen=True)
-class FusedPose:
-    """One pose from several views.
-
-    Attributes:
-        refined: The pose in the frames and the axes of the first view, with that view's repairs.
-        views: The cameras, the first one first.
-    """
-
-    refined: RefinedPose
-    views: tuple[FittedView, ...]

@@ -1,4 +1,8 @@
-"""The calibration files of Anipose and Pose2Sim: TOML, with a table for each camera."""
+"""The formats of calibration files. So far there is one: the TOML of Anipose and Pose2Sim.
+
+To add a format, write a function like `_read_toml`, and call it from `read_calibration` for its
+suffix. `_match_cameras` finds the camera of each video in any format.
+"""
 
 import json
 import tomllib
@@ -12,19 +16,16 @@ import numpy as np
 
 from flowpose.arrays import File
 from flowpose.errors import check, wrap_parse_errors
-from flowpose.geometry.calibration import Calibration
+from flowpose.geometry.calibration import DISTORTION_LENGTHS, Calibration
 from flowpose.geometry.skeletons import WORD_PATTERN
 from flowpose.storage.atomic import write_text
-
-# The numbers of coefficients that OpenCV's two models of a lens take.
-_DISTORTION_LENGTHS = {False: (4, 5, 8, 12, 14), True: (4,)}
 
 
 def read_calibration(path: File, videos: Sequence[str]) -> list[Calibration]:
     """Read the cameras of some videos.
 
     Args:
-        path: The TOML file.
+        path: A TOML file with a table for each camera.
         videos: The names of the videos. A camera belongs to a video if it has the same name, or
             the same word after "cam" (`int_cam01_img`, `walk_cam1`), or if the video's name ends
             with its own (`A`, `walk-A`).
@@ -35,17 +36,7 @@ def read_calibration(path: File, videos: Sequence[str]) -> list[Calibration]:
     Raises:
         InputError: The file is missing or malformed, or a video has no camera of its own.
     """
-    with wrap_parse_errors(path, "a calibration of Anipose or Pose2Sim (.toml)"):
-        tables = tomllib.loads(Path(path).read_text(encoding="utf-8-sig"))
-    # Other tables have notes, or describe the board.
-    keys = [key for key, table in tables.items() if isinstance(table, dict) and "matrix" in table]
-    check(keys, path, "no table has a camera `matrix`", "expected a file of Anipose or Pose2Sim")
-    names = {key: str(tables[key].get("name", key)) for key in keys}
-    chosen = [_find_camera(names, video, path) for video in videos]
-    for video, key in zip(videos, chosen, strict=True):
-        problem = f"the camera {names[key]!r} fits {video} and another video"
-        check(chosen.count(key) == 1, path, problem, "give each camera the name of its video")
-    return [_parse_camera(tables[key], f"{path}: {key}") for key in chosen]
+    return _read_toml(path, videos)
 
 
 def write_calibration(path: File, cameras: Mapping[str, Calibration], **metadata: Any) -> None:
@@ -76,9 +67,17 @@ def write_calibration(path: File, cameras: Mapping[str, Calibration], **metadata
     write_text(path, "\n".join(lines))
 
 
+def _match_cameras(names: Mapping[str, str], videos: Sequence[str], path: File) -> list[str]:
+    """Find the key of each video's own camera. `names` has the name of each camera by its key."""
+    chosen = [_find_camera(names, video, path) for video in videos]
+    for video, key in zip(videos, chosen, strict=True):
+        problem = f"the camera {names[key]!r} fits {video} and another video"
+        check(chosen.count(key) == 1, path, problem, "give each camera the name of its video")
+    return chosen
+
+
 def _find_camera(names: Mapping[str, str], video: str, path: File) -> str:
     """Find the key of a video's camera. The order of the cameras says nothing."""
-
     own = _split_name(video)
     others = {key: _split_name(name) for key, name in names.items()}
     rules = (
@@ -105,6 +104,19 @@ def _find_id(words: list[str]) -> str | None:
     return ids[-1] if ids else words[0] if len(words) == 1 else None
 
 
+def _read_toml(path: File, videos: Sequence[str]) -> list[Calibration]:
+    """Read a file of Anipose or Pose2Sim."""
+    with wrap_parse_errors(path, "a calibration of Anipose or Pose2Sim (.toml)"):
+        tables = tomllib.loads(Path(path).read_text(encoding="utf-8-sig"))
+    # Other tables have notes, or describe the board.
+    keys = [key for key, table in tables.items() if isinstance(table, dict) and "matrix" in table]
+    check(keys, path, "no table has a camera `matrix`", "expected a file of Anipose or Pose2Sim")
+    names = {key: str(tables[key].get("name", key)) for key in keys}
+    return [
+        _parse_camera(tables[key], f"{path}: {key}") for key in _match_cameras(names, videos, path)
+    ]
+
+
 def _parse_camera(table: Mapping[str, Any], where: str) -> Calibration:
     """Validate the table of a camera."""
 
@@ -127,5 +139,5 @@ def _parse_camera(table: Mapping[str, Any], where: str) -> Calibration:
     extrinsics = np.eye(4)
     extrinsics[:3, :3] = cv2.Rodrigues(get_numbers("rotation", 3))[0]
     extrinsics[:3, 3] = get_numbers("translation", 3)
-    distortion = get_numbers("distortions", *_DISTORTION_LENGTHS[fisheye])
+    distortion = get_numbers("distortions", *((4,) if fisheye else DISTORTION_LENGTHS))
     return Calibration((round(size[0]), round(size[1])), matrix, distortion, extrinsics, fisheye)

@@ -18,19 +18,18 @@ from flowpose.stages.refine_pose import refine_pose
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.people import Tracks
 from flowpose.types.pose import RefinedPose
-from flowpose.types.views import FusedPose
-from flowpose.views.calibration_file import read_calibration
+from flowpose.views.calibration_formats import read_calibration
 from flowpose.views.cameras import (
     check_camera_rests,
     check_unit,
     compute_relative_pose,
     fit_to_video,
 )
-from flowpose.views.fusion import Fusion, fuse_poses
+from flowpose.views.fused_pose import FusedPose, make_refined_pose, measure_fit
 from flowpose.views.matching import align_views, match_view
-from flowpose.views.results import describe_view, make_refined_pose
+from flowpose.views.refinement import Fusion, fuse_poses
+from flowpose.views.sentences import describe_views, list_warnings
 from flowpose.views.sound import read_sound
-from flowpose.views.summary import list_warnings
 from flowpose.views.synchronisation import MIN_OVERLAP_S, correlate_sounds
 from flowpose.views.view_pose import ViewPose
 
@@ -120,12 +119,13 @@ def fuse_views(
     fusion, height = _settle_size(fusion, height, poses, calibration)
 
     fitted = tuple(
-        describe_view(fusion, n, view.name, alignments[n].offset, sources[n], swaps[n])
+        measure_fit(fusion, n, view.name, alignments[n].offset, sources[n], swaps[n])
         for n, view in enumerate(views)
     )
     for warning in list_warnings(fitted):
         _log.warning("%s", warning)
-    refined = make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0], height)
+    notes = describe_views(fitted)
+    refined = make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0], height, notes)
     return FusedPose(refined, fitted)
 
 

@@ -1,6 +1,7 @@
-"""Turning a fusion into the pose of the first view, and into a report on each view."""
+"""The result of several views: the pose in the frames of the first, and how each view fits it."""
 
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
 from jaxtyping import Bool
@@ -13,11 +14,24 @@ from flowpose.types.camera import CameraEstimate
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.pose import Pose, RefinedPose, Repairs
 from flowpose.types.views import FittedView
-from flowpose.views.fusion import Fusion
+from flowpose.views.refinement import Fusion
 from flowpose.views.view_pose import ViewPose
 
 # The reprojection error leaves out guessed keypoints: those below this part of the top confidence.
 _MIN_CONFIDENCE = 0.5
+
+
+@dataclass(frozen=True)
+class FusedPose:
+    """One pose from several views.
+
+    Attributes:
+        refined: The pose in the frames and the axes of the first view, with that view's repairs.
+        views: The cameras, the first one first.
+    """
+
+    refined: RefinedPose
+    views: tuple[FittedView, ...]
 
 
 def make_refined_pose(
@@ -26,6 +40,7 @@ def make_refined_pose(
     own: RefinedPose,
     swapped: Bool[np.ndarray, "T 3"],
     height: float | None,
+    notes: Sequence[str],
 ) -> RefinedPose:
     """Put the fused joints in place of the first view's own.
 
@@ -35,6 +50,7 @@ def make_refined_pose(
         own: That view's own refined pose.
         swapped: In which LIMB_GROUPS the other views have swapped its sides, shape (T, 3).
         height: The height of the person, m, if it was given or measured.
+        notes: The result of `describe_views`.
 
     Returns:
         The pose with its world frame. A joint has the confidence and the residual of its best view.
@@ -61,6 +77,7 @@ def make_refined_pose(
         height=height,
         residual=np.fmin.reduce(np.array([each.residual for each in in_views])),
         ankle_flow=ankle_flow,
+        notes=tuple(notes),
     )
     repairs = _add_swaps(own.repairs, swapped)
     keypoints = first.keypoints.apply_repairs(repairs)
@@ -68,7 +85,7 @@ def make_refined_pose(
     return RefinedPose(add_world_frame(pose).round(), repairs, fusion.energy)
 
 
-def describe_view(
+def measure_fit(
     fusion: Fusion,
     index: int,
     name: str,

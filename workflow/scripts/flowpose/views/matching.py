@@ -11,11 +11,11 @@ from functools import cached_property
 import numpy as np
 from scipy.spatial.transform import Rotation
 
+from flowpose._utils.text import abridge
 from flowpose.arrays import Transform, Values
 from flowpose.errors import InputError, check
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import norm
-from flowpose.motion.coverage import abridge
 from flowpose.views.bundle_adjustment import (
     Alignment,
     adjust_bundle,

@@ -1,4 +1,4 @@
-"""Writing the cameras of a sequence with several views: views.csv and calibration.toml."""
+"""Writing the results of several views: fused_pose.h5, views.csv and calibration.toml."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -7,12 +7,41 @@ import numpy as np
 import pandas as pd
 
 from flowpose.arrays import File, Transform
+from flowpose.storage.hdf5 import add, create, write_text_attribute
+from flowpose.storage.pose_file import add_pose
+from flowpose.storage.provenance import Provenance
 from flowpose.storage.tables import write_csv
+from flowpose.storage.views_file import VIEW_ATTRIBUTES
 from flowpose.types.views import FittedView
-from flowpose.views.calibration_file import write_calibration
+from flowpose.views.calibration_formats import write_calibration
+from flowpose.views.fused_pose import FusedPose
 
 # Pose2Sim's world has z up, and ours y. With these axes, its marker files have the axes of ours.
 _Z_UP_TO_WORLD = np.array([[0, 1, 0, 0], [0, 0, 1, 0], [1, 0, 0, 0], [0, 0, 0, 1]])
+
+
+def write_fused_pose(path: File, fused: FusedPose, provenance: Provenance) -> None:
+    """Write fused_pose.h5. `read_pose` reads its pose, and `read_views` the rest.
+
+    Args:
+        path: The file to write.
+        fused: The pose and its views.
+        provenance: How the file is made.
+    """
+    with create(path, provenance) as h5:
+        add_pose(h5, fused.refined)
+        for number, view in enumerate(fused.views):
+            group, camera = h5.create_group(f"views/{number}"), view.calibration
+            add(group, "size", camera.size, axes="width_height", unit="px")
+            add(group, "matrix", camera.matrix, axes="row column", unit="px")
+            add(group, "distortion", camera.distortion, axes="coefficient")
+            add(group, "extrinsics", camera.extrinsics, axes="row column", unit="1, m")
+            group.attrs["fisheye"] = camera.fisheye
+            for name, kind in VIEW_ATTRIBUTES.items():
+                if kind is str:
+                    write_text_attribute(group, name, getattr(view, name))
+                else:
+                    group.attrs[name] = getattr(view, name)
 
 
 def write_views_table(path: File, views: Sequence[FittedView]) -> None:

@@ -8,7 +8,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
-from flowpose.pose.refinement.energy import CameraView, Observations
+from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.initialisation import compute_height_scale, equalise_bone_lengths
 from flowpose.pose.refinement.preparation import UNRELIABLE_PRIOR_WEIGHT
 from flowpose.pose.refinement.solver import minimise_energy
@@ -89,16 +89,18 @@ def fuse_poses(
     # A joint that no view has leaves the lengths of its limb unknown.
     body = np.where(np.isnan(body), points[:, :_N_JOINTS], body)
     root = np.nanmean(body[:, HIPS], axis=1)
-    first, *others = (
-        CameraView(_weigh(view, each, settings), view.camera, view.calibration.extrinsics)
-        for view, each in zip(views, factors, strict=True)
-    )
+    first = _weigh(views[0], factors[0], settings)
+    others = [
+        replace(_weigh(view, each, settings), extrinsics=view.calibration.extrinsics)
+        for view, each in zip(views[1:], factors[1:], strict=True)
+    ]
     sigma_prior_m = _PRIOR_SIGMA_FACTOR * settings.energy.sigma_prior_m
     joints, root, energy = minimise_energy(
         np.nan_to_num(body - root[:, None]),
         root,
-        replace(first.observations, foot_contact=_combine_contacts(views)),
-        first.camera,
+        replace(first, foot_contact=_combine_contacts(views)),
+        # All views are in normalized image coordinates, so this camera serves them all.
+        views[0].camera,
         prior_weights=np.where(n_seeing[:, None] > 0, np.ones(_N_JOINTS), UNRELIABLE_PRIOR_WEIGHT),
         config=settings.energy.model_copy(update={"sigma_prior_m": sigma_prior_m}),
         further_views=others,

@@ -11,6 +11,7 @@ from scipy.spatial.transform import Rotation
 from flowpose.arrays import File, Points3D, Vectors
 from flowpose.geometry.skeletons import HIPS, METRO_14, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import left_to_right, norm, normalize, orthonormal_axes
+from flowpose.motion.exports.trajectories import ground_aligned_joints
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import write_text
 
@@ -122,7 +123,7 @@ def write_bvh(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: A joint of METRO_14 has no 3D position.
     """
-    joints = pose.ground_aligned_joints(path, range(len(METRO_14)))
+    joints = ground_aligned_joints(pose, path, range(len(METRO_14)))
     rarely_in_image = pose.in_image.mean(0) < _MIN_IN_IMAGE_FRACTION
     frozen_joints = np.array(pose.skeleton.joints)[rarely_in_image].tolist()
     animation = _fit_animation(joints, frozen_joints)

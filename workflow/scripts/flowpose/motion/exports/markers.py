@@ -9,6 +9,7 @@ import numpy as np
 from flowpose.arrays import File
 from flowpose.errors import check
 from flowpose.geometry.vectors import is_finite
+from flowpose.motion.exports.trajectories import make_markers, uniform_times
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import atomic_write, write_text
 
@@ -28,7 +29,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: A hip or an ankle has no 3D position.
     """
-    markers = pose.markers(path)
+    markers = make_markers(pose, path)
     n_frames, n_markers = markers.shape[:2]
     rate = f"{pose.video_fps:.6f}"
     header = {
@@ -50,7 +51,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
         ["", "", *(f"{axis}{number}" for number in range(1, n_markers + 1) for axis in "XYZ")],
         [],
     ]
-    rows = np.column_stack([pose.uniform_times, markers.reshape(n_frames, -1)])
+    rows = np.column_stack([uniform_times(pose), markers.reshape(n_frames, -1)])
     # OpenSim refuses a row that ends in empty cells.
     for number, row in enumerate(rows, start=1):
         lines.append(
@@ -69,14 +70,14 @@ def write_c3d(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: There are more than 65,534 frames, or a hip or an ankle has no 3D position.
     """
-    n_frames = len(pose.uniform_times)
+    n_frames = len(uniform_times(pose))
     check(
         n_frames <= _MAX_C3D_FRAMES,
         path,
         f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}",
         "export pose.trc, or use a part of the video: frames.start, frames.end",
     )
-    markers_mm = 1000 * pose.markers(path)
+    markers_mm = 1000 * make_markers(pose, path)
     residuals = np.where(is_finite(markers_mm), 0, _C3D_INVALID)
     camera_masks = np.zeros_like(residuals)
     frames = np.dstack([markers_mm, residuals, camera_masks]).astype(np.float32)

@@ -15,6 +15,7 @@ from jaxtyping import Float
 from flowpose.arrays import File, Points3D, Times, Vectors
 from flowpose.geometry.skeletons import HIPS, LIMBS, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import body_axes, left_to_right, norm, normalize, root_relative
+from flowpose.motion.exports.trajectories import ground_aligned_joints, uniform_times
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import atomic_write
 
@@ -93,7 +94,7 @@ def write_osim(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: A joint of the arms or legs has no 3D position.
     """
-    model = _build_model(_scale_segments(pose.ground_aligned_joints(path, LIMBS.ravel().tolist())))
+    model = _build_model(_scale_segments(ground_aligned_joints(pose, path, LIMBS.ravel().tolist())))
     with atomic_write(path) as temporary:
         model.printToXML(str(temporary))
 
@@ -106,7 +107,7 @@ def write_mot(path: File, pose: PoseComparison) -> None:
     Raises:
         InputError: A joint of the arms or legs has no 3D position.
     """
-    joints = pose.ground_aligned_joints(path, LIMBS.ravel().tolist())
+    joints = ground_aligned_joints(pose, path, LIMBS.ravel().tolist())
     model = _build_model(_scale_segments(joints))
 
     is_fitted = pose.in_image.mean(0) >= _MIN_IN_IMAGE_FRACTION
@@ -117,10 +118,10 @@ def write_mot(path: File, pose: PoseComparison) -> None:
         if is_fitted[j] and model.getMarkerSet().contains(name)
     }
     start = _guess_angles(joints)
-    values, errors = _solve_inverse_kinematics(model, markers, pose.uniform_times, start)
+    values, errors = _solve_inverse_kinematics(model, markers, uniform_times(pose), start)
     amount = f"{1000 * errors.mean():.1f} mm on average, at most {1000 * errors.max():.1f} mm"
     _log.info("%s: the model's joints differ from the pose by %s", path, amount)
-    _write_coordinates(path, model, pose.uniform_times, values)
+    _write_coordinates(path, model, uniform_times(pose), values)
 
 
 def _scale_segments(joints: Points3D) -> list[_Segment]:

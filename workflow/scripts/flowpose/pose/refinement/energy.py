@@ -117,7 +117,7 @@ _Stencil = Float[np.ndarray, "n width"]
 
 @dataclass(frozen=True)
 class Observations:
-    """What was measured in the images of T frames.
+    """What one camera has measured in the images of T frames.
 
     Attributes:
         time: The time of each frame, s.
@@ -127,6 +127,8 @@ class Observations:
         flow_weights: The reliability of that flow, 0 to 1; 0 where it is unknown.
         foot_contact: How certain it is that the right and the left foot are on the ground from
             frame t to t+1, 0 to 1.
+        extrinsics: The rigid transform from the axes of the pose to those of the camera, shape
+            (4, 4). Only a further camera needs it.
     """
 
     time: Times
@@ -135,6 +137,7 @@ class Observations:
     joint_flow: Float[np.ndarray, "T-1 14 2"]
     flow_weights: Float[np.ndarray, "T-1 14"]
     foot_contact: Float[np.ndarray, "T-1 2"]
+    extrinsics: Transform = field(default_factory=lambda: np.eye(4))
 
     def select_frames(self, frames: slice) -> "Observations":
         """Select consecutive frames.
@@ -153,34 +156,8 @@ class Observations:
             joint_flow=self.joint_flow[pairs],
             flow_weights=self.flow_weights[pairs],
             foot_contact=self.foot_contact[pairs],
+            extrinsics=self.extrinsics,
         )
-
-
-@dataclass(frozen=True)
-class CameraView:
-    """A camera, and what it has observed at the times of the T frames.
-
-    Attributes:
-        observations: The keypoints and the flow, in its px. Its foot contacts are not used.
-        camera: Its intrinsics.
-        extrinsics: The rigid transform from the axes of the pose to its own, shape (4, 4).
-    """
-
-    observations: Observations
-    camera: PinholeCamera
-    extrinsics: Transform = field(default_factory=lambda: np.eye(4))
-
-    def select_frames(self, frames: slice) -> "CameraView":
-        """Select consecutive frames.
-
-        Args:
-            frames: A slice with a start and a stop.
-
-        Returns:
-            The view of these frames.
-        """
-        observations = self.observations.select_frames(frames)
-        return CameraView(observations, self.camera.select_frames(frames), self.extrinsics)
 
 
 @dataclass(frozen=True)
@@ -237,7 +214,8 @@ class PoseEnergy:
         prior_weights: The reliability of each estimated joint, shape (T, 14). It is 1, or less
             where the estimate was interpolated or repaired.
         config: The sigmas.
-        further_views: What other cameras have observed at the same times.
+        further_views: What other cameras have observed at the same times, converted to the px of
+            `camera`. Their foot contacts are not used.
 
     Attributes:
         initial_variables: X0 and r0 as variables, shape (T, 45).
@@ -251,20 +229,20 @@ class PoseEnergy:
         camera: PinholeCamera,
         prior_weights: Weights,
         config: EnergySettings,
-        further_views: Sequence[CameraView] = (),
+        further_views: Sequence[Observations] = (),
     ) -> None:
         self.initial_variables = np.concatenate([joints.reshape(-1, 3 * _N_JOINTS), root], axis=1)
         self._prior_joints = joints
-        self._views = [CameraView(observations, camera), *further_views]
+        self._camera = camera
+        self._views = [observations, *further_views]
         # These two, and their factors, have the joints of one camera after those of the other.
-        seen = [view.observations for view in self._views]
-        self._keypoints = np.nan_to_num(np.hstack([each.keypoints for each in seen]))
-        self._joint_flow = np.hstack([each.joint_flow for each in seen])
+        self._keypoints = np.nan_to_num(np.hstack([view.keypoints for view in self._views]))
+        self._joint_flow = np.hstack([view.joint_flow for view in self._views])
 
         time = observations.time
         inv_dt = TIME_UNIT_S / np.diff(time)[:, None]  # (T-1, 1)
         keypoint_factors, flow_factors = zip(
-            *(_compute_image_factors(view, root, inv_dt, config) for view in self._views),
+            *(_compute_image_factors(view, camera, root, inv_dt, config) for view in self._views),
             strict=True,
         )
         contact_sigma = _compute_contact_sigma(observations, config)
@@ -278,7 +256,7 @@ class PoseEnergy:
         )
         acceleration_sigma = _compute_acceleration_sigma(joints, root, inv_dt, config)
         # A second camera measures the depth as well as the other two axes.
-        for further in seen[1:]:
+        for further in further_views:
             acceleration_sigma[further.confidence[1:-1].any(1), -1] = config.sigma_root_xy_m
         # The expected acceleration lacks the sharpest peaks. With a larger sigma there, prior and
         # keypoints restore them. Unlike the speed, this part does not grow with the noise.
@@ -309,7 +287,7 @@ class PoseEnergy:
         joints_camera = joints + root[:, None]
         projected = np.hstack(
             [
-                view.camera.project(transform_points(joints_camera, view.extrinsics))
+                self._camera.project(transform_points(joints_camera, view.extrinsics))
                 for view in self._views
             ]
         )
@@ -400,7 +378,7 @@ class PoseEnergy:
         """Compute each frame's Jacobian of the features that are not variables themselves."""
         joints, root = split_variables(variables)
         d_projected = [
-            view.camera.jacobian(transform_points(joints + root[:, None], view.extrinsics))
+            self._camera.jacobian(transform_points(joints + root[:, None], view.extrinsics))
             @ (view.extrinsics[:3, :3] @ _D_POSITIONS)
             for view in self._views
         ]
@@ -425,12 +403,15 @@ def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
 
 
 def _compute_image_factors(
-    view: CameraView, root: Vectors, inv_dt: Float[np.ndarray, "T-1 1"], config: EnergySettings
+    observations: Observations,
+    camera: PinholeCamera,
+    root: Vectors,
+    inv_dt: Float[np.ndarray, "T-1 1"],
+    config: EnergySettings,
 ) -> tuple[Joints2D, Float[np.ndarray, "T-1 14 2"]]:
     """Compute the constant factors of a camera's residuals: of its keypoints, and of its flow."""
-    observations = view.observations
-    depth = transform_points(root[:, None], view.extrinsics)[..., 2:]
-    m_per_px = np.maximum(depth, MIN_DEPTH_M) / view.camera.focal[:, None]  # s in x and y
+    depth = transform_points(root[:, None], observations.extrinsics)[..., 2:]
+    m_per_px = np.maximum(depth, MIN_DEPTH_M) / camera.focal[:, None]  # s in x and y
     confidence = np.where(is_finite(observations.keypoints), observations.confidence, 0)
     flow_sigma = _compute_flow_sigma(observations, m_per_px, inv_dt, config)
     return (

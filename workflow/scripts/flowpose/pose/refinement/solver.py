@@ -11,7 +11,6 @@ from flowpose.arrays import Joints3D, Progress, Values, Vectors, Weights
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.pose.refinement.energy import (
     N_VARIABLES,
-    CameraView,
     Observations,
     PoseEnergy,
     State,
@@ -53,7 +52,7 @@ def minimise_energy(
     *,
     prior_weights: Weights,
     config: EnergySettings,
-    further_views: Sequence[CameraView] = (),
+    further_views: Sequence[Observations] = (),
     progress: Progress = iter,
 ) -> tuple[Joints3D, Vectors, Values]:
     """Find the pose sequence with the lowest `PoseEnergy`, in overlapping windows if it is long.
@@ -65,7 +64,7 @@ def minimise_energy(
         camera: The camera of the T frames.
         prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
         config: The sigmas of the energy.
-        further_views: What other cameras have observed at the same times.
+        further_views: What other cameras have observed at the same times; see `PoseEnergy`.
         progress: Wraps the loop over the windows, like `tqdm`.
 
     Returns:
