@@ -8,6 +8,7 @@ from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.pose.comparison import compare_poses
 from flowpose.pose.feet import add_feet
+from flowpose.pose.visibility import find_visible_joints
 from flowpose.types.pose import Keypoints, Pose
 
 SIZE = 320, 240
@@ -71,3 +72,10 @@ def filmed(joints, time, confidence=1.0):
 def black_video(folder, pose):
     images = np.zeros((pose.header.video.n_frames, *SIZE[::-1], 3), np.uint8)
     return write_video(folder / "black.mp4", images, "libx264", fps=round(pose.header.video.fps))
+
+
+def find_visible(joints, residual=None):
+    """The judgement of joints at 30 Hz that are all detected, 4 m from the camera."""
+    confidence = np.ones(joints.shape[:2])
+    time = np.arange(len(joints)) / 30
+    return find_visible_joints(joints + [0, 0, 4], time, confidence > 0, confidence, residual)

@@ -2,10 +2,7 @@
 
 import numpy as np
 
-from flowpose.geometry.skeletons import LIMBS, WITH_FEET
-from flowpose.motion.gait import find_walks
-from flowpose.motion.phases import Legs, estimate_phases
-from flowpose.pose.ground import get_both_sides
+from flowpose.geometry.skeletons import WITH_FEET
 
 BONE_M = 0.43
 # From the ankle, m: forward, up and right.
@@ -56,15 +53,3 @@ def on_treadmill(joints, time):
     """The same motion on a belt that keeps the hips near the origin."""
     slope, start = np.polyfit(time, joints[:, 2:4].mean(1), 1)
     return joints - (start + time[:, None, None] * slope) * [1, 0, 1]
-
-
-def to_legs(joints, time, camera=(0, 1, 50)):
-    """The legs of joints with y up. By default, the camera is far away on the side of +z."""
-    confidence = np.ones((len(time), 2))
-    return Legs(time, joints[:, LIMBS[0]], np.array(camera, float), confidence, np.nan * confidence)
-
-
-def find_all_walks(joints, time, camera=(0, 1, 50)):
-    """The walks of joints with y up, without any flow."""
-    legs = to_legs(joints, time, camera)
-    return find_walks(estimate_phases(legs).find_bouts(), legs, get_both_sides(joints, "toe"))

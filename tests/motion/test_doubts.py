@@ -7,8 +7,9 @@ import numpy as np
 import pandas as pd
 import pytest
 from puppet import filmed
-from stepper import find_all_walks, on_treadmill, stepping, to_legs
+from stepper import on_treadmill, stepping
 from true_steps import find_true_bouts
+from walks import find_all_walks, to_legs
 
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.motion.doubts import check_steps

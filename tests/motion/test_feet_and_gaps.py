@@ -1,21 +1,22 @@
 """Feet, and undetected joints, from the detections to the exports and the overlay."""
 
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 import pytest
 from bvh_reader import read_back
-from puppet import SIZE, black_video, detected, filmed, puppet, squats
-from refining import refine_pose
+from puppet import SIZE, black_video, filmed, find_visible, puppet, squats
+from true_steps import read_recordings
 from video_files import decode
-from walker import JointFlow
 
 from flowpose.exports.pose_formats import (
     write_csv,
 )
-from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.skeletons import MIRRORED, WITH_FEET
+from flowpose.geometry.skeletons import HIPS, WITH_FEET
 from flowpose.motion.exports.bvh import write_bvh
 from flowpose.motion.exports.markers import write_trc
+from flowpose.motion.exports.trajectories import make_markers
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.overlay import write_overlay
 from flowpose.motion.summary import describe_motion
@@ -30,26 +31,12 @@ def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path
     np.testing.assert_allclose(pose.after.joints_3d, joints + [0, 0, 4], atol=0.01)
     ankle = pose.angles(pose.after)["flexion"][:, INDEX["l_ankle"]]
     np.testing.assert_allclose(ankle[[0, 30]], [0, 25], atol=1.5)
-    markers = pose.markers("pose.trc")
+    markers = make_markers(pose, "pose.trc")
     np.testing.assert_allclose(markers[:, 14:, 1], 0, atol=0.015)
     assert np.ptp(pose.after.joints_3d[:, INDEX["l_hip"], 1]) == pytest.approx(0.282, abs=0.002)
     write_bvh(tmp_path / "pose.bvh", pose)
     toe = read_back(tmp_path / "pose.bvh", len(time))["LeftToeBase"]
     np.testing.assert_allclose(toe, markers[:, INDEX["l_toe"]], atol=1e-4)
-
-
-def test_feet_and_confidences_are_swapped_back_with_their_legs():
-    time = np.arange(12) / 10
-    joints = puppet(np.tile([50, -20], (12, 1)), 10, [20, -20])
-    confidence = np.linspace(0.6, 1, 18)
-    estimate, keypoints, header = detected(joints, time, confidence)
-    flow = JointFlow(keypoints.joints_2d.copy(), SIZE)
-    for values in (keypoints.joints_2d, keypoints.confidence):
-        values[5:8] = values[5:8, MIRRORED]
-    keypoints.feet[5:8] = keypoints.feet[5:8, [2, 3, 0, 1]]
-    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.from_header(header), time).pose
-    np.testing.assert_allclose(pose.feet[6], pose.feet[0], atol=1e-3)
-    np.testing.assert_allclose(pose.confidence[6], confidence, atol=1e-3)
 
 
 def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
@@ -102,3 +89,21 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     assert colour("r_knee", "r_ankle") @ [1, 0, -1] > 60
     assert colour("l_hip", "l_knee") @ [-1, 0, 1] > 60
     assert colour("l_knee", "l_ankle").max() < 10
+
+
+def test_angles_counts_and_markers_leave_out_an_impossible_leg():
+    joints, time = squats(4)
+    wrong = joints.copy()
+    wrong[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
+    pose = filmed(wrong, time)
+    motion = measure_motion(pose)
+    flexion = motion.angles["right hip flexion"]
+    assert np.isnan(flexion[60:120]).all() and np.nanmax(flexion) - np.nanmin(flexion) < 66
+    assert [r.peak_frame for r in motion.repetitions] == [30, 150, 210]
+    assert np.isnan(make_markers(pose, "a.trc")[60:120, INDEX["r_knee"]]).all()
+
+
+def test_the_joints_of_motion_capture_count_as_visible():
+    recordings = read_recordings(Path(__file__).parents[2] / "resources/mocap/feet", "training")
+    visible = np.concatenate([find_visible(recording.joints) for recording in recordings])
+    assert len(visible) > 10_000 and visible.all(1).mean() > 0.999

@@ -10,7 +10,8 @@ import pytest
 import scipy.stats
 from puppet import filmed
 from scipy.ndimage import gaussian_filter1d
-from stepper import BONE_M, find_all_walks, on_treadmill, stepping, to_legs
+from stepper import BONE_M, on_treadmill, stepping
+from walks import find_all_walks, to_legs
 
 from flowpose.geometry.skeletons import WITH_FEET
 from flowpose.motion.gait import compare_sides, find_walks

@@ -6,8 +6,8 @@ import numpy as np
 import pandas as pd
 import pytest
 from puppet import BONE_M, filmed, puppet, squats
-from stepper import find_all_walks
 from walker import captured
+from walks import find_all_walks
 
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.report import write_motion

@@ -8,8 +8,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 from check_counts import GAITS, count, summarise
-from stepper import stepping, to_legs
+from stepper import stepping
 from true_steps import find_true_bouts, read_recordings
+from walks import to_legs
 
 from flowpose.motion import phases
 from flowpose.motion.phases import Phase, Phases, compute_features, estimate_phases, run_network

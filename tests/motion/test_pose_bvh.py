@@ -18,6 +18,7 @@ from flowpose.motion.exports.bvh import (
     _unwrap_euler,
     write_bvh,
 )
+from flowpose.motion.exports.trajectories import ground_aligned_joints
 from flowpose.pose.comparison_files import read_pose_comparison
 
 NODE_NAMES = {node.joint: node.name for node in _NODES if node.joint in METRO_14.index}
@@ -51,7 +52,7 @@ def write(folder, joints, provenance):
     path = folder / "pose.bvh"
     pose = read_pose_comparison(*write_pose_files(folder, joints, provenance))
     write_bvh(path, pose)
-    return path, pose.ground_aligned_joints(path)
+    return path, ground_aligned_joints(pose, path)
 
 
 def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
@@ -61,7 +62,7 @@ def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
     pose = replace(pose, header=replace(HEADER, index=np.arange(6)))
     write_bvh(path, pose)
     positions = read_back(path, 6)
-    expected = pose.ground_aligned_joints(path)
+    expected = ground_aligned_joints(pose, path)
     for joint, node in NODE_NAMES.items():
         trajectory = expected[:, METRO_14.index[joint]]
         np.testing.assert_allclose(positions[node], trajectory, atol=1e-4, err_msg=joint)

@@ -2,10 +2,13 @@
 
 import numpy as np
 import pytest
+from puppet import SIZE, detected, puppet
+from refining import refine_pose
 from stepper import on_treadmill, stepping
-from walker import captured
+from walker import JointFlow, captured
 
 from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.skeletons import MIRRORED
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers, undo_pose_swaps
 
 RIGHT, LEFT = [0, 1], [5, 4]
@@ -72,3 +75,17 @@ def test_a_real_walk_and_a_run_are_left_alone(clip):
     if travel[2] > travel[0]:
         joints = joints[..., ::-1] * [1, 1, -1]
     assert not detect(from_the_side(joints, time), time).repaired.any()
+
+
+def test_feet_and_confidences_are_swapped_back_with_their_legs():
+    time = np.arange(12) / 10
+    joints = puppet(np.tile([50, -20], (12, 1)), 10, [20, -20])
+    confidence = np.linspace(0.6, 1, 18)
+    estimate, keypoints, header = detected(joints, time, confidence)
+    flow = JointFlow(keypoints.joints_2d.copy(), SIZE)
+    for values in (keypoints.joints_2d, keypoints.confidence):
+        values[5:8] = values[5:8, MIRRORED]
+    keypoints.feet[5:8] = keypoints.feet[5:8, [2, 3, 0, 1]]
+    pose = refine_pose(estimate, keypoints, flow, PinholeCamera.from_header(header), time).pose
+    np.testing.assert_allclose(pose.feet[6], pose.feet[0], atol=1e-3)
+    np.testing.assert_allclose(pose.confidence[6], confidence, atol=1e-3)

@@ -2,19 +2,15 @@
 
 import json
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 import pytest
-from puppet import detected, filmed, puppet, squats
-from true_steps import read_recordings
+from puppet import detected, find_visible, puppet, squats
 from walker import JointFlow, walker
 
 from flowpose.exports.pose_formats import write_coco, write_openpose
-from flowpose.geometry.skeletons import ANKLES, COCO_17, HIPS, WITH_FEET
-from flowpose.motion.measures import measure_motion
+from flowpose.geometry.skeletons import ANKLES, COCO_17, WITH_FEET
 from flowpose.pose.comparison_files import read_refined_pose
-from flowpose.pose.visibility import find_visible_joints
 from flowpose.readers.keypoints import BODY_25
 from flowpose.storage.pose_file import write_pose
 from flowpose.types.pose import Keypoints, RefinedPose
@@ -25,24 +21,11 @@ ANKLE, KNEE, HIP = (WITH_FEET.index[f"r_{name}"] for name in ("ankle", "knee", "
 FAULT = slice(60, 90)
 
 
-def find_visible(joints, residual=None):
-    """The judgement of joints at 30 Hz that are all detected, 4 m from the camera."""
-    confidence = np.ones(joints.shape[:2])
-    time = np.arange(len(joints)) / 30
-    return find_visible_joints(joints + [0, 0, 4], time, confidence > 0, confidence, residual)
-
-
 def find_unseen(joints, residual=None):
     """The names of the joints that are not visible during the fault. No other frame has any."""
     unseen = ~find_visible(joints, residual)
     assert not np.delete(unseen, FAULT, axis=0).any() and (unseen[FAULT] == unseen[75]).all()
     return set(np.array(WITH_FEET.joints)[unseen[75]].tolist())
-
-
-def test_motion_capture_is_possible():
-    recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "training")
-    visible = np.concatenate([find_visible(recording.joints) for recording in recordings])
-    assert len(visible) > 10_000 and visible.all(1).mean() > 0.999
 
 
 @pytest.mark.parametrize(("factor", "unseen"), [(0.7, RIGHT_FOOT), (1.4, RIGHT_FOOT), (0.9, set())])
@@ -103,18 +86,6 @@ def test_a_wrong_distance_may_last_for_seconds():
 def test_somebody_may_sprint_toward_the_camera_and_back():
     joints, time = squats(2)
     assert find_visible(joints + 9 * np.abs(time - 2)[:, None, None] * [0, 0, 1]).all()
-
-
-def test_angles_counts_and_markers_leave_out_an_impossible_leg():
-    joints, time = squats(4)
-    wrong = joints.copy()
-    wrong[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
-    pose = filmed(wrong, time)
-    motion = measure_motion(pose)
-    flexion = motion.angles["right hip flexion"]
-    assert np.isnan(flexion[60:120]).all() and np.nanmax(flexion) - np.nanmin(flexion) < 66
-    assert [r.peak_frame for r in motion.repetitions] == [30, 150, 210]
-    assert np.isnan(pose.markers("a.trc")[60:120, KNEE]).all()
 
 
 def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance):

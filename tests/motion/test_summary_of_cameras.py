@@ -1,0 +1,50 @@
+"""What the summary says about a camera that moves, and about a person who is not seen."""
+
+from dataclasses import replace
+
+from film import ALONGSIDE, FPS, PASSING, TIME, Film, follow
+
+from flowpose.geometry.skeletons import ANKLES
+from flowpose.motion.coverage import find_coverage
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.summary import describe_motion
+from flowpose.pose.comparison import compare_poses
+
+
+def summarise(film, pose):
+    motion = measure_motion(compare_poses(film.estimate, pose, film.header))
+    return " ".join(describe_motion(motion))
+
+
+def test_a_pan_is_named_with_its_focal_length():
+    film = Film(PASSING, follow(PASSING), focal=1300.0, given=False)
+    summary = summarise(film, film.refine(film.background()))
+    assert "The camera turns" in summary and "estimated as 1" in summary
+
+
+def test_a_camera_that_travels_gets_its_path_from_the_feet():
+    film = Film(PASSING, position=ALONGSIDE, given=False)
+    summary = summarise(film, film.refine(film.background()))
+    assert "travels or zooms. The path is taken from the feet" in summary
+
+
+def test_a_blank_background_is_named():
+    film = Film(PASSING, follow(PASSING))
+    summary = summarise(film, film.refine(film.background(unknown=slice(None))))
+    assert "blank" in summary and "from the feet" in summary
+
+
+def test_feet_that_are_not_seen_give_no_counts():
+    film = Film(PASSING, follow(PASSING))
+    film.confidence[:, ANKLES] = 0.1
+    assert "No steps and no repetitions" in summarise(film, film.refine(film.background()))
+
+
+def test_the_summary_says_when_a_person_is_away_and_does_not_call_them_hidden():
+    film = Film(PASSING)
+    film.estimate = replace(film.estimate, missing=tuple(range(FPS // 2, 2 * FPS)))
+    film.confidence[FPS // 2 : 2 * FPS] = 0
+    summary = summarise(film, film.refine(None))
+    assert "0.5 to 2.0 s" in summary and "hidden" not in summary
+    nobody = replace(film.estimate, missing=tuple(range(len(TIME))))
+    assert find_coverage(compare_poses(nobody, nobody, film.header)).totals["covered to (s)"] == 0
