@@ -131,7 +131,11 @@ def test_edits_that_change_no_result(project):
         # Comments and docstrings.
         ("flow/guidance.py", "_FADE_M = 0.05", "_FADE_M = 0.05  # 5 cm"),
         # A new key, which no job has among its parameters.
-        ("settings/method.py", "    mediapipe_model: File", "    new: int = 1\n    mediapipe_model: File"),
+        (
+            "settings/method.py",
+            "    mediapipe_model: File",
+            "    new: int = 1\n    mediapipe_model: File",
+        ),
         ("metrics/pose.py", '"""Metrics of', '"""The metrics of'),
         # Code of pictures, on which the table does not depend.
         ("viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40"),
