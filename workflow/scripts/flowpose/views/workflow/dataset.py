@@ -137,7 +137,7 @@ class FusedSequence(Sequence):
             sys.exit(f"calibration: {file}: this run would replace it (give a copy of it)")
         # With --sdm conda, Snakemake's own environment may lack NumPy and OpenCV.
         with exit_on_input_error(), suppress(ModuleNotFoundError):
-            from flowpose.views.calibration_file import read_calibration
+            from flowpose.views.calibration_formats import read_calibration
 
             # If a rule has yet to make or fetch the file, only the job checks it.
             if Path(path).exists():

@@ -1,0 +1,211 @@
+"""The steps that improve the flow and the pose of a clip, and their order in the plan."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from flowpose.api.clip import Clip, make_progress_bar
+from flowpose.api.networks import load_estimator, load_network
+from flowpose.errors import check
+from flowpose.flow.opening import Module
+from flowpose.pipeline import make_plan
+from flowpose.stages.adapt_flow import adapt_flow as adapt_flow_stage
+from flowpose.stages.estimate_flow import estimate_flow as estimate_flow_stage
+from flowpose.stages.extract_crops import extract_crops
+from flowpose.stages.import_flow import import_flow
+from flowpose.stages.refine_pose import refine_pose as refine_pose_stage
+from flowpose.types.flow import FlowResult
+from flowpose.types.pose import Pose, RefinedPose
+
+
+def estimate_flow(clip: Clip, raft: Module | None = None) -> list[FlowResult]:
+    """Estimate the optical flow from each frame of a clip to the next, with its `flow.model`.
+
+    Args:
+        clip: The result of `estimate_pose`.
+        raft: The result of `load_raft` or `finetune_raft`, in place of `flow.weights`.
+
+    Returns:
+        For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px.
+
+    Raises:
+        InputError: The weights cannot be loaded.
+
+    Examples:
+        >>> flows = flowpose.estimate_flow(clip)
+        >>> len(flows) == len(clip.frames) - 1
+        True
+    """
+    if folder := clip.settings.flow.folder:
+        check(raft is None, "flow.model", "it is a folder, but a network was given")
+        return [FlowResult(flow) for flow in import_flow(folder, clip.header)]
+    if clip.settings.mode == "paper":
+        from flowpose.stages.paper_estimate_flow import paper_estimate_flow
+
+        with load_network(clip.settings, "flow_0", raft) as loaded:
+            flows = paper_estimate_flow(clip.frames, loaded, clip.settings.finetuning.mode, clip)
+            return [FlowResult(flow) for flow in flows]
+    with load_estimator(clip.settings, clip.settings.flow, raft) as estimator:
+        return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
+
+
+def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
+    """Repair the pose of a clip, and refine it against the keypoints and the flow.
+
+    The clip's settings `height` and `pose` apply, or `paper` in that mode.
+
+    Args:
+        clip: The result of `estimate_pose`.
+        flows: The result of `estimate_flow` or `adapt_flow`. None uses the clip's sparse flow,
+            which serves the pose as well.
+
+    Returns:
+        The refined pose.
+
+    Raises:
+        InputError: The flows are of another clip, or are missing in `mode: paper`.
+
+    Examples:
+        >>> follow_closely = clip.with_settings(height=1.7, pose={"energy": {"sigma_flow_m": 0.01}})
+        >>> flowpose.refine_pose(follow_closely, flows).height
+        1.7
+    """
+    return refine_with_repairs(clip, flows).pose
+
+
+def adapt_flow(
+    clip: Clip, flows: Sequence[FlowResult], pose: Pose, raft: Module | None = None
+) -> list[FlowResult]:
+    """Improve the flow on the person, with the pose as a guide (docs/method.md).
+
+    The estimator is the clip's `flow.crop_model`, or else its `flow.model`.
+
+    Args:
+        clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
+        flows: The result of `estimate_flow`, or the flows of any other estimator.
+        pose: The result of `refine_pose`.
+        raft: The result of `load_raft` or `finetune_raft`, in place of `flow.weights`.
+
+    Returns:
+        The adapted flow of each pair of frames, and its forward-backward error, in px.
+
+    Raises:
+        InputError: The flows or the pose are of another clip.
+
+    Examples:
+        >>> adapted = flowpose.adapt_flow(clip, flows, pose)
+        >>> adapted[0].flow.shape == flows[0].flow.shape
+        True
+    """
+    _check_flows(clip, flows)
+    _check_pose(clip, pose)
+    extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
+    crops, pairs = [crop.copy() for crop in extraction], range(len(flows))
+    with load_estimator(clip.settings, clip.settings.flow.for_crops, raft) as estimator:
+        return list(
+            adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator, pairs)
+        )
+
+
+def finetune_raft(
+    clip: Clip, teacher: Pose | Sequence[FlowResult], raft: Module | None = None
+) -> Module:
+    """Finetune the network `flow.model` on a clip, as its settings `mode` and `finetuning` say.
+
+    Args:
+        clip: The result of `estimate_pose`, with `mode: paper` or `flow.adaptation: finetune`.
+        teacher: With `mode: paper`, the pose whose motion RAFT learns (docs/paper.md), such as
+            `clip.pose`. Otherwise, the result of `adapt_flow` (docs/method.md).
+        raft: The network to start from, in place of `flow.weights`. It is not changed.
+
+    Returns:
+        The finetuned network. `torch.save` of its `state_dict()` is a file for `flow.weights`.
+
+    Raises:
+        InputError: The settings have no finetuning, or the teacher does not fit the mode or the
+            clip.
+        FlowposeError: The training has diverged.
+
+    Examples:
+        >>> flow = {"model": "raft_small", "weights": weights, "adaptation": "finetune"}
+        >>> with_raft = clip.with_settings(flow=flow, finetuning={"epochs": 1})
+        >>> raft = flowpose.finetune_raft(with_raft, flowpose.adapt_flow(clip, flows, pose))
+        >>> type(raft).__name__
+        'RAFT'
+    """
+    settings = clip.settings
+    remedy = "use mode: paper, or flow.model: raft_large with flow.adaptation: finetune"
+    check("raft_1" in make_plan(settings).steps, "clip", "its settings have no finetuning", remedy)
+    expected = "a pose" if settings.mode == "paper" else "the result of adapt_flow"
+    is_expected = isinstance(teacher, Pose) == (settings.mode == "paper")
+    check(is_expected, "teacher", f"expected {expected} with mode: {settings.mode}")
+    from flowpose.flow.checkpoints import TrainingOptions
+    from flowpose.stages.finetune_raft import finetune_raft as finetune_raft_stage
+    from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+
+    options = TrainingOptions(progress=make_progress_bar("finetune_raft"))
+    with load_network(settings, "raft_1", raft) as loaded:
+        if isinstance(teacher, Pose):
+            _check_pose(clip, teacher)
+            paper_finetune_raft(clip.frames, teacher, loaded, settings.finetuning, options)
+        else:
+            _check_flows(clip, teacher)
+            flows = [result.flow for result in teacher]
+            finetune_raft_stage(clip.frames, flows, loaded, settings.finetuning, options)
+        return loaded.model
+
+
+def chain_stages(clip: Clip) -> Callable[[str], Any]:
+    """Make a function that computes a result of the plan by its name, and each only once."""
+    plan = make_plan(clip.settings)
+    steps: dict[str, Callable[..., Any]] = {
+        "estimate_flow": lambda weights=None: estimate_flow(clip, weights),
+        "import_flow": lambda: estimate_flow(clip),
+        "refine_pose": lambda flow=None: refine_pose(clip, flow),
+        "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
+        "finetune_raft": lambda weights, teacher: finetune_raft(clip, teacher, weights),
+        "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
+        "paper_refine_pose": lambda flow: refine_pose(clip, flow),
+        "paper_finetune_raft": lambda weights, pose: finetune_raft(clip, pose, weights),
+    }
+    # None stands for the weights of the settings.
+    results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
+
+    def compute(name: str) -> Any:
+        if name not in results:
+            step = plan.steps[name]
+            inputs = {role: compute(source) for role, source in step.inputs.items()}
+            results[name] = steps[step.stage](**inputs)
+        return results[name]
+
+    return compute
+
+
+def refine_with_repairs(clip: Clip, flows: Sequence[FlowResult] | None) -> RefinedPose:
+    """Do what `refine_pose` does, and keep the repairs."""
+    settings, fields, fb_errors = clip.settings, None, None
+    if flows is not None:
+        _check_flows(clip, flows)
+        fields = [result.flow for result in flows]
+        errors = [result.fb_error for result in flows if result.fb_error is not None]
+        fb_errors = errors if len(errors) == len(flows) else None
+    if settings.mode == "paper":
+        from flowpose.stages.paper_refine_pose import paper_refine_pose
+
+        check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")
+        return paper_refine_pose(clip, fields or [], settings.paper)
+    return refine_pose_stage(
+        clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
+    )
+
+
+def _check_pose(clip: Clip, pose: Pose) -> None:
+    """Raise an InputError unless a pose has as many frames as the clip."""
+    check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
+
+
+def _check_flows(clip: Clip, flows: Sequence[FlowResult]) -> None:
+    """Raise an InputError unless there is a flow of the frames' size for each pair of frames."""
+    expected = [(*clip.header.crop.size[::-1], 2)] * (len(clip.frames) - 1)
+    problem = f"expected {len(expected)} flows of the shape {expected[0]}"
+    remedy = "use the result of estimate_flow for this clip"
+    check([result.flow.shape for result in flows] == expected, "flows", problem, remedy)

@@ -1,0 +1,212 @@
+"""Assembling the pose and the keypoints of a sequence from the estimates of any reader.
+
+Readers return rows as their files have them: with any skeleton, in px of the video, and perhaps of
+several people. This package selects the used frames and the person, converts to METRO_14 and px of
+the frames, fills gaps, solves for the root translation, and checks that the result is plausible.
+"""
+
+from dataclasses import replace
+
+import numpy as np
+
+from flowpose.arrays import (
+    Joints2D,
+)
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import FramesHeader
+from flowpose.geometry.interpolation import fill_gaps
+from flowpose.geometry.skeletons import (
+    METRO_14,
+    METRO_AND_NOSE,
+)
+from flowpose.geometry.vectors import is_finite, mask_points
+from flowpose.pose.assembly.checks import check_in_frames, check_same_person
+from flowpose.pose.assembly.numbering import check_length, warn_of_unclear_numbering
+from flowpose.pose.assembly.placement import (
+    convert_weak_camera,
+    fit_root_translation,
+    rotate_to_camera_axes,
+)
+from flowpose.pose.assembly.selection import resample_joints, select_keypoints, select_person
+from flowpose.pose.plausibility import check_one_person, check_shape, check_size
+from flowpose.types.estimates import (
+    Detections,
+    Joints,
+    align_to_video,
+    detect_numbering,
+)
+from flowpose.types.pose import Keypoints, Pose
+
+# The confidence of MediaPipe's 2D joints where they stand in for another tool's keypoints.
+_FILLED_CONFIDENCE = 0.5
+
+
+def assemble_pose(
+    joints: Joints | None, detections: Detections, header: FramesHeader, camera: PinholeCamera
+) -> tuple[Pose, Keypoints]:
+    """Make the first estimate of the pose, and the keypoints, for the frames that are used.
+
+    Args:
+        joints: The 3D joints from a reader. If None, they are lifted from the detections.
+        detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
+            is used.
+        header: The frames that are used, and their crop.
+        camera: The camera of these frames.
+
+    Returns:
+        The pose, with its gaps interpolated, and the keypoints in px of the frames.
+
+    Raises:
+        InputError: The estimates are of another video or person, or are not plausible, or several
+            people cannot be told apart.
+    """
+    used, video = header.frame_range, header.video
+    joints = joints and align_to_video(detect_numbering(joints, used, video), video)
+    is_guessed = detections.numbering == "either"
+    detections = align_to_video(detect_numbering(detections, used, video), video)
+    for estimates in filter(None, (joints, detections)):
+        check_length(estimates, header)
+    if is_guessed:
+        warn_of_unclear_numbering(detections, header)
+    if joints is None:
+        pose, keypoints = _assemble_from_2d(detections, header, camera)
+    else:
+        pose, keypoints = _assemble_from_3d(joints, detections, header, camera)
+    check_one_person(keypoints.detected_joints(), header, detections)
+    if keypoints.feet is None:
+        return replace(pose, confidence=keypoints.pose_confidence()), keypoints
+    # Only here, so that the paper's method does not depend on our model of the feet.
+    from flowpose.pose.feet import add_feet
+
+    return add_feet(pose, keypoints, camera, header.time), keypoints
+
+
+def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
+    """Make the pose and the keypoints of a sequence in which nobody was found.
+
+    Args:
+        n_frames: The number of frames that are used.
+
+    Returns:
+        A pose without an estimate in any frame, and keypoints with the confidence 0.
+    """
+    joints = np.full((n_frames, len(METRO_14), 3), np.nan)
+    pose = Pose(joints, joints[:, 0], joints[..., :2], missing=tuple(range(n_frames)))
+    return pose, Keypoints(joints[..., :2], np.zeros(joints.shape[:2]))
+
+
+def _assemble_from_3d(
+    joints: Joints, detections: Detections, header: FramesHeader, camera: PinholeCamera
+) -> tuple[Pose, Keypoints]:
+    """Position an estimator's 3D joints in front of the camera, and select their keypoints."""
+    resampled, missing = resample_joints(joints, header)
+    joints_3d = resampled.points
+    if joints.is_external:
+        check_size(joints_3d, joints.source)
+
+    # Some estimators tell where their joints are in the video: directly, or through a camera.
+    joints_in_video = resampled.joints_2d
+    weak_camera = None
+    if resampled.camera is not None:
+        joints_in_video = resampled.camera.project(joints_3d)
+        if header.video.aspect == 1:
+            weak_camera = convert_weak_camera(resampled.camera, header.crop)
+    keypoints = select_keypoints(detections, header, joints_in_video)
+
+    # The pose is fitted to these 2D joints of its own if it has any, or else to the keypoints.
+    if joints_in_video is None:
+        targets = keypoints.detected_joints()
+        weights = keypoints.confidence
+    else:
+        if weak_camera is None:
+            targets = header.crop.to_frame(joints_in_video)
+        else:
+            targets = weak_camera.project(joints_3d)
+        weights = is_finite(targets).astype(np.float32)
+    # Estimators that see only a crop always have the camera's axes.
+    if joints.camera is None and not joints.in_crop_camera:
+        joints_3d = rotate_to_camera_axes(joints_3d, targets, camera, joints.source)
+    if joints.camera is None and joints.is_external:
+        check_shape(joints_3d, targets, header, joints.source)
+    sources = f"{joints.source} and {detections.source}"
+    translation = fit_root_translation(
+        joints_3d, targets, weights, camera, header, where=sources, strict=joints.is_external
+    )
+
+    # The paper refines METRO's own projection, so that one is kept.
+    if joints.camera is None:
+        joints_2d = camera.project(joints_3d + translation[:, None])
+    else:
+        joints_2d = targets
+    pose = Pose(
+        joints_3d,
+        translation,
+        joints_2d,
+        missing=tuple(np.flatnonzero(missing).tolist()),
+        in_crop_camera=joints.in_crop_camera,
+        needs_lifting=joints.needs_lifting,
+        weak_camera=weak_camera,
+    )
+    if joints.is_external:
+        check_in_frames(pose, header, joints.source)
+    # The projection is a weaker test, because some translation fits the keypoints of any person.
+    del targets
+    px_per_m = pose.px_per_m
+    own_2d = joints_2d if joints_in_video is None else header.crop.to_frame(joints_in_video)
+    check_one_person(mask_points(own_2d, ~missing[:, None]), header, joints, px_per_m)
+    if joints.is_external or detections.is_external:
+        check_same_person(keypoints, own_2d, detections.source)
+    # Our own tracks have keypoints wherever they have a pose.
+    if joints.needs_lifting and detections.is_external:
+        keypoints = _fill_empty_frames(keypoints, mask_points(own_2d, ~missing[:, None]))
+    return pose, keypoints
+
+
+def _fill_empty_frames(keypoints: Keypoints, pose_2d: Joints2D) -> Keypoints:
+    """Put the pose's own 2D joints (px) into frames without keypoints, for the lifting network."""
+    is_detected = keypoints.confidence > 0
+    is_filled = ~is_detected.any(1, keepdims=True) & is_detected.any(0) & is_finite(pose_2d)
+    joints_2d, confidence = keypoints.joints_2d.copy(), keypoints.confidence.copy()
+    joints_2d[is_filled], confidence[is_filled] = pose_2d[is_filled], _FILLED_CONFIDENCE
+    return replace(keypoints, joints_2d=joints_2d, confidence=confidence)
+
+
+def _assemble_from_2d(
+    detections: Detections, header: FramesHeader, camera: PinholeCamera
+) -> tuple[Pose, Keypoints]:
+    """Lift keypoints to a pose. Gaps are interpolated; joints that are never detected are NaN."""
+    # Only here, so that the estimates of other tools do not depend on our network.
+    from flowpose.pose.lifting import lift_pose
+
+    # PoseTrack's neck, head and hips are not quite METRO's, but there is nothing better here.
+    names = tuple(name.removesuffix("_posetrack") for name in detections.skeleton.joints)
+    detections = replace(detections, skeleton=replace(detections.skeleton, joints=names))
+    points, confidence = select_person(detections, header, None, METRO_AND_NOSE)
+    detected = confidence > 0
+    with_confidence = np.where(detected[..., None], np.dstack([points, confidence]), 0)
+
+    keypoints = select_keypoints(detections, header, None)
+    joints_2d = fill_gaps(keypoints.detected_joints(), header.time)
+    weights = is_finite(joints_2d).astype(float)
+    joints_3d = lift_pose(joints_2d, weights, camera, header.time)
+    source = detections.source
+    pose = Pose(
+        mask_points(joints_3d, weights > 0),
+        fit_root_translation(
+            joints_3d,
+            joints_2d,
+            weights,
+            camera,
+            header,
+            where=source,
+            strict=detections.is_external,
+        ),
+        joints_2d,
+        missing=tuple(np.flatnonzero(~detected.any(1)).tolist()),
+        in_crop_camera=True,
+        needs_lifting=True,
+        keypoints_with_confidence=with_confidence.astype(np.float32),
+    )
+    if detections.is_external:
+        check_in_frames(pose, header, source)
+    return pose, keypoints

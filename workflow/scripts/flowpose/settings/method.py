@@ -1,0 +1,274 @@
+"""All settings together: the defaults of presets and modes, and which keys fit each other."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, Literal, Self
+
+from pydantic import (
+    Field,
+)
+
+from flowpose.errors import InputError
+from flowpose.settings.downloads import MEDIAPIPE
+from flowpose.settings.estimates import EstimateSettings
+from flowpose.settings.fields import File, Index, key
+from flowpose.settings.flow import (
+    PTLFLOW_RAFTS,
+    RAFTS,
+    FinetuningSettings,
+    FlowSettings,
+    classify_model,
+)
+from flowpose.settings.merging import fill_in_step, get_value, merge, without
+from flowpose.settings.pose import PaperSettings, PoseSettings
+from flowpose.settings.video import VideoSettings
+
+
+class Settings(VideoSettings):
+    """All settings of the method for one video. config/README.md lists them.
+
+    Examples:
+        >>> settings = Settings.parse({"mode": "paper", "frames": {"count": 9}})
+        >>> settings.cycles, settings.flow.updates, settings.frames.step
+        (2, 20, 5)
+        >>> Settings.parse({"mode": "paper", "height": 1.7})
+        Traceback (most recent call last):
+        flowpose.errors.InputError: height: no effect in mode: paper
+    """
+
+    preset: Literal["video", "none"] = key(
+        "none",
+        "`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the "
+        "default with `video`, `videos` or `views`, without `dataset`, and in Python",
+    )
+    mode: Literal["default", "paper"] = key(
+        "default",
+        "`default` is our method, and `paper` that of [the authors' code](../docs/paper.md)",
+    )
+    cycles: Index = key(
+        1,
+        "how often the pose is refined and the flow adapted; 2 with `mode: paper`. 0 only scores "
+        "the first pose and the first flow",
+    )
+    device: Literal["auto", "cpu", "cuda"] = key(
+        "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
+    )
+    mediapipe_model: File = key(
+        f"{MEDIAPIPE}/pose_landmark/pose_landmark_full.tflite",
+        'MediaPipe\'s network for the joints. Its model "heavy" did not improve the refined poses',
+    )
+    flow: FlowSettings = Field(default_factory=FlowSettings)
+    finetuning: FinetuningSettings = Field(default_factory=FinetuningSettings)
+    pose: PoseSettings = Field(default_factory=PoseSettings)
+    paper: PaperSettings = Field(default_factory=PaperSettings)
+
+    @classmethod
+    def parse(cls, values: Mapping[str, Any]) -> Self:
+        """Validate settings, and fill in the defaults of their preset and their mode.
+
+        Args:
+            values: The keys as a user has written them.
+
+        Returns:
+            The complete settings.
+
+        Raises:
+            InputError: Keys are unknown or have no effect, or values are not allowed. The message
+                has a line for each.
+        """
+        settings = cls.complete(values)
+        unused = settings.find_unused_keys()
+        given = {
+            name: reason for name, reason in unused.items() if get_value(values, name) is not None
+        }
+        raise_problems(given | settings._find_conflicts())
+        return settings
+
+    @classmethod
+    def parse_changed(cls, values: Mapping[str, Any], changes: Mapping[str, Any]) -> Self:
+        """Validate a variant of settings. Of their keys, it keeps those that have an effect in it.
+
+        A variant with another kind of network does not keep the weights and the updates.
+
+        Args:
+            values: The keys of valid settings.
+            changes: The keys that the variant changes.
+
+        Returns:
+            The complete settings.
+
+        Raises:
+            InputError: Changed keys are unknown or have no effect, or values are not allowed.
+        """
+        if classify_model(_find_network(merge(values, changes))) != classify_model(
+            _find_network(values)
+        ):
+            values = without(values, ["flow.weights", "flow.updates"])
+        # Wrong changes are reported below, together with those that have no effect.
+        with suppress(InputError):
+            values = without(values, cls.complete(merge(values, changes)).find_unused_keys())
+        return cls.parse(merge(values, changes))
+
+    @classmethod
+    def complete(cls, values: Mapping[str, Any]) -> Self:
+        """Do what `parse` does, but accept keys that have no effect.
+
+        Args:
+            values: The keys as a user has written them.
+
+        Returns:
+            The complete settings.
+
+        Raises:
+            InputError: Keys are unknown, or values are not allowed.
+        """
+        # With null, a config undoes the section of the file that it is added to.
+        if values.get("finetuning", {}) in (None, "null"):
+            values = without(values, ["finetuning"])
+        return super().parse(fill_in_step(merge(cls.choose_defaults(values), values)))
+
+    @classmethod
+    def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Choose the defaults that depend on other keys.
+
+        Args:
+            values: The keys as a user has written them.
+
+        Returns:
+            The defaults that replace those of the fields.
+        """
+        defaults: dict[str, Any] = {}
+        is_video = values.get("preset") == "video"
+        if is_video:
+            # Steps and jumps are short, so they need a high rate.
+            defaults = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
+        if values.get("mode") == "paper":
+            is_exact = get_value(values, "finetuning.mode") == "exact"
+            flow = {"updates": 20} | ({"precision": "exact"} if is_exact else {})
+            return merge(defaults | {"cycles": 2, "flow": flow}, _choose_network_defaults(values))
+        if is_video:
+            # Fast, and without PyTorch.
+            defaults |= {"flow": {"model": "dis"}, "pose": {"flow": "sparse"}}
+        if get_value(values, "flow.adaptation") == "finetune":
+            # Its target is more accurate than the paper's.
+            defaults |= {"finetuning": {"learning_rate": 2.5e-5, "loss": "l1"}}
+        return merge(defaults, _choose_network_defaults(values))
+
+    def find_unused_keys(self) -> dict[str, str]:
+        """List the keys that have no effect in the chosen method.
+
+        Returns:
+            The reason for each, by its name, such as `flow.adaptation`.
+        """
+        unused = (
+            self._find_unused_in_paper() if self.mode == "paper" else self._find_unused_in_ours()
+        )
+        unused = self._find_unused_by_network() | unused
+        estimates = self.list_estimates()
+        if not any(item.run_tracker for item in estimates):
+            unused["mediapipe_model"] = "no effect if estimates has both pose and keypoints"
+        if self.person != "largest" and not any(item.have_tracks for item in estimates):
+            unused["person"] = "no effect with the estimates of other tools"
+        return unused
+
+    def list_estimates(self) -> list[EstimateSettings]:
+        """List the estimates of all videos to which these settings apply."""
+        return [self.estimates]
+
+    def _find_unused_by_network(self) -> dict[str, str]:
+        """List the keys that the chosen estimator of the flow does not use, with the reasons."""
+        network = self.flow.network
+        if network is None:
+            names = ["flow.weights", "flow.updates", "flow.precision"]
+            return dict.fromkeys(names, f"no effect with flow.model: {self.flow.model}")
+        modes = {"flow.precision": self.flow.precision, "finetuning.mode": self.finetuning.mode}
+        reason = f"{network.model} offers only exact"
+        is_plain = network.kind != "raft"
+        return {name: reason for name, mode in modes.items() if is_plain and mode != "exact"}
+
+    def _find_unused_in_paper(self) -> dict[str, str]:
+        """List the keys that the paper's method does not use, with the reasons."""
+        names = ["height", "pose", "flow.adaptation", "flow.crop_model"]
+        unused = dict.fromkeys(names, "no effect in mode: paper")
+        if self.finetuning.mode == "exact" and self.flow.precision != "exact":
+            unused["flow.precision"] = "no effect with finetuning.mode: exact"
+        poses = [item.pose for item in self.list_estimates()]
+        if self.cycles == 1:
+            names = ["paper.steps", "paper.learning_rate", "paper.weights"]
+            unused |= dict.fromkeys(names, "no effect with cycles: 1, as no pose is refined")
+        elif poses and all(pose == {"format": "none"} for pose in poses):
+            names = [
+                f"paper.weights.{name}" for name in ("temporal", "bones", "camera", "keypoints")
+            ]
+            unused |= dict.fromkeys(names, "no effect without a 3D pose")
+        return unused
+
+    def _find_unused_in_ours(self) -> dict[str, str]:
+        """List the keys that our method does not use, with the reasons."""
+        unused = dict.fromkeys(["paper", "finetuning.limb_width"], "no effect without mode: paper")
+        if self.flow.adaptation == "none":
+            unused["flow.crop_model"] = "no effect with flow.adaptation: none"
+        if self.flow.adaptation != "finetune":
+            unused["finetuning"] = "no effect without flow.adaptation: finetune"
+        if self.pose.smooth:
+            names = [f"pose.{name}" for name in PoseSettings.model_fields if name != "smooth"]
+            unused |= dict.fromkeys(names, "no effect with pose.smooth")
+        elif not self.pose.follow_flow:
+            names = ["pose.energy.sigma_flow_m", "pose.energy.sigma_flow_per_speed"]
+            unused |= dict.fromkeys(names, "no effect with pose.follow_flow: false")
+        return unused
+
+    def _find_conflicts(self) -> dict[str, str]:
+        """Say which keys do not fit the others."""
+        flow, network, is_paper = self.flow, self.flow.network, self.mode == "paper"
+        no_network = f"needs a network, but flow.model is {flow.model}"
+        if flow.crop_model and flow.for_crops.kind == "folder":
+            return {"flow.crop_model": "cannot be a folder, as flowpose chooses the crops"}
+        if is_paper and not flow.is_network and (self.cycles or flow.kind == "dis"):
+            remedy = "; or only score its flows, with cycles: 0" if flow.kind == "folder" else ""
+            return {"flow.model": f"the finetuning of mode: paper {no_network}{remedy}"}
+        if flow.adaptation == "finetune" and not flow.is_network:
+            return {"flow.adaptation": f"finetune {no_network}"}
+        if flow.adaptation == "fuse" and flow.for_crops.kind == "folder" and not is_paper:
+            return {"flow.adaptation": f"fuse {no_network}; set flow.crop_model, such as to dis"}
+        if network is None:
+            return {}
+        if flow.for_crops.is_network and flow.for_crops.model != network.model:
+            return {"flow.crop_model": "must be dis or flow.model, as there is one flow.weights"}
+        if network.kind != "function" and not flow.weights:
+            names = ", or the name of a checkpoint" if network.kind == "ptlflow" else ""
+            return {"flow.weights": f"must be set for {network.model}: a file{names}"}
+        if network.kind == "raft" and not flow.updates:
+            return {"flow.updates": f"must be set for {network.model}"}
+        return {}
+
+
+def raise_problems(problems: Mapping[str, str]) -> None:
+    """Raise an InputError with a line for each key, if there are any."""
+    if problems:
+        raise InputError("\n".join(f"{name}: {text}" for name, text in sorted(problems.items())))
+
+
+def _find_network(values: Mapping[str, Any]) -> str:
+    """Name the network among keys that are not validated yet. Without one, it is the default."""
+    names = (str(get_value(values, f"flow.{key}") or "dis") for key in ("model", "crop_model"))
+    networks = (name for name in names if classify_model(name) not in ("dis", "folder"))
+    return next(networks, "raft_large")
+
+
+def _choose_network_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Replace the defaults that are only right for `raft_large`."""
+    network = _find_network(values)
+    defaults: dict[str, Any] = {"flow": {}}
+    if network != "raft_large":
+        defaults["flow"]["weights"] = None
+    if network not in (*RAFTS, *PTLFLOW_RAFTS):
+        defaults["flow"]["updates"] = None
+    if network not in RAFTS:
+        defaults["flow"]["precision"] = "exact"
+        if values.get("mode") == "paper" or get_value(values, "flow.adaptation") == "finetune":
+            defaults["finetuning"] = {"mode": "exact"}
+    is_folder = classify_model(str(get_value(values, "flow.model"))) == "folder"
+    if is_folder and not get_value(values, "flow.crop_model") and values.get("mode") != "paper":
+        defaults["flow"]["adaptation"] = "none"
+    return defaults
