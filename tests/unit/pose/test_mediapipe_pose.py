@@ -6,6 +6,8 @@ import cv2
 import matplotlib
 import numpy as np
 import pytest
+from ai_edge_litert.interpreter import Interpreter
+from ai_edge_litert.schema_py_generated import Model
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MEDIAPIPE_33
@@ -14,6 +16,7 @@ from flowpose.pose.estimation.mediapipe_pose import (
     LANDMARK_INPUT_PX,
     Landmarks,
     MediaPipe,
+    _prune_model,
 )
 from flowpose.settings import DETECTOR, Settings
 
@@ -144,3 +147,19 @@ def test_results_with_swapped_legs_are_not_averaged():
         image = np.zeros((LANDMARK_INPUT_PX, LANDMARK_INPUT_PX, 3), np.uint8)
         values, _ = Striding(100, 155).infer_with_flip_test(image, expected)
         np.testing.assert_array_equal(values[:, :2], expected)
+
+
+def test_pruning_removes_layers_and_changes_no_output(files):
+    whole = Path(files[1]).read_bytes()
+    points = Interpreter(model_content=whole).get_output_details()[0]["index"]
+    n_layers, results = [], []
+    for model in (whole, _prune_model(whole, [points])):
+        n_layers.append(Model.GetRootAs(model).Subgraphs(0).OperatorsLength())
+        network = Interpreter(model_content=model)
+        network.allocate_tensors()
+        image = portrait(LANDMARK_INPUT_PX)[None] / np.float32(255)
+        network.set_tensor(network.get_input_details()[0]["index"], image)
+        network.invoke()
+        results.append(network.get_tensor(points))
+    assert n_layers[1] < 0.9 * n_layers[0]
+    np.testing.assert_array_equal(*results)

@@ -4,6 +4,8 @@ They are described in Bazarevsky et al., "BlazePose", 2020. Their inputs and out
 documented, but follow from MediaPipe's graphs PoseDetectionCpu and PoseLandmarkByRoiCpu.
 """
 
+import struct
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 from pathlib import Path
@@ -11,10 +13,10 @@ from queue import SimpleQueue
 from typing import NamedTuple
 
 import cv2
-import flatbuffers
 import numpy as np
 from ai_edge_litert.interpreter import Interpreter
-from ai_edge_litert.schema_py_generated import ModelT
+from ai_edge_litert.schema_py_generated import Model
+from flatbuffers.number_types import Uint32Flags
 from jaxtyping import Float, UInt8
 
 from flowpose._utils.stderr import silence_stderr
@@ -41,6 +43,8 @@ _HEATMAP_RADIUS_CELLS = 3
 _MAX_FLIP_DIFFERENCE_PX = 10
 # The network often confuses fast legs. If they are farther from the prediction, it runs twice.
 _MAX_LEG_MOTION_PX = 6
+# Where the table of a graph lists its outputs and its layers, in the schema of TensorFlow Lite.
+_OUTPUTS_SLOT, _LAYERS_SLOT = 8, 10
 _MIRRORED = MEDIAPIPE_33.mirror_permutation()
 _LEGS = slice(MEDIAPIPE_33.index["l_knee"], None)
 
@@ -228,24 +232,34 @@ class _Network:
 def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
     """Remove the layers that these outputs do not need.
 
-    The landmark network spends 40 % of its time on a segmentation mask, which is not used.
+    The landmark network spends 40 % of its time on a segmentation mask, which is not used. The
+    FlatBuffer is edited in place, because unpacking and packing it takes half a second.
 
     Returns:
         The smaller model, serialized.
     """
-    model = ModelT.InitFromPackedBuf(serialized, 0)
-    graph = model.subgraphs[0]
+    model = bytearray(serialized)
+    graph = Model.GetRootAs(model).Subgraphs(0)
     needed_tensors = set(outputs)
-    layers = []
-    for layer in reversed(graph.operators):
-        if needed_tensors.intersection(layer.outputs):
-            needed_tensors.update(layer.inputs)
-            layers.append(layer)
-    graph.operators = layers[::-1]
-    graph.outputs = outputs
-    builder = flatbuffers.Builder(len(serialized))
-    builder.Finish(model.Pack(builder), b"TFL3")
-    return bytes(builder.Output())
+    needed_layers: list[int] = []
+    for n in reversed(range(graph.OperatorsLength())):
+        layer = graph.Operators(n)
+        if needed_tensors.intersection(layer.OutputsAsNumpy().tolist()):
+            needed_tensors.update(layer.InputsAsNumpy().tolist())
+            needed_layers.insert(0, n)
+    table = graph._tab
+
+    def overwrite_list(slot: int, items: Sequence[int]) -> None:
+        """Replace a list of the graph with a shorter one. It begins with its length."""
+        start = table.Vector(table.Offset(slot)) - 4
+        struct.pack_into(f"<{1 + len(items)}I", model, start, len(items), *items)
+
+    # Each item, of 4 bytes, is the distance from itself to its layer.
+    distances = table.GetVectorAsNumpy(Uint32Flags, table.Offset(_LAYERS_SLOT)).tolist()
+    moved = [distances[old] + 4 * (old - new) for new, old in enumerate(needed_layers)]
+    overwrite_list(_LAYERS_SLOT, moved)
+    overwrite_list(_OUTPUTS_SLOT, outputs)
+    return bytes(model)
 
 
 def _make_anchors() -> Float[np.ndarray, "2254 2"]:
