@@ -425,3 +425,26 @@ def test_times_in_the_packets_are_those_of_the_decoded_frames(tmp_path, rng, mon
         assert len(list(video.read_images(range(12)))) == 12
     monkeypatch.delattr(type(video), "read_images")
     np.testing.assert_array_equal(probe_video(path, fps=fps).time, video.times)
+
+
+@pytest.mark.parametrize("threads", [1, 2])
+@pytest.mark.parametrize("indices", [range(0, N, 2), range(7, 20, 3), range(N - 1, N)])
+def test_skipping_frames_changes_neither_the_others_nor_the_times(tmp_path, indices, threads):
+    path = write_video(tmp_path / "a.mp4", moving_images(), "libx264", fps=FPS, options=B_FRAMES)
+    with open_video(path, threads) as video:
+        assert video.probe().video.n_frames == N
+        numbers, images = zip(*video.read_images(indices), strict=True)
+    assert numbers == tuple(indices)
+    np.testing.assert_array_equal(images, decode_with_opencv(path)[indices])
+    np.testing.assert_allclose(video.times, np.arange(N) / FPS)
+
+
+def test_an_undecodable_frame_of_an_mp4_matters_only_up_to_the_last_that_is_used(tmp_path):
+    path = write_video(tmp_path / "a.mp4", moving_images(), "libx264", options={"g": "1"})
+    with av.open(str(path)) as file:
+        start = [packet.pos for packet in file.demux(video=0)][20]
+    content = path.read_bytes()
+    path.write_bytes(content[:start] + b"\xff" * 8 + content[start + 8 :])
+    assert len(decode(path, range(10))[1]) == 10
+    with pytest.raises(InputError, match="1 frames cannot be decoded"):
+        decode(path, range(0, N, 3))

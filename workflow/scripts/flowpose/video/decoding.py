@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Container, Iterator
 from contextlib import contextmanager, suppress
 from fractions import Fraction
+from functools import cached_property, partial
 from itertools import chain
 from pathlib import Path
 
@@ -39,7 +40,7 @@ _log = logging.getLogger(__name__)
 class Video:
     """An open video, which can be decoded once, in display order. Use `open_video` to get one.
 
-    `times` and `info` are available after `read_images` has finished.
+    `times` and `info` are available after `read_images` has finished, and `probe` before that.
 
     Args:
         path: The file, for error messages.
@@ -62,12 +63,14 @@ class Video:
         check(bool(container.streams.video), path, "a file without a video")
         self._path = path
         self._container = container
+        self._threads = threads
         self._fps = fps
         self._stream = container.streams.video[0]
         self._stream.thread_type = "AUTO"
         self._stream.codec_context.thread_count = threads
         self._is_avi = container.format.name == "avi"
         self._n_discarded = 0
+        self._unwanted_timestamps: set[int] = set()
         self._undecodable_timestamps: list[int] = []
         # Timestamps and durations are in ticks of `_time_base` s.
         self._time_base = self._stream.time_base or Fraction(1)
@@ -79,6 +82,7 @@ class Video:
         first = next(self._frames, None)
         if first is None:
             raise InputError(f"{path}: no frame of the video can be decoded")
+        self._first = first
         self._frames = chain([first], self._frames)
         self.size = _rotate_size((first.width, first.height), first)
         # Like players, prefer the ratio of the container to that of the codec.
@@ -92,7 +96,10 @@ class Video:
     def read_images(
         self, indices: Container[int], size: Size | None = None
     ) -> Iterator[tuple[int, RgbImage]]:
-        """Decode the whole video, and convert selected frames to RGB.
+        """Decode selected frames, and convert them to RGB.
+
+        If `probe` needs no decoding, frames that these do not depend on are skipped, and damage in
+        them goes unnoticed. Otherwise, the whole video is decoded.
 
         Args:
             indices: The frames to convert.
@@ -107,11 +114,8 @@ class Video:
         # Setting these up anew for each frame would take a third of the conversion's time.
         scaler, converter = VideoReformatter(), VideoReformatter()
         damaged = []
-        for index, frame in enumerate(self._frames):
-            self._timestamps.append(self._get_timestamp(frame))
-            self._last_duration = frame.duration
-            if index not in indices:
-                continue
+        select = self._decode_selected if self._packet_timestamps else self._decode_all
+        for index, frame in select(indices):
             width, height = _rotate_size((frame.width, frame.height), frame)
             problem = (
                 f"frame {index} is {width} x {height} px, the first {self.size[0]} x {self.size[1]}"
@@ -127,28 +131,15 @@ class Video:
         self._timestamps.sort()
         self._check_complete()
 
-    def read_times(self) -> bool:
-        """Try to get `times` from the packets, which is much faster than decoding.
-
-        This works if the file is complete and each packet is one frame, as in videos from phones.
-        The video cannot be decoded afterwards.
-
-        Returns:
-            Whether it worked. If not, `times` and `info` are invalid.
-        """
-        first = next(self._frames)
-        is_progressive_mp4 = "mp4" in self._container.format.name and not first.interlaced_frame
-        if not is_progressive_mp4 or self._stream.codec_context.name not in ("h264", "hevc"):
-            return False
-        n_packets = 0
-        with suppress(av.error.FFmpegError), open_container(self._path) as container:
-            for packet in container.demux(video=0):
-                if packet.pts is not None and packet.size and not packet.is_corrupt:
-                    n_packets += 1
-                    if not packet.is_discard:
-                        self._timestamps.append(packet.pts)
-        self._timestamps.sort()
-        return n_packets == self._stream.frames and self._timestamps[:1] == [first.pts]
+    def probe(self) -> FramesHeader:
+        """Return the result of `probe_video`. The images can still be read afterwards."""
+        if self._packet_timestamps:
+            self._timestamps = self._packet_timestamps
+            return FramesHeader.for_all_frames(self.info, self.times)
+        with open_video(self._path, self._threads, self._fps) as video:
+            # Decode everything, but convert no frame to RGB.
+            deque(video.read_images(range(0)), maxlen=0)
+            return FramesHeader.for_all_frames(video.info, video.times)
 
     @property
     def times(self) -> VideoTimes:
@@ -172,6 +163,47 @@ class Video:
         span_s = (self._timestamps[-1] - self._timestamps[0]) * self._real_time_base()
         fps = float((n_frames - 1) / span_s) if span_s else 0.0
         return VideoInfo(self.size, fps, n_frames, self.aspect, focal_length=self.focal_length)
+
+    @cached_property
+    def _packet_timestamps(self) -> list[int]:
+        """The sorted timestamps of all frames, without decoding; empty if that is not possible.
+
+        It works if the file is complete and each packet is one frame, as in videos from phones.
+        """
+        is_mp4 = "mp4" in self._container.format.name
+        is_known_codec = self._stream.codec_context.name in ("h264", "hevc")
+        if not is_mp4 or not is_known_codec or self._first.interlaced_frame:
+            return []
+        n_packets, timestamps = 0, []
+        with suppress(av.error.FFmpegError), open_container(self._path) as container:
+            for packet in container.demux(video=0):
+                if packet.pts is not None and packet.size and not packet.is_corrupt:
+                    n_packets += 1
+                    if not packet.is_discard:
+                        timestamps.append(packet.pts)
+        timestamps.sort()
+        is_complete = n_packets == self._stream.frames and timestamps[:1] == [self._first.pts]
+        return timestamps if is_complete and len(set(timestamps)) == len(timestamps) else []
+
+    def _decode_all(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
+        """Decode all frames for their timestamps, and yield the selected ones."""
+        for index, frame in enumerate(self._frames):
+            self._timestamps.append(self._get_timestamp(frame))
+            self._last_duration = frame.duration
+            if index in indices:
+                yield index, frame
+
+    def _decode_selected(self, indices: Container[int]) -> Iterator[tuple[int, av.VideoFrame]]:
+        """Yield the selected frames, which are known by their timestamps, and stop at the last."""
+        timestamps = self._packet_timestamps
+        wanted = {timestamp: n for n, timestamp in enumerate(timestamps) if n in indices}
+        self._unwanted_timestamps = set(timestamps) - wanted.keys()
+        while wanted and (frame := next(self._frames, None)):
+            if frame.pts in wanted:
+                yield wanted.pop(frame.pts), frame
+        lost = {*wanted, *self._undecodable_timestamps}
+        self._undecodable_timestamps = list(lost)
+        self._timestamps = [timestamp for timestamp in timestamps if timestamp not in lost]
 
     def _get_timestamp(self, frame: av.VideoFrame) -> int:
         """Return the time of a frame in ticks.
@@ -197,11 +229,16 @@ class Video:
 
     def _decode_frames(self) -> Iterator[av.VideoFrame]:
         """Yield all decodable frames, and keep count of the packets that give none."""
+        codec = self._stream.codec_context
         try:
             for packet in self._container.demux(self._stream):
                 # Packets before the start that an edit list sets.
                 if packet.is_discard:
                     self._n_discarded += 1
+                # In HEVC, other frames may depend on a so-called non-reference frame.
+                if codec.name == "h264":
+                    is_unwanted = packet.is_discard or packet.pts in self._unwanted_timestamps
+                    codec.skip_frame = "NONREF" if is_unwanted else "DEFAULT"
                 try:
                     yield from packet.decode()
                 except av.error.InvalidDataError:
@@ -333,13 +370,8 @@ def probe_video(path: File, threads: int = 1, fps: float | None = None) -> Frame
     Raises:
         InputError: The video is missing, truncated or damaged, or has no timestamps.
     """
-    with open_video(path, 1, fps) as video:
-        if isinstance(video, ImageFolder) or video.read_times():
-            return FramesHeader.for_all_frames(video.info, video.times)
     with open_video(path, threads, fps) as video:
-        # Decode everything, but convert no frame to RGB.
-        deque(video.read_images(range(0)), maxlen=0)
-        return FramesHeader.for_all_frames(video.info, video.times)
+        return video.probe()
 
 
 def _is_complete_avi(path: File) -> bool:
@@ -369,9 +401,12 @@ def _to_upright_rgb(
     scaled = (
         frame if size is None else scaler.reformat(frame, *_rotate_size(size, frame), threads=1)
     )
-    # Converting by way of BGR gives OpenCV's pixels. Otherwise, 10-bit videos round differently.
-    bgr = converter.reformat(scaled, format="bgr24", interpolation=Interpolation.BICUBIC, threads=1)
-    rgb = cv2.cvtColor(bgr.to_ndarray(), cv2.COLOR_BGR2RGB)
+    convert = partial(converter.reformat, scaled, interpolation=Interpolation.BICUBIC, threads=1)
+    if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
+        rgb = np.ascontiguousarray(convert(format="rgb24").to_ndarray(), np.uint8)
+    else:
+        # Other frames get OpenCV's pixels only by way of BGR, which takes twice as long.
+        rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)
     matrix = frame.side_data.get(Type.DISPLAYMATRIX)
     if matrix is None or frame.rotation % 90:
         return rgb

@@ -8,7 +8,7 @@ from PIL import ExifTags, Image, ImageOps
 
 from flowpose.arrays import File, RgbImage, Size
 from flowpose.errors import InputError, check
-from flowpose.geometry.frames import VideoInfo
+from flowpose.geometry.frames import FramesHeader, VideoInfo
 from flowpose.storage.atomic import check_readable
 from flowpose.video.file_names import IMAGE_SUFFIXES, is_image_file, natural_sort_key
 
@@ -48,6 +48,10 @@ class ImageFolder:
         self.focal_length = f"{focal_length_mm} mm" if focal_length_mm else None
         self.times = np.arange(len(names)) / fps
         self.info = VideoInfo(self.size, fps, len(names), 1.0, names, self.focal_length)
+
+    def probe(self) -> FramesHeader:
+        """Return a header for all frames, without a crop."""
+        return FramesHeader.for_all_frames(self.info, self.times)
 
     def read_images(
         self, indices: Container[int], size: Size | None = None

@@ -14,7 +14,7 @@ from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.estimation.recorder import Recorder
 from flowpose.settings import FrameSettings
 from flowpose.types.people import People
-from flowpose.video.decoding import open_video, probe_video
+from flowpose.video.decoding import open_video
 from flowpose.video.frame_selection import check_crop, check_frame_count, select_indices
 
 # At a lower frame rate, the tracker would lose people who move fast.
@@ -55,18 +55,18 @@ def track_people(
     Raises:
         InputError: The video is damaged or shows nobody, or `crop` or `frames` lie outside it.
     """
-    header = probe_video(video, fps=fps)
-    info = header.video
-    used = select_indices(frames, header.time)
-    check_frame_count(video, info.n_frames, used)
-    transform = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
-    check_crop(video, info.size, transform)
-
-    tracked = _select_tracked_frames(used, header.time)
-    rate = frame_rate(header.time[tracked])
-    recorder = Recorder(header, transform, used)
-    _log.info(networks.name)
     with open_video(video, fps=fps) as source:
+        header = source.probe()
+        info = header.video
+        used = select_indices(frames, header.time)
+        check_frame_count(video, info.n_frames, used)
+        transform = CropTransform.from_video_size(info.size, crop, None, aspect=info.aspect)
+        check_crop(video, info.size, transform)
+
+        tracked = _select_tracked_frames(used, header.time)
+        rate = frame_rate(header.time[tracked])
+        recorder = Recorder(header, transform, used)
+        _log.info(networks.name)
         # The decoder reports a damaged video only at its end, so it must be read to the end.
         with_progress = zip_longest(source.read_images(tracked), progress(tracked))
         images = (image for image, _ in with_progress if image)
