@@ -70,6 +70,8 @@ def create_video(
         codec = stream.codec_context
         codec.time_base = _TIME_BASE_S
         codec.thread_count = threads
+        # With threads for slices, the caller would wait for each frame instead of drawing the next.
+        codec.thread_type = "FRAME"
         codec.flags |= Flags.frame_duration
         # A key frame every second, so that players can seek quickly.
         codec.gop_size = max(1, round(fps))
@@ -81,7 +83,7 @@ def create_video(
         def add_frame(image: Frame, start: float, end: float) -> None:
             # Faster than FFmpeg's conversion. Both use BT.601.
             planes = np.asarray(cv2.cvtColor(image, cv2.COLOR_RGB2YUV_I420), np.uint8)
-            frame = av.VideoFrame.from_ndarray(planes, format="yuv420p")
+            frame = av.VideoFrame.from_numpy_buffer(planes, format="yuv420p")
             frame.time_base = _TIME_BASE_S
             frame.pts = round(start / _TIME_BASE_S)
             frame.duration = round(end / _TIME_BASE_S) - frame.pts
