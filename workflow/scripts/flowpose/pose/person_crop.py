@@ -220,13 +220,15 @@ def _fits_trajectory(
     """
     # The windows are slightly widened, because the times of frames are rounded.
     windows = _LINEAR_MOTION_S * np.array([(-1, 0), (0, 1), (-0.5, 0.5)]) + [-1e-6, 1e-6]
-    distances = []
+    has_line = False
     for start, end in windows:
         in_window = (time_offsets >= start) & (time_offsets <= end)
         if in_window.sum() >= _MIN_LINE_POINTS and np.ptp(time_offsets[in_window]) > 0:
             predicted = _fit_intercept(others[in_window], time_offsets[in_window])
-            distances.append(float(norm(point - predicted)))
-    return not distances or min(distances) <= tolerance
+            if float(norm(point - predicted)) <= tolerance:
+                return True
+            has_line = True
+    return not has_line
 
 
 def _fit_intercept(points: Float[np.ndarray, "n 2"], times: Values) -> Float[np.ndarray, "2"]:
