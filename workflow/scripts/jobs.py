@@ -29,6 +29,10 @@ sys.dont_write_bytecode = False
 
 # OpenCV would use all cores, also those of other jobs. Our images are too small to gain from it.
 os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
+# Idle threads of OpenBLAS sleep after 2**20 cycles. By default, each spins for a tenth of a second.
+os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
+# Pydantic would search all installed packages for plugins.
+os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")
 
 # The time until a progress bar appears, and between its updates.
 _TERMINAL_INTERVAL_S = 0.5

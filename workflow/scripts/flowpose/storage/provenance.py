@@ -2,11 +2,12 @@
 
 import json
 import platform
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from functools import cache
-from importlib.metadata import PackageNotFoundError, version
+from importlib.metadata import PackageNotFoundError, distribution
 from pathlib import Path
 
 from flowpose.storage.atomic import sha256, write_text
@@ -177,5 +178,8 @@ def get_software_versions() -> dict[str, str]:
     versions = {"python": platform.python_version()}
     for package in _PACKAGES:
         with suppress(PackageNotFoundError):
-            versions[package] = version(package)
+            installed = distribution(package)
+            # `installed.version` parses the whole description, which every job would wait for.
+            line = re.search(r"^Version: (\S+)", installed.read_text("METADATA") or "", re.M)
+            versions[package] = line[1] if line else installed.version
     return versions
