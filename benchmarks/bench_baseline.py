@@ -4,7 +4,8 @@ Both run in turns on two cores, with the same downloads; results/bench.csv has t
 working tree includes uncommitted changes, but not untracked files. They compute one of these:
 
 * By default, the demo's table, as `make table` does.
-* With VIDEO=my.mp4, your video with the default settings.
+* With VIDEO=my.mp4, your video with the default settings. VIDEO may also be a folder of videos.
+  Two more rows are for planning a run on 1,000 links to the video, or to the folder's largest file.
 * With SCENES="walk run", the flow on the person in these scenes of `make scenes`.
 
 BASELINE_PRECISION=exact keeps the baseline's RAFT in float32. Before int8, RAFT ran in bfloat16 on
@@ -15,6 +16,7 @@ import argparse
 import compileall
 import io
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -33,6 +35,7 @@ from measure import REPEATS, ROOT, make_row, write_rows
 PART_FRACTION = 0.25
 # The time for a further pair comes from the whole scene and its first frames.
 SCENE_FRAMES, PART_FRAMES = 12, 3
+N_LINKS = 1000
 UNITS = {
     "until pose.csv": "s",
     "whole run": "s",
@@ -44,6 +47,8 @@ UNITS = {
     "disk": "MB",
     "peak memory of a process": "MB",
     "terminal": "lines",
+    "snakemake -n for 1,000 videos": "s",
+    "jobs for 1,000 videos": "jobs",
 }
 
 Measurement = dict[str, float]  # by the names in UNITS
@@ -63,6 +68,31 @@ def compare_on_video(folders: list[Path], video: Path) -> Iterator[Row]:
 
     for folder in folders:
         measure_run(folder, ["fetch", "--config", f"video={video}"])
+    yield from compare_in_turns(folders, measure)
+
+
+def compare_on_folder(folders: list[Path], videos: Path) -> Iterator[Row]:
+    """Yield the rows for a folder of videos with the default settings."""
+    config = ["--config", f"videos={videos}"]
+    for folder in folders:
+        measure_run(folder, ["fetch", *config])
+    yield from compare_in_turns(folders, lambda folder: measure_run(folder, config))
+
+
+def compare_dry_runs(folders: list[Path], video: Path) -> Iterator[Row]:
+    """Yield the rows for `snakemake -n` on many links to a video."""
+    links = folders[0].with_name("links")
+    links.mkdir()
+    for n in range(N_LINKS):
+        (links / f"video{n}{video.suffix}").symlink_to(video)
+
+    def measure(folder: Path) -> Measurement:
+        run = measure_run(folder, ["-n", "--config", f"videos={links}"])
+        return {
+            "snakemake -n for 1,000 videos": run["whole run"],
+            "jobs for 1,000 videos": run["jobs"],
+        }
+
     yield from compare_in_turns(folders, measure)
 
 
@@ -148,7 +178,10 @@ def measure_run(folder: Path, arguments: list[str], *, keep_results: bool = Fals
     files = [(path.name, path.lstat()) for path in results.rglob("*") if path.is_file()]
     pose_times = [info.st_mtime for name, info in files if name == "pose.csv"]
     until_pose = {"until pose.csv": max(pose_times) - start} if pose_times else {}
+    # The last line of Snakemake's table of jobs.
+    total = re.search(rb"^total +(\d+)", terminal, re.MULTILINE)
     return until_pose | {
+        "jobs": int(total[1]) if total else float("nan"),
         "whole run": seconds,
         "CPU time of all processes": usage.ru_utime + usage.ru_stime,
         "disk": sum(info.st_size for _, info in files) / 1e6,
@@ -198,7 +231,7 @@ def main() -> None:
     """Run the comparison, and print and write its table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("baseline", help="the commit to compare with")
-    parser.add_argument("--video", default="", help="an own video, instead of the demo")
+    parser.add_argument("--video", default="", help="an own video, or a folder of videos")
     parser.add_argument("--scenes", nargs="*", help="rendered scenes, instead of the demo")
     parser.add_argument("--baseline-precision", default="auto", help="its flow.precision")
     arguments = parser.parse_args()
@@ -213,7 +246,10 @@ def main() -> None:
             )
         }
         if arguments.video:
-            write_rows(compare_on_video(folders, Path(arguments.video).resolve()))
+            path = Path(arguments.video).resolve()
+            compare = compare_on_folder if path.is_dir() else compare_on_video
+            video = max(path.iterdir(), key=os.path.getsize) if path.is_dir() else path
+            write_rows([*compare(folders, path), *compare_dry_runs(folders, video)])
         elif arguments.scenes:
             write_rows(compare_on_scenes(folders, flow_keys, arguments.scenes))
         else:
