@@ -403,7 +403,7 @@ def _to_upright_rgb(
     )
     convert = partial(converter.reformat, scaled, interpolation=Interpolation.BICUBIC, threads=1)
     if scaled.format.name == "yuv420p" and scaled.height % 2 == 0:
-        rgb = np.ascontiguousarray(convert(format="rgb24").to_ndarray(), np.uint8)
+        rgb: RgbImage = np.ascontiguousarray(convert(format="rgb24").to_ndarray())
     else:
         # Other frames get OpenCV's pixels only by way of BGR, which takes twice as long.
         rgb = cv2.cvtColor(convert(format="bgr24").to_ndarray(), cv2.COLOR_BGR2RGB)
