@@ -4,12 +4,10 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from scipy.interpolate import CubicSpline
-from scipy.ndimage import gaussian_filter1d
 
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
-from flowpose.geometry.interpolation import fill_gaps, low_pass, resample_cubic
+from flowpose.geometry.interpolation import fill_gaps
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.weak_perspective import Crop, WeakCamera
 from flowpose.pose.assembly import assemble_pose
@@ -127,19 +125,3 @@ def test_the_root_is_interpolated_where_keypoints_are_missing(estimates):
     """The person does not move."""
     pose, _ = assemble(*estimates("mediapipe", make_header(), keypoints=range(20, 40)))
     np.testing.assert_allclose(pose.root_translation, np.tile(ROOT_TRANSLATION, (61, 1)), atol=1e-9)
-
-
-@pytest.mark.parametrize("n_frames", [2, 5, 60])
-def test_the_low_pass_filter_is_made_of_scipys_gaussian(rng, n_frames):
-    values = rng.normal(size=(n_frames, 4, 3))
-    once = gaussian_filter1d(values, 2.4, axis=0)
-    expected = once + gaussian_filter1d(values - once, 2.4, axis=0)
-    np.testing.assert_allclose(low_pass(values, 1.2, np.arange(n_frames) / 2), expected, atol=1e-13)
-
-
-@pytest.mark.parametrize("n_samples", [2, 3, 60])
-def test_the_spline_is_scipys_natural_one(rng, n_samples):
-    times, values = rng.uniform(0.1, 1, n_samples).cumsum(), rng.normal(size=(n_samples, 3))
-    queries = np.r_[times, np.linspace(0, times[-1] + 1, 200)]
-    expected = CubicSpline(times, values, bc_type="natural")(queries)
-    np.testing.assert_allclose(resample_cubic(values, times, queries), expected, atol=1e-11)

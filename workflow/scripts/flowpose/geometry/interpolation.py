@@ -1,12 +1,8 @@
-"""Time series: filling gaps, resampling, low-pass filtering and finding runs.
-
-The spline and the Gaussian filter give the same numbers as SciPy's, which take a job a fifth of a
-second each to import.
-"""
+"""Time series: filling gaps, resampling, low-pass filtering and finding runs."""
 
 import numpy as np
+import scipy  # Its submodules load lazily, and few jobs need them.
 from jaxtyping import Float
-from numpy.lib.stride_tricks import sliding_window_view
 
 from flowpose.arrays import FrameMask, Times, Values
 from flowpose.geometry.vectors import is_finite
@@ -76,29 +72,13 @@ def resample_cubic(values: Samples, sample_times: Values, query_times: Times) ->
         valid = np.isfinite(channel)
         if valid.sum() < 2:
             continue
-        result[:] = _evaluate_spline(channel[valid].astype(float), sample_times[valid], query_times)
+        spline = scipy.interpolate.CubicSpline(
+            sample_times[valid], channel[valid], bc_type="natural"
+        )
+        result[:] = spline(query_times)
         nearest_is_missing = np.interp(query_times, sample_times, valid) < 0.5
         result[nearest_is_missing] = np.nan
     return resampled.T.reshape(len(query_times), *values.shape[1:])
-
-
-def _evaluate_spline(values: Values, sample_times: Values, query_times: Times) -> Series:
-    """Evaluate the natural cubic spline through at least two samples (de Boor 1978, chapter 4)."""
-    from scipy.linalg import solve_banded
-
-    dt, rises = np.diff(sample_times), np.diff(values)
-    secants = rises / dt
-    # The slopes at the samples make the second derivative continuous, and 0 at both ends.
-    above, below = np.r_[0, dt[0], dt[:-1]], np.r_[dt[1:], dt[-1], 0]
-    diagonal = 2 * np.r_[dt[0], dt[:-1] + dt[1:], dt[-1]]
-    right_side = 3 * np.r_[rises[0], dt[1:] * secants[:-1] + dt[:-1] * secants[1:], rises[-1]]
-    slopes = solve_banded((1, 1), [above, diagonal, below], right_side)
-
-    excess = (slopes[:-1] + slopes[1:] - 2 * secants) / dt
-    quadratic, cubic = (secants - slopes[:-1]) / dt - excess, excess / dt
-    n = np.searchsorted(sample_times[1:-1], query_times, "right")
-    t = query_times - sample_times[n]
-    return values[n] + slopes[n] * t + quadratic[n] * (t * t) + cubic[n] * (t * t * t)
 
 
 def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
@@ -116,23 +96,8 @@ def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
         The smoothed series, shape (T, ...).
     """
     sigma_frames = sigma_s / float(np.median(np.diff(time)))
-    smoothed = _smooth(values, sigma_frames)
-    return smoothed + _smooth(values - smoothed, sigma_frames)
-
-
-def _smooth(values: Series, sigma_frames: float) -> Series:
-    """Filter a series, mirrored at its ends, with a Gaussian that reaches to 4 sigma."""
-    if not len(values):
-        return values
-    radius = int(4 * sigma_frames + 0.5)
-    weights = np.exp(-0.5 / (sigma_frames * sigma_frames) * np.arange(-radius, radius + 1) ** 2)
-    weights /= weights.sum()
-    frames = np.pad(np.arange(len(values)), radius, "symmetric")
-    shifted = np.moveaxis(sliding_window_view(values[frames].astype(float), len(values), 0), -1, 1)
-    smoothed = weights[radius] * shifted[radius]
-    for n in range(radius):
-        smoothed += weights[n] * (shifted[n] + shifted[-1 - n])
-    return smoothed.astype(values.dtype)
+    smoothed = scipy.ndimage.gaussian_filter1d(values, sigma_frames, axis=0)
+    return smoothed + scipy.ndimage.gaussian_filter1d(values - smoothed, sigma_frames, axis=0)
 
 
 def find_runs(mask: FrameMask) -> list[slice]:
