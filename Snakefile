@@ -13,13 +13,16 @@ include: "workflow/rules/paper.smk"
 include: "workflow/rules/method.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
-include: "workflow/rules/exports.smk"
 
 
-# motion.smk and views.smk. The rules above also work without them.
+# motion.smk and views.smk. The other rules also work without them.
 for application in APPLICATIONS:
 
     include: f"workflow/rules/{application}.smk"
+
+
+# After the applications, which add formats.
+include: "workflow/rules/exports.smk"
 
 
 rule all:

@@ -2,6 +2,7 @@
 import time
 
 from flowpose.errors import check
+from flowpose.exports.writers import POSE_WRITERS
 from planning.check import DataCheck
 from planning.code_digest import code_digest
 from planning.dataset import any_of
@@ -23,10 +24,13 @@ WINDOWS = [f".{n + 1}_of_{config['windows']}" for n in range(config["windows"])]
 WINDOW = "{window}" if len(WINDOWS) > 1 else ""
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
-# The files of rules fill these in: the paths that each name in `exports` stands for, further files
-# for a run without a target, and functions that give paragraphs for the end of a run.
+# The files of rules add to these. The paths that each name in `exports` stands for:
 EXPORTS = {}
+# The formats of a pose that exports.smk writes.
+WRITERS = dict(POSE_WRITERS)
+# Further files for a run without a target.
 FURTHER_TARGETS = []
+# Functions that give paragraphs for the end of a run.
 ANNOUNCEMENTS = []
 # The large results that lead to the targets of this run, for its cost.
 wanted = set()

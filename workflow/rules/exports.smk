@@ -1,12 +1,9 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
-from flowpose.exports.writers import POSE_WRITERS
-from planning.exports import find_writer
+from planning.exports import require_package
 
-# An application may add formats.
-WRITERS = dict(POSE_WRITERS)
 FOLDERS = ["openpose", "flow/flo", "flow/kitti", "whole_flow/flo", "whole_flow/kitti"]
 EXPORTS |= {name: [f"{RESULTS}/{name}"] for name in [*WRITERS, *FOLDERS]}
-writer = lambda w: find_writer(WRITERS, w.export, deploys_software(workflow))
+writer = lambda w: WRITERS[w.export]
 kind = lambda w: w.export.partition("/")[0]
 # Only the flow of the whole image needs the video again.
 whole_video = lambda w: video(w) if kind(w) == "whole_flow" else []
@@ -16,6 +13,7 @@ rule export_pose:
     """The pose before and after the method, in one file."""
     input:
         unpack(pose_before_and_after),
+        lambda w: require_package(writer(w), w.export, deploys_software(workflow)),
         companion=lambda w: [
             f"{sequence(w).folder}/{name}" for name in [writer(w).companion] if name
         ],
@@ -24,7 +22,7 @@ rule export_pose:
     log:
         f"{LOGS}/export_pose.{{export}}.log",
     wildcard_constraints:
-        export=r"pose\.[\w.]+",
+        export=any_of(name for name in WRITERS if name not in FOLDERS),
     priority: POSE_PRIORITY
     conda:
         lambda w: environment(writer(w).package or "base")

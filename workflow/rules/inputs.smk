@@ -102,10 +102,12 @@ rule assemble_estimates:
     params:
         sources=lambda w: sequence(w).sources("pose", "keypoints"),
         settings=lambda w: sequence(w).select(*ASSEMBLY_KEYS),
-        fixed_crop=lambda w: sequence(w).has_fixed_crop,
-        as_paper=lambda w: sequence(w).is_paper,
-        # Only known for Human3.6M, whose videos some users have scaled.
-        calibrated_size=lambda w: sequence(w).entry.get("calibrated_size"),
+        options=lambda w: {
+            "fixed_crop": sequence(w).has_fixed_crop,
+            "as_paper": sequence(w).is_paper,
+            # Only known for Human3.6M, whose videos some users have scaled.
+            "calibrated_size": sequence(w).entry.get("calibrated_size"),
+        },
         content=content(estimates),
         code=lambda w: sequence(w).code("assemble_estimates.py", "pose", "keypoints"),
     script:

@@ -4,12 +4,6 @@ from flowpose.motion.exports.writers import MOTION_WRITERS
 from planning.end_of_run import list_further_targets
 from planning.given_files import digest_files
 
-WRITERS |= MOTION_WRITERS
-EXPORTS |= {
-    name: [f"{RESULTS}/{name}"]
-    for name in [*MOTION_WRITERS, "page.html", "overlay.mp4"]
-}
-EXPORTS["motion.csv"] = [f"{TABLES}/motion.csv"]
 if HAS_DEFAULT_EXPORTS and config["preset"] == "video":
     config["exports"] += ["page.html", "motion.csv", "overlay.mp4"]
 
@@ -29,15 +23,20 @@ COMPARES = "table.csv" in config["exports"]
 JOINS_PAGE = not COMPARES and bool(
     {"page.html", "overlay.mp4"} & set(config["exports"])
 )
-JOINED_POSES = [
-    name
+JOINED_POSES = {
+    name: WRITERS.pop(name)
     for name in ("pose.npz", "pose.csv")
     if JOINS_PAGE and name in config["exports"]
-]
+}
+
+WRITERS |= MOTION_WRITERS
+EXPORTS |= {
+    name: [f"{RESULTS}/{name}"] for name in [*JOINED_POSES, "page.html", "overlay.mp4"]
+}
+EXPORTS["motion.csv"] = [f"{TABLES}/motion.csv"]
 
 frame_rates = lambda w: [recording.settings.fps for recording in sequence(w).recordings]
 further_targets = lambda w: list_further_targets(dataset, w.sequence)
-videos_to_join = videos if JOINS_PAGE else lambda w: []
 # The videos of earlier runs, which this config does not have.
 earlier_motions = lambda w: [
     str(path)
@@ -50,7 +49,7 @@ rule measure_motion:
     """The ranges of motion, repetitions and steps of a sequence. For own videos, also its other files."""
     input:
         unpack(pose_before_and_after),
-        videos=videos_to_join,
+        videos=videos if JOINS_PAGE else [],
     output:
         csv=f"{RESULTS}/motion.csv",
         md=f"{RESULTS}/motion.md",
@@ -63,47 +62,46 @@ rule measure_motion:
         ENVIRONMENT
     threads: 4 if JOINS_PAGE else 1
     params:
-        writers=[WRITERS[name].function for name in JOINED_POSES],
+        writers=[writer.function for writer in JOINED_POSES.values()],
         fps=frame_rates,
         further_targets=further_targets if JOINS_PAGE else None,
-        content=content(videos_to_join),
+        content=content(videos) if JOINS_PAGE else None,
         code=code_digest(
-            "measure_motion.py", *(WRITERS[name].module for name in JOINED_POSES)
+            "measure_motion.py", *(writer.module for writer in JOINED_POSES.values())
         ),
     script:
         "../scripts/measure_motion.py"
 
 
-rule draw_page:
-    """The video with the refined pose, and a page with it, the angles and the tables."""
-    input:
-        unpack(pose_before_and_after),
-        videos=videos,
-        truth=result("truth") if COMPARES else [],
-        pose_scores=f"{CACHE}/pose_scores.h5" if COMPARES else [],
-        flow_scores=lambda w: first_and_last(flow_scores(w)) if COMPARES else [],
-        flows=lambda w: first_and_last(flows(w)) if COMPARES else [],
-    output:
-        PAGE,
-        OVERLAY,
-    log:
-        f"{LOGS}/draw_page.log",
-    benchmark:
-        f"{LOGS}/draw_page.benchmark.tsv"
-    priority: in_order
-    conda:
-        ENVIRONMENT
-    threads: 4
-    params:
-        fps=frame_rates,
-        further_targets=further_targets,
-        content=content(videos),
-        code=code_digest("draw_page.py"),
-    script:
-        "../scripts/draw_page.py"
+if not JOINS_PAGE:
 
-
-ruleorder: measure_motion > draw_page > export_pose
+    rule draw_page:
+        """The video with the refined pose, and a page with it, the angles and the tables."""
+        input:
+            unpack(pose_before_and_after),
+            videos=videos,
+            truth=result("truth") if COMPARES else [],
+            pose_scores=f"{CACHE}/pose_scores.h5" if COMPARES else [],
+            flow_scores=lambda w: first_and_last(flow_scores(w)) if COMPARES else [],
+            flows=lambda w: first_and_last(flows(w)) if COMPARES else [],
+        output:
+            PAGE,
+            OVERLAY,
+        log:
+            f"{LOGS}/draw_page.log",
+        benchmark:
+            f"{LOGS}/draw_page.benchmark.tsv"
+        priority: in_order
+        conda:
+            ENVIRONMENT
+        threads: 4
+        params:
+            fps=frame_rates,
+            further_targets=further_targets,
+            content=content(videos),
+            code=code_digest("draw_page.py"),
+        script:
+            "../scripts/draw_page.py"
 
 
 rule all_motions:

@@ -14,9 +14,7 @@ with job(snakemake) as provenance:
         VideoSettings(**params.settings),
         video=inputs.get("video"),
         header=read_header(inputs.frames) if inputs.get("frames") else None,
-        fixed_crop=params.fixed_crop,
-        as_paper=params.as_paper,
-        calibrated_size=params.calibrated_size,
+        **params.options,
         progress=progress(snakemake, "frame"),
     )
     write_first_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)

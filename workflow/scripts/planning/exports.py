@@ -1,22 +1,16 @@
-"""The format of a pose that a target asks for."""
+"""The check that an export can be written, before the first job."""
 
-from collections.abc import Mapping
-
-from flowpose.errors import check
 from flowpose.exports.writers import Writer
 from planning.given_files import exit_on_input_error
 
 
-def find_writer(writers: Mapping[str, Writer], name: str, uses_conda: bool) -> Writer:
-    """Get the writer of a file such as `pose.csv`. End the run if it cannot be written.
+def require_package(writer: Writer, name: str, uses_conda: bool) -> list[str]:
+    """End the run if the package for the export `name` is missing, and conda will not install it.
 
-    Args:
-        writers: All that there are, by the names of their files.
-        name: The name of the file.
-        uses_conda: Whether jobs get their packages from conda, and not from this Python.
+    Returns:
+        No files. It is called as an input function, so only for the exports that a run wants.
     """
-    with exit_on_input_error():
-        check(name in writers, name, "unknown format", f"ask for one of {', '.join(writers)}")
-        if not uses_conda:
-            writers[name].check_package(name)
-    return writers[name]
+    if not uses_conda:
+        with exit_on_input_error():
+            writer.check_package(name)
+    return []
