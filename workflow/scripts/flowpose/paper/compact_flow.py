@@ -24,16 +24,12 @@ _MIN_MARGIN_PX = 24
 def round_far_from_person(
     flows: Iterable[Flow], first: FirstEstimate, start: int = 0
 ) -> Iterator[Flow]:
-    """Round flows to multiples of 1/32 px, except on the person and near them.
+    """Round consecutive flows (px) to multiples of 1/32 px, except on the person and near them.
 
     Args:
-        flows: Consecutive flows, px.
         first: The estimated pose and the keypoints in the T frames. Their convex hull, with a
             margin, is where the person is.
         start: The number of the first flow.
-
-    Yields:
-        Each flow, px.
     """
     joints = np.hstack([first.pose.joints_2d, first.keypoints.detected_joints()])
     margin_px = np.fmax(_MARGIN_HEIGHTS * person_height(first.pose.joints_2d), _MIN_MARGIN_PX)

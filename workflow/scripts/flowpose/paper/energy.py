@@ -31,7 +31,6 @@ class PaperEnergy:
         crop: The crops of the person that the cameras refer to.
         keypoints: The detections, px.
         flows: The T-1 flows, px.
-        weights: The weight of each term.
     """
 
     def __init__(
@@ -52,15 +51,7 @@ class PaperEnergy:
         self._weights = weights
 
     def __call__(self, joints: JointsTensor, camera: CameraTensor) -> Scalar:
-        """Compute the energy.
-
-        Args:
-            joints: The 3D joints, m.
-            camera: The parameters s, tx, ty of each frame.
-
-        Returns:
-            The energy per frame, in float64.
-        """
+        """Compute the energy per frame, in float64, of joints (m) and cameras (s, tx, ty)."""
         terms = [
             getattr(self._weights, name) * _smooth_l1(residual)
             for name, residual in self.residuals(joints, camera).items()
@@ -68,11 +59,7 @@ class PaperEnergy:
         return torch.stack(terms).sum() / len(joints)
 
     def residuals(self, joints: JointsTensor, camera: CameraTensor) -> dict[str, Tensor]:
-        """Compute what each term of the energy wants to be zero.
-
-        Args:
-            joints: The 3D joints, m.
-            camera: The parameters s, tx, ty of each frame.
+        """Compute what each term wants to be zero, for joints (m) and cameras (s, tx, ty).
 
         Returns:
             The residuals, by the names of `PaperWeights`. They have a row for each frame, or for
@@ -124,14 +111,7 @@ class PaperEnergy2D:
         self._weights = weights
 
     def __call__(self, joints_2d: Float[Tensor, "T J 2"]) -> Scalar:
-        """Compute the energy.
-
-        Args:
-            joints_2d: The joints, px.
-
-        Returns:
-            The energy per frame.
-        """
+        """Compute the energy per frame of joints in px."""
         starts = joints_2d[:-1]
         has_flow = (starts < self._image_size).all(-1) & starts.any(-1) & self._pair_has_person
         flow_residual = joints_2d.diff(dim=0) - _sample_flow(self._flow_sampler, starts)

@@ -38,8 +38,6 @@ def refine_joints_3d(
         keypoints: The detections in these frames, px.
         flows: The T-1 flows, px.
         camera: Used only afterwards, to find the root translation of the refined pose.
-        settings: The weights of the energy, and Adam's steps.
-        progress: Shows the progress of the steps.
 
     Returns:
         The refined pose, and the loss before each step.
@@ -97,8 +95,6 @@ def refine_joints_2d(
     Args:
         estimate: A pose that comes from 2D keypoints alone.
         flows: The T-1 flows, px.
-        settings: The weights of the energy, and Adam's steps.
-        progress: Shows the progress of the steps.
 
     Returns:
         The pose with the refined 2D joints, and the loss before each step.

@@ -11,15 +11,13 @@ _MARGINS_PER_SIDE = 40
 
 
 class FlowSampler:
-    """Interpolates a sequence of flows at points that move a little between calls.
+    """Interpolates a sequence of flows (px) at points that move a little between calls.
 
     It caches only a square patch of each flow around each point. For 1,000 flows of 1000 x 1000 px
     and 14 joints, this takes 300 MB instead of 8 GB. If a point leaves its patch, that flow is read
     again.
 
     Args:
-        flows: The flows, px.
-        n_points: Number of points in each of them.
         margin: How far a point can move within its patch, px. None is 1/40 of the longer side.
 
     Attributes:

@@ -25,7 +25,7 @@ _MIN_CONFIDENCE = 0.6
 
 
 def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str) -> Flow:
-    """Draw the motion of a pose over the flow of a pair of frames.
+    """Draw the target of the finetuning (px): the motion of a pose over the flow of a pair.
 
     Args:
         flow: The estimated flow of the pair, px. It is not changed.
@@ -33,9 +33,6 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str) -> Flow:
         t: The number of the pair.
         limb_width: Such as "30 px", or "3 %" of the flow's longer side. It is rounded to an even
             number of px.
-
-    Returns:
-        The target of the finetuning, px.
     """
     unit_px = max(flow.shape[:2]) / 100 if limb_width.endswith("%") else 1
     radius = max(1, round(float(limb_width.rstrip("px% ")) * unit_px / 2))
@@ -47,12 +44,9 @@ def draw_target(flow: Flow, pose: Pose, t: int, limb_width: str) -> Flow:
 def select_joints(pose: Pose) -> Float[np.ndarray, "T _ _"]:
     """Select all that the targets use of a pose.
 
-    Args:
-        pose: The pose in all frames.
-
     Returns:
-        Its 14 joints in the image, px. If it comes from 2D keypoints alone, these with their
-        confidence.
+        Its 14 joints in the image, px. If it comes from 2D keypoints alone, these keypoints with
+        their confidence.
     """
     keypoints = pose.keypoints_with_confidence
     return pose.joints_2d if keypoints is None else keypoints
@@ -109,14 +103,11 @@ def _sample_bones(
 
 
 def _draw_blocks(flow: Flow, points: Pixels, next_points: Pixels, radius: int) -> Flow:
-    """Write the motion of each point into a square block around it, in a copy of the flow.
+    """Write each point's motion (px) into a square block around it, in a float64 copy of the flow.
 
     Later points overwrite earlier ones. Points with a coordinate of 0 or NaN are left out. Negative
     indices wrap around, so a block that crosses the upper or left border is lost, and one beyond it
     appears at the opposite border (docs/paper.md, B11).
-
-    Returns:
-        The flow with the blocks, px, in float64.
     """
     coordinates = np.concatenate([points, next_points], axis=1)
     is_valid = (coordinates != 0).all(1) & np.isfinite(coordinates).all(1)

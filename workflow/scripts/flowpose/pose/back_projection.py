@@ -30,7 +30,6 @@ def back_project(joints: Joints, detections: Detections, video: VideoInfo) -> Jo
     Args:
         joints: A pose that is `in_image`, with a row for each detected person of `detections`.
         detections: The keypoints from which it was lifted, in px and frame numbers of the video.
-        video: The video, with the focal length or the intrinsics if they are known.
 
     Returns:
         The METRO_14 joints in m, relative to the hips and in the camera's axes, and in px of the
@@ -91,8 +90,8 @@ def _fit_to_keypoints(points: Joints2D, keypoints: Joints2D) -> tuple[float, Pix
     """Fit `keypoints = scale * points + origin`, with medians that ignore wrong keypoints.
 
     Returns:
-        The scale in px per unit. And the origin in px, shape (T, 1, 2). Each frame has its own,
-        because some networks subtract the position of the hips.
+        The scale in px per unit, and the origin in px, shape (T, 1, 2). Each frame has its own
+        origin, because some networks subtract the position of the hips.
     """
     points = mask_points(points, is_finite(keypoints))
     centred = points - np.nanmean(points, axis=1, keepdims=True)

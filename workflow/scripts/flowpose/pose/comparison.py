@@ -47,15 +47,10 @@ class VideoPose:
     def from_pose(
         cls, pose: Pose, header: FramesHeader, camera: Calibration | None = None
     ) -> "VideoPose":
-        """Convert a pose from the frames to the video.
+        """Convert a pose from the frames to the video. Its feet, if any, follow its joints.
 
         Args:
-            pose: The pose, with or without feet.
-            header: The frames that it refers to.
             camera: The camera that projects its feet, if it is not that of the header.
-
-        Returns:
-            Its joints, followed by its feet if it has any.
         """
         joints_3d = pose.joints_and_feet
         joints_2d = np.empty_like(joints_3d[..., :2])
@@ -76,9 +71,6 @@ class PoseComparison:
     """The pose of a sequence before and after the refinement.
 
     Attributes:
-        header: The T frames.
-        before: The initial estimate.
-        after: The refined pose.
         estimated: False for frames without an estimate, in which the pose is interpolated.
         confidence: The detector's confidence from 0 to 1, shape (T, J). It is NaN for joints that
             the detector does not have, and 0 outside the image and in frames without an estimate.
@@ -143,10 +135,7 @@ class PoseComparison:
         return float(np.ptp(self.header.index) / np.ptp(self.header.time))
 
     def angles(self, pose: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
-        """Compute the joint angles that depend only on visible joints.
-
-        Args:
-            pose: `before` or `after`.
+        """Compute the joint angles of `before` or `after` that depend only on visible joints.
 
         Returns:
             The result of `joint_angles` in degrees, unwrapped over time. The other angles are NaN.
@@ -171,16 +160,11 @@ class PoseComparison:
 def compare_poses(
     estimate: Pose, refined: Pose, header: FramesHeader, views: Sequence[FittedView] = ()
 ) -> PoseComparison:
-    """Combine the initial and the refined pose of a sequence.
+    """Combine the initial and the refined pose of a sequence, in the coordinates of the video.
 
     Args:
-        estimate: The initial estimate.
         refined: The refined pose. If it has no world frame yet, that is found here.
-        header: The frames that both refer to.
         views: The cameras, if the refined pose comes from several.
-
-    Returns:
-        Both poses in the coordinates of the video.
     """
     after = VideoPose.from_pose(refined, header, views[0].calibration if views else None)
     before = after if estimate is refined else VideoPose.from_pose(estimate, header)
@@ -212,14 +196,7 @@ def compare_poses(
 
 
 def to_single_precision(pose: Pose) -> Pose:
-    """Convert the arrays that a comparison needs to float32.
-
-    Args:
-        pose: Any pose.
-
-    Returns:
-        A copy that is exact to a micrometre, and takes half the memory.
-    """
+    """Copy a pose with the arrays that a comparison needs in float32: exact to a micrometre."""
     names = ("joints_3d", "root_translation", "joints_2d", "feet", "confidence")
     arrays = {name: getattr(pose, name) for name in names if getattr(pose, name) is not None}
     single = {name: array.astype(np.float32) for name, array in arrays.items()}

@@ -12,13 +12,11 @@ from flowpose.storage.views_file import read_views
 def read_pose_comparison(before: File, after: File) -> PoseComparison:
     """Read the initial and the refined pose of a sequence, for exports and figures.
 
+    Both have single precision, which is exact to a micrometre and halves the memory.
+
     Args:
         before: pose_0.h5, which also has the header of the frames.
         after: The last pose_k.h5, or fused_pose.h5.
-
-    Returns:
-        Both poses, as `compare_poses` combines them. They have single precision, which is exact to
-        a micrometre and halves the memory for a long video.
 
     Raises:
         InputError: A file is missing or damaged.

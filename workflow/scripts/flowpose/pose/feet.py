@@ -62,12 +62,11 @@ def add_feet(
     """Add feet to a pose, and give it the confidence of its keypoints.
 
     Args:
-        pose: The pose.
-        keypoints: Its keypoints in px of the frames, with or without feet.
-        camera: The camera of the frames.
+        keypoints: In px of the frames, with or without feet.
         time: The time of each frame, s, shape (T,).
         network: The network that corrects the feet. It expects the errors of a lifted pose, and
-            makes exact feet worse. It guesses an undetected foot, which else is at a right angle.
+            makes exact feet worse. It guesses an undetected foot. Without it, such a foot is at a
+            right angle.
 
     Returns:
         A copy of the pose with `confidence` and `feet`. `feet` is None if the keypoints have none.

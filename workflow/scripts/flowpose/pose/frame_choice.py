@@ -22,17 +22,13 @@ def choose_frames(
     """Choose the frames that are used, and their crop. Nothing is decoded.
 
     Args:
-        video: The video, for messages.
-        whole: The header of all its frames.
+        whole: The header of all frames of the video.
         sources: The keypoints, for `only_with_person` or `crop: person`. If they show several
             people, the tracks of the pose say whom the crop follows.
         settings: Its keys `frames`, `crop` and `person` are used.
         only_with_person: Whether to leave out the frames before the person enters, and after they
             leave. Other tools' estimates have frames of their own, which must stay.
         fixed_crop: Whether the crop must not move. A true flow does not contain its motion.
-
-    Returns:
-        The header of the frames.
 
     Raises:
         InputError: The video is too short or too small, the crop does not fit, or there is no such

@@ -125,14 +125,7 @@ FrameScores = Float[np.ndarray, "T K"]
 
 
 def add_world_frame(pose: Pose) -> Pose:
-    """Find the world frame of a pose.
-
-    Args:
-        pose: The pose, with its feet and its confidence if it has any.
-
-    Returns:
-        A copy of the pose with `camera_to_world`.
-    """
+    """Return a copy of a pose with its world frame, `camera_to_world`."""
     frames = pose.estimated if pose.estimated.any() else slice(None)
     confidence = None if pose.confidence is None else pose.confidence[frames]
     transform = estimate_camera_to_world(pose.joints_and_feet[frames], confidence)

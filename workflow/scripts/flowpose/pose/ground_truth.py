@@ -22,7 +22,6 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
 
     Args:
         labels: The true joints, for each frame of the video or at their own times.
-        header: The frames that are used, and their crop.
 
     Returns:
         The METRO_14 joints in m, and the 2D labels in px of the frames. Both are NaN in frames

@@ -45,14 +45,10 @@ class JointRegressor:
 
 @in_batches
 def regress_joint_centres(joints: Joints3D, regressor: JointRegressor | None = None) -> Joints3D:
-    """Move MediaPipe's landmarks to the centres of the joints.
+    """Move MediaPipe's landmarks to the centres of the joints; both in m, shape (T, 14, 3).
 
     Args:
-        joints: MediaPipe's pose as METRO_14 joints, m, shape (T, 14, 3).
-        regressor: The regression to apply. None is the one in `REGRESSOR_FILE`.
-
-    Returns:
-        The corrected joints, m, shape (T, 14, 3).
+        regressor: None is the one in `REGRESSOR_FILE`.
     """
     regressor = regressor or JointRegressor(**read_npz(REGRESSOR_FILE))
     axes, length = compute_trunk_frame(joints)
@@ -83,10 +79,7 @@ def compute_features(joints: Joints3D) -> Float[np.ndarray, "T 45"]:
 def compute_trunk_frame(
     joints: Joints3D,
 ) -> tuple[Float[np.ndarray, "T 3 3"], Float[np.ndarray, "T 1"]]:
-    """Compute the coordinate frame in which the regressor works.
-
-    Args:
-        joints: METRO_14 joints, m, shape (T, 14, 3).
+    """Compute the regressor's coordinate frame from METRO_14 joints in m, shape (T, 14, 3).
 
     Returns:
         The axes of the trunk as rows (left, up and forward), shape (T, 3, 3), and its length from

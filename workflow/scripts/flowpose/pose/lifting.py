@@ -66,7 +66,6 @@ def lift_pose(
     Args:
         keypoints: METRO_14 joints in px of the frames, shape (T, 14, 2); NaN where undetected.
         confidence: Of each keypoint, 0 to 1, shape (T, 14).
-        camera: The camera of the frames.
         time: The time of each frame, s, shape (T,).
         estimate: A pose to correct, in the axes of the virtual camera, m, shape (T, 14, 3).
             If None, gaps in the keypoints are interpolated, and the person has an average size.
@@ -100,14 +99,7 @@ def lift_pose(
 
 
 def compute_body_size(joints: Float[np.ndarray, "*batch 12 3"]) -> Float[np.ndarray, "*batch"]:
-    """Measure the size of a body in a way that does not depend on its posture.
-
-    Args:
-        joints: The joints of the limbs, m, shape (..., 12, 3).
-
-    Returns:
-        The sum of the lengths of the bones between them, m.
-    """
+    """Sum the lengths of the bones between the limbs' joints, m. Posture does not change this."""
     return bone_lengths(joints, [bone for bone in LENGTH_BONES if max(bone) < _N_JOINTS]).sum(-1)
 
 
@@ -233,9 +225,6 @@ def _compute_familiarity(spread: Values, time: Times) -> Values:
     In a cartwheel, it pulls the pose toward an ordinary one, and expects too small an error. But
     its runs disagree there. A short disagreement is more often a fault of the other estimator, so
     the spread is averaged over the network's window.
-
-    Returns:
-        The probabilities, 0 to 1.
     """
     variance = np.interp(time[:, None] + TIME_OFFSETS_S, time, spread**2).mean(1)
     return 1 / (1 + (np.sqrt(variance) / _UNFAMILIAR_SPREAD_M) ** _UNFAMILIAR_EXPONENT)

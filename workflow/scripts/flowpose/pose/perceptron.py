@@ -14,15 +14,11 @@ from flowpose.readers.npz import read_npz
 def run_perceptron(
     features: Float[np.ndarray, "n features"], file: File, script: str
 ) -> Float[np.ndarray, "n outputs"]:
-    """Run a network on some examples.
+    """Run a network on n examples, and return the outputs of its last layer.
 
     Args:
-        features: The input of each example, shape (n, features).
         file: The weights and biases of the linear layers, in order.
         script: The script that writes this file, for the error message.
-
-    Returns:
-        The outputs of the last layer, shape (n, outputs).
 
     Raises:
         InputError: The file does not have the weights of a network with these features.

@@ -39,7 +39,6 @@ def choose_person_crop(
     A person who walks far would be small in a fixed box, once that is scaled down to `max_side`.
 
     Args:
-        detections: The person's keypoints.
         used: The numbers of the frames that are used.
         whole: The header of all frames of the video.
         max_side: The longer side of the frames after scaling, px. If None, they are not scaled down
@@ -79,7 +78,6 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
     """Find the box that contains a person in all used frames, with a margin. Outliers are ignored.
 
     Args:
-        detections: The person's keypoints.
         used: The numbers of the frames that are used.
         whole: The header of all frames of the video.
 
@@ -165,9 +163,6 @@ def _smooth_sides(required: Float[np.ndarray, "n 2"], max_side: int) -> Float[np
     """Enlarge widths and heights (px) so that they have one aspect ratio and change slowly.
 
     No crop is smaller than the frames, because it would have to be scaled up.
-
-    Returns:
-        The width and the height at each keyframe, px.
     """
     largest = required.max(0)
     fraction = np.maximum((required / largest).max(1), min(1, max_side / largest.max()))

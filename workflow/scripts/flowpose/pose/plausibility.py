@@ -102,7 +102,6 @@ def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, whe
     Args:
         joints: The pose in the camera's axes, m, shape (T, 14, 3).
         joints_2d: Its joints in px of the frames, shape (T, 14, 2).
-        header: The frames, and their crop.
         where: The file of the pose, for the message.
 
     Raises:
@@ -119,7 +118,6 @@ def check_one_person(
 
     Args:
         joints_2d: The joints in px of the frames, shape (T, 14, 2).
-        header: The frames.
         estimates: The source of the joints, for the message.
         px_per_m: The scale of the person in each frame, shape (T,). If None, only the position is
             checked.

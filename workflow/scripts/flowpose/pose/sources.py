@@ -35,14 +35,7 @@ class Sources:
 
 
 def read_sources(pose: Source | None, keypoints: Source | None) -> Sources:
-    """Read the estimates of a video.
-
-    Args:
-        pose: The format and the files of the pose. None reads nothing.
-        keypoints: The same for the keypoints.
-
-    Returns:
-        What the readers return.
+    """Read the estimates of a video. A source that is None is not read.
 
     Raises:
         InputError: A file is missing, or is not of its format.
@@ -58,11 +51,7 @@ def select_track(tracks: Tracks, person: Person) -> People:
     """Select the rows of one person.
 
     Args:
-        tracks: Everybody in a video.
         person: The person's number or `largest`, unless the tracks name their own.
-
-    Returns:
-        Their joints, and the flow.
 
     Raises:
         InputError: There is no such person.
@@ -77,14 +66,7 @@ def select_track(tracks: Tracks, person: Person) -> People:
 
 
 def select_detections(source: Detections | Tracks, person: Person) -> Detections:
-    """Get the keypoints of a source.
-
-    Args:
-        source: Another tool's keypoints, which are returned as they are, or our tracks.
-        person: Selects one of the tracks.
-
-    Returns:
-        The keypoints in px of the video.
+    """Get keypoints in px of the video: another tool's as they are, or those of `person`'s track.
 
     Raises:
         InputError: There is no such person.
@@ -106,14 +88,7 @@ def select_detections(source: Detections | Tracks, person: Person) -> Detections
 
 
 def select_joints(tracks: Tracks, person: Person) -> Joints:
-    """Get the 3D joints of one of our tracks.
-
-    Args:
-        tracks: Everybody in a video.
-        person: Selects one of them.
-
-    Returns:
-        The joints in m, for the frames in which the person was detected.
+    """Get the 3D joints (m) of one of our tracks, for the frames in which it was detected.
 
     Raises:
         InputError: There is no such person.
@@ -130,7 +105,6 @@ def match_person(tracks: Tracks, detections: Detections) -> int:
     Each frame votes for the track with the smallest mean distance to the keypoints.
 
     Args:
-        tracks: Everybody in a video.
         detections: Keypoints in px of the video, with its frame numbers.
 
     Returns:

@@ -31,9 +31,7 @@ def track_sparse_flow(
     Args:
         video: A video file, or a folder of images.
         keypoints: Positions in px of the frames, shape (T, 14, 2); NaN where undetected.
-        header: The T frames.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
-        progress: Wraps the loop over the frames, like tqdm.
 
     Returns:
         The flow at the keypoints in px of the frames, and that of the background.
@@ -61,9 +59,7 @@ def update_background(
     """Give the next frame to a tracker of the background.
 
     Args:
-        tracker: The tracker.
-        pyramid: The frame.
-        people: The joints of everybody in it, px of the video. They may be NaN.
+        people: The joints of everybody in the frame, px of the video. They may be NaN.
     """
     detected = [joints[is_finite(joints)] for joints in people]
     boxes = [[*joints.min(0), *joints.max(0)] for joints in detected if len(joints)]

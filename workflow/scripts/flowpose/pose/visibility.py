@@ -51,7 +51,7 @@ def find_visible_joints(
     confidence: Float[np.ndarray, "T J"],
     residual: Weights | None,
 ) -> JointMask:
-    """Decide which joints are seen. The others are only guessed.
+    """Find the joints that are detected and possible, shape (T, J). The others are only guessed.
 
     Args:
         joints: METRO_14 or WITH_FEET in the axes of the camera in m, shape (T, J, 3).
@@ -60,9 +60,6 @@ def find_visible_joints(
         confidence: The detector's confidence from 0 to 1, shape (T, J); NaN counts as sure.
         residual: The distance of each joint from its keypoint in m, shape (T, 14); NaN or None
             where unknown.
-
-    Returns:
-        The mask of the joints that are detected and possible, shape (T, J).
     """
     rate = 1 / np.median(np.diff(time)) if len(time) > 1 else 1
     window = 2 * round(_WINDOW_S * rate / 2) + 1

@@ -20,16 +20,14 @@ def adapt_flow(
     estimator: Estimator,
     pairs: range,
 ) -> Iterator[FlowResult]:
-    """Estimate the flow again on zoomed crops, starting from the motion of the pose.
+    """Estimate the flow again on zoomed crops, starting from the motion of the refined pose.
 
     Nothing is trained. The result is the method's flow, and the teacher of the finetuning.
 
     Args:
         flows: The T-1 flows to improve, in px of the frames.
-        pose: The refined pose.
         header: Where the T frames are in the video.
-        crops: The T crops of the person.
-        crop_header: Where these are in the video.
+        crop_header: Where the T crops of the person are in the video.
         estimator: The estimator for the crops. It need not be that of `flows`.
         pairs: The consecutive pairs to compute; see `select_pairs`.
 

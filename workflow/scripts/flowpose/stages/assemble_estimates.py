@@ -50,7 +50,6 @@ def assemble_estimates(
         fixed_crop: Whether a crop around the person must not move.
         as_paper: Whether the result is for the paper's method, which needs no sparse flow.
         calibrated_size: The size of the video to which `intrinsics` belong, px, if that is known.
-        progress: Wraps the loop over the frames, if the video is read for the sparse flow.
 
     Returns:
         The pose in m and the keypoints in px of the frames, with the flow at these. If nobody was

@@ -22,11 +22,6 @@ class SequenceFiles:
     """The files of a sequence, with the settings that say how they are read.
 
     Attributes:
-        video: The video.
-        pose: The format and the files of the estimated pose.
-        keypoints: The same for the keypoints.
-        truth: The same for the ground truth.
-        settings: Which frames are used, and their camera.
         calibrated_size: The size of the video to which the intrinsics belong, px.
     """
 
@@ -41,12 +36,10 @@ class SequenceFiles:
 def check_data(
     sequences: Mapping[str, SequenceFiles], threads: int = 1, progress: Progress = iter
 ) -> tuple[dict[str, PoseScores], dict[str, str]]:
-    """Score the first estimate of each sequence. No frames are stored.
+    """Score the first estimate of each sequence, by its name. No frames are stored.
 
     Args:
-        sequences: The files of each sequence, by its name.
         threads: Number of decoder threads, for videos whose frames must be decoded to be counted.
-        progress: Wraps the loop over the sequences, like tqdm.
 
     Returns:
         The scores of the good sequences, and for each of the others what is wrong with its files.

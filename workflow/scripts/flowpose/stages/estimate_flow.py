@@ -14,7 +14,6 @@ def estimate_flow(frames: Frames, estimator: Estimator, pairs: range) -> Iterato
 
     Args:
         frames: The T frames of the sequence, RGB.
-        estimator: A network, or dense inverse search.
         pairs: The pairs to compute; see `select_pairs`.
 
     Yields:

@@ -21,13 +21,10 @@ def extract_crops(
 
     Args:
         video: A video file, or a folder of images.
-        pose: The first estimate of the pose.
-        header: Its T frames.
         fps: A frame rate, Hz, that replaces that of the video.
-        progress: Wraps the loop over the frames, like tqdm.
 
     Returns:
-        The T crops, which are decoded while they are read. Its header says where they are.
+        The T crops, which are decoded while they are read. Their header says where they are.
     """
     crop_header = replace(header, crop=follow_person(pose, header))
     return FrameExtraction(video, crop_header, fps, progress=progress)

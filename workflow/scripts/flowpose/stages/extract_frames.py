@@ -29,7 +29,6 @@ def extract_frames(
         fixed_crop: Whether a crop around the person must not move.
         as_paper: Whether to compress the frames as JPEG, as the authors' code does.
         threads: Number of decoder threads.
-        progress: Wraps the loop over the frames, like tqdm.
 
     Returns:
         The RGB frames. They are decoded while they are read.

@@ -22,10 +22,8 @@ def find_people(
 
     Args:
         video: A video file, or a folder of images.
-        networks: The networks that detect and track people.
         settings: Its keys `fps`, `crop` and `frames` are used.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
-        progress: Wraps the loop over the frames, like tqdm.
 
     Returns:
         A row for each person in each frame. People are numbered from 1, the largest first.

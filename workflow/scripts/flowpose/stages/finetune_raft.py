@@ -23,9 +23,8 @@ def finetune_raft(
     Args:
         frames: The T frames of the sequence, RGB.
         teacher: The T-1 adapted flows, px.
-        network: With its weights before the first step, even in a resumed run. It is changed.
-        settings: The exact or the fast finetuning, its schedule and its loss.
-        options: The checkpoints, the progress and the memory.
+        network: It has the weights from before the first step, even in a resumed run. It is
+            changed.
 
     Returns:
         The loss before each step, by epoch and pair.

@@ -12,17 +12,13 @@ from flowpose.geometry.frames import CropTransform, FramesHeader
 
 
 def import_flow(folder: Folder, header: FramesHeader, pairs: range | None = None) -> Iterator[Flow]:
-    """Read the flow of each pair of frames from a folder.
+    """Read the flow of each pair of frames from a folder, in px of the frames.
 
     Args:
         folder: Has `.flo` files or KITTI's `.png` files, in the order of the numbers in their
             names: one for each pair that is used, or one for each pair of the video if no frame is
             skipped. They have the size of the video, or that of the frames.
-        header: Describes the T frames that are used.
         pairs: The pairs to read; see `select_pairs`. None is all T-1.
-
-    Yields:
-        The flows, in px of the frames.
 
     Raises:
         InputError: The number or size of the files does not fit, or a file is damaged or has

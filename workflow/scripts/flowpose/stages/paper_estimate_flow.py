@@ -23,7 +23,6 @@ def paper_estimate_flow(
 
     Args:
         frames: The T frames of the sequence, RGB.
-        network: The network, before or after a finetuning.
         mode: "exact" rounds like the authors' code. "fast" is the same up to rounding.
         first: Says where the person is. Far from them, the flow is rounded to 1/32 px. None keeps
             all digits, for a sequence in which every pixel is scored.

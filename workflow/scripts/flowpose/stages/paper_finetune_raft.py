@@ -22,10 +22,8 @@ def paper_finetune_raft(
 
     Args:
         frames: The T frames of the sequence, RGB.
-        pose: The pose in these frames.
-        network: With its weights before the first step, even in a resumed run. It is changed.
-        settings: The exact or the fast finetuning, its schedule, its loss and its limbs.
-        options: The checkpoints, the progress and the memory.
+        network: It has the weights from before the first step, even in a resumed run. It is
+            changed.
 
     Returns:
         The loss before each step, by epoch and pair.

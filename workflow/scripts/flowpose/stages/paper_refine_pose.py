@@ -15,10 +15,7 @@ def paper_refine_pose(
     If the estimate comes from 2D keypoints alone, these are refined instead of a 3D pose.
 
     Args:
-        first: The first estimate of the pose in T frames, with its keypoints.
         flows: The T-1 flows, px.
-        settings: The weights of the energy, and Adam's steps.
-        progress: Shows the progress of the steps.
 
     Returns:
         The refined pose, and the loss before each step.

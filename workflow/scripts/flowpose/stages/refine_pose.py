@@ -40,14 +40,11 @@ def refine_pose(
     """Repair an estimated 3D pose, and refine it against the keypoints and the optical flow.
 
     Args:
-        first: The first estimate of the pose in T frames, with its keypoints.
-        settings: The parts of the refinement to use, and the weights of its energy.
         height: The height of the person, m. It scales the joints and the root trajectory. If None,
             the estimate keeps its size.
         flows: The T-1 dense flows, px, each of shape (H, W, 2). None uses the sparse flow.
         fb_errors: T-1 maps of their forward-backward error, px, at any resolution. The flow counts
             less where it is large. If None, it has its full weight everywhere.
-        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
     Returns:
         The refined pose in m, in the axes of the first frame's camera, with its world frame, the

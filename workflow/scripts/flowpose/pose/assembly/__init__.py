@@ -50,8 +50,6 @@ def assemble_pose(
         joints: The 3D joints from a reader. If None, they are lifted from the detections.
         detections: The 2D keypoints from a reader. Of several people, the one nearest to `joints`
             is used.
-        header: The frames that are used, and their crop.
-        camera: The camera of these frames.
 
     Returns:
         The pose, with its gaps interpolated, and the keypoints in px of the frames.
@@ -82,14 +80,7 @@ def assemble_pose(
 
 
 def make_empty_estimates(n_frames: int) -> tuple[Pose, Keypoints]:
-    """Make the pose and the keypoints of a sequence in which nobody was found.
-
-    Args:
-        n_frames: The number of frames that are used.
-
-    Returns:
-        A pose without an estimate in any frame, and keypoints with the confidence 0.
-    """
+    """Make the estimates if nobody was found: every frame is missing, and the confidence is 0."""
     joints = np.full((n_frames, len(METRO_14), 3), np.nan)
     pose = Pose(joints, joints[:, 0], joints[..., :2], missing=tuple(range(n_frames)))
     return pose, Keypoints(joints[..., :2], np.zeros(joints.shape[:2]))

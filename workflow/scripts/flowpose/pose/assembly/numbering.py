@@ -26,14 +26,7 @@ _log = logging.getLogger(__name__)
 
 
 def convert_detections_to_video(detections: Detections, header: FramesHeader) -> Detections:
-    """Convert detections to the px and the frame numbers of the video.
-
-    Args:
-        detections: From a reader, with any numbering of the frames.
-        header: The frames that are used.
-
-    Returns:
-        The detections, with the `numbering` "video".
+    """Convert detections with any numbering to the px and the frame numbers of the video.
 
     Raises:
         InputError: The detections are of another video.
@@ -78,7 +71,7 @@ def count_frames_from_zero(
 
 
 def check_length(estimates: Estimates, header: FramesHeader) -> None:
-    """Raise an InputError if estimates of the used frames have another step, or warn of an end."""
+    """Raise an InputError if the estimates have another frame step. Warn if they end early."""
     n_frames = estimates.length
     # Files with only the frames in which somebody was found may end early.
     may_end_early = estimates.n_frames is None
@@ -106,7 +99,7 @@ def check_length(estimates: Estimates, header: FramesHeader) -> None:
 
 
 def warn_of_unclear_numbering(detections: Detections, header: FramesHeader) -> None:
-    """Warn if a file that is taken to have the used frames may as well have all, and end early."""
+    """Warn if a file that is read as the used frames could also have all frames, and end early."""
     used, n_frames = header.frame_range, detections.length
     if detections.numbering == "video" or (used.start, used.step) == (0, 1):
         return

@@ -101,13 +101,9 @@ class CameraFit:
         return True
 
     def to_fixed_camera(self, pose: Pose) -> Pose:
-        """Take the motion of the camera out of a pose.
+        """Convert a pose from the axes of each frame's camera to those of the first frame's camera.
 
-        Args:
-            pose: The refined pose in the axes of each frame's camera.
-
-        Returns:
-            The pose in the axes of the first frame's camera, with `camera_estimate`.
+        The result has a `camera_estimate`.
         """
         motion = "rests" if self.estimate.rotation is None else "turns"
         if self._travels.any():
@@ -161,10 +157,8 @@ def _is_followed(hips: Vectors, ground_velocity: Vectors, time: Times) -> bool:
     """Tell from the pose whether a camera before a blank wall follows the person.
 
     Most such cameras are on a tripod. But feet also slide on a treadmill, on skates, and if a
-    runner's contacts are too short to be measured.
-
-    Returns:
-        Whether the feet slide so that the person gets farther than the image shows.
+    runner's contacts are too short to be measured. So the camera follows only if the sliding feet
+    take the person farther than the image shows.
     """
     slides = norm(ground_velocity).mean() > _MAX_SLIDE_M_S
     is_on_treadmill = np.linalg.norm(hips.std(0)) <= _MAX_TREADMILL_DRIFT_M

@@ -44,10 +44,7 @@ _MIN_WEIGHT_M2 = 1e-12
 
 
 def estimate_zoom(log_likelihood: Values) -> tuple[float, float] | None:
-    """Combine the evidence about the focal length with the prior.
-
-    Args:
-        log_likelihood: Of each of the `ZOOMS`.
+    """Combine the log-likelihood of each of the `ZOOMS` with the prior.
 
     Returns:
         The focal length as a multiple of the default, and the standard deviation of its logarithm.

@@ -58,8 +58,7 @@ class CameraMotion:
     Focal lengths are given as `zoom`: a multiple of the one that the header has or implies.
 
     Args:
-        background: The flow into each of T frames.
-        header: These frames.
+        background: The flow into each of the header's T frames.
 
     Attributes:
         unseen: The frames in which the background does not show the motion, apart from short gaps.
@@ -95,13 +94,9 @@ class CameraMotion:
         self._window_flow = self._sum(_sample_flow(homography, self._window_points[self._window]))
 
     def score_focal_lengths(self, zooms: Values) -> Values:
-        """Compute how well a turning camera with each focal length explains the flow.
+        """Compute how well a turning camera explains the flow, for increasing focal lengths.
 
-        Args:
-            zooms: Increasing focal lengths.
-
-        Returns:
-            Their log-likelihoods. They are all 0 if the camera does not turn on the spot.
+        The scores are log-likelihoods. They are all 0 if the camera does not turn on the spot.
         """
         if not self._moves:
             return np.zeros(len(zooms))
@@ -116,14 +111,7 @@ class CameraMotion:
         return -_DEGREES_OF_FREEDOM / 2 * squares / variance
 
     def find_travel(self, zoom: float) -> FrameMask:
-        """Find the frames in which the camera travels or zooms.
-
-        Args:
-            zoom: The focal length.
-
-        Returns:
-            Their mask, shape (T,).
-        """
+        """Find the frames in which the camera travels or zooms, as a mask of shape (T,)."""
         if not self._moves:
             return np.zeros(len(self._time), bool)
         travels = self._travels(zoom)[self._window]
@@ -131,9 +119,6 @@ class CameraMotion:
 
     def estimate_rotation(self, zoom: float) -> Rotations | None:
         """Estimate the orientation of the camera in each frame.
-
-        Args:
-            zoom: The focal length.
 
         Returns:
             The rotations from the axes of each frame to those of the first one, shape (T, 3, 3).
@@ -200,14 +185,11 @@ def _fit_rotation(points: _Field, flow: _Field) -> tuple[_Angles, _Field]:
 
 
 def _find_false_rotation(points: _Field, flow: _Field) -> _Angles:
-    """Find the part of the fitted rotation that really is a translation of the camera.
+    """Find the part of the fitted rotation (rad) that really is a translation of the camera.
 
     A level translation past a plane shifts, scales and shears the image, but hardly causes the
     quadratic terms or the term w_z x. They show the true rotation, though with much noise. So it is
     taken to lie between 0 and the rotation that explains the most.
-
-    Returns:
-        The angles of the false rotation, rad.
     """
     x, y = np.moveaxis(points, -1, 0)
     zero, one = np.zeros_like(x), np.ones_like(x)

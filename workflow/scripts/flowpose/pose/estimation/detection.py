@@ -64,7 +64,6 @@ class TiledDetector:
     changed since they were last searched.
 
     Args:
-        networks: MediaPipe's networks.
         rate: The frame rate, Hz.
 
     Attributes:
@@ -84,11 +83,9 @@ class TiledDetector:
     def detect(
         self, image: RgbImage, frame: int, tracked: list[Observation], *, search_everywhere: bool
     ) -> list[Roi]:
-        """Find people other than the tracked ones.
+        """Find people other than the tracked ones in the whole image of the frame with this number.
 
         Args:
-            image: The whole frame.
-            frame: Its number.
             tracked: The people who have been observed in it. They are masked.
             search_everywhere: Whether to search all tiles, and not only two that have changed.
 

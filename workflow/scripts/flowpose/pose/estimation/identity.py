@@ -101,14 +101,7 @@ class Tracklet:
         return float(self.time[-1] - self.time[0])
 
     def select_frames(self, frames: slice) -> "Tracklet":
-        """Cut out a piece.
-
-        Args:
-            frames: Its frames.
-
-        Returns:
-            The tracklet of these frames.
-        """
+        """Cut out the piece with these frames."""
         names = "rows", "time", "hips", "radius", "colours", "slip"
         return replace(self, **{name: copy(getattr(self, name)[frames]) for name in names})
 
@@ -126,11 +119,7 @@ class Identity(NamedTuple):
 
 
 def sample_colours(image: RgbImage, joints: Float[np.ndarray, "14 2"]) -> Colours:
-    """Measure the colours of a person.
-
-    Args:
-        image: The frame, RGB.
-        joints: METRO_14 in px of the image.
+    """Measure the colours of a person, whose METRO_14 joints are in px of the RGB image.
 
     Returns:
         The median colour of each of the `BODY_PARTS`; NaN if it is not wholly in the image.
@@ -146,7 +135,7 @@ def sample_colours(image: RgbImage, joints: Float[np.ndarray, "14 2"]) -> Colour
 def measure_slip(
     trunk: Float[np.ndarray, "n 6 2"], flow: Float[np.ndarray, "n steps 6 2"], steps: np.ndarray
 ) -> Float[np.ndarray, "n 2"]:
-    """Measure how far a trunk moves otherwise than the flow of its pixels.
+    """Measure how far the motion of a trunk differs from the flow of its pixels.
 
     Args:
         trunk: The `TRUNK` joints in the frames of a track, px.
@@ -167,7 +156,7 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
     """Cut the tracks where they may change their person, and group the pieces by person.
 
     Args:
-        tracks: All tracks of a video that are no false positives.
+        tracks: All tracks of a video, without the false positives.
 
     Returns:
         The people. Frames in which a track may be of either of two people belong to nobody.
@@ -190,17 +179,11 @@ def identify_people(tracks: list[Tracklet]) -> list[Identity]:
 
 
 def link_tracklets(tracklets: list[Tracklet]) -> list[Identity]:
-    """Group the tracklets of each person.
+    """Group the tracklets of each person. People are in the order of their first frames.
 
     A tracklet continues an earlier one of the same shot if the person could have got there in time,
     and has the same colours. If that holds for several people, it is of a new one: a second number
     does less harm than an identity switch.
-
-    Args:
-        tracklets: The tracklets.
-
-    Returns:
-        The people, in the order of their first frames.
     """
     people: list[list[Tracklet]] = []
     looks: list[list[Colours]] = []

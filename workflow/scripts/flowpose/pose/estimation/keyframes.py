@@ -39,13 +39,7 @@ _IS_LIMB = np.array(
 
 
 class VideoFrame(NamedTuple):
-    """A decoded frame.
-
-    Attributes:
-        number: Its number in the video.
-        image: The whole image, RGB.
-        pyramid: The image for the optical flow.
-    """
+    """A decoded frame: its number in the video, the whole RGB image, and a pyramid for the flow."""
 
     number: int
     image: RgbImage
@@ -62,7 +56,6 @@ class KeyframeTracker:
     Call `add` with each frame in order, and then `flush`.
 
     Args:
-        networks: The detector and the landmark network.
         rate: The rate of the frames, Hz.
         transform: The region in which people are searched. The results are in its px.
         used: The numbers of the frames whose joints must be exact. The others only help to track.
@@ -80,25 +73,14 @@ class KeyframeTracker:
         self._waiting: list[VideoFrame] = []
 
     def add(self, frame: VideoFrame) -> list[TrackedFrame]:
-        """Take the next frame.
-
-        Args:
-            frame: The frame.
-
-        Returns:
-            The result of `flush` if it is a keyframe, or else nothing.
-        """
+        """Take the next frame. Return the result of `flush` for a keyframe, or else nothing."""
         is_keyframe = self._n_frames % self._interval == 0 or self._tracker.needs_next_frame
         self._n_frames += 1
         self._waiting.append(frame)
         return self.flush() if is_keyframe else []
 
     def flush(self) -> list[TrackedFrame]:
-        """Make the latest frame a keyframe.
-
-        Returns:
-            All frames that have not been returned yet, in order.
-        """
+        """Make the latest frame a keyframe, and return all frames not yet returned, in order."""
         frames, self._waiting = self._waiting, []
         if not frames:
             return []

@@ -26,10 +26,9 @@ PersonMask = UInt8[np.ndarray, "h w"]  # 255 on masked people, 0 elsewhere
 
 
 def draw_person(mask: PersonMask, main_joints: Float[np.ndarray, "14 2"], radius: float) -> None:
-    """Draw trunk, limbs and head into a mask.
+    """Draw trunk, limbs and head into a mask, in place.
 
     Args:
-        mask: The mask, which is changed in place.
         main_joints: The joints of METRO_14, px of the mask.
         radius: The radius of the person's ROI, px of the mask.
     """
@@ -44,25 +43,12 @@ def draw_person(mask: PersonMask, main_joints: Float[np.ndarray, "14 2"], radius
 
 
 def paint_over(image: RgbImage, mask: PersonMask) -> None:
-    """Fill the masked pixels with the mean colour of the image.
-
-    Args:
-        image: The image, which is changed in place.
-        mask: A mask of the same size.
-    """
+    """Fill the masked pixels with the mean colour of the image, in place."""
     if mask.any():
         image[mask > 0] = cv2.mean(image)[:3]
 
 
 def is_unmasked(mask: PersonMask, points: Float[np.ndarray, "n 2"]) -> Bool[np.ndarray, "n"]:
-    """Tell which points do not lie on a masked person.
-
-    Args:
-        mask: The mask of the landmark network's input.
-        points: Positions in px of that input, shape (n, 2).
-
-    Returns:
-        True for each point that is not masked.
-    """
+    """Tell which points (px of the landmark network's input) do not lie on a masked person."""
     column, row = np.clip(points.round().astype(int), 0, LANDMARK_INPUT_PX - 1).T
     return np.asarray(mask[row, column] == 0)

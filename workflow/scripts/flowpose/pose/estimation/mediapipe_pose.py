@@ -105,14 +105,7 @@ class MediaPipe:
         self.name = f"MediaPipe Pose (Apache 2.0), model {Path(landmarks).stem}"
 
     def detect(self, image: UInt8[np.ndarray, "224 224 3"]) -> Float[np.ndarray, "n 2 2"]:
-        """Detect the people in an image.
-
-        Args:
-            image: RGB, 224 x 224 px.
-
-        Returns:
-            The `Roi` of each person, px, shape (n, 2, 2).
-        """
+        """Detect the people in an RGB image, and return the `Roi` of each, px."""
         # Each row has the centre and size of a box, and then keypoints, relative to its anchor.
         rows, logits = self._detector(image / np.float32(127.5) - 1)
         is_person = logits[:, 0] > 0  # a probability above one half
@@ -124,14 +117,7 @@ class MediaPipe:
         return rows[kept, 4:8].reshape(-1, 2, 2) + anchors[kept, None]
 
     def infer(self, image: UInt8[np.ndarray, "256 256 3"]) -> Landmarks | None:
-        """Estimate the landmarks of one person.
-
-        Args:
-            image: The upright crop of the person's ROI; RGB, 256 x 256 px.
-
-        Returns:
-            The landmarks, or None if there is nobody.
-        """
+        """Estimate the landmarks in the upright RGB crop of an ROI; None if there is nobody."""
         points, presence, heatmaps, points_3d = self._landmarks(image / np.float32(255))
         if presence[0] < 0.5:
             return None
@@ -230,13 +216,10 @@ class _Network:
 
 
 def _prune_model(serialized: bytes, outputs: list[int]) -> bytes:
-    """Remove the layers that these outputs do not need.
+    """Remove the layers that these outputs do not need from a serialized model.
 
     The landmark network spends 40 % of its time on a segmentation mask, which is not used. The
     FlatBuffer is edited in place, because unpacking and packing it takes half a second.
-
-    Returns:
-        The smaller model, serialized.
     """
     model = bytearray(serialized)
     graph = Model.GetRootAs(model).Subgraphs(0)

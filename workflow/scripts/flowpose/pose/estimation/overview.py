@@ -27,10 +27,7 @@ def write_people_table(
     Each sequence lasts from the first to the last frame in which its person is visible.
 
     Args:
-        path: The table to write.
-        people: The result of `find_people`.
         file: The people.h5 from which the sequences read their estimates.
-        video: The path of the video.
         settings: The settings that `find_people` was given.
     """
     crop, fps = None if settings.crop == "person" else settings.crop, settings.fps
@@ -55,12 +52,7 @@ def write_people_table(
 
 
 def draw_people(path: File, people: People) -> None:
-    """Write people.png: up to six frames that show the people with their skeletons and numbers.
-
-    Args:
-        path: The PNG file to write.
-        people: The result of `find_people`.
-    """
+    """Write people.png: up to six frames that show the people with their skeletons and numbers."""
     thumbnails = [_draw_thumbnail(people, frame) for frame in _select_thumbnails(people)]
     n_columns = min(len(thumbnails), _THUMBNAILS_PER_ROW)
     thumbnails += [np.full_like(thumbnails[0], 255)] * (-len(thumbnails) % n_columns)

@@ -42,12 +42,9 @@ def track_people(
 
     Args:
         video: A video file, or a folder of images.
-        networks: The networks that detect and track people.
         crop: The region to search: x, y, width and height in px. None is the whole image.
-        frames: Which frames are used.
         fps: A frame rate, Hz, that replaces that of the video; see `open_video`.
         allow_nobody: Whether a video without people gives an empty result instead of an error.
-        progress: A wrapper that shows the progress over the frames, such as tqdm.
 
     Returns:
         A row for each person in each used frame. People are numbered from 1, the largest first.

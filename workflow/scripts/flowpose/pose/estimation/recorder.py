@@ -91,12 +91,7 @@ class Recorder:
         self._thumbnails: dict[int, bytes] = {}
 
     def add(self, frame: VideoFrame, people: dict[int, Observation]) -> None:
-        """Record the next frame.
-
-        Args:
-            frame: The frame, which need not be used.
-            people: Those who were observed in it, by their track IDs.
-        """
+        """Record the next frame, used or not, and the people in it by their track IDs."""
         time = float(self._header.time[frame.number])
         for track_id, person in people.items():
             if track_id not in self._tracks:

@@ -76,11 +76,9 @@ def observe_person(
     prediction: Observation | None = None,
     flip: bool = False,
 ) -> Observation | None:
-    """Run the landmark network on an ROI.
+    """Run the landmark network on an ROI of a whole frame.
 
     Args:
-        networks: MediaPipe's networks.
-        image: The whole frame.
         roi: Where the person is expected, px.
         occluders: The people to mask.
         flip_test: Whether to average with the result for the mirrored crop, at twice the cost.

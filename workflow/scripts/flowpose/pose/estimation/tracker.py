@@ -138,7 +138,6 @@ class Tracker:
     Call `update` with the frames in order. A few may be skipped, unless `needs_next_frame`.
 
     Args:
-        networks: The detector and the landmark network.
         rate: The frame rate, Hz. Skipped frames count, too.
     """
 
@@ -218,15 +217,11 @@ class Tracker:
         )
 
     def observe(self, image: RgbImage, expected: Observation, number: int) -> Observation | None:
-        """Look for a person in a frame that was skipped. No track changes.
+        """Look for a person in a skipped RGB frame; None if they are not found. No track changes.
 
         Args:
-            image: The frame, RGB.
             expected: Where the person probably is.
             number: How many frames after the previous update it is.
-
-        Returns:
-            The person, or None if they were not found.
         """
         flip = number % 2 == 1
         return observe_person(

@@ -140,14 +140,7 @@ class Observations:
     extrinsics: Transform = field(default_factory=lambda: np.eye(4))
 
     def select_frames(self, frames: slice) -> "Observations":
-        """Select consecutive frames.
-
-        Args:
-            frames: A slice with a start and a stop.
-
-        Returns:
-            The observations in these frames and between them.
-        """
+        """Select consecutive frames and their pairs. The slice needs a start and a stop."""
         pairs = slice(frames.start, frames.stop - 1)
         return Observations(
             time=self.time[frames],
@@ -209,11 +202,8 @@ class PoseEnergy:
     Args:
         joints: X0, the estimated joints relative to the root, m, shape (T, 14, 3).
         root: r0, the estimated root translation, m, shape (T, 3).
-        observations: The keypoints and the flow.
-        camera: The camera of the T frames.
         prior_weights: The reliability of each estimated joint, shape (T, 14). It is 1, or less
             where the estimate was interpolated or repaired.
-        config: The sigmas.
         further_views: What other cameras have observed at the same times, converted to the px of
             `camera`. Their foot contacts are not used.
 
@@ -274,15 +264,7 @@ class PoseEnergy:
         }
 
     def evaluate(self, variables: Variables, rotation: Rotation) -> State:
-        """Compute the residuals.
-
-        Args:
-            variables: X and r, m, shape (T, 45).
-            rotation: R.
-
-        Returns:
-            These values with their residuals and their energy.
-        """
+        """Compute the residuals for the variables X and r (m, shape (T, 45)) and the rotation R."""
         joints, root = split_variables(variables)
         joints_camera = joints + root[:, None]
         projected = np.hstack(
@@ -309,12 +291,6 @@ class PoseEnergy:
 
         For the residuals e and their Jacobian J, the gradient is J' W e, and the Hessian J' W J.
         The weights W = 1 / max(|e|, 1) give the Huber loss.
-
-        Args:
-            state: A result of `evaluate`.
-
-        Returns:
-            The gradient and the Hessian at this state.
         """
         # The first and second derivative of the loss by each error, before it gets its factor.
         slopes, curvatures = {}, {}
@@ -391,14 +367,7 @@ class PoseEnergy:
 
 
 def split_variables(variables: Variables) -> tuple[Joints3D, Vectors]:
-    """Split the variables into X and r.
-
-    Args:
-        variables: Shape (T, 45), m.
-
-    Returns:
-        The joints relative to the root, shape (T, 14, 3), and the root translation, shape (T, 3).
-    """
+    """Split variables (T, 45) into the joints X (T, 14, 3) and the root r (T, 3), all in m."""
     return variables[:, :-3].reshape(-1, _N_JOINTS, 3), variables[:, -3:]
 
 

@@ -57,7 +57,6 @@ def compute_flow_weights(flow: JointFlow, px_per_m: Values) -> FlowWeights:
     An error e gives the weight 1 / (1 + (e / 0.03 m)²) (Geman-McClure).
 
     Args:
-        flow: The flow at the keypoints of T frames.
         px_per_m: Scale of the person in each frame, shape (T,).
 
     Returns:
@@ -87,7 +86,6 @@ def detect_foot_contact(
         joint_flow: The flow at the keypoints, px, shape (T-1, 14, 2). NaN counts as no motion.
         flow_weights: The reliability of that flow, 0 to 1, shape (T-1, 14).
         root: The root translation, m, shape (T, 3). Its depth converts px to m.
-        camera: The camera of the T frames.
         time: The time of each frame, s.
         rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
 
@@ -117,7 +115,6 @@ def measure_speed(
         starts: The points in each frame, px, shape (T, J, 2).
         ends: Where they are in the next frame, px, shape (T-1, J, 2).
         root: The root translation, m, shape (T, 3). The points are taken to be at its depth.
-        camera: The camera of the T frames.
         time: The time of each frame, s.
         rotation: From the axes of each frame to fixed ones, if the camera turns, shape (T, 3, 3).
 

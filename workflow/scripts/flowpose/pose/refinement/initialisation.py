@@ -42,7 +42,6 @@ def initialise_pose(
     Args:
         estimate: The repaired estimate, with its root in the middle of the hips.
         observations: The repaired keypoints, and the times of the frames.
-        camera: The camera of the frames.
         height: The height of the person, m. If None, the estimate keeps its size.
         network: Whether the lifting network corrects the depth, or a file with other weights.
 
@@ -80,14 +79,7 @@ def initialise_pose(
 
 
 def scale_pose(pose: Pose, height: float) -> Pose:
-    """Scale a pose to a body height. Its distance is scaled too, so its projection stays.
-
-    Args:
-        pose: The pose.
-        height: The height of the person, m.
-
-    Returns:
-        The scaled pose.
+    """Scale a pose to a body height in m. Its distance is scaled too, so its projection stays.
 
     Raises:
         InputError: A joint of the legs or of the trunk was never detected.
@@ -109,17 +101,11 @@ def scale_pose(pose: Pose, height: float) -> Pose:
 
 
 def compute_height_scale(joints: Joints3D, height: float) -> float:
-    """Compute the factor that gives a pose the size of a person.
+    """Compute the factor that gives joints (m, shape (T, 14, 3)) a person's height (m).
 
-    The size of the pose is the median length of thigh, shin and trunk together. Unlike the
-    distance from head to foot, it does not depend on the posture.
-
-    Args:
-        joints: The pose, m, shape (T, 14, 3).
-        height: The height of the person, m.
-
-    Returns:
-        The factor for the joints. It is NaN if a joint of the legs or of the trunk is.
+    The size of the pose is the median length of thigh, shin and trunk together. Unlike the distance
+    from head to foot, it does not depend on the posture. The factor is NaN if a joint of the legs
+    or of the trunk is.
     """
     legs = joints[:, LIMBS[0]]  # frame; hip, knee and ankle; right and left; xyz
     leg_length = norm(np.diff(legs, axis=1)).sum(1).mean(1)

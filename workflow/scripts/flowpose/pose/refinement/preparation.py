@@ -49,10 +49,6 @@ def repair_estimate(
     """Undo left/right swaps, and drop the outliers among the keypoints.
 
     Args:
-        estimate: The first estimate of the pose in T frames.
-        keypoints: The 2D joints that were detected in these frames.
-        flow: The flow at the keypoints.
-        camera: The camera of the frames.
         time: The time of each frame, s, shape (T,).
         repair: If false, nothing is searched for, and the inputs are only converted.
 
@@ -80,17 +76,12 @@ def add_foot_contact(
     camera: PinholeCamera,
     rotation: Rotations | None,
 ) -> Observations:
-    """Find when the feet rest. Projected joints stand in for the missing keypoints.
+    """Return the observations with `foot_contact`. Projected joints replace missing keypoints.
 
     Args:
-        observations: The keypoints and their flow.
         joints: The pose relative to the root, m, shape (T, 14, 3).
         root: The root translation, m, shape (T, 3).
-        camera: The camera of the frames.
-        rotation: Its rotation, shape (T, 3, 3). None if it rests.
-
-    Returns:
-        A copy of the observations with `foot_contact`.
+        rotation: The camera's rotation, shape (T, 3, 3). None if it rests.
     """
     keypoints = observations.keypoints
     contact = detect_foot_contact(
@@ -108,16 +99,11 @@ def add_foot_contact(
 def add_evidence(
     pose: Pose, observations: Observations, camera: PinholeCamera, rotation: Rotations | None
 ) -> Pose:
-    """Keep what the measures need of the observations: the residuals, and the flow at the ankles.
+    """Return the pose with `residual` and `ankle_flow`: what measures need of the observations.
 
     Args:
         pose: The refined pose in the axes of each frame's camera.
-        observations: The keypoints and their flow.
-        camera: The camera of the frames.
-        rotation: Its rotation, shape (T, 3, 3). None if it rests.
-
-    Returns:
-        A copy of the pose with `residual` and `ankle_flow`.
+        rotation: The camera's rotation, shape (T, 3, 3). None if it rests.
     """
     root, keypoints = pose.root_translation, observations.keypoints
     residual = norm(camera.unproject(keypoints) - camera.unproject(pose.joints_2d)) * root[:, 2:]
@@ -131,10 +117,6 @@ def add_evidence(
 
 def compute_prior_weights(estimate: Pose, repairs: Repairs | None) -> Weights:
     """Decide how much the energy trusts each joint of the estimate.
-
-    Args:
-        estimate: The first estimate of the pose.
-        repairs: What was repaired in it.
 
     Returns:
         1, or less where the estimate was interpolated or repaired; shape (T, 14).
@@ -154,17 +136,12 @@ def collect_observations(
     repairs: Repairs | None,
     time: Times,
 ) -> Observations:
-    """Collect the repaired keypoints and their flow.
+    """Collect the repaired keypoints and their flow in px of the frames, without foot contacts.
 
     Args:
-        keypoints: The 2D joints that were detected in T frames.
-        flow: The flow at these keypoints.
-        flow_weights: Its reliability, 0 to 1, shape (T-1, 14).
+        flow_weights: The reliability of the flow, 0 to 1, shape (T-1, 14).
         repairs: The swaps and outliers among the keypoints. None changes nothing.
         time: The time of each frame, s, shape (T,).
-
-    Returns:
-        The observations in px of the frames. The feet have no contacts yet.
     """
     joint_flow = flow.tracks[0, :-1] - keypoints.detected_joints()[:-1]
     if repairs is not None:

@@ -118,7 +118,6 @@ def detect_swaps_and_outliers(
         keypoints: Positions in px, shape (T, 14, 2); NaN where undetected.
         tracks: Where the flow moves the keypoints, px; see `JointFlow`.
         flow_weights: The reliability of the flow at the keypoints, 0 to 1, shape (T-1, 14).
-        camera: The camera of the T frames.
         time: The time of each frame, s, shape (T,).
 
     Returns:
@@ -166,9 +165,6 @@ def undo_pose_swaps(joints: Joints3D, swapped: Bool[np.ndarray, "T 3"]) -> Joint
     Args:
         joints: The joints in the axes of the camera, m, shape (T, 14, 3).
         swapped: In which LIMB_GROUPS they are swapped, shape (T, 3).
-
-    Returns:
-        The repaired joints.
     """
     repaired = np.take_along_axis(joints, swap_permutations(swapped)[..., None], axis=1)
     hips_swapped, legs_swapped, _ = swapped.T

@@ -22,12 +22,7 @@ _SAVGOL_MIN_WINDOW_FRAMES = 5
 def filter_gaussian(values: Series, fps: float) -> Series:
     """Smooth by a Gaussian with a sigma of 0.1 s. The first and the last value are repeated.
 
-    Args:
-        values: Evenly spaced in time, shape (T, ...).
-        fps: Their rate, Hz.
-
-    Returns:
-        The smoothed values, in the same shape.
+    The values have the shape (T, ...), and are evenly spaced at `fps` Hz.
     """
     return gaussian_filter1d(values, _GAUSSIAN_SIGMA_S * fps, axis=0, mode="nearest")
 
@@ -35,12 +30,7 @@ def filter_gaussian(values: Series, fps: float) -> Series:
 def filter_savitzky_golay(values: Series, fps: float) -> Series:
     """Smooth by fitting parabolas to windows of 0.5 s (Savitzky and Golay, Anal. Chem. 1964).
 
-    Args:
-        values: Evenly spaced in time, shape (T, ...).
-        fps: Their rate, Hz.
-
-    Returns:
-        The smoothed values, in the same shape.
+    The values have the shape (T, ...), and are evenly spaced at `fps` Hz.
     """
     # Not at the top: this import takes a second.
     from scipy.signal import savgol_filter
@@ -57,16 +47,11 @@ FILTERS = {"gaussian": filter_gaussian, "savitzky_golay": filter_savitzky_golay}
 
 
 def smooth_pose(pose: Pose, time: Times, camera: PinholeCamera, filter_name: str) -> Pose:
-    """Smooth the joints and the root trajectory of a pose over time.
+    """Smooth the joints and the root trajectory of a pose over time. NaN joints stay NaN.
 
     Args:
-        pose: The pose in T frames.
         time: The time of each frame, s. The frames need not be evenly spaced.
-        camera: The camera of these frames, which projects the result.
         filter_name: A key of `FILTERS`.
-
-    Returns:
-        The smoothed pose. Joints that are NaN stay NaN.
     """
     fps = frame_rate(time)
     even_time = np.linspace(time[0], time[-1], len(time))

@@ -60,12 +60,8 @@ def minimise_energy(
     Args:
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         root: The estimated root translation, m, shape (T, 3).
-        observations: The keypoints and the flow.
-        camera: The camera of the T frames.
         prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
-        config: The sigmas of the energy.
         further_views: What other cameras have observed at the same times; see `PoseEnergy`.
-        progress: Wraps the loop over the windows, like `tqdm`.
 
     Returns:
         The refined joints, the refined root translation, and the energy of the first window at
@@ -125,9 +121,7 @@ def _run_levenberg_marquardt(energy: PoseEnergy) -> tuple[Variables, Values]:
 
 
 def _compute_step(energy: PoseEnergy, state: State, damping: float) -> tuple[Variables, Values]:
-    """Compute the damped Gauss-Newton step.
-
-    It solves (H + damping * diag(H)) step = -gradient.
+    """Compute the damped Gauss-Newton step: solve (H + damping * diag(H)) step = -gradient.
 
     Returns:
         The step of the variables, m, and that of the rotation as a rotation vector, rad.

@@ -45,12 +45,8 @@ def minimise_stabilised_energy(
     Args:
         joints: The estimated joints relative to the root, m, shape (T, 14, 3).
         root: The estimated root translation, m, shape (T, 3).
-        observations: The keypoints and the flow.
-        camera: The camera of the T frames.
         rotation: From the axes of each frame to fixed ones, shape (T, 3, 3). None if it rests.
         prior_weights: The reliability of each estimated joint, 0 to 1, shape (T, 14).
-        config: The sigmas of the energy.
-        progress: Wraps the loop over the windows of each segment, like `tqdm`.
 
     Returns:
         The refined joints and root translation, which are in the axes of each frame like the
