@@ -44,13 +44,10 @@ class FlowFiles:
         If the video is a folder of images, only some pairs need to have files. Each file then has
         the name of its pair's first image.
 
-        Args:
-            header: Describes the T frames that are used.
-
         Yields:
-            For each of the T-1 pairs: the flow in px of the frames, shape (H, W, 2), the mask of
-            the person, and the mask of the occluded pixels. The flow is NaN where it is invalid,
-            and everywhere for a pair without a file. A mask is None if it has no folder.
+            For each of the T-1 pairs of the header: the flow in px of the frames, shape (H, W, 2),
+            the mask of the person, and the mask of the occluded pixels. The flow is NaN where it is
+            invalid, and everywhere for a pair without a file. A mask is None if it has no folder.
 
         Raises:
             InputError: The number or size of the files does not fit the video, a file is damaged,
@@ -74,15 +71,13 @@ def read_true_flow(
 ) -> FlowFiles:
     """Read a `.flo` or KITTI `.png` for each pair of frames, and perhaps folders of masks.
 
-    All files have the size of the video. They are only listed here, and read later.
+    All files have the size of the video. They are only listed here, and `FlowFiles.iter_pairs`
+    reads them.
 
     Args:
         folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
         persons: A folder of `.png` masks that are black except for the person.
         occlusions: A folder of `.png` masks that are black except for occluded pixels.
-
-    Returns:
-        The paths. `FlowFiles.iter_pairs` reads their contents.
 
     Raises:
         InputError: A folder has no such files, or the flows have both formats.
@@ -95,13 +90,10 @@ def read_true_flow(
 
 
 def list_flows(folder: Folder) -> list[Path]:
-    """List the flows in a folder.
+    """List the flows in a folder, ordered by the numbers in their names.
 
     Args:
         folder: Has `.flo` files (Middlebury, MPI-Sintel) or 16-bit `.png` files (KITTI).
-
-    Returns:
-        The files, ordered by the numbers in their names.
 
     Raises:
         InputError: There are none, or they have both formats.

@@ -87,7 +87,6 @@ class H36mCamera:
         name: One of `CAMERAS`.
 
     Attributes:
-        name: The camera id.
         size: Width and height of its videos, px.
         orientation: The rotation from camera to world, as a unit quaternion w, x, y, z.
         position: Its centre in world coordinates, m.
@@ -119,25 +118,11 @@ class H36mCamera:
         self.radial, self.tangential = map(_as_float32, _DISTORTIONS[index])
 
     def from_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
-        """Transform points from world to camera coordinates.
-
-        Args:
-            points: World coordinates in m, shape (..., 3).
-
-        Returns:
-            Camera coordinates in m, shape (..., 3).
-        """
+        """Transform points from world to camera coordinates, m, shape (..., 3)."""
         return _rotate(self.orientation * _CONJUGATE, _as_float32(points) - self.position)
 
     def to_world(self, points: Float[np.ndarray, "*n 3"]) -> _Points:
-        """Transform points from camera to world coordinates.
-
-        Args:
-            points: Camera coordinates in m, shape (..., 3).
-
-        Returns:
-            World coordinates in m, shape (..., 3).
-        """
+        """Transform points from camera to world coordinates, m, shape (..., 3)."""
         return _rotate(self.orientation, _as_float32(points)) + self.position
 
     def project(self, points: Float[np.ndarray, "*n 3"]) -> Float32[np.ndarray, "*n 2"]:

@@ -135,11 +135,7 @@ def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera:
 
 
 def read_motions(path: File, subject: str) -> list[Float[np.ndarray, "_ 32 3"]]:
-    """Read all recordings of a subject, as training data.
-
-    Args:
-        path: The 3D labels, `data_3d_h36m.npz`.
-        subject: Such as "S1".
+    """Read all recordings of a subject such as "S1" from `data_3d_h36m.npz`, as training data.
 
     Returns:
         For each action, the H36M_32 joints in world coordinates with z up, m, shape (F, 32, 3).
@@ -163,9 +159,6 @@ def infer_coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
     Args:
         joints: H36M_32 joints in m, shape (F, 32, 3); NaN where missing.
         where: Names the joints in error messages.
-
-    Returns:
-        "world" or "camera".
 
     Raises:
         InputError: The joints are root-relative, not in m, or implausible in both systems.

@@ -53,27 +53,14 @@ RAW_SUFFIXES = (".cdf", ".cdf.mat", ".h5")
 
 
 def canonical_action(name: str) -> str:
-    """Replace the alias of an activity by the name that the labels use.
-
-    Args:
-        name: An action such as `"WalkingDog 1"`.
-
-    Returns:
-        The canonical name, such as `"WalkDog 1"`.
-    """
+    """Replace an activity's alias by the labels' name: `"WalkingDog 1"` becomes `"WalkDog 1"`."""
     for alias, canonical in _ACTIVITY_ALIASES.items():
         name = name.replace(alias, canonical)
     return name
 
 
 def get_activity(action: str) -> str:
-    """Find the activity to which an action belongs.
-
-    Args:
-        action: A name such as `"TakingPhoto 1"`.
-
-    Returns:
-        One of `ACTIVITIES`, such as `"Photo"`.
+    """Find which of `ACTIVITIES` an action belongs to: `"Photo"` for `"TakingPhoto 1"`.
 
     Raises:
         InputError: Human3.6M has no such activity.
@@ -85,13 +72,9 @@ def get_activity(action: str) -> str:
 
 
 def split_video_name(video: Path | str) -> tuple[str, str]:
-    """Parse the file name of a video.
+    """Parse the file name of a video into the canonical action and the camera id.
 
-    Args:
-        video: A path such as `S9/Videos/TakingPhoto 1.60457274.mp4`.
-
-    Returns:
-        The canonical action and the camera id, such as `("Photo 1", "60457274")`.
+    `S9/Videos/TakingPhoto 1.60457274.mp4` gives `("Photo 1", "60457274")`.
 
     Raises:
         InputError: The name has another form.

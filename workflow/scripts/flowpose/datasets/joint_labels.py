@@ -64,7 +64,6 @@ def read_opencap(file: File, calibration: File, camera: str) -> Labels:
     It has the joint centres of an OpenSim model (resources/opencap/README.md).
 
     Args:
-        file: The JSON of a motion for OpenCap's visualizer.
         calibration: An npz with the calibration of the cameras and the start times of the videos.
         camera: A name in its array `cameras`.
 
@@ -123,11 +122,7 @@ def read_annotated(file: File) -> Labels:
 
 @reader("truth", "none")
 def read_no_labels() -> Labels:
-    """Read no labels, so that no errors are computed.
-
-    Returns:
-        Labels of zero frames.
-    """
+    """Read no labels, so that no errors are computed."""
     joints_3d = np.empty((0, len(METRO_14), 3))
     joints_2d = np.empty((0, len(METRO_14), 2))
     return Labels("no truth", joints_3d, METRO_14, joints_2d, METRO_14, may_end_early=True)

@@ -59,13 +59,7 @@ class Recording:
 
 
 def read_recording(file: File) -> Recording:
-    """Read the labels of all people in a sequence of 3DPW.
-
-    Args:
-        file: Its `.pkl`.
-
-    Returns:
-        Their joints, and the camera's intrinsics.
+    """Read the labels of all people from the `.pkl` of a sequence of 3DPW.
 
     Raises:
         InputError: The file is damaged, or an array is missing or has a wrong shape.
@@ -103,8 +97,7 @@ def read_labels(file: File, person_id: int) -> Labels:
     """Read SMPL's joints of one person from a `.pkl` of 3DPW.
 
     Args:
-        file: The `.pkl` of the sequence.
-        person_id: The place of the person in its lists, from 0.
+        person_id: The place of the person in the file's lists, from 0.
 
     Returns:
         The METRO_14 joints in the axes of each image's camera, m, and their projections in px.
@@ -154,11 +147,6 @@ def read_labelled_track(file: File, labels: File, person_id: int) -> Tracks:
 
 def select_labelled_rows(people: People, recording: Recording, person_id: int) -> np.ndarray:
     """Find the rows of tracks that show a labelled person.
-
-    Args:
-        people: Everybody in the images.
-        recording: Their labels.
-        person_id: One of the labelled people.
 
     Returns:
         The indices of the rows, in the order of their frames. Each frame has at most one.

@@ -1,1 +1,1 @@
-"""Writers of poses, flows and motion reports in the formats of other tools (docs/exports.md)."""
+"""Writers of poses and flows in the formats of other tools (docs/exports.md)."""

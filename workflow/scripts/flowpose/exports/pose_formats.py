@@ -26,9 +26,7 @@ _CSV_DECIMALS = {"m": 4, "px": 2, "deg": 2}
 def write_npz(path: File, pose: PoseComparison) -> None:
     """Write joints, joint angles and the camera as plain arrays, which docs/exports.md lists.
 
-    Args:
-        path: The file to write.
-        pose: The pose before and after the refinement. Both are written.
+    The file has the pose before and after the refinement.
     """
     header = pose.header
     arrays: dict[str, Any] = {
@@ -61,9 +59,7 @@ def write_npz(path: File, pose: PoseComparison) -> None:
 def write_csv(path: File, pose: PoseComparison) -> None:
     """Write a table with a row for each frame and joint. Column names end in their unit.
 
-    Args:
-        path: The file to write.
-        pose: The pose before and after the refinement. Both are written; NaN is an empty cell.
+    The table has the pose before and after the refinement. NaN is an empty cell.
     """
     joints_world = pose.joints_world
     measurements = {}  # each of shape (T, J)
@@ -98,7 +94,6 @@ def write_openpose(path: File, pose: PoseComparison) -> None:
 
     Args:
         path: The folder to create or replace.
-        pose: The pose before and after the refinement.
     """
     joints_2d = mask_points(pose.after.joints_2d.astype(float), pose.visible)
     names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
@@ -120,10 +115,6 @@ def write_coco(path: File, pose: PoseComparison) -> None:
 
     Image ids are frame numbers. Keypoints that are not visible are not labelled, and interpolated
     frames have no annotation.
-
-    Args:
-        path: The file to write.
-        pose: The pose before and after the refinement.
     """
     points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
     points = convert_joints(points, METRO_14, COCO_17)

@@ -62,11 +62,7 @@ class _Keyframe:
 
 
 class BackgroundTracker:
-    """Measures the flow of the background, frame by frame.
-
-    Args:
-        video_size: Width and height of the video in px.
-    """
+    """Measures the flow of the background, frame by frame. The video's size is in px."""
 
     def __init__(self, video_size: Size) -> None:
         self._video_size = video_size
@@ -101,11 +97,7 @@ class BackgroundTracker:
                 self._keyframe = _Keyframe(grey.copy(), corners, np.eye(3))
 
     def result(self) -> BackgroundFlow:
-        """Collect the flow.
-
-        Returns:
-            A row for each call of `update`.
-        """
+        """Collect the flow, with a row for each call of `update`."""
         rows = np.array(self._rows, np.float32).reshape(-1, _ROW_LENGTH)
         homography = rows[:, :9].reshape(-1, 3, 3)
         return BackgroundFlow(homography, rows[:, 9:11], rows[:, 11:])

@@ -30,7 +30,6 @@ class Checkpoint:
     """A finetuning after an epoch.
 
     Attributes:
-        weights: The `state_dict` of the network.
         losses: The loss before each step so far.
         optimizer: The `state_dict` of Adam. It is empty after the last epoch.
     """
@@ -108,7 +107,7 @@ class TrainingOptions:
 def compute_fingerprint(
     parameters: Mapping[str, Any], model: nn.Module, *inputs: Iterable[np.ndarray]
 ) -> str:
-    """Hash what decides the result of a finetuning.
+    """Compute the SHA-256 of what decides the result of a finetuning.
 
     Of its inputs only the arrays count, and not the names, dates or provenance of their files.
     Neither do the threads, the model of the GPU and the versions of packages.
@@ -117,9 +116,6 @@ def compute_fingerprint(
         parameters: Those of its rule: `settings`, `device` and `code`.
         model: The network before the finetuning.
         *inputs: The frames, and the arrays from which the targets are made.
-
-    Returns:
-        The SHA-256 in hexadecimal.
     """
     settings = parameters["settings"]
     settings = settings | {"flow": settings["flow"] | {"weights": None}}
@@ -134,18 +130,14 @@ def compute_fingerprint(
 
 @contextmanager
 def resumable_training(output: File, fingerprint: str, **options: Any) -> Iterator[TrainingOptions]:
-    """Continue from the checkpoint of an earlier run of the same finetuning.
+    """Yield options that make a finetuning save checkpoints, and continue from an earlier run.
 
     The last checkpoint stays. So if Snakemake repeats the job with the same arrays, no step is left
     to take. If the training diverges, its checkpoint is deleted.
 
     Args:
         output: The file that the finetuning will write.
-        fingerprint: The result of `compute_fingerprint`.
         **options: `progress`, `loss_csv` and `memory_mb` of `TrainingOptions`.
-
-    Yields:
-        The options for the finetuning, which make it save checkpoints.
     """
     file = CheckpointFile(output, fingerprint)
     checkpoint = file.read()

@@ -11,15 +11,7 @@ _CELL_PX = 8
 
 
 def add_fb_error(forward: Flow, backward: Flow) -> FlowResult:
-    """Add the forward-backward error to a flow, in the form in which it is stored.
-
-    Args:
-        forward: From a frame to the next, px.
-        backward: From that frame back, px.
-
-    Returns:
-        The forward flow, and its mean error in cells of 8 x 8 px.
-    """
+    """Add the forward-backward error to a flow in px, as its mean in cells of 8 x 8 px."""
     height, width = forward.shape[:2]
     size = max(width // _CELL_PX, 1), max(height // _CELL_PX, 1)
     error = forward_backward_error(forward, backward)

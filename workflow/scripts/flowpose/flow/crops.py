@@ -40,7 +40,6 @@ def follow_person(pose: Pose, header: FramesHeader) -> TrackingCrop:
 
     Args:
         pose: The pose in px of the frames.
-        header: Of these frames.
 
     Returns:
         The crops in px of the video. They show the person at least as large as the frames do.
@@ -78,16 +77,10 @@ def convert_image(
     *,
     repeat_border: bool = True,
 ) -> Float[np.ndarray, "H W *c"]:
-    """Resample an image from one crop of a video to another one.
+    """Resample an image bilinearly, from px of one crop of a video to px of another one.
 
     Args:
-        image: In px of the source.
-        source: The crop that the image is in.
-        target: The crop to convert to.
         repeat_border: Whether the border is repeated outside the source. If not, 0 is used.
-
-    Returns:
-        The bilinearly interpolated image, in px of the target.
     """
     to_source = _affine_map(target, source)
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
@@ -98,15 +91,9 @@ def convert_image(
 def convert_flow(
     flow: Float[np.ndarray, "h w 2"], source: TransformPair, target: TransformPair
 ) -> Flow:
-    """Express a flow in other crops of the same two frames of a video.
+    """Convert a flow from px of the source to px of the target, two crops of the same frames.
 
-    Args:
-        flow: From the first frame to the second, in px of the source.
-        source: The crops of both frames that the flow is in.
-        target: The crops to convert to.
-
-    Returns:
-        The same motion in px of the target.
+    Each pair has the crop of the first frame, and that of the second.
     """
     starts = pixel_grid(target[0].size[::-1])
     ends = cv2.transform(starts, _affine_map(target[0], source[0]))

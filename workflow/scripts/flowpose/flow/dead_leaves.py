@@ -23,14 +23,7 @@ _NOISE_SD = 2
 
 
 def draw_pair(seed: int) -> tuple[Frame, Frame]:
-    """Draw three bars that move over a moving background.
-
-    Args:
-        seed: The same seed gives the same pair.
-
-    Returns:
-        Two RGB images with sides of `SIDE_PX`.
-    """
+    """Draw three bars that move over a moving background, as two RGB squares of `SIDE_PX`."""
     rng = np.random.default_rng(seed)
     canvases = np.zeros((2, _CANVAS_PX, _CANVAS_PX, 3), np.uint8)
     for layer, motion_px in enumerate(_MOTIONS_PX):

@@ -32,15 +32,10 @@ class DenseInverseSearch(Estimator):
 
 
 def search_flow(image: Frame, next_image: Frame, initial_flow: Flow | None = None) -> Flow:
-    """Estimate the flow between two images by dense inverse search.
+    """Estimate the flow from an RGB image to the next by dense inverse search, px.
 
     Args:
-        image: The first image, RGB.
-        next_image: The second one.
         initial_flow: Where the search starts, px. None is zero flow.
-
-    Returns:
-        The flow from the first image to the second, px.
     """
     search = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     # This halves the time, and the pose is as good.

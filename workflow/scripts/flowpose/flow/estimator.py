@@ -23,7 +23,6 @@ class Estimator(ABC):
     """An estimator that is ready to run. Its flows are in px, and have the size of the images.
 
     Attributes:
-        threads: Number of CPU threads.
         precision: "exact" is float32. "fast" is int8 on a CPU, and bfloat16 on a GPU.
         device: The name of the GPU, or "cpu".
     """
@@ -38,29 +37,16 @@ class Estimator(ABC):
 
     @abstractmethod
     def estimate(self, image: Encoded, next_image: Encoded) -> tuple[Flow, Flow]:
-        """Estimate the flow from an image to the next, and the flow back.
-
-        Args:
-            image: The result of `encode` for the first image.
-            next_image: The same for the second one.
-
-        Returns:
-            The forward and the backward flow, px.
-        """
+        """Estimate the flow from an encoded image to the next, and the flow back, px."""
 
     @abstractmethod
     def estimate_forward(
         self, image: Encoded, next_image: Encoded, initial_flow: Flow | None = None
     ) -> Flow:
-        """Estimate only the flow from an image to the next.
+        """Estimate only the flow from an encoded image to the next, px.
 
         Args:
-            image: The result of `encode` for the first image.
-            next_image: The same for the second one.
             initial_flow: A flow near the result, px. An estimator may start from it.
-
-        Returns:
-            The forward flow, px.
         """
 
     def map_pairs(

@@ -35,8 +35,6 @@ def finetune(
         pairs: The numbers of the pairs of frames to train on.
         make_target: Takes the number of a pair, and the network's own flow of it before the
             training. Returns the flow to learn, px.
-        settings: The epochs, the learning rate and the loss.
-        options: The checkpoints, the progress and the temporary files.
 
     Returns:
         The loss before each step, by epoch and pair.

@@ -17,21 +17,14 @@ class ForwardPass(ABC):
 
     Attributes:
         model: The network. All weights that get a gradient are trained.
-        dtype: That of the loss.
+        dtype: The type in which the loss is computed.
     """
 
     model: nn.Module
     dtype: type[np.floating]
 
     def prepare(self, pairs: Sequence[int]) -> Iterator[Flow]:
-        """Run the network once on each pair, before the training.
-
-        Args:
-            pairs: The numbers of the pairs that will be trained on, in order.
-
-        Yields:
-            The flow of each pair, px.
-        """
+        """Run the network once on each pair before the training, and yield its flow, px."""
         for t in pairs:
             with torch.no_grad():
                 flow = self.predict(t, self.load(t))
@@ -39,15 +32,10 @@ class ForwardPass(ABC):
 
     @abstractmethod
     def load(self, t: int) -> tuple[Tensor, ...]:
-        """Load the inputs of a pair, in a background thread.
+        """Load the inputs of pair t for `predict` onto the network's device.
 
-        It should not compute with PyTorch, which would start too many threads.
-
-        Args:
-            t: The number of the pair.
-
-        Returns:
-            The argument for `predict`, on the device of the network.
+        This runs in a background thread. It should not compute with PyTorch, which would start too
+        many threads.
         """
 
     @abstractmethod

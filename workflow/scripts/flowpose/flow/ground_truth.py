@@ -12,8 +12,7 @@ def assemble_true_flow(files: FlowFiles, first: FirstEstimate) -> Iterator[Groun
     """Read the true flow between the frames that are used.
 
     Args:
-        files: The files of the data set.
-        first: The frames, and the estimate of the person. Without masks, the person is drawn.
+        first: If the data set has no masks, the person is drawn from this estimate.
 
     Yields:
         The T-1 true flows in px of the frames, with their masks.

@@ -100,9 +100,6 @@ class PoseGuide:
     def adapt(self, estimator: Estimator) -> Iterator[FlowResult]:
         """Estimate the flow on the crops from the motion of the pose, and fuse it with that motion.
 
-        Args:
-            estimator: It estimates the forward flow.
-
         Returns:
             The adapted flow of each pair, in px of the frames. They are computed while read.
         """
@@ -128,8 +125,6 @@ class GuidedPair:
     into the flow of the frames. Flows are in px of the crops, unless a method says otherwise.
 
     Args:
-        images: The two crops.
-        limbs: The limbs of the pose in these crops.
         old_flow: The flow to improve, and its forward-backward error, in px of the frames.
         transforms: Where the two frames are in the video.
         crop_transforms: Where the two crops are in the video.
@@ -151,13 +146,10 @@ class GuidedPair:
         self._distance_m = distance / self._px_per_m
 
     def propose(self) -> Flow:
-        """Draw the motion of the pose over the old flow, as the start for an estimator.
+        """Draw the motion of the pose over the old flow, as the start for an estimator, px.
 
         Limbs are drawn narrower than real ones. A pixel beside them also gets their motion if its
         old flow is more like that of the nearest limb than like that of the nearest background.
-
-        Returns:
-            The initial flow, px.
         """
         flow = convert_flow(self._old_flow, self._transforms, self._crop_transforms)
         is_body, is_background = self._limbs.mask.copy(), self._distance_m > _BODY_REACH_M
@@ -173,13 +165,9 @@ class GuidedPair:
         return flow
 
     def invert(self, flow: Flow) -> Flow:
-        """Approximate the backward flow, as the start for an estimator.
+        """Approximate the backward flow, as the start for an estimator, px.
 
-        Args:
-            flow: The forward flow, px.
-
-        Returns:
-            Its negative, with the pixels of the person moved to where they arrive, px.
+        It is the negative forward flow, with the pixels of the person moved to where they arrive.
         """
         backward = -flow
         # Limbs are written last, because they cover what is beside them.
@@ -200,9 +188,6 @@ class GuidedPair:
         Args:
             forward: The estimator's flow, px.
             backward: A flow from the second crop to the first, px.
-
-        Returns:
-            The fused flow, and the estimator's forward-backward error.
         """
         limbs = self._limbs
         fb_error = forward_backward_error(forward, backward)
@@ -219,28 +204,14 @@ class GuidedPair:
         return FusedFlow(flow, fb_error)
 
     def paste_result(self, fused: FusedFlow) -> FlowResult:
-        """Put a fused flow into the old one, near the person.
-
-        Args:
-            fused: The result of `fuse`.
-
-        Returns:
-            The flow between the two frames and its forward-backward error, in their px.
-        """
+        """Put a fused flow into the old one, near the person. The result is in px of the frames."""
         zoom = self._crop_transforms[0].scale[0] / self._transforms[0].scale[0]
         return FlowResult(
             self.paste(fused.flow), self.paste_map(fused.fb_error / zoom, self._old_fb_error)
         )
 
     def paste(self, flow: Flow) -> FrameFlow:
-        """Put a flow of the crops into the old flow, near the person.
-
-        Args:
-            flow: Between the two crops, px.
-
-        Returns:
-            The flow between the two frames, in their px. Far from the person, it is unchanged.
-        """
+        """Put a flow of the crops into the old flow, near the person. Return px of the frames."""
         new_flow = convert_flow(flow, self._crop_transforms, self._transforms)
         return self._old_flow + self._paste_weight[..., None] * (new_flow - self._old_flow)
 
@@ -250,11 +221,7 @@ class GuidedPair:
         """Put values at the pixels of the first crop into those of the frame, near the person.
 
         Args:
-            values: A number for each pixel of the crop.
             old_values: A map of the whole frame, at any resolution.
-
-        Returns:
-            The map with the new values.
         """
         values = convert_image(values, self._crop_transforms[0], self._transforms[0])
         weight, values = (

@@ -53,13 +53,10 @@ class RenderedLimbs(NamedTuple):
 
 
 class Body:
-    """The limbs of a pose, as capsules in the image (paper section 3.2).
+    """The limbs of a pose in px of the images, as capsules (paper section 3.2).
 
     They are drawn at the detected joints (`Pose.fused_2d`) if these are known. Their motion is that
     of the pose. Nothing is drawn in frames with an interpolated pose.
-
-    Args:
-        pose: The pose in px of the images.
     """
 
     def __init__(self, pose: Pose) -> None:
@@ -74,7 +71,6 @@ class Body:
         """Draw the person in frame t, with the motion to frame t + 1.
 
         Args:
-            t: The number of the pair of frames.
             shape: Height and width of the images, px.
 
         Returns:
@@ -108,8 +104,7 @@ def draw_person_masks(pose: Pose, keypoints: Keypoints, shape: tuple[int, int]) 
     """Draw the person at the detected keypoints, for data without masks of the person.
 
     Args:
-        pose: The first estimate, in px of the frames.
-        keypoints: The detections in these frames.
+        pose: The first estimate. Like the keypoints, it is in px of the frames.
         shape: Height and width of the frames, px.
 
     Returns:

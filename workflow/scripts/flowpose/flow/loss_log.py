@@ -25,8 +25,7 @@ class LossLog:
 
     Args:
         pairs: The numbers of the pairs of an epoch.
-        earlier_losses: Those of the steps before a checkpoint. The file begins with them.
-        options: The progress bar and the file.
+        earlier_losses: The losses of the steps before a checkpoint. The file begins with them.
 
     Attributes:
         losses: The loss before each step. It is complete at the end of each epoch.
@@ -48,10 +47,7 @@ class LossLog:
         yield from self._bar
 
     def add(self, loss: Tensor) -> None:
-        """Add the loss of the next step.
-
-        Args:
-            loss: A scalar on any device.
+        """Add the loss of the next step, a scalar on any device.
 
         Raises:
             DivergenceError: A loss is not finite.
@@ -64,9 +60,6 @@ class LossLog:
 
     def check_weights(self, model: nn.Module) -> None:
         """Check the result of the latest step, which no loss has seen yet.
-
-        Args:
-            model: The network.
 
         Raises:
             DivergenceError: A weight is not finite.
@@ -108,11 +101,7 @@ def check_trainable(model: nn.Module) -> None:
 
 
 def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
-    """Check that the training reaches the weights of a network.
-
-    Args:
-        model: The network.
-        adam: Its optimizer, after steps with a loss above 0.
+    """Check that the training reaches a network's weights, after steps with a loss above 0.
 
     Raises:
         InputError: Hardly any weights have had a gradient other than 0.

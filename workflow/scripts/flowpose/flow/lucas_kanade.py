@@ -31,13 +31,9 @@ Pyramid = list[UInt8[np.ndarray, "_ _"]]
 
 
 def build_pyramid(image: RgbImage) -> Pyramid:
-    """Convert an image to grey, and halve it until no person in it is too large for tracking.
+    """Convert an RGB image to grey, and halve it until no person is too large for tracking.
 
-    Args:
-        image: RGB, shape (h, w, 3).
-
-    Returns:
-        The levels. The first has the size of the image.
+    The image has the shape (h, w, 3). The first level has its full size.
     """
     levels = [cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)]
     while max(levels[-1].shape) >= 2 * _MIN_PERSON_PX and min(levels[-1].shape) > 1:
@@ -53,8 +49,6 @@ def track_points(
     """Follow points on a person from one image to another.
 
     Args:
-        pyramid: The first image.
-        next_pyramid: The second image.
         points: Positions in the first image, px, shape (..., 2). They may be NaN.
         size: The height of the person, px.
 
@@ -118,8 +112,7 @@ class JointTracker:
         """Move the points on to the next frame, and add its keypoints.
 
         Args:
-            pyramid: The frame.
-            keypoints: Positions in it, px, shape (14, 2); NaN where undetected.
+            keypoints: Positions in that frame, px, shape (14, 2); NaN where undetected.
         """
         previous = self._pyramid or pyramid
         moved = track_points(previous, pyramid, self._positions, self._size)

@@ -55,9 +55,6 @@ class Network(ABC):
             name: The key `flow.model`.
             weights: The key `flow.weights`.
 
-        Returns:
-            The module.
-
         Raises:
             InputError: There is no such network, or the weights do not fit it.
         """
@@ -76,9 +73,6 @@ class Network(ABC):
             frames: The T frames of the sequence, RGB.
             mode: The key `finetuning.mode`. A network without a fast step gets only "exact".
             memory_mb: The memory that the process may use on a CPU. None is no limit.
-
-        Returns:
-            The argument for `finetune`.
         """
 
     @classmethod
@@ -89,10 +83,7 @@ class Network(ABC):
         """Load the network onto a device, which is reserved within a `with`.
 
         Args:
-            settings: The model, its updates and its precision.
             weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
-            device: The kind of device.
-            threads: Number of CPU threads for PyTorch.
 
         Yields:
             The network in evaluation mode, with the precision and the device that were chosen.
@@ -134,15 +125,10 @@ class Network(ABC):
 
 
 def move_model(model: nn.Module, device: torch.device, *, precision: Precision) -> nn.Module:
-    """Move a module to a device, in the memory layout that is fastest for a precision.
+    """Move a module in place to a device, in the memory layout that is fastest for a precision.
 
     Args:
-        model: The module, which is changed in place.
-        device: Where it will run.
         precision: "fast" (bfloat16) gets channels last, and "exact" (float32) channels first.
-
-    Returns:
-        The module.
     """
     layout = torch.channels_last if precision == "fast" else torch.contiguous_format
     return model.to(device).to(memory_format=layout)

@@ -23,16 +23,10 @@ Device = Literal["auto", "cpu", "cuda"]
 def open_network(
     settings: FlowSettings, weights: File | Module | None, device: Device, threads: int
 ) -> AbstractContextManager[Any]:
-    """Load a network in PyTorch. A GPU is reserved within the `with`.
+    """Load a `Network` in PyTorch, for a `with`. A GPU is reserved within it.
 
     Args:
-        settings: The model, its updates and its precision.
         weights: A checkpoint, or a module, which is copied. None is `settings.weights`.
-        device: The kind of device.
-        threads: Number of CPU threads.
-
-    Returns:
-        A context that gives the `Network`.
 
     Raises:
         FlowposeError: The network cannot be loaded, or the device cannot be used.
@@ -61,11 +55,8 @@ def open_estimator(
     """Load an estimator, with or without a network. A GPU is reserved within the `with`.
 
     Args:
-        settings: The model, its updates and its precision.
         weights: See `open_network`.
         int8: The result of `compile_raft` for these weights, if they should run in int8 on a CPU.
-        device: The kind of device for a network.
-        threads: Number of CPU threads.
 
     Yields:
         The estimator, with the precision and the device that were chosen.
@@ -97,11 +88,7 @@ def open_estimator(
 def uses_gpu(device: Device) -> bool:
     """Say whether a network will run on a GPU.
 
-    Args:
-        device: The kind of device.
-
-    Returns:
-        For `auto`, whether PyTorch can use one. It is asked only if a driver is installed.
+    For `auto`, PyTorch is asked only if a driver is installed.
     """
     if device != "auto" or not (shutil.which("nvidia-smi") or shutil.which("rocm-smi")):
         return device == "cuda"

@@ -12,29 +12,16 @@ _MIN_SIDE_PX = 128
 
 
 def pad(image: Shaped[np.ndarray, "H W c"], stride: int = CELL_PX) -> Shaped[np.ndarray, "h w c"]:
-    """Pad an image on all sides, by repeating its border.
+    """Pad a frame or a flow on all sides, by repeating its border.
 
-    Args:
-        image: A frame or a flow.
-        stride: The sides become multiples of this, px.
-
-    Returns:
-        The padded image. Its sides have at least 128 px.
+    Its sides become multiples of `stride` px, and at least 128 px.
     """
     rows, columns = (_compute_padding(side, stride) for side in image.shape[:2])
     return np.pad(image, (rows, columns, (0, 0)), mode="edge")
 
 
 def locate_image(shape: tuple[int, int], stride: int = CELL_PX) -> tuple[slice, slice]:
-    """Find an image within its padding.
-
-    Args:
-        shape: Height and width before the padding, px.
-        stride: That of `pad`.
-
-    Returns:
-        Its rows and columns in the result of `pad`.
-    """
+    """Find the rows and columns of an image in the result of `pad`. Its shape is (H, W), px."""
     (top, _), (left, _) = (_compute_padding(side, stride) for side in shape)
     return slice(top, top + shape[0]), slice(left, left + shape[1])
 

@@ -9,13 +9,10 @@ _MAX_HELD_OUT = 12
 
 
 def select_held_out(n_pairs: int) -> range:
-    """Select the pairs on which our finetuning does not train, so that it can be tested on them.
+    """Select evenly spaced pairs that our finetuning leaves out, so that it can be tested.
 
     Args:
         n_pairs: The number of all pairs, at least 2.
-
-    Returns:
-        Evenly spaced pairs.
     """
     return range(1, n_pairs, max(_HELD_OUT_STEP, math.ceil(n_pairs / _MAX_HELD_OUT)))
 

@@ -90,16 +90,13 @@ class PlainNetwork(Network):
         initial_flow: Flow | None = None,
         updates: int | None = None,
     ) -> Float[Tensor, "1 2 H W"]:
-        """Compute the flow between two frames.
+        """Compute the flow between two frames, in px and without the padding.
 
         Args:
             images: The results of `upload` for both.
             shape: Their height and width before the padding, px.
             initial_flow: The flow to start from, px, if the module takes one.
             updates: The number of updates, in place of the network's own.
-
-        Returns:
-            The flow without the padding, px.
 
         Raises:
             InputError: The module returns something else than a flow of the images' size.
@@ -136,12 +133,7 @@ class PlainNetwork(Network):
 
 
 class PlainEstimator(Estimator):
-    """A `PlainNetwork` as an `Estimator`.
-
-    Args:
-        network: The network in evaluation mode.
-        threads: Number of CPU threads.
-    """
+    """A `PlainNetwork` in evaluation mode as an `Estimator`."""
 
     def __init__(self, network: PlainNetwork, threads: int = 1) -> None:
         self._network, self.threads, self.device = network, threads, network.device

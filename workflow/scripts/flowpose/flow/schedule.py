@@ -11,14 +11,9 @@ _FAST_EPOCH = 4
 def choose_schedule(settings: FinetuningSettings) -> tuple[int, float]:
     """Choose the epochs and the learning rate with which a network is really trained.
 
-    The size of Adam's steps is about its learning rate. So the fast finetuning moves the weights as
-    far as the exact one, in fewer and larger steps.
-
-    Args:
-        settings: The mode, and the epochs and the learning rate of the exact finetuning.
-
-    Returns:
-        The number of passes over the pairs of frames, and the learning rate.
+    The settings give those of the exact finetuning. The size of Adam's steps is about its learning
+    rate. So the fast finetuning moves the weights as far as the exact one, in fewer and larger
+    steps.
     """
     if settings.mode == "exact":
         return settings.epochs, settings.learning_rate

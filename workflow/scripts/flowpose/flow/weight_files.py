@@ -15,13 +15,7 @@ _STATE_KEYS = ("state_dict", "model", "model_state_dict")
 
 
 def load_tensors(path: File) -> Any:
-    """Load a file of PyTorch without running its code. Unlike PyTorch, verify its checksums.
-
-    Args:
-        path: A file that `torch.save` wrote.
-
-    Returns:
-        Its content, with all tensors on the CPU.
+    """Load a file of PyTorch onto the CPU without running its code, and verify its checksums.
 
     Raises:
         InputError: A checksum is wrong.
@@ -63,9 +57,7 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
     """Copy weights into a module, which must have exactly these.
 
     Args:
-        model: The module, which is changed in place.
-        state: The weights from `read_checkpoint`.
-        path: Their file, for messages.
+        path: The file of the weights, for messages.
         name: The network, for messages.
 
     Raises:

@@ -21,12 +21,7 @@ _MAX_AREA_RATIO = 16
 def show_whole_image(header: FramesHeader) -> FramesHeader:
     """Widen the frames to the whole image of the video.
 
-    Args:
-        header: Of the frames.
-
-    Returns:
-        The header of the same frames without a crop. They have the median resolution of the frames,
-        unless that would make them too large.
+    They keep the median resolution of the frames, unless that would make them too large.
     """
     scales = [header.crop.at(t).scale for t in range(len(header.index))]
     size = np.median(scales, axis=0) * header.video.size
@@ -40,12 +35,10 @@ def extend_flow(flows: Flows, header: FramesHeader, images: Iterable[Frame]) -> 
 
     Args:
         flows: The T-1 flows, in px of the frames.
-        header: Of the T frames.
         images: The T images that `show_whole_image` describes, RGB.
 
     Yields:
-        The T-1 flows, in px of these images. Within the frames, they are the given ones,
-        resampled.
+        The T-1 flows, in px of these images. Within the frames, they are the given ones, resampled.
     """
     whole = show_whole_image(header).crop.at(0)
     for t, pair in enumerate(pairwise(images)):

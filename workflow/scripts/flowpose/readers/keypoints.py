@@ -157,8 +157,6 @@ def read_movement(file: File) -> Detections:
 
     https://movement.neuroinformatics.dev describes its datasets of 2D poses.
 
-    That library converts the output of DeepLabCut, SLEAP and Lightning Pose.
-
     Args:
         file: The netCDF4 file of `to_netcdf`.
 

@@ -31,12 +31,6 @@ _ZLIB_MAGIC = b"\x78"
 def read_npz(path: File) -> Arrays:
     """Read all arrays of an npz file.
 
-    Args:
-        path: The file.
-
-    Returns:
-        The arrays by name.
-
     Raises:
         InputError: The file is missing, damaged, or has pickled objects, which could run code.
     """
@@ -50,15 +44,7 @@ def read_npz(path: File) -> Arrays:
 
 
 def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
-    """Look up an array of an npz file.
-
-    Args:
-        data: The result of `read_npz`.
-        path: The file, for error messages.
-        name: The array's name.
-
-    Returns:
-        The array.
+    """Look up an array in the result of `read_npz`. The path is for error messages.
 
     Raises:
         InputError: There is no such array.
@@ -68,16 +54,10 @@ def get_array(data: Arrays, path: File, name: str) -> np.ndarray:
 
 
 def get_numbers(data: Arrays, path: File, name: str, *shape: int | str) -> np.ndarray:
-    """Look up a numeric array of an npz file, and validate its shape.
+    """Look up a numeric array of an npz file as floats, and validate its shape.
 
     Args:
-        data: The result of `read_npz`.
-        path: The file, for error messages.
-        name: The array's name.
         *shape: The length of each axis, or a name for an axis of any length.
-
-    Returns:
-        The array as floats.
 
     Raises:
         InputError: The array is missing, is not numeric, or has another shape.
@@ -89,7 +69,6 @@ def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
     """Validate that a value from a file is a numeric array of a given shape.
 
     Args:
-        value: Any object.
         where: The file and the field, for error messages.
         *shape: The length of each axis, or a name for an axis of any length.
 
@@ -112,15 +91,7 @@ def as_float_array(value: Any, where: str, *shape: int | str) -> np.ndarray:
 
 
 def get_strings(data: Arrays, path: File, name: str) -> tuple[str, ...]:
-    """Look up an array of strings of an npz file.
-
-    Args:
-        data: The result of `read_npz`.
-        path: The file, for error messages.
-        name: The array's name.
-
-    Returns:
-        Its elements. Bytes are decoded as UTF-8.
+    """Look up an array of strings of an npz file. Bytes are decoded as UTF-8.
 
     Raises:
         InputError: There is no such array.
@@ -135,8 +106,7 @@ def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
     """Select one camera of an npz file whose arrays have the camera as their first axis.
 
     Args:
-        path: The file. Its array `cameras` names the cameras.
-        camera: One of these names.
+        camera: A name in the file's array `cameras`.
 
     Returns:
         A function `read(name, *shape)` that works like `get_numbers`. The shape and the result are
@@ -153,14 +123,7 @@ def make_camera_reader(path: File, camera: str) -> Callable[..., np.ndarray]:
 
 
 def read_pickled(path: File, name: str) -> Any:
-    """Safely read an object that `np.savez(path, name=object)` stored.
-
-    Args:
-        path: The npz file.
-        name: The entry's name.
-
-    Returns:
-        The object, with its tensors on the CPU.
+    """Safely read an object that `np.savez(path, name=object)` stored. Tensors go to the CPU.
 
     Raises:
         InputError: The entry is missing or damaged, or names a function that is not allowed.
@@ -181,13 +144,7 @@ def read_pickled(path: File, name: str) -> Any:
 
 
 def read_pickle(path: File) -> object:
-    """Safely read an object that `pickle.dump` stored, also that of Python 2.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The object, with its tensors on the CPU.
+    """Safely read an object that `pickle.dump` stored, also in Python 2. Tensors go to the CPU.
 
     Raises:
         InputError: The file is missing or damaged, or names a function that is not allowed.
@@ -197,13 +154,7 @@ def read_pickle(path: File) -> object:
 
 
 def read_joblib(path: File) -> object:
-    """Safely read an object that `joblib.dump` stored.
-
-    Args:
-        path: The file, uncompressed or compressed with zlib.
-
-    Returns:
-        The object, with its tensors on the CPU.
+    """Safely read an object that `joblib.dump` stored, plain or with zlib. Tensors go to the CPU.
 
     Raises:
         InputError: The file is missing or damaged, or names a function that is not allowed.

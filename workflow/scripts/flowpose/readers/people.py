@@ -12,7 +12,6 @@ def read_tracks(file: File, person: Person | None = None) -> Tracks:
     """Read the `people.h5` of an earlier run.
 
     Args:
-        file: The file.
         person: The person to use. None is the one that the sequence's key `person` selects.
 
     Returns:

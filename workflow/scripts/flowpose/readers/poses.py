@@ -181,9 +181,6 @@ def read_phalp_detections(file: File) -> Detections:
 
     The file is that of PHALP, the tracker of 4D-Humans (Goel et al., ICCV 2023).
 
-    Args:
-        file: Its `demo_<video>.pkl`.
-
     Returns:
         The METRO_14 joints of all people in px. They are projections of the 3D joints, and all have
         the confidence 1.
@@ -198,9 +195,6 @@ def read_phalp_detections(file: File) -> Detections:
 @reader("pose", "phalp", needs_torch=True)
 def read_phalp_joints(file: File) -> Joints:
     """Read the longest track in 4D-Humans' `demo_<video>.pkl`.
-
-    Args:
-        file: Its `demo_<video>.pkl`.
 
     Returns:
         The METRO_14 joints in m, for the frames in which the person was detected.

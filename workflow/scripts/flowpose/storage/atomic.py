@@ -18,14 +18,7 @@ _MIN_FREE_BYTES = 100_000
 
 
 def sha256(path: Path | str) -> str:
-    """Compute the SHA-256 of a file or folder.
-
-    Args:
-        path: A file, or a folder. For a folder, the names and contents of its files count.
-
-    Returns:
-        The digest in hexadecimal.
-    """
+    """Compute the SHA-256 of a file, or of the names and contents of the files in a folder."""
     if Path(path).is_dir():
         # Without the hidden file that Snakemake writes to folders.
         names = sorted(file.name for file in Path(path).glob("[!.]*"))
@@ -37,10 +30,7 @@ def sha256(path: Path | str) -> str:
 
 @contextmanager
 def atomic_write(path: Path | str) -> Iterator[Path]:
-    """Write a file or folder completely or not at all.
-
-    Args:
-        path: The destination. Missing parent folders are created.
+    """Write a file or folder completely or not at all. Missing parent folders are created.
 
     Yields:
         A temporary path to write to. It replaces `path` if the block succeeds, and is deleted
@@ -68,12 +58,7 @@ def atomic_write(path: Path | str) -> Iterator[Path]:
 
 
 def write_text(path: Path | str, text: str) -> None:
-    """Write a text file atomically.
-
-    Args:
-        path: The file to create or replace.
-        text: Its content, stored as UTF-8.
-    """
+    """Write a text file atomically, in UTF-8."""
     with atomic_write(path) as temporary:
         temporary.write_text(text, "utf-8")
 
@@ -89,9 +74,6 @@ def _delete(path: Path) -> None:
 @contextmanager
 def wrap_disk_full(path: Path) -> Iterator[None]:
     """Report errors that a full disk causes, with a remedy. Other errors pass through.
-
-    Args:
-        path: The file that the block writes.
 
     Raises:
         FlowposeError: The block failed, and the disk is full or the quota is used up.
@@ -119,14 +101,7 @@ class DeferredErrorFile(io.FileIO):
     error: OSError | None = None
 
     def write(self, data: Any, /) -> int:
-        """Write all data. After an error, discard it.
-
-        Args:
-            data: A bytes-like object.
-
-        Returns:
-            Its size in bytes, even if the write failed.
-        """
+        """Write all data, or discard it after an error. Return its size in bytes in both cases."""
         remaining = memoryview(data).cast("B")
         while remaining and self.error is None:
             try:
@@ -145,9 +120,6 @@ class DeferredErrorFile(io.FileIO):
 def wrap_read_errors(path: Path | str) -> Iterator[None]:
     """Report read errors with the file's name, and tell a damaged file from a failing disk.
 
-    Args:
-        path: The file that the block reads.
-
     Raises:
         InputError: The file's content is damaged.
         FlowposeError: The file cannot be read.
@@ -163,10 +135,7 @@ def wrap_read_errors(path: Path | str) -> Iterator[None]:
 
 
 def check_readable(path: Path | str) -> None:
-    """Check that a file can be read to its end.
-
-    Args:
-        path: The file. A missing file is not an error.
+    """Check that a file can be read to its end. A missing file is not an error.
 
     Raises:
         FlowposeError: The disk fails, or the permission is missing.

@@ -7,12 +7,7 @@ from flowpose.types.flow import BackgroundFlow
 
 
 def add_background_flow(h5: h5py.Group, flow: BackgroundFlow) -> None:
-    """Store the flow of the background.
-
-    Args:
-        h5: A file that is open for writing.
-        flow: The flow, in px of the video.
-    """
+    """Store the flow of the background, in px of the video."""
     group = h5.create_group("background")
     add(group, "homography", flow.homography, axes="frame row column", unit="px")
     add(group, "centre", flow.centre, axes="frame xy", unit="px")
@@ -20,13 +15,7 @@ def add_background_flow(h5: h5py.Group, flow: BackgroundFlow) -> None:
 
 
 def read_background_flow(h5: h5py.Group) -> BackgroundFlow | None:
-    """Read what `add_background_flow` stored.
-
-    Args:
-        h5: An open file.
-
-    Returns:
-        The flow in px of the video, or None if the file has none.
+    """Read the flow of the background in px of the video, or None if the file has none.
 
     Raises:
         InputError: A dataset is missing or damaged, or has the wrong shape.

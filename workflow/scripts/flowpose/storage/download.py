@@ -65,13 +65,12 @@ def fetch(
     sha256: str | None = None,
     file: str | None = None,
 ) -> list[Path]:
-    """Download files to a folder, unless they are already there.
+    """Download files to a folder, unless they are already there, and return their paths.
 
     Give exactly one of `url`, `requirement` and `gdrive`. With `file`, the first two can be
     combined.
 
     Args:
-        folder: The destination.
         url: Address of a file, http or https.
         requirement: A Python package, `name==version`, without its dependencies. If it has several
             wheels, the one for Python 3.12 and Linux on x86-64 is used.
@@ -79,9 +78,6 @@ def fetch(
         sha256: Expected SHA-256 of the file or package. A local file with another one is replaced.
         file: Keep only the file with this name and `sha256`. It is extracted from the zip archive
             at `url`, or from the package if that fails.
-
-    Returns:
-        The local files.
 
     Raises:
         FlowposeError: The download failed, or has another SHA-256.

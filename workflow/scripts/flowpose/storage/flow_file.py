@@ -18,9 +18,6 @@ from flowpose.types.flow import FlowResult
 class FlowReader:
     """An open flow_k.h5. `reader[n]` loads the flow of its n-th pair, shape (H, W, 2), px.
 
-    Args:
-        h5: The open file.
-
     Attributes:
         pairs: The number t of each pair, whose flow leads from frame t to t+1. Only a window and a
             finetuned network's own flow lack some pairs.
@@ -59,13 +56,7 @@ class FlowReader:
 
 @contextmanager
 def open_flows(path: File) -> Iterator[FlowReader]:
-    """Open flow_k.h5.
-
-    Args:
-        path: The file.
-
-    Yields:
-        A reader that loads one flow at a time.
+    """Open flow_k.h5, to load one flow at a time.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -75,14 +66,7 @@ def open_flows(path: File) -> Iterator[FlowReader]:
 
 
 def read_pairs(path: File, pairs: Iterable[int]) -> dict[int, Flow]:
-    """Read the flows of a few pairs of frames.
-
-    Args:
-        path: A file that has these pairs.
-        pairs: Their numbers.
-
-    Returns:
-        The flow of each pair, px, by its number.
+    """Read the flows of a few pairs of frames in px, by their numbers. The file must have them.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -104,13 +88,9 @@ def write_flows(
     """Write flow_k.h5, one pair of frames at a time.
 
     Args:
-        path: The file to write.
         flows: The flows, shape (H, W, 2), px; alone or with their forward-backward errors.
-        provenance: How they were made.
         pairs: The number of each pair. None is all T-1.
         lossless: Store float32 instead of multiples of 1/128 px (coarser above 255 px).
-        precision: The precision in which they were computed.
-        device: The name of the device that computed them.
 
     Raises:
         InputError: A flow is not finite.
@@ -138,9 +118,7 @@ def join_flow(path: File, windows: Sequence[File], provenance: Provenance) -> No
     """Write the flows of all windows of a long video to one file.
 
     Args:
-        path: The file to write.
         windows: The file of each window, in order. Some may have no pairs.
-        provenance: How the file is made.
 
     Raises:
         InputError: A file is missing or damaged.

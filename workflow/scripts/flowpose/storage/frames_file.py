@@ -30,10 +30,6 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
     """Store a header for `read_header`.
 
     Other files than frames.h5 also get one, because frames.h5 is large and may be deleted.
-
-    Args:
-        h5: A file that is open for writing.
-        header: The frames' indices, times and crop, and the properties of their video.
     """
     add(h5, "index", header.index, axes="frame")
     add(h5, "time", header.time, axes="frame", unit="s")
@@ -57,13 +53,7 @@ def add_header(h5: h5py.File, header: FramesHeader) -> None:
 
 
 def read_header(path: File) -> FramesHeader:
-    """Read the header that `add_header` stored.
-
-    Args:
-        path: frames.h5, or another file with a header, such as pose_0.h5.
-
-    Returns:
-        The frames' indices, times and crop, and the properties of their video.
+    """Read the header of frames.h5, or its copy in another file such as pose_0.h5.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -79,13 +69,7 @@ def read_header(path: File) -> FramesHeader:
 
 @contextmanager
 def open_frames(path: File) -> Iterator[Frames]:
-    """Open frames.h5 or crops.h5.
-
-    Args:
-        path: The file.
-
-    Yields:
-        The T RGB frames, shape (H, W, 3), loaded one at a time.
+    """Open frames.h5 or crops.h5, to load its T RGB frames one at a time, shape (H, W, 3).
 
     Raises:
         InputError: The file is missing or damaged.
@@ -99,14 +83,7 @@ def open_frames(path: File) -> Iterator[Frames]:
 
 
 def decode_jpeg(jpeg: bytes) -> Frame:
-    """Decode a JPEG with Pillow, as the authors' code does.
-
-    Args:
-        jpeg: The content of its file.
-
-    Returns:
-        The RGB image, shape (H, W, 3).
-    """
+    """Decode a JPEG to RGB, shape (H, W, 3). Like the authors' code, this uses Pillow."""
     # Only here, because most jobs read no more than the header.
     from PIL import Image
 

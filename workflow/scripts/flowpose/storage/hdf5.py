@@ -29,14 +29,7 @@ _FILTERS = {"compression": "gzip", "shuffle": True, "fletcher32": True}
 
 @contextmanager
 def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
-    """Create an HDF5 file atomically.
-
-    Args:
-        path: The destination. The file appears there only if the block succeeds.
-        provenance: How the file is made; stored as attributes.
-
-    Yields:
-        The file, open for writing.
+    """Create an HDF5 file with its provenance. It appears only if the block succeeds.
 
     Raises:
         FlowposeError: The disk is full.
@@ -56,11 +49,7 @@ def create(path: File, provenance: Provenance) -> Iterator[h5py.File]:
 def open_unlocked(path: Path | str) -> h5py.File:
     """Open any HDF5 file for reading, without a lock: some network disks support none.
 
-    Args:
-        path: The file.
-
-    Returns:
-        The open file, which the caller must close.
+    The caller must close it.
     """
     return h5py.File(path, "r", locking=False)
 
@@ -68,12 +57,6 @@ def open_unlocked(path: Path | str) -> h5py.File:
 @contextmanager
 def open_file(path: File) -> Iterator[h5py.File]:
     """Open a result file for reading, and verify its metadata.
-
-    Args:
-        path: The file.
-
-    Yields:
-        The open file.
 
     Raises:
         InputError: The file is missing or damaged.
@@ -97,11 +80,7 @@ def add(
     """Store an array as a dataset.
 
     Args:
-        h5: The file or group.
-        name: The dataset's name.
-        values: Anything that NumPy can convert to an array.
         axes: One name for each axis, separated by spaces, such as "frame joint xy".
-        unit: The unit of the values.
         joints: The names along the joint axis, if there is one.
 
     Raises:
@@ -124,16 +103,12 @@ def add(
 
 
 def append(h5: h5py.Group, name: str, image: np.ndarray, axes: str, unit: str = "") -> None:
-    """Append an image to a dataset, which is created at the first call.
+    """Append a frame, a flow or a mask to a dataset, which is created at the first call.
 
     Each image is one chunk. It is compressed here, five times as fast as by HDF5's own filters.
 
     Args:
-        h5: The file or group.
-        name: The dataset's name.
-        image: A frame, flow or mask.
         axes: The axes of the whole dataset, such as "frame row column rgb".
-        unit: The unit of the values.
 
     Raises:
         ValueError: The image has another shape than the previous ones.
@@ -159,8 +134,6 @@ def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
     The dataset `<name>_end` says where each file ends. Both are created at the first call.
 
     Args:
-        h5: The file or group.
-        name: The dataset's name.
         content: At least one byte.
     """
     if name not in h5:
@@ -178,13 +151,6 @@ def append_bytes(h5: h5py.Group, name: str, content: bytes) -> None:
 def read(h5: h5py.Group, name: str) -> np.ndarray:
     """Read a whole dataset.
 
-    Args:
-        h5: The file or group.
-        name: The dataset's name.
-
-    Returns:
-        Its values.
-
     Raises:
         InputError: The dataset is missing or damaged.
     """
@@ -195,26 +161,12 @@ def read(h5: h5py.Group, name: str) -> np.ndarray:
 
 
 def read_text_attribute(item: h5py.Group | h5py.Dataset, name: str) -> str:
-    """Read an attribute that `write_text_attribute` wrote.
-
-    Args:
-        item: A file, group or dataset.
-        name: The attribute's name.
-
-    Returns:
-        The text.
-    """
+    """Read an attribute that `write_text_attribute` wrote."""
     return item.attrs[name].decode()
 
 
 def write_text_attribute(item: h5py.Group | h5py.Dataset, name: str, value: str) -> None:
-    """Store a text as an attribute, in UTF-8.
-
-    Args:
-        item: A file, group or dataset.
-        name: The attribute's name.
-        value: The text.
-    """
+    """Store a text as an attribute, in UTF-8."""
     # The length is fixed, because HDF5 has no checksums for strings of variable length.
     encoded = value.encode()
     dtype = h5py.string_dtype("utf-8", max(1, len(encoded)))
@@ -222,15 +174,7 @@ def write_text_attribute(item: h5py.Group | h5py.Dataset, name: str, value: str)
 
 
 def read_joint_names(h5: h5py.Group, name: str) -> tuple[str, ...]:
-    """Read the joint names of a dataset.
-
-    Args:
-        h5: The file or group.
-        name: The dataset's name.
-
-    Returns:
-        The names, in the order of the joint axis.
-    """
+    """Read the joint names of a dataset, in the order of its joint axis."""
     return tuple(read_text_attribute(h5[name], "joints").split())
 
 
@@ -240,10 +184,7 @@ def add_joints(
     """Store an array of joints. Its shape determines the axes and the unit.
 
     Args:
-        h5: The file or group.
-        name: The dataset's name.
         values: Shape (T, J, 3) in m, (T, J, 2) in px, or (T, J) without a unit.
-        joints: The J joint names.
         rows: The name of the first axis.
     """
     axis, unit = {(3,): (" xyz", "m"), (2,): (" xy", "px"), (): ("", "")}[values.shape[2:]]
@@ -257,12 +198,7 @@ def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
     may be missing from the file.
 
     Args:
-        h5: The file or group.
-        cls: The dataclass.
         **values: Fields that are not read from the file.
-
-    Returns:
-        An instance of `cls`.
 
     Raises:
         InputError: A dataset is missing or damaged, or has the wrong shape or dtype.
@@ -284,15 +220,7 @@ def read_fields(h5: h5py.Group, cls: Any, **values: Any) -> Any:
 
 
 def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
-    """Access a dataset row by row, while its file is open.
-
-    Args:
-        h5: The file or group.
-        name: The dataset's name.
-
-    Returns:
-        A stream along the first axis. Loading a damaged row raises an InputError.
-    """
+    """Access a dataset row by row, while its file is open. A damaged row raises an InputError."""
     dataset = h5[name]
     path = h5.file.filename
 
@@ -304,14 +232,9 @@ def read_stream(h5: h5py.Group, name: str) -> Stream[np.ndarray]:
 
 
 def read_bytes_stream(h5: h5py.Group, name: str) -> Stream[bytes]:
-    """Access what `append_bytes` has stored, while its file is open.
+    """Access what `append_bytes` has stored, one content at a time, while the file is open.
 
-    Args:
-        h5: The file or group.
-        name: The dataset's name.
-
-    Returns:
-        The content of each file. Loading a damaged one raises an InputError.
+    Loading a damaged one raises an InputError.
     """
     dataset, bounds, path = h5[name], [0, *read(h5, f"{name}_end")], h5.file.filename
 

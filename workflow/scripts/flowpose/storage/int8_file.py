@@ -9,13 +9,7 @@ from flowpose.types.int8_raft import Int8Raft, OpenVinoModel
 
 
 def write_int8_raft(path: File, raft: Int8Raft, provenance: Provenance) -> None:
-    """Write a compiled RAFT.
-
-    Args:
-        path: The file to write.
-        raft: The result of `compile_raft`.
-        provenance: How it was made.
-    """
+    """Write the result of `compile_raft`."""
     with hdf5.create(path, provenance) as h5:
         hdf5.write_text_attribute(h5, "problem", raft.problem)
         for part, model in raft.parts.items():
@@ -24,13 +18,7 @@ def write_int8_raft(path: File, raft: Int8Raft, provenance: Provenance) -> None:
 
 
 def read_int8_raft(path: File) -> Int8Raft:
-    """Read a compiled RAFT.
-
-    Args:
-        path: The file.
-
-    Returns:
-        Its networks, or the reason why it has none.
+    """Read a compiled RAFT: its networks, or the reason why it has none.
 
     Raises:
         InputError: The file is missing or damaged.

@@ -6,25 +6,13 @@ from flowpose.storage.provenance import Provenance
 
 
 def write_loss(path: File, loss: Losses, provenance: Provenance) -> None:
-    """Write the loss curve of a finetuning.
-
-    Args:
-        path: The file to write.
-        loss: The loss before each step.
-        provenance: How the finetuning was made.
-    """
+    """Write the loss before each step of a finetuning."""
     with hdf5.create(path, provenance) as h5:
         hdf5.add(h5, "loss", loss, axes="epoch pair")
 
 
 def read_loss(path: File) -> Losses:
-    """Read what `write_loss` has stored.
-
-    Args:
-        path: raft_k.h5.
-
-    Returns:
-        The loss before each step.
+    """Read the loss before each step from raft_k.h5.
 
     Raises:
         InputError: The file is missing or damaged.

@@ -14,12 +14,7 @@ FOLDER_MANIFEST = "FOLDER.sha256"
 
 
 def write_manifest(manifest: Path, files: Iterable[Path]) -> None:
-    """List files with their SHA-256.
-
-    Args:
-        manifest: The file to write.
-        files: Files in the manifest's folder or its subfolders.
-    """
+    """List files with their SHA-256. They must be in the manifest's folder or its subfolders."""
     names = sorted(file.relative_to(manifest.parent).as_posix() for file in files)
     lines = [f"{sha256(manifest.parent / name)}  {name}\n" for name in names]
     write_text(manifest, "".join(lines))
@@ -34,9 +29,6 @@ def _read_manifest(manifest: Path) -> dict[Path, str]:
 def check_folder(manifest: Path) -> None:
     """Verify the files of a manifest.
 
-    Args:
-        manifest: A file from `write_manifest`.
-
     Raises:
         InputError: A file is missing or has changed.
     """
@@ -50,7 +42,6 @@ def unpack_download(manifest: Path, member: str, output: Path) -> None:
     """Unpack a file of a download, or a folder with a manifest of its own.
 
     Args:
-        manifest: The manifest of the download.
         member: The relative path of the file. For a folder, its name is `FOLDER_MANIFEST`.
         output: Where that file is written. The path ends with `member`.
 
@@ -75,7 +66,6 @@ def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
     """Copy a file or folder out of a download, or out of a zip archive or wheel in it.
 
     Args:
-        manifest: The manifest of the download.
         member: The relative path of the file or folder. `.` is everything.
         target: The destination folder. Files keep their relative paths in it.
 
@@ -101,8 +91,6 @@ def unzip(archive: Path, target: Path, should_extract: Callable[[PurePath], bool
     """Extract files from a zip archive. This creates no links, and nothing outside the target.
 
     Args:
-        archive: The zip file.
-        target: The destination folder.
         should_extract: Selects files by their path in the archive.
 
     Returns:

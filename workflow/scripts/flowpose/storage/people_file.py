@@ -13,13 +13,7 @@ from flowpose.types.people import People
 
 
 def write_people(path: File, people: People, provenance: Provenance) -> None:
-    """Write people.h5.
-
-    Args:
-        path: The file to write.
-        people: One row for each person in each frame.
-        provenance: How the file is made.
-    """
+    """Write people.h5, with one row for each person in each frame."""
     with hdf5.create(path, provenance) as h5:
         hdf5.add(h5, "frame", people.frames, axes="row")
         hdf5.add(h5, "person", people.numbers, axes="row")
@@ -36,13 +30,7 @@ def write_people(path: File, people: People, provenance: Provenance) -> None:
 
 
 def read_people(path: File) -> People:
-    """Read people.h5.
-
-    Args:
-        path: The file.
-
-    Returns:
-        One row for each person in each frame.
+    """Read people.h5, which has one row for each person in each frame.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.

@@ -32,14 +32,7 @@ def write_pose(
     provenance: Provenance,
     header: FramesHeader | None = None,
 ) -> None:
-    """Write pose_k.h5.
-
-    Args:
-        path: The file to write.
-        refined: The pose, with its repairs and its loss if it has any.
-        provenance: How the file is made.
-        header: The header of frames.h5, to keep a copy: frames.h5 may be deleted.
-    """
+    """Write pose_k.h5. It may keep a copy of the header, because frames.h5 may be deleted."""
     with create(path, provenance) as h5:
         add_pose(h5, refined)
         if header is not None:
@@ -47,12 +40,7 @@ def write_pose(
 
 
 def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
-    """Store a pose in a file, so that `read_pose` and `read_repairs` can read it.
-
-    Args:
-        h5: The open file.
-        refined: The pose, with its repairs and its loss if it has any.
-    """
+    """Store a pose in a file, so that `read_pose` and `read_repairs` can read it."""
     pose = refined.pose
     for name in ("joints_3d", "joints_2d", "fused_2d", "feet", "confidence"):
         if (array := getattr(pose, name)) is not None:
@@ -91,13 +79,7 @@ def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
 
 
 def read_pose(path: File) -> Pose:
-    """Read the pose of pose_k.h5.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The pose, with 3D joints in m and 2D joints in px of the frames.
+    """Read the pose of pose_k.h5, with 3D joints in m and 2D joints in px of the frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -119,13 +101,7 @@ def read_pose(path: File) -> Pose:
 
 
 def read_repairs(path: File) -> Repairs | None:
-    """Read the repairs of pose_k.h5.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The left/right swaps and the outliers, or None if the file stores no repairs.
+    """Read the left/right swaps and the outliers of pose_k.h5, or None if it stores no repairs.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -140,14 +116,7 @@ def write_keypoints(
     provenance: Provenance,
     sparse_flow: SparseFlow | None = None,
 ) -> None:
-    """Write keypoints.h5.
-
-    Args:
-        path: The file to write.
-        keypoints: The 2D keypoints in px of the frames, with their confidence.
-        provenance: How the file is made.
-        sparse_flow: The flow at the keypoints and of the background.
-    """
+    """Write keypoints.h5, in px of the frames, with the sparse flow if there is one."""
     with create(path, provenance) as h5:
         add_joints(h5, "joints_2d", keypoints.joints_2d, METRO_14.joints)
         add_joints(h5, "confidence", keypoints.confidence, METRO_14.joints)
@@ -163,13 +132,7 @@ def write_keypoints(
 
 
 def read_sparse_flow(path: File) -> SparseFlow | None:
-    """Read the flow of keypoints.h5.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The flow at the keypoints and of the background, or None if the file has none.
+    """Read the flow at the keypoints and of the background, or None if keypoints.h5 has none.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -182,13 +145,7 @@ def read_sparse_flow(path: File) -> SparseFlow | None:
 
 
 def read_keypoints(path: File) -> Keypoints:
-    """Read keypoints.h5.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The 2D keypoints in px of the frames, with their confidence.
+    """Read keypoints.h5, in px of the frames.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.
@@ -200,14 +157,7 @@ def read_keypoints(path: File) -> Keypoints:
 def write_first_estimate(
     pose_path: File, keypoints_path: File, estimate: FirstEstimate, provenance: Provenance
 ) -> None:
-    """Write pose_0.h5 and keypoints.h5.
-
-    Args:
-        pose_path: The file for the pose and the header.
-        keypoints_path: The file for the keypoints and the sparse flow.
-        estimate: The estimates of one person.
-        provenance: How the files are made.
-    """
+    """Write pose_0.h5 with the header, and keypoints.h5 with the sparse flow."""
     write_pose(pose_path, RefinedPose(estimate.pose), provenance, estimate.header)
     flow, background = estimate.joint_flow, estimate.background
     sparse_flow = SparseFlow(flow, background) if flow and background else None
@@ -216,13 +166,6 @@ def write_first_estimate(
 
 def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
     """Read pose_0.h5 and keypoints.h5.
-
-    Args:
-        pose_path: pose_0.h5.
-        keypoints_path: keypoints.h5.
-
-    Returns:
-        What `write_first_estimate` has stored.
 
     Raises:
         InputError: A file is missing or damaged, or an array has the wrong shape.
@@ -236,13 +179,7 @@ def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
 
 
 def read_missing_frames(path: File) -> tuple[int, ...]:
-    """Read only which frames of a pose have no estimate.
-
-    Args:
-        path: A pose_k.h5.
-
-    Returns:
-        Their indices.
+    """Read only the indices of the frames of pose_k.h5 that have no estimate.
 
     Raises:
         InputError: The file is missing or damaged.

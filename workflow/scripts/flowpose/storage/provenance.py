@@ -33,7 +33,6 @@ class Provenance:
 
     Attributes:
         stage: The name of the rule.
-        parameters: Its settings.
         threads: The number of threads, on which the last digits of results depend.
         code: A digest of the code.
         inputs: The SHA-256 of each input file, by path.
@@ -62,13 +61,7 @@ class JobRecord(Provenance):
 
 
 def write_record(path: Path | str, provenance: Provenance, outputs: Iterable[Path | str]) -> None:
-    """Write the record of a finished job as JSON.
-
-    Args:
-        path: The file to write.
-        provenance: How the job made its outputs.
-        outputs: The files and folders that it made.
-    """
+    """Write the record of a finished job as JSON. Its outputs may be files or folders."""
     digests = {str(output): sha256(output) for output in outputs}
     record = JobRecord(**vars(provenance), outputs=digests, record=str(path))
     write_text(path, json.dumps(asdict(record), indent=1))
@@ -77,24 +70,13 @@ def write_record(path: Path | str, provenance: Provenance, outputs: Iterable[Pat
 def read_records(folder: Path | str) -> Iterator[JobRecord]:
     """Read the job records in all `logs` folders below a folder. Damaged ones are skipped.
 
-    Args:
-        folder: The results folder.
-
-    Yields:
-        The records. If the results were moved or renamed, their paths are updated.
+    If the results were moved or renamed, their paths are updated.
     """
     yield from filter(None, map(read_record, sorted(Path(folder).glob("**/logs/**/*.json"))))
 
 
 def read_record(path: Path) -> JobRecord | None:
-    """Read the record of one job.
-
-    Args:
-        path: Its file.
-
-    Returns:
-        The record, or None if it is missing or damaged.
-    """
+    """Read the record of one job, or None if it is missing or damaged."""
     with suppress(OSError, ValueError, KeyError, TypeError):
         text = path.read_text()
         original_path = Path(json.loads(text)["record"])
@@ -119,9 +101,6 @@ def find_problems(records: Iterable[JobRecord]) -> dict[str, str]:
     """Find results that are damaged or out of date.
 
     A deleted input is no problem, unless it was a result whose own inputs have changed.
-
-    Args:
-        records: The records of the jobs that made the results.
 
     Returns:
         For the path of each existing result, a description of its problem, or "" if it has none.
@@ -154,9 +133,6 @@ def find_problems(records: Iterable[JobRecord]) -> dict[str, str]:
 def verify(folder: Path | str) -> tuple[str, bool]:
     """Check that results and their inputs have not changed since the results were written.
 
-    Args:
-        folder: The results folder.
-
     Returns:
         A report with a line for each file, and whether all files are current.
     """
@@ -170,11 +146,7 @@ def verify(folder: Path | str) -> tuple[str, bool]:
 
 
 def get_software_versions() -> dict[str, str]:
-    """Look up the versions of Python and of the numerical packages that are installed.
-
-    Returns:
-        The versions, by package name.
-    """
+    """Look up the versions of Python and of the numerical packages that are installed."""
     versions = {"python": platform.python_version()}
     for package in _PACKAGES:
         with suppress(PackageNotFoundError):

@@ -15,12 +15,7 @@ _INCOMPLETE = "INCOMPLETE"
 
 
 def write_csv(table: pd.DataFrame, path: File) -> None:
-    """Write a table as CSV, with six significant digits.
-
-    Args:
-        table: The table. Its index is not written.
-        path: The file to write.
-    """
+    """Write a table as CSV, with six significant digits and without its index."""
     with atomic_write(path) as temporary:
         table.to_csv(temporary, index=False, float_format="%.6g")
 
@@ -31,9 +26,6 @@ def format_markdown_table(cells: pd.DataFrame, n_names: int) -> str:
     Args:
         cells: The table, with its numbers already formatted.
         n_names: The number of leading columns to align left. The others are aligned right.
-
-    Returns:
-        The Markdown text.
     """
     align = ["left"] * n_names + ["right"] * (cells.shape[1] - n_names)
     # Line breaks would end a row, and vertical bars a cell.
@@ -68,13 +60,7 @@ def mark_incomplete(paths: Iterable[File], missing: Iterable[str]) -> None:
 
 
 def read_missing(path: File) -> list[str]:
-    """Read the names that `mark_incomplete` has written.
-
-    Args:
-        path: A CSV file.
-
-    Returns:
-        The sequences that it lacks. Their names have no commas.
+    """Read the sequences that `mark_incomplete` has named in a CSV file. No name has a comma.
 
     Raises:
         InputError: The file is missing or damaged.

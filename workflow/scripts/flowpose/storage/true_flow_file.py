@@ -14,9 +14,7 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
     """Write true_flow.h5, one pair of frames at a time.
 
     Args:
-        path: The file to write.
         fields: The T-1 true flows, px. Either all or none of them have each mask.
-        provenance: How the file is made.
     """
     with hdf5.create(path, provenance) as h5:
         for field in fields:
@@ -28,13 +26,7 @@ def write_true_flow(path: File, fields: Iterable[GroundTruthFlow], provenance: P
 
 @contextmanager
 def open_true_flow(path: File) -> Iterator[Stream[GroundTruthFlow]]:
-    """Open true_flow.h5.
-
-    Args:
-        path: The file.
-
-    Yields:
-        The T-1 true flows with their masks, loaded one at a time.
+    """Open true_flow.h5, to load its T-1 true flows with their masks one at a time.
 
     Raises:
         InputError: The file is missing or damaged.

@@ -9,13 +9,7 @@ from flowpose.types.ground_truth import GroundTruth
 
 
 def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
-    """Write truth.h5, with masks of the valid joints.
-
-    Args:
-        path: The file to write.
-        truth: The true joints; NaN where there is no label.
-        provenance: How the file is made.
-    """
+    """Write truth.h5, with masks of the valid joints. Joints without a label are NaN."""
     with hdf5.create(path, provenance) as h5:
         for name, joints in (("joints_3d", METRO_14.joints), ("joints_2d", truth.names_2d)):
             hdf5.add_joints(h5, name, getattr(truth, name), joints)
@@ -25,13 +19,7 @@ def write_truth(path: File, truth: GroundTruth, provenance: Provenance) -> None:
 
 
 def read_truth(path: File) -> GroundTruth:
-    """Read truth.h5.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The true joints in m and in px; NaN where there is no label.
+    """Read truth.h5, in m and in px. Joints without a label are NaN.
 
     Raises:
         InputError: The file is missing or damaged, or an array has the wrong shape.

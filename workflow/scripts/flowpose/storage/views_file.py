@@ -17,13 +17,7 @@ VIEW_ATTRIBUTES = {
 
 
 def read_views(path: File) -> tuple[FittedView, ...]:
-    """Read the views of a pose file.
-
-    Args:
-        path: fused_pose.h5, or a pose_k.h5.
-
-    Returns:
-        The views. The pose of a single video has none.
+    """Read the views of fused_pose.h5 or pose_k.h5. The pose of a single video has none.
 
     Raises:
         InputError: The file is missing or damaged.

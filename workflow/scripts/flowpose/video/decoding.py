@@ -43,9 +43,6 @@ class Video:
     `times` and `info` are available after `read_images` has finished, and `probe` before that.
 
     Args:
-        path: The file, for error messages.
-        container: The open file.
-        threads: Number of decoder threads.
         fps: The frame rate of the recording, Hz. None trusts the file's timestamps.
 
     Attributes:
@@ -102,7 +99,6 @@ class Video:
         them goes unnoticed. Otherwise, the whole video is decoded.
 
         Args:
-            indices: The frames to convert.
             size: Width and height to scale them to, px. None keeps their size.
 
         Yields:
@@ -311,13 +307,8 @@ def open_video(
     """Open a video or a folder of images.
 
     Args:
-        path: The file or folder.
-        threads: Number of decoder threads.
         fps: The frame rate of the recording, Hz. A folder needs it. The times of a video are scaled
             to match it, for example for slow motion.
-
-    Yields:
-        The source of the frames.
 
     Raises:
         InputError: The path is missing or is not a video, or it is a folder and `fps` is None.
@@ -341,27 +332,18 @@ def open_video(
 
 
 def open_container(path: File) -> InputContainer:
-    """Open a video file with PyAV.
-
-    Args:
-        path: The file.
-
-    Returns:
-        The open file, which the caller must close.
-    """
+    """Open a video file with PyAV. The caller must close it."""
     # Without `file:`, a name with a colon would be taken for a protocol.
     return av.open(f"file:{path}", metadata_errors="replace")
 
 
 def probe_video(path: File, threads: int = 1, fps: float | None = None) -> FramesHeader:
-    """Find the size of a video and the times of all its frames.
+    """Find the size of a video or a folder of images, and the times of all its frames.
 
     H.264 and HEVC in MP4 are usually not decoded for this, so their last frame may later turn out
     to be damaged. Other videos are decoded completely.
 
     Args:
-        path: The video, or a folder of images.
-        threads: Number of decoder threads.
         fps: The frame rate of the recording, Hz; see `open_video`.
 
     Returns:

@@ -28,13 +28,9 @@ _PLAYBACK_HZ = 30
 
 
 def compute_slowdown(fps: float) -> float:
-    """Choose the playback speed of a recording.
+    """Choose how many times slower a recording of `fps` Hz is played.
 
-    Args:
-        fps: The frame rate of the recording, Hz.
-
-    Returns:
-        How many times slower than real time it is played: 1, unless it is slow motion.
+    The result is 1, unless the recording is slow motion.
     """
     return fps / _PLAYBACK_HZ if fps > _SLOW_MOTION_HZ else 1.0
 
@@ -46,11 +42,8 @@ def create_video(
     """Write an MP4 file atomically, frame by frame.
 
     Args:
-        path: The file to write.
         size: Width and height, px. Both must be even.
         fps: The nominal frame rate, Hz. Each frame has its own time.
-        title: The title in the file's metadata.
-        threads: Number of encoder threads.
         fast: Whether to give up a little quality for speed.
 
     Yields:

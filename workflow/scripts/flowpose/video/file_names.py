@@ -7,26 +7,12 @@ IMAGE_SUFFIXES = (".bmp", ".jpeg", ".jpg", ".png", ".tif", ".tiff", ".webp")
 
 
 def is_image_file(path: Path) -> bool:
-    """Recognise an image file by its suffix, in any case.
-
-    Args:
-        path: The file, which need not exist.
-
-    Returns:
-        Whether the suffix is one of `IMAGE_SUFFIXES`.
-    """
+    """Recognise an image file by its suffix, in upper or lower case. It need not exist."""
     return path.suffix.lower() in IMAGE_SUFFIXES
 
 
 def natural_sort_key(path: Path) -> tuple[list[int | str], str]:
-    """Make a key that sorts file names by the numbers in them: 10 after 9.
-
-    Args:
-        path: The file. Only its name counts.
-
-    Returns:
-        The name split into text and numbers, and the name itself to break ties.
-    """
+    """Make a key that sorts file names by the numbers in them: 10 after 9."""
     # Text and numbers alternate, so Python never compares one with the other.
     tokens = re.split(r"(\d+)", path.name.lower())
     return [int(token) if n % 2 else token for n, token in enumerate(tokens)], path.name

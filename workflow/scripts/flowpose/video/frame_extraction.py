@@ -32,8 +32,6 @@ class FrameExtraction:
         fps: The frame rate of the recording, Hz; see `open_video`.
         jpeg: Compress the frames as JPEG, as the authors' code does (docs/paper.md, B8). Ignored
             for a folder of images.
-        threads: Number of decoder threads.
-        progress: Wraps the loop over the frames, like tqdm.
     """
 
     video: File
@@ -52,11 +50,7 @@ class FrameExtraction:
         return map(jpeg_round_trip, self.decode()) if self.is_compressed else self.decode()
 
     def decode(self) -> Iterator[Frame]:
-        """Decode, crop and scale the frames.
-
-        Yields:
-            Each RGB frame, before any compression.
-        """
+        """Decode, crop and scale the frames. They are RGB, and not compressed yet."""
         indices, transform, n_frames = self.header.frame_range, self.header.crop, 0
         with open_video(self.video, self.threads, self.fps) as source:
             for _, image in self.progress(source.read_images(indices)):
@@ -73,12 +67,7 @@ class FrameExtraction:
 
 
 def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) -> None:
-    """Write frames.h5 or crops.h5.
-
-    Args:
-        path: The file to write.
-        frames: The frames, which are decoded now.
-        provenance: How the file is made.
+    """Decode the frames, and write them to frames.h5 or crops.h5.
 
     Raises:
         InputError: The video is damaged or too short.
@@ -95,14 +84,7 @@ def write_frames(path: File, frames: FrameExtraction, provenance: Provenance) ->
 
 
 def jpeg_round_trip(frame: Frame) -> Frame:
-    """Compress a frame as JPEG and decode it again, as the authors' code does.
-
-    Args:
-        frame: RGB, shape (H, W, 3).
-
-    Returns:
-        The frame with the artefacts of quality 75.
-    """
+    """Compress an RGB frame (H, W, 3) as JPEG of quality 75 and decode it, as the authors do."""
     return decode_jpeg(_encode_jpeg(frame))
 
 

@@ -26,15 +26,12 @@ _log = logging.getLogger(__name__)
 def select_indices(
     settings: FrameSettings, times: VideoTimes, frame_range: range | None = None
 ) -> range:
-    """Select the frames to use.
+    """Select the indices of the frames to use. There may be none.
 
     Args:
-        settings: Which frames to use. Without a step and a rate, none is skipped.
+        settings: Without a step and a rate, no frame is skipped.
         times: The times of all frames of the video, shape (F,), s.
         frame_range: Use only frames with these indices, such as those that show the person.
-
-    Returns:
-        The indices of the selected frames. There may be none.
     """
     limits_s = (settings.start or 0, np.inf if settings.end is None else settings.end)
     begin, stop = np.searchsorted(times, limits_s).tolist()
@@ -61,15 +58,10 @@ def select_frames(
     """Select the frames of a sequence, and their crop.
 
     Args:
-        video: The video, for messages.
-        whole: The header of all its frames.
-        settings: Which frames to use, and their size.
+        whole: The header of all frames of the video.
         crop: x, y, width and height in px of the video, or a function that finds the crop. None is
             the whole image.
         frame_range: Use only frames with these indices.
-
-    Returns:
-        The header of the selected frames.
 
     Raises:
         InputError: The video is too short or too small, or the crop does not fit.
@@ -94,12 +86,7 @@ def select_frames(
 
 
 def check_frame_count(video: File, n_frames: int, indices: range) -> None:
-    """Check that enough frames are selected.
-
-    Args:
-        video: The video, for the message.
-        n_frames: The number of all its frames.
-        indices: The selected frames.
+    """Check that enough of the `n_frames` of a video are selected.
 
     Raises:
         InputError: Fewer than three frames are selected.
@@ -113,9 +100,7 @@ def check_crop(video: File, size: Size, transform: CropTransform) -> None:
     """Check that a crop lies inside the video and gives frames that RAFT can process.
 
     Args:
-        video: The video, for the message.
-        size: Its width and height, px.
-        transform: The crop and scale.
+        size: Width and height of the video, px.
 
     Raises:
         InputError: The crop leaves the image, or a side of the frames is below 16 px.

@@ -21,7 +21,6 @@ class ImageFolder:
     The frames are ordered by the numbers in their file names. Hidden files are ignored.
 
     Args:
-        folder: The folder.
         fps: The frame rate of the recording, Hz.
 
     Attributes:
@@ -29,7 +28,6 @@ class ImageFolder:
         aspect: The pixel aspect ratio, always 1.
         focal_length: The 35 mm equivalent from EXIF, such as "26 mm"; None if unknown.
         times: The time of each frame, shape (F,), s.
-        info: The properties of the video.
 
     Raises:
         InputError: The folder has no images, or the first one cannot be read.
@@ -59,7 +57,6 @@ class ImageFolder:
         """Read selected images.
 
         Args:
-            indices: The frames to read.
             size: Width and height to scale them to, px. None keeps their size.
 
         Yields:

@@ -17,9 +17,7 @@ class VideoSource:
 
     Attributes:
         file: The video, or a folder of images.
-        threads: Number of decoder threads.
         fps: The frame rate of the recording, Hz; see `open_video`.
-        progress: Wraps the loop over the frames, like tqdm.
     """
 
     file: File
@@ -32,8 +30,7 @@ class VideoSource:
 
         Args:
             info: The properties of the video in which the pose was estimated.
-            frames: The indices of the frames to decode.
-            size: Width and height to scale them to, px.
+            size: Width and height to scale the frames to, px.
 
         Yields:
             The RGB images, contiguous and writable so that OpenCV can draw on them.

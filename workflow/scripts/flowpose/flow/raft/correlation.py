@@ -19,8 +19,7 @@ def build_pyramid(
     """Correlate each cell of an image with all cells of the next one, at four resolutions.
 
     Args:
-        features: Of the first image.
-        next_features: Of the second image, which needs at least 16 x 16 cells.
+        next_features: The second image needs at least 16 x 16 cells.
 
     Returns:
         For each level, a map of the second image for each cell of the first. The shape is
@@ -42,12 +41,8 @@ def look_up(
     """Read the correlation around the position to which each cell has moved.
 
     Args:
-        pyramid: The result of `build_pyramid`.
         positions: x and y in the second image, in cells.
         radius: A square with the side 2 * radius + 1 is read at each level.
-
-    Returns:
-        The correlation features.
     """
     batch_size, _, rows, columns = positions.shape
     steps = torch.arange(-radius, radius + 1.0, device=positions.device)

@@ -47,52 +47,26 @@ class RaftEstimator(Estimator):
     """RAFT as an `Estimator`.
 
     Args:
-        parts: Its networks.
         updates: The number of recurrent updates for a flow that starts from zero.
-        threads: Number of CPU threads.
     """
 
     def __init__(self, parts: RaftParts, updates: int, threads: int = 1) -> None:
         self.parts, self.updates, self.threads = parts, updates, threads
 
     def encode(self, image: Frame) -> RaftEncoding:
-        """Pad an image, and run the encoders.
-
-        Args:
-            image: RGB.
-
-        Returns:
-            Their results.
-        """
+        """Pad an RGB image, and run the encoders."""
         features, hidden_state, *context_terms = self.parts.encode(pad(image)[None])
         return RaftEncoding((image.shape[0], image.shape[1]), features, hidden_state, context_terms)
 
     def estimate(self, image: RaftEncoding, next_image: RaftEncoding) -> tuple[Flow, Flow]:
-        """Run all updates for the forward flow, and a few for the backward flow.
-
-        Args:
-            image: The result of `encode` for the first image.
-            next_image: The same for the second one.
-
-        Returns:
-            The forward and the backward flow, px.
-        """
+        """Run all updates for the forward flow, and a few for the backward flow, px."""
         forward = self.run(image, next_image, self.updates)
         return forward, self.run(next_image, image, BACKWARD_UPDATES, -forward)
 
     def estimate_forward(
         self, image: RaftEncoding, next_image: RaftEncoding, initial_flow: Flow | None = None
     ) -> Flow:
-        """Run all updates from zero flow, or fewer from an initial flow.
-
-        Args:
-            image: The result of `encode` for the first image.
-            next_image: The same for the second one.
-            initial_flow: The flow to start from, px.
-
-        Returns:
-            The forward flow, px.
-        """
+        """Run all updates from zero flow, or fewer from an initial flow, px."""
         updates = self.updates if initial_flow is None else count_updates_from_start(self.updates)
         return self.run(image, next_image, updates, initial_flow)
 
@@ -103,17 +77,7 @@ class RaftEstimator(Estimator):
         updates: int,
         initial_flow: Flow | None = None,
     ) -> Flow:
-        """Run the recurrent updates, and upsample their result.
-
-        Args:
-            image: The first image.
-            next_image: The second one.
-            updates: The number of updates.
-            initial_flow: The flow to start from, px. None is zero flow.
-
-        Returns:
-            The flow from the first image to the second, px.
-        """
+        """Run the updates from the initial flow (None is zero), and upsample the result, px."""
         rows, columns = image.features.shape[2:]
         grid = np.indices((rows, columns), np.float32)[None, ::-1].copy()
         flow = np.zeros_like(grid) if initial_flow is None else _to_cells(initial_flow)

@@ -24,9 +24,6 @@ def import_openvino() -> Any:
 
     If the user's own program has imported OpenVINO before, its choice about the telemetry stays.
 
-    Returns:
-        The package.
-
     Raises:
         ImportError: It is not installed.
     """
@@ -47,7 +44,6 @@ class OpenVinoEstimator(RaftEstimator):
     Args:
         models: The networks of `RaftParts`, by name.
         updates: The number of recurrent updates for a flow that starts from zero.
-        threads: Number of CPU threads.
     """
 
     precision = "fast"

@@ -20,16 +20,10 @@ CellFlow = Float[Tensor, "1 2 rows columns"]  # in units of cells
 
 
 def split_raft(model: RAFT) -> RaftParts:
-    """Divide RAFT into its networks.
+    """Divide RAFT in evaluation mode into four modules, which share most of its layers.
 
     The convolutions of a GRU read the hidden state, the context and the motion. They are linear,
     and the context is the same in every update. So its terms move into the encoder.
-
-    Args:
-        model: RAFT in evaluation mode. The networks share most of its layers.
-
-    Returns:
-        Four modules of PyTorch.
     """
     grus = [gru for gru in model.update_block.modules() if isinstance(gru, ConvGRU)]
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size

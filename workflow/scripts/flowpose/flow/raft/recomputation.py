@@ -23,11 +23,7 @@ def should_recompute(
     Args:
         device: Where RAFT is trained. On a GPU, its free memory decides.
         image_shape: Height and width of the images, px.
-        updates: Number of recurrent updates.
         memory_mb: The memory that the process may use on a CPU. None is no limit.
-
-    Returns:
-        The value of `recompute` for `predict_flow`.
     """
     if device.type == "cuda":
         torch.cuda.empty_cache()
@@ -47,12 +43,8 @@ def call(function: Callable[..., Any], *inputs: Tensor, recompute: bool) -> Any:
 
     Args:
         function: A module, or a function without BatchNorm.
-        *inputs: Its arguments.
         recompute: Whether to compute its activations again in the backward pass, instead of storing
             them. The gradients are the same.
-
-    Returns:
-        Its result.
     """
     if not recompute:
         return function(*inputs)

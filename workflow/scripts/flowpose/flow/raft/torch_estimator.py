@@ -15,11 +15,7 @@ from flowpose.flow.tensors import upload
 
 
 class TorchEstimator(RaftEstimator):
-    """RAFT in PyTorch.
-
-    Args:
-        raft: The model in evaluation mode, with its updates and its precision.
-        threads: Number of CPU threads.
+    """RAFT in PyTorch. The network must be in evaluation mode.
 
     Attributes:
         modules: The networks that `parts` call.

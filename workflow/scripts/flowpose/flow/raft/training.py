@@ -128,7 +128,7 @@ class FastPass(ForwardPass):
 def predict_flow(
     model: RAFT, images: Float[Tensor, "2 3 h w"], *, updates: int, recompute: bool = False
 ) -> Float[Tensor, "1 2 h w"]:
-    """Predict the flow between two images, with gradients through all updates.
+    """Predict the flow between two images in px, with gradients through all updates.
 
     The operations are those of torchvision's `RAFT.forward`, in the same order, because finetuning
     amplifies rounding errors. But only the flow of the last update is upsampled.
@@ -136,11 +136,7 @@ def predict_flow(
     Args:
         model: RAFT, in training or evaluation mode.
         images: Two padded images with values from -1 to 1.
-        updates: Number of recurrent updates.
         recompute: Whether to save memory by computing activations again in the backward pass.
-
-    Returns:
-        The flow from the first image to the second, px.
     """
     features = call(model.feature_encoder, images, recompute=recompute)
     # A copy, so that the model does not keep the correlation pyramid after the step.
