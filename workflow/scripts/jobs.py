@@ -44,16 +44,10 @@ _MAX_WARNING_CHARACTERS = 600
 
 @contextmanager
 def job(snakemake) -> Iterator[Provenance]:
-    """Run the body of a rule's script, with a log.
+    """Run the body of a rule's script with a log, and yield the provenance for its HDF5 outputs.
 
     An error ends the script, and is the last line of the log. After a success, a record of the job
     is written beside the log.
-
-    Args:
-        snakemake: The job's `snakemake` object.
-
-    Yields:
-        The provenance, which is stored in HDF5 outputs.
     """
     # The modules are not searched for garbage again, not even at the exit.
     gc.freeze()
@@ -107,13 +101,9 @@ def get_source(snakemake, kind: str) -> dict[str, Any] | None:
 
 
 def get_device(snakemake) -> str:
-    """Get the device of a job, which must not hold a GPU while it computes on the CPU.
+    """Get "auto", "cpu" or "cuda" from a job's resource `gpu`.
 
-    Args:
-        snakemake: The job's `snakemake` object, with the resource `gpu`.
-
-    Returns:
-        "auto", "cpu" or "cuda".
+    A job must not hold a GPU while it computes on the CPU.
     """
     device = snakemake.config["device"]
     return "cuda" if device == "auto" and snakemake.resources.gpu else device
@@ -125,15 +115,11 @@ def _describe_job(snakemake) -> str:
 
 
 def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iterable], Iterable]:
-    """Make a progress bar for a job.
+    """Make a progress bar for a job. The result wraps an iterable, like `tqdm`.
 
     Args:
-        snakemake: The job's `snakemake` object.
         unit: What is counted, such as "frame".
         n_items: The number of items, for an iterable without a length.
-
-    Returns:
-        A function that wraps an iterable, like `tqdm`.
     """
     # Most jobs have no bar, and need not wait for this import.
     from tqdm import tqdm

@@ -14,13 +14,7 @@ class InputError(FlowposeError):
 
 
 def check(condition: object, where: object, problem: str, remedy: str = "") -> None:
-    """Validate an input.
-
-    Args:
-        condition: What must be true.
-        where: The file and the field in it, or the config key. The message begins with it.
-        problem: What is wrong if the condition is false.
-        remedy: What the user can do about it.
+    """Validate an input. `where` is the file and the field in it, or the config key.
 
     Raises:
         InputError: The condition is false. The message is "where: problem (remedy)".
@@ -38,13 +32,8 @@ def wrap_parse_errors(
     Parsers raise many types of exceptions if they get the wrong file.
 
     Args:
-        path: The file that the `with` block reads.
         expected: What the file should be, such as "a JSON file".
-        remedy: What the user can do about an error.
         name: What to call the file in the message. The default is its path.
-
-    Yields:
-        Nothing.
 
     Raises:
         FlowposeError: An InputError if the file is missing or cannot be parsed. Other

@@ -26,8 +26,6 @@ class Format:
     """A file format and its reader.
 
     Attributes:
-        module: The module of the reader.
-        function: The name of the reader.
         keys: Its parameters, which are keys of the config. Each has the name of its type: `File`,
             `Folder`, `str`, `int` or `Person`.
         optional: The keys that may be left out.
@@ -51,20 +49,13 @@ def reader(kind: Kind, name: str, *, needs_torch: bool = False) -> Callable[[Fun
             for the truth, and `FlowFiles` for a true flow.
         name: The value of `format` in the config.
         needs_torch: Whether it needs the conda environment with PyTorch.
-
-    Returns:
-        A decorator that leaves the function as it is.
     """
     return lambda function: function
 
 
 @cache
 def find_formats() -> dict[str, dict[str, Format]]:
-    """Find all readers.
-
-    Returns:
-        For each kind of input, its formats by name, in alphabetical order.
-    """
+    """Find the formats of each kind of input, by name and in alphabetical order."""
     root = Path(__file__).parents[1]
     found = [
         item
@@ -82,11 +73,7 @@ def read_source(kind: Kind, source: Source) -> Any:
     """Read an input with the reader of its format. No other reader is imported.
 
     Args:
-        kind: What is read.
         source: The `format`, and the arguments of its reader.
-
-    Returns:
-        What the reader returns.
 
     Raises:
         InputError: A file is missing, or is not of this format.

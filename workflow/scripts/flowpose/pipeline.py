@@ -46,13 +46,7 @@ class Plan:
 
 
 def make_plan(settings: Settings) -> Plan:
-    """Plan the cycles of the method that the settings choose.
-
-    Args:
-        settings: The settings of a video.
-
-    Returns:
-        The steps. Only those run whose results somebody asks for.
+    """Plan the cycles of the method. A step runs only if somebody asks for its result.
 
     Examples:
         >>> for result, step in make_plan(Settings.parse({})).steps.items():
@@ -65,14 +59,7 @@ def make_plan(settings: Settings) -> Plan:
 
 
 def name_method(settings: Settings) -> str:
-    """Name the method that the settings choose, for tables and figures.
-
-    Args:
-        settings: The settings of a video.
-
-    Returns:
-        "paper" or "ours". If it finetunes the network, "(fast)" or "(exact)" follows.
-    """
+    """Name the method "paper" or "ours". If it finetunes, "(fast)" or "(exact)" follows."""
     name = "paper" if settings.mode == "paper" else "ours"
     is_finetuned = settings.mode == "paper" or settings.flow.adaptation == "finetune"
     return f"{name} ({settings.finetuning.mode})" if is_finetuned else name

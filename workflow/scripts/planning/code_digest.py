@@ -46,15 +46,9 @@ _DATA_SUFFIXES = (".html", ".js", ".npz")
 
 @cache
 def code_digest(script: str, *readers: str, without: tuple[str, ...] = ()) -> str:
-    """Hash the files that `list_code` finds. Comments, docstrings and formatting do not count.
+    """Hash the files that `list_code` finds for these arguments, as 12 hexadecimal digits.
 
-    Args:
-        script: The name of a file in workflow/scripts.
-        *readers: See `list_code`.
-        without: See `list_code`.
-
-    Returns:
-        12 hexadecimal digits.
+    Comments, docstrings and formatting do not count.
     """
     digest = hashlib.sha256(b"%d" % VERSION if script in OWN_MATHEMATICS else b"")
     for path in list_code(script, *readers, without=without):
@@ -66,11 +60,7 @@ def code_digest(script: str, *readers: str, without: tuple[str, ...] = ()) -> st
 def digest_source(file: Path) -> str:
     """Hash the code of a user's file, and of the modules in its folder that it imports.
 
-    Args:
-        file: A file of Python. Comments, docstrings and formatting do not count.
-
-    Returns:
-        12 hexadecimal digits.
+    The digest has 12 hexadecimal digits. Comments, docstrings and formatting do not count.
 
     Raises:
         SyntaxError: A file is not valid Python.

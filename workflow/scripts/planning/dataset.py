@@ -46,8 +46,6 @@ class Dataset:
         methods: The variants that the table has: the config itself, and before it the paper's
             method of `mode: both`.
         config: The config itself as a dictionary, with all defaults.
-        ablation_rows: The rows of the ablation table.
-        folder: The folder of the results.
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
         sequences: The keys that each sequence sets, by its name.
@@ -123,14 +121,7 @@ class Dataset:
         return self._by_wildcard[wildcard]
 
     def settings(self, name: str, variant: str = "") -> Settings:
-        """Get the settings of the method for a sequence.
-
-        Args:
-            name: The name of the sequence.
-            variant: The folder of a variant.
-
-        Returns:
-            The settings. Their `estimates` have the paths of this sequence.
+        """Get the settings of a sequence. Their `estimates` have the paths of this sequence.
 
         Raises:
             InputError: The sequence has no value for a placeholder.
@@ -149,16 +140,10 @@ class Dataset:
         return self._settings[name, variant]
 
     def source(self, name: str, kind: str, variant: str = "") -> Source | None:
-        """Get the format and the files of an input of a sequence.
+        """Get the format and the files of a sequence's input of one of the KINDS.
 
-        Args:
-            name: The name of the sequence.
-            kind: One of KINDS.
-            variant: The folder of a variant.
-
-        Returns:
-            What the config says. Without estimates, they are those of the rule `find_people`. None
-            if there is no true flow.
+        Without estimates in the config, they are those of the rule `find_people`. The result is
+        None if there is no true flow.
         """
         if kind in ("pose", "keypoints"):
             own = {"format": "people", "file": f"{self.folder}/{name}{self.cache}/people.h5"}
@@ -166,16 +151,7 @@ class Dataset:
         return self.sequences[name].get(kind) or ({"format": "none"} if kind == "truth" else None)
 
     def source_files(self, name: str, *kinds: str, variant: str = "") -> dict[str, str]:
-        """List the files and folders that the inputs of a sequence name.
-
-        Args:
-            name: The name of the sequence.
-            *kinds: Any of KINDS.
-            variant: The folder of a variant.
-
-        Returns:
-            Each path by its kind and its key, such as `pose_file`.
-        """
+        """List the paths that a sequence's inputs name, by kind and key, such as `pose_file`."""
         paths = {}
         for kind in kinds:
             source = self.source(name, kind, variant) or {}
@@ -191,12 +167,7 @@ class Dataset:
     def as_input(self, path: str, results: str) -> str:
         """Turn a path of the config into the input of a rule. End the run if it is missing.
 
-        Args:
-            path: A file or folder that the config names.
-            results: The folder of the results that are made from it.
-
-        Returns:
-            The path for Snakemake.
+        `results` is the folder of the results that are made from it.
         """
         if not self.is_module and self._is_missing(path, results):
             where = f"{self._find_key(path)}: {path}"
@@ -210,25 +181,14 @@ class Dataset:
     def content_digest(self, paths: Iterable[str]) -> str:
         """Hash the user's own files, because their dates do not show every change.
 
-        Args:
-            paths: Input files. Those that the workflow makes or downloads are ignored.
-
-        Returns:
-            The digest, as a parameter for a rule.
+        Files that the workflow makes or downloads are ignored.
         """
         return digest_files(
             path for path in paths if not self.is_module and not self._is_generated(path)
         )
 
     def flow_folder(self, name: str, variant: str) -> str:
-        """Locate the flows of a sequence, if `flow.model` is a folder.
-
-        Args:
-            name: The name of the sequence.
-            variant: The folder of a variant.
-
-        Returns:
-            The folder. It is empty with another kind of `flow.model`.
+        """Locate the flows of a sequence. The result is empty unless `flow.model` is a folder.
 
         Raises:
             InputError: The sequence has no value for a placeholder.
@@ -470,12 +430,5 @@ def _iter_texts(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[
 
 
 def any_of(names: Iterable[str]) -> str:
-    """Make a wildcard constraint.
-
-    Args:
-        names: The allowed values.
-
-    Returns:
-        A regular expression that matches these names, and nothing if there are none.
-    """
+    """Make a wildcard constraint that matches these names, and nothing if there are none."""
     return "|".join([re.escape(name) for name in names] or ["(?!)"])

@@ -45,28 +45,13 @@ def exit_on_input_error() -> Iterator[None]:
 
 @cache
 def was_read(path: str, results: str) -> bool:
-    """Test whether an earlier run has read an input, which may have been deleted since.
-
-    Args:
-        path: A file or folder.
-        results: A folder of results.
-
-    Returns:
-        Whether any of these results was made from it.
-    """
+    """Tell whether a result in a folder was made from a path, which may have been deleted since."""
     sources = {source for record in read_records(results) for source in record.inputs}
     return any(Path(source).is_relative_to(path) for source in sources)
 
 
 def suggest_path(path: str) -> str:
-    """Suggest a remedy for a path that does not exist.
-
-    Args:
-        path: The missing file or folder.
-
-    Returns:
-        A hint with a similar name, or else with the folder that was searched.
-    """
+    """Suggest a similar name for a missing path, or else name the folder that was searched."""
     missing = Path(path)
     while not missing.parent.exists():
         missing = missing.parent
@@ -77,14 +62,7 @@ def suggest_path(path: str) -> str:
 
 
 def digest_files(paths: Iterable[str]) -> str:
-    """Hash the names and contents of files.
-
-    Args:
-        paths: Files and folders.
-
-    Returns:
-        A digest that changes when a file, also in a folder, is added, removed or replaced.
-    """
+    """Hash the names and contents of files, also of those in folders."""
     files = [
         str(file)
         for path in paths
@@ -111,11 +89,7 @@ def _content_digest(path: str) -> str:
 
 @cache
 def check_same_video(video: str, results: str) -> None:
-    """Check that a folder has no results of another video with the same file name.
-
-    Args:
-        video: The video that is about to be processed.
-        results: The folder of its results.
+    """Check that a folder of results has none of another video with the same file name.
 
     Raises:
         InputError: The results of another video would be replaced.

@@ -15,7 +15,6 @@ def has_gpu(device: str, *, uses_conda: bool) -> bool:
     """Decide whether RAFT runs on a GPU. If `auto` finds one that does not work, say why.
 
     Args:
-        device: The key of the config.
         uses_conda: Whether jobs have their own PyTorch, which may not be installed yet.
     """
     if device != "auto" or shutil.which("nvidia-smi") is None:

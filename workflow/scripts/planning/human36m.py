@@ -39,7 +39,6 @@ def human36m_sequences(
     """Make a sequence for each video of Human3.6M.
 
     Args:
-        human36m: This section of the config.
         labels: The folder of labels that the workflow makes from the original files.
 
     Returns:
@@ -84,12 +83,7 @@ def _is_selected(action: str, actions: Collection[str] | None) -> bool:
 
 
 def find_unknown_actions(human36m: Mapping[str, Any], found: Collection[str]) -> list[str]:
-    """Find the actions of a config that select no video.
-
-    Args:
-        human36m: This section of the config.
-        found: The actions of the sequences.
-    """
+    """Find the actions of a config that select no video. `found` has those of the sequences."""
     return [
         name
         for name in human36m["actions"] or ()
@@ -102,13 +96,7 @@ def compare_with_test_set(
 ) -> str:
     """Say why METRO's poses need not have the errors that its authors have published.
 
-    Args:
-        human36m: This section of the config.
-        frames: Which frames are used.
-        n_sequences: The number of sequences.
-
-    Returns:
-        The reason. It is empty for the complete test set.
+    The text is empty for the complete test set.
     """
     if set(human36m["subjects"]) != _TEST_SUBJECTS or human36m["cameras"] != [_TEST_CAMERA]:
         return f"that has S9 and S11, and camera {_TEST_CAMERA}"
@@ -120,13 +108,9 @@ def compare_with_test_set(
 
 
 def recall_warnings(check: str) -> list[str]:
-    """Read the warnings of an earlier check, which are its bold lines.
+    """Read the warnings of an earlier check.md, which are its bold lines.
 
-    Args:
-        check: The path of check.md.
-
-    Returns:
-        Each warning after that path. There are none if the file is not on this disk.
+    Each is preceded by the path. There are none if the file is not on this disk.
     """
     lines = Path(check).read_text(encoding="utf-8").splitlines() if Path(check).exists() else []
     return [f"{check}: {line.strip('*')}" for line in lines if line.startswith("**")]
@@ -158,14 +142,7 @@ def choose_downloads(
 
 
 def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
-    """Find the subjects and cameras that have no videos.
-
-    Args:
-        human36m: This section of the config.
-
-    Returns:
-        For each of them, the pattern of the paths that its videos should have.
-    """
+    """List the pattern of the videos' paths for each subject and camera that has no videos."""
     folder = Path(human36m["folder"])
     recordings = product(human36m["subjects"], human36m["cameras"])
     patterns = (f"{subject}/Videos/*.{camera}.mp4" for subject, camera in recordings)
@@ -175,11 +152,7 @@ def find_missing_videos(human36m: Mapping[str, Any]) -> list[str]:
 def locate_raw_positions(path: str) -> str:
     """Narrow a subject's folder to its 3D positions, so that its videos are no input of the labels.
 
-    Args:
-        path: An archive or a folder.
-
-    Returns:
-        The subfolder with the original files, or else the path itself.
+    Without such a subfolder, as for an archive, the result is the path itself.
     """
     folders = (
         Path(path, folder)

@@ -21,15 +21,12 @@ _ASSUMED_SHAPE_PX = (1002, 1000)
 
 
 def flow_job_mb(frames: str, finetuning: Settings | None = None, *, gpu: bool) -> int:
-    """Estimate the memory that a job with a flow network needs at most.
+    """Estimate the memory in MB that a job with a flow network needs at most.
 
     Args:
         frames: Its frames.h5 or crops.h5. Crops have about as many px as frames.
         finetuning: The settings of the job, if it trains the network.
         gpu: Whether its tensors are on a GPU.
-
-    Returns:
-        The memory, MB.
 
     Raises:
         FileNotFoundError: There are no frames yet.

@@ -15,14 +15,7 @@ from planning.given_files import VIDEO_SUFFIXES, suggest_path
 
 
 def sequence_name(video: str) -> str:
-    """Name a video's sequence after its file.
-
-    Args:
-        video: A video, or a folder of images.
-
-    Returns:
-        Its name without the suffix, and with only such characters as are safe for a folder.
-    """
+    """Name a sequence after its video or folder, without the suffix and unsafe characters."""
     path = Path(video)
     name = path.stem if path.suffix.lower() in VIDEO_SUFFIXES else path.name
     name = re.sub(r"[^\w. -]", "_", unicodedata.normalize("NFC", name)).lstrip(". -")
@@ -63,7 +56,6 @@ def sequences_from_table(
     Nested keys have dots: `estimates.file`. Lists are written as in YAML. Empty cells are ignored.
 
     Args:
-        table: The file.
         columns: The columns that can name videos. It must have one of them.
         name_row: Makes a name from the cells of a row that has none.
 

@@ -11,16 +11,12 @@ _PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
 
 
 def fill_placeholders(path: str, name: str, entry: Mapping[str, Any], key: str) -> str:
-    """Make the path of one sequence.
+    """Fill in the placeholders of a path for the sequence `name`.
 
     Args:
         path: A path of the config, such as `poses/{subject}/{action}.npz`.
-        name: The name of the sequence.
         entry: The keys that the sequence sets. A benchmark adds `placeholders` to them.
         key: The key that has the path, for the message.
-
-    Returns:
-        The path without placeholders.
 
     Raises:
         InputError: The sequence has no value for a placeholder.
@@ -34,12 +30,7 @@ def fill_placeholders(path: str, name: str, entry: Mapping[str, Any], key: str) 
 
 
 def is_named_by(path: str, pattern: str) -> bool:
-    """Tell whether a path of the config stands for a file, or for one of its folders.
-
-    Args:
-        path: The file of a sequence.
-        pattern: The path of the config, with or without placeholders.
-    """
+    """Tell whether a path of the config, `pattern`, stands for a file or for one of its folders."""
     texts = _PLACEHOLDER.split(str(Path(pattern)))[::2]
     matches = re.fullmatch(".+".join(map(re.escape, texts)) + "(/.*)?", str(Path(path)))
     return bool(matches) or Path(path).is_relative_to(pattern)

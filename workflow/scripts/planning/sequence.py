@@ -29,13 +29,11 @@ class Sequence:
     """The sequence that a value of the wildcard `{sequence}` stands for.
 
     Args:
-        dataset: The data set of the run.
         wildcard: A value such as `cam01`, or `ablation/no-repair/cam01` for a variant.
 
     Attributes:
         name: The name of the sequence, without the variant.
         variant: The folder of its variant.
-        folder: The folder of its results.
         settings: The settings of the method, with the changes of its variant.
         is_paper: Whether its mode is `paper`.
     """
@@ -106,10 +104,9 @@ class Sequence:
         return [path.removesuffix(".pt") + ".h5" for path in weights]
 
     def int8_file(self, checkpoint: str) -> str:
-        """Locate the result of `compile_raft`. All sequences share that of `flow.weights`.
+        """Locate the result of `compile_raft` for a checkpoint of the plan, such as `raft_1`.
 
-        Args:
-            checkpoint: Its name in the plan, such as `raft_1`.
+        All sequences share that of `flow.weights`.
         """
         if checkpoint != "raft_0":
             return self.file(checkpoint).removesuffix(".pt") + ".int8.h5"
@@ -148,11 +145,7 @@ class Sequence:
     # --- The user's files ---
 
     def as_input(self, path: str) -> str:
-        """Turn a path of the config into the input of a rule. End the run if it is missing.
-
-        Args:
-            path: A file or folder that the config names.
-        """
+        """Turn a path of the config into the input of a rule. End the run if it is missing."""
         return self.dataset.as_input(path, self.folder)
 
     def video(self) -> str:
@@ -165,21 +158,13 @@ class Sequence:
         return self.as_input(video)
 
     def source_files(self, *kinds: str) -> dict[str, str]:
-        """List the files of some inputs, with the names that `jobs.get_source` expects.
-
-        Args:
-            *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
-        """
+        """List the files of some kinds of input, with the names that `jobs.get_source` expects."""
         self._check_configured()
         paths = self.dataset.source_files(self.name, *kinds, variant=self.variant)
         return {name: self.as_input(path) for name, path in paths.items()}
 
     def sources(self, *kinds: str) -> dict[str, dict[str, Any]]:
-        """List the formats of some inputs, with those of their keys that are no files.
-
-        Args:
-            *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
-        """
+        """List the formats of some kinds of input, with those of their keys that are not files."""
         files = self.dataset.source_files(self.name, *kinds, variant=self.variant)
         return {
             kind: {key: source[key] for key in source if f"{kind}_{key}" not in files}
@@ -188,11 +173,7 @@ class Sequence:
         }
 
     def formats(self, *kinds: str) -> list[Format]:
-        """List the formats of some inputs.
-
-        Args:
-            *kinds: Any of "pose", "keypoints", "truth" and "true_flow".
-        """
+        """List the formats of the inputs "pose", "keypoints", "truth" or "true_flow"."""
         sources = self.sources(*kinds).items()
         return [find_formats()[kind][source["format"]] for kind, source in sources]
 
@@ -245,11 +226,7 @@ class Sequence:
         return ["keypoints", "pose"] if is_tracked else ["keypoints"]
 
     def select(self, *keys: str) -> dict[str, Any]:
-        """Get the values of some settings, as the parameter of a rule.
-
-        Args:
-            *keys: Keys at the top level.
-        """
+        """Get the values of some top-level settings, as the parameter of a rule."""
         return self.settings.model_dump(mode="json", include=set(keys))
 
     def flow_folder(self) -> str:

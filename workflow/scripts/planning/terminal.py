@@ -39,9 +39,6 @@ def shorten_terminal(logger: logging.Logger) -> None:
 
     Unlike `--quiet`, this keeps the log file complete, and errors visible. It does nothing with
     `--verbose`, or if there is no log file, as in a dry run.
-
-    Args:
-        logger: Snakemake's logger.
     """
     files = [handler for handler in logger.handlers if isinstance(handler, logging.FileHandler)]
     if not files or logger.isEnabledFor(logging.DEBUG):

@@ -19,7 +19,6 @@ def threedpw_sequences(
     """Make a sequence for each person of 3DPW, named `<video>_<person>` as in VIBE.
 
     Args:
-        threedpw: This section of the config.
         results: The folder of the data set's results.
         cache: What is appended to the folder of a sequence for its HDF5 files.
 

@@ -19,9 +19,6 @@ def in_batches(function: Callable[_Parameters, np.ndarray]) -> Callable[_Paramet
         function: Its arguments are arrays with a row for each frame, objects with the method
             `select_frames`, or other values that hold for all frames. One of the positional ones
             is an array. It returns an array with a row for each frame.
-
-    Returns:
-        A function with the same result.
     """
 
     @wraps(function)

@@ -41,9 +41,6 @@ def compute_device(device: Device) -> Iterator[torch.device]:
     Args:
         device: `auto` is a GPU if PyTorch can use it.
 
-    Yields:
-        The device to compute on.
-
     Raises:
         FlowposeError: PyTorch finds no GPU for `cuda`, or has no kernels for the GPU, or the GPU's
             memory is too small.
@@ -67,10 +64,9 @@ def compute_device(device: Device) -> Iterator[torch.device]:
 
 
 def find_gpu_problem() -> str:
-    """Check that PyTorch can start CUDA, and has kernels for the GPUs.
+    """Say why PyTorch cannot start CUDA or has no kernels for the GPUs, and what to do.
 
-    Returns:
-        What is wrong, with a remedy. It is empty if the GPUs can be used.
+    The text is empty if the GPUs can be used.
     """
     if not torch.cuda.is_available():
         if torch.version.cuda is None:
@@ -116,13 +112,10 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
 
     The same input then gives the same result on the same machine with the same number of threads.
     The exception is the training of RAFT on a GPU, which sums some gradients in any order.
+    Afterwards, PyTorch has the caller's settings again.
 
     Args:
-        threads: Number of CPU threads.
         fast: Allow a GPU to multiply float32 matrices as TF32, which has a 10-bit mantissa.
-
-    Yields:
-        Nothing. Afterwards, PyTorch has the caller's settings again.
     """
     # Let glibc keep the memory of freed tensors. Otherwise, the system clears every page for the
     # next tensor, which takes a tenth of RAFT's time. Other C libraries have no mallopt.
@@ -148,13 +141,8 @@ def configure_torch(threads: int, *, fast: bool = False) -> Iterator[None]:
 def resolve_precision(device: torch.device, requested: Precision | Literal["auto"]) -> Precision:
     """Choose the precision in which PyTorch runs RAFT on a device.
 
-    Args:
-        device: Where RAFT runs.
-        requested: A precision, or `auto`.
-
-    Returns:
-        The requested precision. `auto` is `fast` if the device has instructions for bfloat16. So
-        is `fast` on a CPU, where bfloat16 would otherwise be slower than float32.
+    `auto`, and `fast` on a CPU, give `fast` only if the device has instructions for bfloat16.
+    Without them, bfloat16 is slower than float32.
     """
     if requested == "exact" or (requested == "fast" and device.type == "cuda"):
         return requested

@@ -26,28 +26,20 @@ _TRAINING_MB_PER_CELL_PAIR = 1.9e-5
 def estimate_inference_mb(height: int, width: int) -> float:
     """Estimate the peak memory of the tensors for the flow of one pair of frames.
 
-    Args:
-        height: Frame height, px.
-        width: Frame width, px.
-
-    Returns:
-        An upper bound, MB.
+    The height and the width are in px. The result is an upper bound in MB.
     """
     cells = _count_cells(height, width)
     return _INFERENCE_MB_PER_CELL * cells + _INFERENCE_MB_PER_CELL_PAIR * cells**2
 
 
 def estimate_training_mb(height: int, width: int, *, updates: int, recompute: bool) -> float:
-    """Estimate the peak memory of the tensors in a step that trains all of RAFT.
+    """Estimate an upper bound in MB on the tensors in a step that trains all of RAFT.
 
     Args:
         height: Frame height, px.
         width: Frame width, px.
         updates: Number of recurrent updates.
         recompute: Whether activations are recomputed instead of stored.
-
-    Returns:
-        An upper bound, MB.
     """
     cells = _count_cells(height, width)
     stored = _ENCODERS_MB_PER_CELL + _UPDATE_MB_PER_CELL * updates

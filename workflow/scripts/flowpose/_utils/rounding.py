@@ -20,7 +20,6 @@ def round_joints(values: Float[np.ndarray, "*shape"], unit: str) -> Float[np.nda
     remove. Readers need nothing special.
 
     Args:
-        values: Any array.
         unit: "m", "px", or "" for values from 0 to 1.
 
     Returns:
@@ -31,14 +30,7 @@ def round_joints(values: Float[np.ndarray, "*shape"], unit: str) -> Float[np.nda
 
 
 def choose_flow_unit(flow: Float[np.ndarray, "H W 2"]) -> float:
-    """Choose the finest unit in which a flow fits into int16.
-
-    Args:
-        flow: The flow, px.
-
-    Returns:
-        1/128 px, or more if the flow is above 255 px.
-    """
+    """Choose the finest unit in which a flow fits into int16: 1/128 px, or more above 255 px."""
     unit, largest = _FLOW_UNIT_PX, float(np.abs(flow).max())
     while np.isfinite(largest) and largest > unit * np.iinfo(np.int16).max:
         unit *= 2

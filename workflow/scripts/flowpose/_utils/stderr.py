@@ -10,11 +10,7 @@ _STDERR_FD = 2
 
 @contextmanager
 def silence_stderr() -> Iterator[None]:
-    """Discard what the process writes to standard error. Exceptions pass as usual.
-
-    Yields:
-        Nothing.
-    """
+    """Discard what the process writes to standard error. Exceptions pass as usual."""
     original = os.dup(_STDERR_FD)
     try:
         with Path(os.devnull).open("wb") as nowhere:

@@ -26,7 +26,6 @@ class LazyStream(Generic[Item]):
     """A stream that calls a function on every access. It caches nothing.
 
     Attributes:
-        load: Returns the item for an index.
         indices: The arguments for `load`: `stream[t]` is `load(indices[t])`.
     """
 
@@ -49,31 +48,19 @@ class LazyStream(Generic[Item]):
 
 
 def slice_stream(stream: Stream[Item], indices: range) -> Stream[Item]:
-    """Select items of a stream without loading them.
-
-    Args:
-        stream: The source.
-        indices: The items to select.
-
-    Returns:
-        A stream of the selected items, indexed from 0.
-    """
+    """Select items of a stream without loading them. The result is indexed from 0."""
     return LazyStream(stream.__getitem__, indices)
 
 
 def prefetch_map(
     function: Callable[[Item], Result], items: Iterable[Item], threads: int, ahead: int = 1
 ) -> Iterator[Result]:
-    """Apply a function to items in background threads, like `map`.
+    """Apply a function to items in background threads, and yield the results in order, like `map`.
 
     Args:
         function: Called once for each item. Its exceptions are raised in place of its result.
         items: Consumed in the caller's thread.
-        threads: Number of worker threads.
         ahead: Maximum number of items that wait for a free thread. This limits the memory.
-
-    Yields:
-        The results, in the order of the items.
     """
     futures: deque[Future[Result]] = deque()
     with ThreadPoolExecutor(threads) as executor:

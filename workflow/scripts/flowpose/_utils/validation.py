@@ -38,12 +38,6 @@ class Model(BaseModel):
     def parse(cls, values: Mapping[str, Any]) -> Self:
         """Validate settings, and fill in their defaults.
 
-        Args:
-            values: The keys as a user has written them.
-
-        Returns:
-            The complete settings.
-
         Raises:
             InputError: Keys are unknown or missing, or values are not allowed. Each has one line.
         """
@@ -83,13 +77,9 @@ class Model(BaseModel):
 
 
 def expects(allowed: str) -> WrapValidator:
-    """Give a type one plain message for all its errors.
+    """Make an annotation that gives a type one plain message for all its errors.
 
-    Args:
-        allowed: The values that are allowed, such as "a number above 0".
-
-    Returns:
-        An annotation for `Annotated`.
+    `allowed` describes its values, such as "a number above 0".
     """
 
     def check(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
@@ -104,13 +94,10 @@ def expects(allowed: str) -> WrapValidator:
 
 
 def make_error(problems: Iterable[tuple[tuple[int | str, ...], str]]) -> ValidationError:
-    """Make the exception of a validator.
+    """Make the exception that a validator raises. pydantic completes the paths in it.
 
     Args:
         problems: For each, the path to a key within the validated value, and what is wrong with it.
-
-    Returns:
-        The exception to raise. pydantic completes the paths.
     """
     details = [
         InitErrorDetails(

@@ -39,14 +39,7 @@ class Calibration:
 
     @classmethod
     def from_video(cls, video: VideoInfo) -> "Calibration":
-        """Make the pinhole camera of a video, at the origin.
-
-        Args:
-            video: The video.
-
-        Returns:
-            The camera, with a default focal length if the video has none.
-        """
+        """Make a video's pinhole camera at the origin. An unknown focal length gets a default."""
         (fx, fy), (cx, cy) = get_focal_length(video), get_principal_point(video)
         return cls(video.size, np.array([[fx, 0, cx], [0, fy, cy], [0, 0, 1]]))
 
@@ -57,13 +50,9 @@ class Calibration:
 
     @in_batches
     def project(self, points: Points3D) -> Points2D:
-        """Project points of the world into the image.
+        """Project points of the world (T, J, 3) to px of the image (T, J, 2).
 
-        Args:
-            points: Shape (T, J, 3); NaN where missing. The depth is clamped to MIN_DEPTH_M.
-
-        Returns:
-            Positions in px, shape (T, J, 2).
+        Missing points are NaN. The depth is clamped to MIN_DEPTH_M.
         """
         local = np.nan_to_num(transform_points(points.astype(float), self.extrinsics))
         rays = local[..., :2] / np.maximum(local[..., 2:], MIN_DEPTH_M)
@@ -75,14 +64,7 @@ class Calibration:
         return mask_points(centre + excess * (pixels - centre), is_finite(points))
 
     def is_in_image(self, points: Points3D) -> JointMask:
-        """Tell which points of the world are in the field of view.
-
-        Args:
-            points: Shape (T, J, 3).
-
-        Returns:
-            The mask, shape (T, J).
-        """
+        """Tell which points of the world (T, J, 3) are in the field of view, shape (T, J)."""
         pixels, depth = self.project(points), transform_points(points, self.extrinsics)[..., 2]
         return is_in_image(pixels, self.size) & (depth > 0)
 
@@ -122,7 +104,6 @@ def project_with_distortion(
         points: Camera coordinates in any unit, shape (T, J, 3).
         matrix: The camera matrix in px, shape (3, 3).
         distortion: The coefficients, as in `Calibration`.
-        fisheye: Whether they are those of OpenCV's fisheye model.
 
     Returns:
         Positions in px, shape (T, J, 2).

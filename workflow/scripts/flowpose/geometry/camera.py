@@ -38,14 +38,7 @@ class PinholeCamera:
 
     @classmethod
     def from_header(cls, header: FramesHeader) -> "PinholeCamera":
-        """Create the camera of the cropped and scaled frames of a video.
-
-        Args:
-            header: The video and the crop of its frames.
-
-        Returns:
-            The camera, with a default focal length if the video has none.
-        """
+        """Create the camera of a video's frames. An unknown focal length gets a default."""
         n_frames = len(header.index)
         principal_point = np.tile(get_principal_point(header.video), (n_frames, 1, 1))
         focal = get_focal_length(header.video) * np.array(header.crop.scale)
@@ -55,38 +48,20 @@ class PinholeCamera:
         )
 
     def select_frames(self, frames: slice | Indices) -> "PinholeCamera":
-        """Select some of the frames.
-
-        Args:
-            frames: Their indices.
-
-        Returns:
-            The camera of these frames.
-        """
+        """Select some of the frames."""
         return PinholeCamera(self.focal[frames], self.centre[frames])
 
     @in_batches
     def project(self, points: Points3D) -> Points2D:
-        """Project 3D points into the frames.
+        """Project camera coordinates in m (T, J, 3) to px of the frames (T, J, 2).
 
-        Args:
-            points: Camera coordinates in m, shape (T, J, 3). The depth is clamped to MIN_DEPTH_M.
-
-        Returns:
-            Positions in px, shape (T, J, 2).
+        The depth is clamped to MIN_DEPTH_M.
         """
         depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
         return self.focal[:, None] * points[..., :2] / depth + self.centre[:, None]
 
     def jacobian(self, points: Points3D) -> Float[np.ndarray, "T J 2 3"]:
-        """Differentiate `project` with respect to the points.
-
-        Args:
-            points: Camera coordinates in m, shape (T, J, 3).
-
-        Returns:
-            The Jacobian at each point in px/m, shape (T, J, 2, 3).
-        """
+        """Differentiate `project` at points in m (T, J, 3). The result is in px/m, (T, J, 2, 3)."""
         depth = np.maximum(points[..., 2:], MIN_DEPTH_M)
         # Where the depth is clamped, the projection does not depend on z.
         rays = np.where(points[..., 2:] < MIN_DEPTH_M, 0, points[..., :2] / depth)
@@ -94,14 +69,7 @@ class PinholeCamera:
         return px_per_m * (np.eye(2, 3) - rays[..., None] * [0, 0, 1])
 
     def unproject(self, pixels: Points2D) -> Points2D:
-        """Convert pixel coordinates to normalized image coordinates.
-
-        Args:
-            pixels: Positions in px of the frames, shape (T, J, 2).
-
-        Returns:
-            x / z and y / z of the ray through each position, shape (T, J, 2).
-        """
+        """Convert px of the frames to x / z and y / z of their rays, both of shape (T, J, 2)."""
         return (pixels - self.centre[:, None]) / self.focal[:, None]
 
     @in_batches
@@ -120,14 +88,10 @@ class PinholeCamera:
 
 
 def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
-    """Get the focal length of a video.
+    """Get fx and fy in px of a video. They differ if its pixels are not square.
 
-    Args:
-        video: The video. Its `intrinsics` take precedence over its `focal_length`. Without either,
-            the focal length is that of a typical phone.
-
-    Returns:
-        fx and fy in px of the video. They differ if its pixels are not square.
+    Its `intrinsics` take precedence over its `focal_length`. Without either, the focal length is
+    that of a typical phone.
 
     Example:
         >>> get_focal_length(VideoInfo((1920, 1080), 30, 100, focal_length="27 mm")).tolist()
@@ -146,26 +110,15 @@ def get_focal_length(video: VideoInfo) -> Float[np.ndarray, "2"]:
 
 
 def get_principal_point(video: VideoInfo) -> Float[np.ndarray, "2"]:
-    """Get the principal point of a video.
-
-    Args:
-        video: The video, with or without intrinsics.
-
-    Returns:
-        cx and cy in px of the video. Without intrinsics, this is the centre of the image.
-    """
+    """Get cx and cy in px of a video. Without intrinsics, this is the centre of the image."""
     return np.array(video.intrinsics[2:]) if video.intrinsics else (np.array(video.size) - 1) / 2
 
 
 def set_intrinsics(video: VideoInfo, intrinsics: Sequence[float]) -> VideoInfo:
-    """Give a video the intrinsics of its calibrated camera.
+    """Copy a video's properties, with the intrinsics of its calibrated camera.
 
     Args:
-        video: The video as it was decoded.
         intrinsics: fx, fy, cx, cy in px of the video. The centre of the first pixel is (0, 0).
-
-    Returns:
-        A copy of `video` with these intrinsics.
 
     Raises:
         InputError: The principal point is outside the image.
@@ -194,7 +147,6 @@ def solve_translation(
         joints: Positions relative to the root in m, shape (T, J, 3); NaN if missing.
         pixels: Their positions in px of the frames, shape (T, J, 2); NaN if missing.
         weights: The weight of each joint, shape (T, J).
-        camera: The camera of the frames.
 
     Returns:
         The root in camera coordinates in m, shape (T, 3). It is NaN in frames with too few valid
@@ -237,13 +189,9 @@ def rotate_from_crop_camera(joints: Points3D, root_translation: Vectors) -> Poin
 
 
 def look_at_rotation(points: Float[np.ndarray, "*n 3"]) -> Float[np.ndarray, "*n 3 3"]:
-    """Compute the smallest rotation that makes the camera look at a point.
+    """Compute the smallest rotation that makes the camera look at each point, shape (..., 3).
 
-    Args:
-        points: The targets in camera coordinates, shape (..., 3).
-
-    Returns:
-        Matrices whose rows are the axes of the rotated camera, shape (..., 3, 3).
+    The points are in camera coordinates. The rows of each matrix (..., 3, 3) are the new axes.
     """
     x, y, z = np.moveaxis(normalize(points), -1, 0)
     k = 1 / (1 + z)

@@ -86,59 +86,23 @@ class CropTransform:
         return round(self.box[2] * self.scale[0]), round(self.box[3] * self.scale[1])
 
     def at(self, t: int) -> "CropTransform":
-        """Get the transform of one frame, as `TrackingCrop.at` does.
-
-        Args:
-            t: The index of the frame.
-
-        Returns:
-            This transform, which all frames share.
-        """
+        """Return this transform, which all frames share. It stands in for `TrackingCrop.at`."""
         return self
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
-        """Map points to the coordinates of the next frame, as `TrackingCrop.to_next_frame` does.
-
-        Args:
-            t: The index of the frame.
-            points: Positions in px of this frame, shape (..., 2).
-
-        Returns:
-            `points` unchanged, because the crop does not move.
-        """
+        """Return the points (..., 2) unchanged. It stands in for `TrackingCrop.to_next_frame`."""
         return points
 
     def to_frame(self, points: Pixels) -> Pixels:
-        """Map points from the video to the frame.
-
-        Args:
-            points: Positions in px of the video, shape (..., 2).
-
-        Returns:
-            Positions in px of the frame.
-        """
+        """Map points from px of the video to px of the frame, shape (..., 2)."""
         return (points - np.array(self.box[:2]) + 0.5) * np.array(self.scale) - 0.5
 
     def to_video(self, points: Pixels) -> Pixels:
-        """Map points from the frame to the video.
-
-        Args:
-            points: Positions in px of the frame, shape (..., 2).
-
-        Returns:
-            Positions in px of the video.
-        """
+        """Map points from px of the frame to px of the video, shape (..., 2)."""
         return (points + 0.5) / np.array(self.scale) - 0.5 + np.array(self.box[:2])
 
     def apply(self, image: RgbImage) -> Frame:
-        """Crop and scale an image.
-
-        Args:
-            image: An image of the video, at its full size.
-
-        Returns:
-            The frame.
-        """
+        """Crop and scale a full-size image of the video."""
         x, y, width, height = self.box
         frame = image[y : y + height, x : x + width]
         # If pixels are not square, one side may shrink while the other one grows.
@@ -167,49 +131,20 @@ class TrackingCrop:
         return np.array(self.size) / self.boxes[:, 2:]
 
     def at(self, t: int) -> CropTransform:
-        """Get the transform of one frame.
-
-        Args:
-            t: The index of the frame.
-
-        Returns:
-            Its crop and scale.
-        """
+        """Get the crop and the scale of frame t."""
         x, y, width, height = self.boxes[t].tolist()
         return CropTransform((x, y, width, height), (self.size[0] / width, self.size[1] / height))
 
     def to_next_frame(self, t: int, points: Pixels) -> Pixels:
-        """Map points that are static in the video to the coordinates of the next frame.
-
-        Args:
-            t: The index of the frame.
-            points: Positions in px of this frame, shape (..., 2).
-
-        Returns:
-            Positions in px of frame t + 1.
-        """
+        """Map points that are static in the video from px of frame t to px of t + 1, (..., 2)."""
         return self.at(t + 1).to_frame(self.at(t).to_video(points))
 
     def to_frame(self, points: Float[np.ndarray, "T *n 2"]) -> Float[np.ndarray, "T *n 2"]:
-        """Map the points of each frame from the video to that frame.
-
-        Args:
-            points: Positions in px of the video, shape (T, ..., 2).
-
-        Returns:
-            Positions in px of the frames.
-        """
+        """Map the points of each frame from px of the video to px of that frame, (T, ..., 2)."""
         return np.stack([self.at(t).to_frame(row) for t, row in enumerate(points)])
 
     def to_video(self, points: Float[np.ndarray, "T *n 2"]) -> Float[np.ndarray, "T *n 2"]:
-        """Map the points of each frame to the video.
-
-        Args:
-            points: Positions in px of the frames, shape (T, ..., 2).
-
-        Returns:
-            Positions in px of the video.
-        """
+        """Map the points of each frame from its px to px of the video, shape (T, ..., 2)."""
         return np.stack([self.at(t).to_video(row) for t, row in enumerate(points)])
 
 
@@ -220,8 +155,6 @@ class FramesHeader:
     Attributes:
         index: The number of each frame in the video, from 0, shape (T,).
         time: The time of each frame, in s after the first frame of the video, shape (T,).
-        video: The video that the frames come from.
-        crop: How its images are cropped and scaled.
     """
 
     index: Int[np.ndarray, "T"]
@@ -242,54 +175,27 @@ class FramesHeader:
 
     @classmethod
     def for_all_frames(cls, video: VideoInfo, times: VideoTimes) -> "FramesHeader":
-        """Create the header of a whole video.
-
-        Args:
-            video: The video.
-            times: The time of each of its frames in s, shape (F,).
-
-        Returns:
-            The header of all frames, neither cropped nor scaled.
-        """
+        """Create the header of a whole video, uncropped and unscaled, from its times in s (F,)."""
         return cls(np.arange(len(times)), times, video, CropTransform((0, 0, *video.size)))
 
 
 def frame_rate(times: Times) -> float:
-    """Compute the mean frame rate.
-
-    Args:
-        times: The time of each frame in s, shape (T,).
-
-    Returns:
-        The rate in Hz, or 0 if the frames span no time.
-    """
+    """Compute the mean frame rate in Hz from times in s (T,). It is 0 if they span no time."""
     duration = float(times[-1] - times[0]) if len(times) else 0
     return (len(times) - 1) / duration if duration else 0.0
 
 
 def is_in_image(points: Pixels, size: Size) -> Bool[np.ndarray, "*n"]:
-    """Tell which points are inside an image.
-
-    Args:
-        points: Positions in px, shape (..., 2).
-        size: Width and height of the image, px.
-
-    Returns:
-        The mask, shape (...). It is false for NaN.
-    """
+    """Tell which points (..., 2) are inside an image of this width and height in px. NaN is not."""
     return np.asarray(((points >= -0.5) & (points <= np.array(size) - 0.5)).all(-1))
 
 
 def warp_affine(image: RgbImage, to_image: Float[np.ndarray, "2 3"], size: Size) -> Frame:
-    """Resample an image by an affine transform.
+    """Resample an image bilinearly by an affine transform. Its border is replicated.
 
     Args:
-        image: The input. Its border is replicated.
         to_image: The matrix that maps px of the output to px of `image`, shape (2, 3).
         size: Width and height of the output in px.
-
-    Returns:
-        The bilinearly interpolated image.
     """
     flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     return cv2.warpAffine(image, to_image, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)

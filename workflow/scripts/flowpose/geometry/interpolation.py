@@ -82,18 +82,14 @@ def resample_cubic(values: Samples, sample_times: Values, query_times: Times) ->
 
 
 def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
-    """Smooth a time series with a Gaussian filter that preserves peaks.
+    """Smooth a time series of shape (T, ...) with a Gaussian filter that preserves peaks.
 
     The residual of the Gaussian is smoothed, too, and added back ("twicing", Tukey 1977). The gain
     is 0.5 at a period of 4 sigma, and 0.93 at 8 sigma.
 
     Args:
-        values: The series, shape (T, ...).
         sigma_s: The standard deviation of the Gaussian in s.
         time: The sample times in s. Only their median interval is used.
-
-    Returns:
-        The smoothed series, shape (T, ...).
     """
     sigma_frames = sigma_s / float(np.median(np.diff(time)))
     smoothed = scipy.ndimage.gaussian_filter1d(values, sigma_frames, axis=0)
@@ -101,13 +97,7 @@ def low_pass(values: Series, sigma_s: float, time: Values) -> Series:
 
 
 def find_runs(mask: FrameMask) -> list[slice]:
-    """Find the runs of consecutive true values.
-
-    Args:
-        mask: One flag for each frame, shape (T,).
-
-    Returns:
-        One slice for each run, in order.
+    """Find the runs of consecutive true values in a mask of shape (T,), in order.
 
     Example:
         >>> find_runs(np.array([True, True, False, True]))

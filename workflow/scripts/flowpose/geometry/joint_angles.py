@@ -85,14 +85,10 @@ def joint_angles(
 
 
 def unwrap_degrees(angle: Angle) -> Angle:
-    """Unwrap an angle over time, so that it continues beyond 180 degrees.
+    """Unwrap an angle in degrees over time, shape (T,), so that it continues beyond 180.
 
-    Args:
-        angle: The angle in degrees, shape (T,); NaN where missing.
-
-    Returns:
-        The unwrapped angle. Each run between gaps is shifted by whole turns toward the circular
-        mean of all values.
+    NaN marks a gap. Each run between gaps is shifted by whole turns toward the circular mean of all
+    values.
 
     Example:
         >>> unwrap_degrees(np.array([160, 170, -175, np.nan, -178])).tolist()
@@ -108,15 +104,7 @@ def unwrap_degrees(angle: Angle) -> Angle:
 
 
 def angle_differences(a: Degrees, b: Degrees) -> Degrees:
-    """Compute the absolute differences between angles, the short way around the circle.
-
-    Args:
-        a: Angles in degrees.
-        b: Angles in degrees, of the same shape.
-
-    Returns:
-        The differences, from 0 to 180 degrees.
-    """
+    """Compute the absolute differences between angles the short way around, 0 to 180 degrees."""
     return np.abs((a - b + 180) % 360 - 180)
 
 

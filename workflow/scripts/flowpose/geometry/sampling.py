@@ -14,8 +14,6 @@ def compensate_crop_motion(flow: Flow, transform: CropTransform | TrackingCrop, 
 
     Args:
         flow: The flow from frame t to frame t + 1 in px, shape (H, W, 2).
-        transform: The crop of the frames.
-        t: The index of the first frame.
 
     Returns:
         The flow in px of the frames. It is zero for what is static in the video.

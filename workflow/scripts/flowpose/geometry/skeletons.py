@@ -32,27 +32,12 @@ class Skeleton:
 
     @classmethod
     def from_names(cls, joints: str, **midpoints: tuple[str, str]) -> "Skeleton":
-        """Create a skeleton from a string of names.
-
-        Args:
-            joints: The names, separated by spaces.
-            **midpoints: Virtual joints, each with the two joints whose midpoint it is.
-
-        Returns:
-            The skeleton.
-        """
+        """Create a skeleton from names that are separated by spaces."""
         return cls(tuple(joints.split()), midpoints)
 
     @classmethod
     def with_midpoints(cls, joints: tuple[str, ...]) -> "Skeleton":
-        """Create a skeleton that derives a missing neck and head from the shoulders and ears.
-
-        Args:
-            joints: The names of the joints.
-
-        Returns:
-            The skeleton, with those of the two midpoints that are needed and possible.
-        """
+        """Create a skeleton that derives a missing neck and head from any shoulders and ears."""
         midpoints = {
             name: ends
             for name, ends in _MIDPOINTS.items()
@@ -69,35 +54,17 @@ class Skeleton:
         return len(self.joints)
 
     def mirror_permutation(self) -> list[int]:
-        """Compute the permutation that swaps left and right.
-
-        Returns:
-            For each joint, the index of its counterpart on the other side, or else its own.
-        """
+        """List for each joint the index of its counterpart on the other side, or else its own."""
         opposite = {"l": "r", "r": "l"}
         names = [joint.split("_") for joint in self.joints]
         return [names.index([opposite.get(word, word) for word in name]) for name in names]
 
     def sides(self, joint: str) -> list[int]:
-        """Look up a joint on both sides of the body.
-
-        Args:
-            joint: Its name without the side, such as "knee".
-
-        Returns:
-            The indices of the right and the left joint.
-        """
+        """Look up the indices of the right and the left joint of a name such as "knee"."""
         return [self.index[f"r_{joint}"], self.index[f"l_{joint}"]]
 
     def bones(self, *chains: str) -> tuple[tuple[int, int], ...]:
-        """Look up the bones of kinematic chains.
-
-        Args:
-            *chains: Joint names separated by spaces, such as "r_hip r_knee r_ankle".
-
-        Returns:
-            The indices of the two joints of each bone.
-        """
+        """Look up the two joint indices of each bone in chains such as "r_hip r_knee r_ankle"."""
         bones = (bone for chain in chains for bone in pairwise(chain.split()))
         return tuple((self.index[start], self.index[end]) for start, end in bones)
 
@@ -167,10 +134,6 @@ HEIGHT_M = 1.6
 def find_sources(source: Skeleton, target: Skeleton) -> tuple[tuple[int, ...], ...]:
     """Find the joints of one skeleton from which those of another are computed.
 
-    Args:
-        source: The skeleton to convert from.
-        target: The skeleton to convert to.
-
     Returns:
         For each target joint, indices into `source`: one for the same joint, two for a midpoint,
         or none if the source lacks the joint.
@@ -222,8 +185,6 @@ def convert_joints(
 
     Args:
         points: 2D or 3D positions, shape (..., len(source), d).
-        source: Their skeleton.
-        target: The skeleton to convert to.
 
     Returns:
         Positions of shape (..., len(target), d). Joints that the source lacks are NaN.
@@ -244,8 +205,6 @@ def convert_confidence(
 
     Args:
         confidence: From 0 to 1, shape (..., len(source)).
-        source: Its skeleton.
-        target: The skeleton to convert to.
 
     Returns:
         Confidences of shape (..., len(target)). A midpoint has the lower confidence of its two

@@ -10,82 +10,40 @@ from flowpose.geometry.skeletons import HIPS, LENGTH_BONES
 
 
 def norm(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n"]:
-    """Compute the Euclidean norm along the last axis.
-
-    Args:
-        vectors: Shape (..., d).
-
-    Returns:
-        Their lengths, shape (...).
-    """
+    """Compute the Euclidean norm along the last axis, from shape (..., d) to (...)."""
     return np.asarray(np.linalg.norm(vectors, axis=-1))
 
 
 def normalize(vectors: Float[np.ndarray, "*n d"]) -> Float[np.ndarray, "*n d"]:
-    """Scale vectors to unit length.
-
-    Args:
-        vectors: Shape (..., d).
-
-    Returns:
-        The unit vectors. Zero vectors become NaN.
-    """
+    """Scale vectors of shape (..., d) to unit length. Zero vectors become NaN."""
     length = norm(vectors)[..., None]
     return vectors / np.where(length > 0, length, np.nan)
 
 
 def is_finite(points: Float[np.ndarray, "*n d"]) -> Bool[np.ndarray, "*n"]:
-    """Test which points are valid.
-
-    Args:
-        points: Shape (..., d).
-
-    Returns:
-        True where all d coordinates are finite, shape (...).
-    """
+    """Tell which points have only finite coordinates, from shape (..., d) to (...)."""
     return np.asarray(np.isfinite(points).all(-1))
 
 
 def mask_points(
     points: Float[np.ndarray, "*n d"], keep: Bool[np.ndarray, "*#n"]
 ) -> Float[np.ndarray, "*n d"]:
-    """Replace points by NaN.
-
-    Args:
-        points: Shape (..., d).
-        keep: Which points to keep. It is broadcast to the shape (...).
-
-    Returns:
-        A copy of `points` with NaN where `keep` is false.
-    """
+    """Copy points of shape (..., d), with NaN where `keep` is false. It is broadcast to (...)."""
     return np.where(keep[..., None], points, np.nan)
 
 
 def bone_lengths(
     joints: Float[np.ndarray, "*n J 3"], bones: Sequence = LENGTH_BONES
 ) -> Float[np.ndarray, "*n bone"]:
-    """Compute the lengths of bones.
-
-    Args:
-        joints: Positions, shape (..., J, 3).
-        bones: The indices of the two joints of each bone.
-
-    Returns:
-        The lengths in the unit of `joints`, shape (..., len(bones)).
-    """
+    """Compute the lengths (..., len(bones)) between pairs of joints (..., J, 3), in their unit."""
     starts, ends = np.array(bones).T
     return norm(joints[..., starts, :] - joints[..., ends, :])
 
 
 def left_to_right(joints: Points3D, pair: Sequence[int]) -> Vectors:
-    """Compute the vector from the left joint of a pair to the right one.
+    """Compute the vector (T, 3) from the left joint of a pair to the right one, not normalized.
 
-    Args:
-        joints: Positions, shape (T, J, 3).
-        pair: The indices of the right and the left joint, such as HIPS.
-
-    Returns:
-        The vectors, not normalized, shape (T, 3).
+    `joints` has the shape (T, J, 3). `pair` has the index of the right joint first, as HIPS does.
     """
     return joints[:, pair[0]] - joints[:, pair[1]]
 
@@ -121,27 +79,12 @@ def body_axes(up: Vectors, right: Vectors) -> Float[np.ndarray, "T 3 3"]:
 def transform_points(
     points: Float[np.ndarray, "*n 3"], transform: Transform
 ) -> Float[np.ndarray, "*n 3"]:
-    """Apply a rigid transform to points.
-
-    Args:
-        points: Shape (..., 3).
-        transform: The matrix for homogeneous column vectors, shape (4, 4).
-
-    Returns:
-        The transformed points.
-    """
+    """Apply a rigid transform (4, 4) for homogeneous column vectors to points of shape (..., 3)."""
     return points @ transform[:3, :3].T + transform[:3, 3]
 
 
 def root_relative(joints: Float[np.ndarray, "*T J 3"]) -> Float[np.ndarray, "*T J 3"]:
-    """Centre poses on the midpoint of the hips.
-
-    Args:
-        joints: Positions of METRO_14 or WITH_FEET, shape (..., J, 3).
-
-    Returns:
-        The root-relative positions.
-    """
+    """Centre poses of METRO_14 or WITH_FEET on the midpoint of the hips, shape (..., J, 3)."""
     return joints - joints[..., HIPS, :].mean(-2, keepdims=True)
 
 
@@ -166,14 +109,6 @@ def person_height(joints: Float[np.ndarray, "T K 2"]) -> float:
 
 
 def subtract_mean(values: Float[np.ndarray, "*n"], axis: int) -> Float[np.ndarray, "*n"]:
-    """Centre values on their mean, ignoring NaN.
-
-    Args:
-        values: An array of any shape.
-        axis: The axis along which to average.
-
-    Returns:
-        The centred values.
-    """
+    """Centre values on their mean along an axis, ignoring NaN."""
     n_valid = np.isfinite(values).sum(axis, keepdims=True)
     return values - np.nansum(values, axis, keepdims=True) / np.maximum(n_valid, 1)

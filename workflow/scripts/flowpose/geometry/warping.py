@@ -13,14 +13,7 @@ ErrorMap = Float[np.ndarray, "H W"]
 
 @lru_cache(maxsize=4)
 def pixel_grid(shape: tuple[int, int]) -> Float[np.ndarray, "H W 2"]:
-    """Return x and y of every pixel of an image.
-
-    Args:
-        shape: Height and width, px.
-
-    Returns:
-        The coordinates, px. The array is shared, and cannot be changed.
-    """
+    """Return x and y in px of every pixel, for a height and a width. The array is read-only."""
     rows, columns = np.indices(shape, np.float32)
     grid = np.dstack([columns, rows])
     grid.flags.writeable = False
@@ -42,16 +35,9 @@ def warp(image: Shaped[np.ndarray, "H W *c"], flow: Flow) -> Shaped[np.ndarray, 
 
 
 def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
-    """Compute the photometric error of a flow between two images.
+    """Compute the absolute difference between an image and the next one, warped by a flow in px.
 
-    Args:
-        image: The first image, RGB from 0 to 255.
-        next_image: The second one.
-        flow: From the first to the second, px.
-
-    Returns:
-        The absolute difference between the first image and the warped second one, as the mean over
-        the colours, in grey levels.
+    The images are RGB from 0 to 255. The result is the mean over the colours, in grey levels.
     """
     difference = cv2.absdiff(image, warp(next_image, flow)).astype(np.float32)
     return cv2.transform(difference, np.full((1, 3), 1 / 3))
@@ -60,15 +46,8 @@ def photometric_error(image: Frame, next_image: Frame, flow: Flow) -> ErrorMap:
 def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
     """Compute how far each pixel ends from its start if it follows a flow and then the flow back.
 
-    The error is large where a flow is wrong, and where the pixel becomes occluded (Sundaram et al.,
-    ECCV 2010).
-
-    Args:
-        forward: From the first image to the second, px.
-        backward: From the second image to the first, px.
-
-    Returns:
-        The distance, px.
+    The flows and the error are in px. The error is large where a flow is wrong, and where the pixel
+    becomes occluded (Sundaram et al., ECCV 2010).
     """
     x, y = cv2.split(forward + warp(backward, forward))
     # cv2.magnitude would round differently from run to run, depending on the memory's alignment.
@@ -78,14 +57,6 @@ def forward_backward_error(forward: Flow, backward: Flow) -> ErrorMap:
 def apply_homography(
     homography: Float[np.ndarray, "*batch 3 3"], points: Float[np.ndarray, "*batch n 2"]
 ) -> Float[np.ndarray, "*batch n 2"]:
-    """Map points by a projective transform.
-
-    Args:
-        homography: The matrix, which acts on columns (x, y, 1), shape (..., 3, 3).
-        points: Positions, shape (..., n, 2).
-
-    Returns:
-        The new positions, shape (..., n, 2).
-    """
+    """Map points (..., n, 2) by a homography (..., 3, 3), which acts on columns (x, y, 1)."""
     mapped = points @ homography[..., :2].mT + homography[..., None, :, 2]
     return mapped[..., :2] / mapped[..., 2:]

@@ -57,19 +57,11 @@ class WeakCamera:
 
     Attributes:
         parameters: s, tx and ty of each frame, shape (T, 3).
-        crop: The crops that they refer to.
     """
 
     parameters: Float[np.ndarray, "T 3"]
     crop: Crop
 
     def project(self, joints: Points3D) -> Points2D:
-        """Project joints into the image, in float32.
-
-        Args:
-            joints: Positions in m, shape (T, J, 3).
-
-        Returns:
-            Positions in px of the image, shape (T, J, 2).
-        """
+        """Project joints in m (T, J, 3) to px of the image (T, J, 2), in float32."""
         return self.crop.project(joints.astype(np.float32), self.parameters.astype(np.float32))

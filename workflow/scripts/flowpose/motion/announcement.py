@@ -4,14 +4,11 @@ from pathlib import Path
 
 
 def announce_motion(folder: Path, since: float) -> list[str]:
-    """Quote the summary of a motion, and say where its page is.
+    """Return paragraphs that quote the summary of a motion, and say where its page is.
 
     Args:
-        folder: That of a sequence, or of a data set with several.
+        folder: The folder of a sequence, or of a data set with several.
         since: The start of the run, as `time.time()`. Older files may be out of date.
-
-    Returns:
-        The paragraphs.
     """
     summary, page = folder / "motion.md", folder / "page.html"
     new = [path for path in (summary, page) if path.exists() and path.stat().st_mtime >= since]

@@ -71,27 +71,12 @@ class BodyPart:
         return self.mass * float(seen.var(0).sum()) * self.seen_fraction if len(seen) else 0.0
 
     def select(self, rows: Bool[np.ndarray, "n"] | slice) -> "BodyPart":
-        """Select some of the frames.
-
-        Args:
-            rows: Which of its n frames to keep.
-
-        Returns:
-            The part in these frames.
-        """
+        """Select some of its n frames."""
         names = "frames", "time", "posture", "trunk", "hip_height", "visible"
         return replace(self, **{name: getattr(self, name)[rows] for name in names})
 
     def during(self, start: float, end: float) -> "BodyPart":
-        """Select a stretch of time.
-
-        Args:
-            start: Its start in s.
-            end: Its end in s.
-
-        Returns:
-            The part in the frames between them.
-        """
+        """Select the frames between two times in s."""
         return self.select(slice(*np.searchsorted(self.time, [start, end])))
 
 

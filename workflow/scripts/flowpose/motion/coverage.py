@@ -42,11 +42,7 @@ class Coverage:
         }
 
     def describe(self) -> str:
-        """Say which seconds are covered.
-
-        Returns:
-            One sentence, and more if there are gaps or if the person is mixed up with another.
-        """
+        """Say which seconds are covered, and whether there are gaps or a mix-up with somebody."""
         span = f"{self.start:.1f} to {self.end:.1f} s"
         text = f"This covers {span} of the video's {self.duration:.1f} s."
         if self.gaps:
@@ -61,14 +57,7 @@ class Coverage:
 
 
 def find_coverage(pose: PoseComparison) -> Coverage:
-    """Find the seconds of a video that have a pose.
-
-    Args:
-        pose: The pose of a sequence.
-
-    Returns:
-        Its start, its end and its gaps. Both times are 0 if nobody was found.
-    """
+    """Find the seconds of a video that have a pose. Start and end are 0 if nobody was found."""
     header = pose.header
     duration = max(header.video.n_frames / header.video.fps, header.time[-1])
     # A frame lasts until the next one that is used.

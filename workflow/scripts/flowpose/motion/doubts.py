@@ -68,10 +68,8 @@ class Doubt:
     """A reason why a count may be wrong.
 
     Attributes:
-        count: "steps" or "repetitions".
         start: When the reason begins to hold, s.
         end: When it ends, s.
-        reason: The reason in words.
         error: By about how many the count may be off because of it. Infinite if that is unknown.
     """
 
@@ -89,17 +87,12 @@ def check_steps(
     estimated: FrameMask,
     feet_seen: Int[np.ndarray, "T"],
 ) -> list[Doubt]:
-    """Check the number of steps.
+    """List the doubts about the number of steps in the order of time; none if it is sure.
 
     Args:
-        walks: The walks that were counted.
         readings: The walks if the model of the feet is more and less ready to see steps.
-        legs: The legs in all frames.
         estimated: The frames that have the person.
         feet_seen: How many feet each frame shows, apart from brief occlusions, shape (T,).
-
-    Returns:
-        The doubts in the order of time. There are none if the count is sure.
     """
     doubts = [doubt for other in readings for doubt in _compare_readings(walks, other)]
     doubts += _check_travel(walks, legs, estimated)
@@ -116,17 +109,13 @@ def check_repetitions(
     walks: list[Walk],
     time: Times,
 ) -> list[Doubt]:
-    """Check the number of repetitions.
+    """List the doubts about the number of repetitions in the order of time; none if it is sure.
 
     Args:
         exercises: The result of `find_exercises`. The first one was counted.
         parts: The body parts in which they were searched.
-        uncounted: The motions that are counted as nothing.
         walks: The walks, in which nothing was searched.
         time: The time of each frame in s, shape (T,).
-
-    Returns:
-        The doubts in the order of time. There are none if the count is sure.
     """
     doubts = [
         Doubt("repetitions", start, end, "a rhythmic motion is not counted", (end - start) / period)
@@ -160,15 +149,7 @@ def check_repetitions(
 
 
 def check_end(coverage: Coverage, counts: list[Count]) -> list[Doubt]:
-    """Check whether the person was followed to the end.
-
-    Args:
-        coverage: The seconds that were measured.
-        counts: The counts that the rest of the video could change.
-
-    Returns:
-        A doubt for each count if the person is lost among others, and else none.
-    """
+    """Doubt each of these counts if the person is lost among others before the video ends."""
     start, end, reason = coverage.end, coverage.duration, _UNSEEN.format("person")
     return [Doubt(name, start, end, reason, np.inf) for name in counts if coverage.ends_at_crossing]
 

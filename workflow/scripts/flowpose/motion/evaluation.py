@@ -125,8 +125,8 @@ class Evaluation:
         """Colour the flows of some pairs of frames, without the motion of the crop.
 
         Yields:
-            For each pair, an image of each of `flows`, whose longer side has `side` px. And the
-            magnitude that has the full saturation in all images, in px of the frames.
+            For each pair, an image of each of `flows`, and the magnitude that has the full
+            saturation in all images, in px of the frames. An image's longer side has `side` px.
         """
         size = [max(1, length * side // max(header.crop.size)) for length in header.crop.size]
         with ExitStack() as files:

@@ -83,8 +83,6 @@ class Walk:
     """A bout of walking or running: steps without a pause.
 
     Attributes:
-        steps: The steps, in order.
-        frames: The frames of the bout.
         cadence: Steps per minute.
         speed: The speed of the hips over the ground in m/s. NaN on the spot.
         running: Whether the person runs: both feet are in the air between the steps.
@@ -136,7 +134,6 @@ def find_walks(
 
     Args:
         bouts: The swings of each bout, in order.
-        legs: The legs in all frames.
         toes: Their toes, or else their ankles, in m, shape (T, 2, 3).
         camera_travels: Whether the background leaves it open that the camera moves along.
 
@@ -276,10 +273,6 @@ def compare_sides(right: Values, left: Float[np.ndarray, "m"], bias: float) -> A
 def compute_symmetry_index(right: float, left: float) -> float:
     """Compute the symmetry index of Robinson et al. (J. Manipulative Physiol. Ther. 1987).
 
-    Args:
-        right: A parameter of the right side, such as the step time.
-        left: The same parameter of the left side.
-
     Returns:
         The difference in % of the mean. It is positive if the right side has the larger value, and
         NaN if the mean is not positive.
@@ -299,7 +292,6 @@ def resample_gait_cycles(
     Args:
         angle: The angle in degrees, shape (T,); NaN where it was not seen.
         time: The time of each frame in s, shape (T,).
-        walks: The bouts in these frames.
         side: "right" or "left". A cycle lasts from a strike of this foot to its next one.
 
     Returns:

@@ -76,7 +76,6 @@ class Motion:
         time: The time of each frame in s, shape (T,).
         angles: Each reported angle by its name, such as "left knee flexion", in degrees. It is NaN
             where its joints are not visible.
-        walks: The bouts of walking or running.
         exercises: The exercise that was counted, followed by a second one that was left out.
         uncounted: The stretches in which the person moves, but nothing is counted.
         doubts: Why the number of steps or of repetitions is uncertain. Empty if both are sure.
@@ -114,14 +113,7 @@ def select_reported_angles(angles: dict[str, np.ndarray]) -> dict[str, Angle]:
 
 
 def measure_motion(pose: PoseComparison) -> Motion:
-    """Measure the joint angles, steps and repetitions of a refined pose.
-
-    Args:
-        pose: The pose of a sequence. Only its refined version is measured.
-
-    Returns:
-        The measurements.
-    """
+    """Measure the joint angles, steps and repetitions of the refined version of a pose."""
     time = pose.header.time
     angles = select_reported_angles(pose.angles(pose.after))
 

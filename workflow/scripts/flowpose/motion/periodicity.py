@@ -26,16 +26,11 @@ _MIN_STROKES = 7
 
 
 def find_rhythm(parts: list[BodyPart], start: float, end: float) -> tuple[str, float]:
-    """Find what moves most in a stretch of time, and its period.
-
-    Args:
-        parts: The body parts.
-        start: The start of the stretch in s.
-        end: Its end in s.
+    """Find what moves most between two times in s, and its period.
 
     Returns:
-        The name of a part, or "body" if the hips rise and sink. Its period in s, or NaN. That of
-        the body is the mean time from one cycle to the next, with the rests.
+        The name of a part, or "body" if the hips rise and sink, and its period in s or NaN. The
+        period of the body is the mean time from one cycle to the next, with the rests.
     """
     margin = max(end - start - _MAX_DURATION_S, 0) / 2
     stretches = [part.during(start + margin, end - margin) for part in parts]

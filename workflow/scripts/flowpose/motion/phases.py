@@ -87,37 +87,19 @@ class Legs:
         return float(np.median(norm(np.diff(self.joints, axis=1)).sum(1)))
 
     def select_frames(self, frames: slice) -> "Legs":
-        """Select consecutive frames.
-
-        Args:
-            frames: The frames.
-
-        Returns:
-            The legs in these frames.
-        """
+        """Select consecutive frames."""
         names = "time", "joints", "confidence", "flow_speed"
         return replace(self, **{name: getattr(self, name)[frames] for name in names})
 
     def resample(self, time: Times) -> "Legs":
-        """Interpolate the legs.
-
-        Args:
-            time: The new times in s.
-
-        Returns:
-            The legs at these times.
-        """
+        """Interpolate the legs at new times in s."""
         nearest = np.interp(time, self.time, np.arange(len(self.time))).round().astype(int)
         joints = resample_cubic(self.joints, self.time, time)
         confidence = resample_linear(self.confidence, self.time, time)
         return Legs(time, joints, self.camera, confidence, self.flow_speed[nearest])
 
     def mirror(self) -> "Legs":
-        """Mirror the motion.
-
-        Returns:
-            The same motion with left and right exchanged.
-        """
+        """Mirror the motion, so that left and right are exchanged."""
         flip = np.array([1, 1, -1])
         pairs = self.confidence[:, ::-1], self.flow_speed[:, ::-1]
         return Legs(self.time, self.joints[:, :, ::-1] * flip, self.camera * flip, *pairs)
@@ -220,13 +202,9 @@ class Phases:
 
 
 def estimate_phases(legs: Legs) -> Phases:
-    """Estimate the probabilities of the gait phases in a clip.
+    """Estimate the probabilities of the gait phases at `RATE_HZ`, from the first frame to the last.
 
-    Args:
-        legs: The legs in at least two consecutive frames, at any rate.
-
-    Returns:
-        The phases from the first frame to the last, at `RATE_HZ`.
+    `legs` must have at least two consecutive frames, at any rate.
     """
     n_frames = max(round(np.ptp(legs.time) * RATE_HZ), 1) + 1
     legs = legs.resample(legs.time[0] + np.arange(n_frames) / RATE_HZ)
@@ -238,17 +216,11 @@ def estimate_phases(legs: Legs) -> Phases:
 
 
 def compute_features(legs: Legs) -> Float[np.ndarray, "T features"]:
-    """Compute the input of the network, in axes that turn with the person.
+    """Compute the input of the network from legs at `RATE_HZ`, in axes that turn with the person.
 
     Lengths are in leg lengths. The motion of one foot against the other is also given relative to
     its own size nearby, which is the clip's noise if the feet rest. So small steps in a good video
     look like long steps in a bad one.
-
-    Args:
-        legs: The legs at `RATE_HZ`.
-
-    Returns:
-        The features of each frame.
     """
 
     def smooth(values: np.ndarray, sigma_s: float) -> np.ndarray:
@@ -288,9 +260,6 @@ def compute_features(legs: Legs) -> Float[np.ndarray, "T features"]:
 
 def run_network(features: Float[np.ndarray, "T features"]) -> Float[np.ndarray, "T 6"]:
     """Run the network in NumPy, like `Network` in training/train_phases.py.
-
-    Args:
-        features: The result of `compute_features`.
 
     Returns:
         For each frame, the logits of the phases, and then that of the left foot being in the air.

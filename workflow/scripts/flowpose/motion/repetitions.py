@@ -139,15 +139,7 @@ def find_exercises(parts: list[tuple[BodyPart, BodyPart]], time: Times) -> list[
 
 
 def is_during(exercise: Exercise, time: Times) -> FrameMask:
-    """Tell which times belong to an exercise.
-
-    Args:
-        exercise: The exercise.
-        time: Any times in s, shape (n,).
-
-    Returns:
-        Whether each is in a repetition, or next to one.
-    """
+    """Tell which times in s, shape (n,), are in a repetition of an exercise or next to one."""
     starts, ends = np.transpose([(r.start, r.end) for r in exercise.repetitions])
     return _is_in_intervals(time, starts - _MARGIN_S, np.fmax(starts, ends) + _MARGIN_S)
 

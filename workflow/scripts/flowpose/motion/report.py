@@ -21,15 +21,10 @@ _COLUMNS = ["section", "item", "quantity", "unit", "value"]
 
 
 def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
-    """Write the motion measures of one sequence.
+    """Write the motion measures of one sequence. The Markdown file has a summary and the tables.
 
-    Args:
-        csv: The CSV file to write. It has one row for each number, and the columns `section`,
-            `item`, `quantity`, `unit`, `value` and `uncertain`. The last one says when and why a
-            count may be wrong.
-        markdown: The Markdown file to write, with a summary and the tables.
-        motion: The measurements.
-        title: The heading of the Markdown file.
+    The CSV file has one row for each number, and the columns `section`, `item`, `quantity`, `unit`,
+    `value` and `uncertain`. The last one says when and why a count may be wrong.
     """
     tables = build_tables(motion)
     rows = [
@@ -56,10 +51,7 @@ def write_motion_overview(csv: File, markdown: File, files: Mapping[str, File], 
     """Write the totals and the ranges of motion of several sequences, with one row for each.
 
     Args:
-        csv: The CSV file to write.
-        markdown: The Markdown file to write.
         files: The CSV file from `write_motion` for each sequence, by its name.
-        title: The heading of the Markdown file.
 
     Raises:
         InputError: One of the files is damaged.

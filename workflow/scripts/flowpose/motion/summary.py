@@ -30,14 +30,7 @@ _BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
 
 
 def describe_motion(motion: Motion) -> list[str]:
-    """Describe a motion in words.
-
-    Args:
-        motion: The measurements.
-
-    Returns:
-        Sentences with the seconds that are covered and the main results, followed by caveats.
-    """
+    """Describe a motion in sentences: the seconds covered, the main results, and then caveats."""
     totals = compute_totals(motion)
     sentences = [motion.coverage.describe()]
     if motion.repetitions:
@@ -75,14 +68,7 @@ def describe_motion(motion: Motion) -> list[str]:
 
 
 def describe_doubts(doubts: list[Doubt], count: str) -> str:
-    """Say when and why a count is uncertain.
-
-    Args:
-        doubts: Those of a motion.
-        count: "steps" or "repetitions".
-
-    Returns:
-        Each reason with its seconds, or "" if the count is sure.
+    """Say when and why the count of "steps" or "repetitions" is uncertain; "" if it is sure.
 
     Example:
         >>> doubts = [Doubt("steps", 1.0, 2.0, "why", 1.0), Doubt("steps", 7.0, 7.0, "why", 1.0)]

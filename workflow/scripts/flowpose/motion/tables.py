@@ -27,9 +27,6 @@ _JOINTS_OF_PARTS = {
 def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
     """Tabulate a motion.
 
-    Args:
-        motion: The measurements.
-
     Returns:
         The tables "angles", "repetitions", "sides" and "steps", without those that would be empty.
         The first column names the row. The others have headings of the form "quantity (unit)".
@@ -45,9 +42,6 @@ def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
 
 def compute_totals(motion: Motion) -> dict[str, float]:
     """Count the repetitions and steps, and average their parameters.
-
-    Args:
-        motion: The measurements.
 
     Returns:
         The counts "repetitions" and "steps", and "repetitions uncertain" and "steps uncertain",
@@ -83,13 +77,9 @@ def compute_totals(motion: Motion) -> dict[str, float]:
 
 
 def find_asymmetries(walks: list[Walk]) -> dict[str, Asymmetry]:
-    """Compare the steady steps of the right and the left foot.
+    """Compare the steady steps of the right and the left foot, in at least one walk.
 
-    Args:
-        walks: At least one walk.
-
-    Returns:
-        The asymmetry of the step time, the step length and the contact time, by their headings.
+    The result has the step time, the step length and the contact time, by their headings.
     """
     table, steps = _tabulate_steps(walks), [step for walk in walks for step in walk.steps]
     right, left = (table[[s.is_steady and s.side == side for s in steps]] for side in SIDES)
@@ -100,14 +90,7 @@ def find_asymmetries(walks: list[Walk]) -> dict[str, Asymmetry]:
 
 
 def format_table(table: pd.DataFrame) -> pd.DataFrame:
-    """Format the numbers of a table for reading.
-
-    Args:
-        table: A table in the form of `build_tables`.
-
-    Returns:
-        A table of strings, with the decimals that each unit deserves. Missing values are empty.
-    """
+    """Format a table of `build_tables` with the decimals that suit each unit. NaN becomes ""."""
     table = table.copy()
     for column in table.columns[1:]:
         _, unit = split_column(column)
@@ -117,28 +100,13 @@ def format_table(table: pd.DataFrame) -> pd.DataFrame:
 
 
 def split_column(column: str) -> tuple[str, str]:
-    """Split a column heading into its quantity and its unit.
-
-    Args:
-        column: A heading such as "speed (m/s)".
-
-    Returns:
-        The quantity and the unit. The unit is "" if the heading has none.
-    """
+    """Split a heading such as "speed (m/s)" into its quantity and its unit, which may be ""."""
     quantity, _, unit = column.removesuffix(")").partition(" (")
     return quantity, unit
 
 
 def list_angles(exercise: Exercise, motion: Motion) -> list[str]:
-    """List the angles of the body part and the sides that make an exercise.
-
-    Args:
-        exercise: One of the motion's exercises.
-        motion: The measurements.
-
-    Returns:
-        Keys of `motion.angles`.
-    """
+    """List the keys of `motion.angles` for the body part and the sides that make an exercise."""
     sides = {repetition.side for repetition in exercise.repetitions}
     return [
         name

@@ -38,15 +38,12 @@ class Uncounted(NamedTuple):
 
 
 def find_uncounted(parts: list[BodyPart], time: Times, counted: FrameMask) -> list[Uncounted]:
-    """Find the motions that are counted as nothing.
+    """Find the stretches in which a visible part moves but nothing is counted, in order.
 
     Args:
         parts: The body parts, in the frames without a walk.
         time: The time of each frame in s, shape (T,).
         counted: The frames that belong to an exercise, or to slow steps on the spot.
-
-    Returns:
-        The stretches in which a visible part moves, in order.
     """
     parts = [part.select(part.visible & ~counted[part.frames]) for part in parts]
     moves = np.zeros(len(time), bool)

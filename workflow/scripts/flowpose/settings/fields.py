@@ -54,13 +54,5 @@ Crop = Annotated[
 
 
 def key(default: Any, meaning: str) -> Any:
-    """Define a key.
-
-    Args:
-        default: Its default. `...` makes it required.
-        meaning: What it does, for config/README.md.
-
-    Returns:
-        The field of a model.
-    """
+    """Define a key. The default `...` makes it required, and `meaning` goes to config/README.md."""
     return Field(default, description=meaning)

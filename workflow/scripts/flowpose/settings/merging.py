@@ -9,15 +9,10 @@ from flowpose.settings.video import ALTERNATIVES
 
 
 def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
-    """Change some keys of settings, also within their sections.
+    """Copy settings with some keys changed, also within their sections.
 
-    Args:
-        base: Keys as a user writes them.
-        changes: The keys that replace these. Setting `frames.rate` also removes `frames.step`, and
-            likewise for the other alternatives. `estimates` is replaced as a whole.
-
-    Returns:
-        The keys of both. The arguments are not changed.
+    Setting `frames.rate` also removes `frames.step`, and likewise for the other alternatives.
+    `estimates` is replaced as a whole.
     """
     merged = dict(base)
     for pair in ALTERNATIVES:
@@ -30,14 +25,7 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]
 
 
 def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Use every fifth frame, as the paper does, if settings have neither a step nor a rate.
-
-    Args:
-        values: Keys as a user writes them. They are not changed.
-
-    Returns:
-        The keys, with `frames.step` or `frames.rate`.
-    """
+    """Copy settings. Without a step or a rate, they get every fifth frame, as in the paper."""
     is_chosen = any(get_value(values, f"frames.{name}") is not None for name in ("step", "rate"))
     # A `frames` that is no section stays, to be refused.
     is_section = isinstance(values.get("frames", {}), Mapping)
@@ -45,15 +33,7 @@ def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def without(values: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
-    """Remove keys from settings, as far as they have them.
-
-    Args:
-        values: Keys as a user writes them. They are not changed.
-        names: Keys such as `flow.updates`.
-
-    Returns:
-        The other keys.
-    """
+    """Copy settings without some keys, such as `flow.updates`. Missing keys are ignored."""
     others = copy.deepcopy(dict(values))
     for name in names:
         *sections, last = name.split(".")

@@ -34,25 +34,14 @@ class CameraEstimate:
     focal_length_error: float | None = None
 
     def apply_focal_length(self, header: FramesHeader) -> FramesHeader:
-        """Give a video the focal length that was estimated.
-
-        Args:
-            header: The header of its frames.
-
-        Returns:
-            A copy with this focal length, or `header` itself if there is none.
-        """
+        """Copy a header with the estimated focal length. Without one, return the header itself."""
         if self.focal_length_px is None:
             return header
         video = replace(header.video, focal_length=f"{self.focal_length_px} px")
         return replace(header, video=video)
 
     def invert(self) -> "CameraEstimate":
-        """Invert the motion.
-
-        Returns:
-            A copy that maps points from the axes of the first frame to those of each frame.
-        """
+        """Invert the motion, so that it maps the axes of the first frame to those of each frame."""
         rotation = None if self.rotation is None else self.rotation.mT
         position = None if self.position is None else -self.position
         if rotation is not None and position is not None:

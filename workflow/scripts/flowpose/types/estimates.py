@@ -31,7 +31,6 @@ class Estimates:
     Attributes:
         source: The file and the field in it, for messages.
         frames: The frame number of each row, shape (n,).
-        skeleton: The joints of each row.
         numbering: Whether `frames` counts all frames of the "video", or only the "used" ones. If it
             may be "either", `detect_numbering` decides.
         files: File names without suffix, from tools that write one file per frame. `frames` then
@@ -90,14 +89,7 @@ class Detections(Estimates):
         return frames[n_people > 1]
 
     def select_rows(self, rows: np.ndarray) -> "Detections":
-        """Select some of the rows.
-
-        Args:
-            rows: Their indices, or a boolean mask of shape (n,).
-
-        Returns:
-            A copy with only these rows.
-        """
+        """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""
         return replace(
             self,
             frames=self.frames[rows],
@@ -134,10 +126,6 @@ _EstimatesT = TypeVar("_EstimatesT", bound=Estimates)
 
 def align_to_video(estimates: _EstimatesT, video: VideoInfo) -> _EstimatesT:
     """Convert estimates to the pixel coordinates and frame numbers of a video.
-
-    Args:
-        estimates: Detections or joints, as a reader returns them.
-        video: The video from which they were estimated.
 
     Returns:
         The estimates in px, with frame numbers instead of `files`. Estimates with the `numbering`
@@ -180,9 +168,7 @@ def detect_numbering(estimates: _EstimatesT, used: range, video: VideoInfo) -> _
     The paper's authors ran METRO and DCPose on every fifth frame. DCPose's own demo takes them all.
 
     Args:
-        estimates: Detections or joints, as a reader returns them.
         used: The numbers of the frames that are used.
-        video: The video from which they were estimated.
 
     Returns:
         The estimates, whose `numbering` is no longer "either". It is "video" if they are too long
@@ -201,12 +187,7 @@ def detect_numbering(estimates: _EstimatesT, used: range, video: VideoInfo) -> _
 def count_usable_frames(used: range, video: VideoInfo) -> int:
     """Count the frames that would be used without `frames.count` and `frames.end`.
 
-    Args:
-        used: The numbers of the frames that are used.
-        video: Their video.
-
-    Returns:
-        The length of a file whose `numbering` is "used", if it reaches the end of the video.
+    This is the length of a file whose `numbering` is "used", if it reaches the end of the video.
     """
     return len(range(used.start, video.n_frames, used.step))
 
@@ -217,10 +198,8 @@ def joints_from_detections(
     """Combine the 2D and 3D output of an estimator.
 
     Args:
-        detections: The 2D keypoints of one person.
         points: The 3D joints of the same rows and skeleton, shape (n, J, 3). Missing joints are
             NaN or (0, 0, 0).
-        source: The file and the field in it, for messages.
         mediapipe: Whether the joints are MediaPipe's, which need lifting and are in a crop camera.
 
     Returns:
@@ -249,13 +228,7 @@ def joints_from_detections(
 def check_row_count(
     source: str, n_rows: int, n_frames: int, *, may_end_early: bool = False
 ) -> None:
-    """Check that there is one row for every frame of a video.
-
-    Args:
-        source: The file and the field in it, for the message.
-        n_rows: The number of rows.
-        n_frames: The number of frames of the video.
-        may_end_early: Whether to accept fewer rows.
+    """Check that there is one row for every frame of a video, or fewer with `may_end_early`.
 
     Raises:
         InputError: The numbers differ by more than FRAME_COUNT_TOLERANCE.
@@ -267,27 +240,15 @@ def check_row_count(
 
 
 def is_detected(points: Pixels) -> Bool[np.ndarray, "*n"]:
-    """Tell keypoints from the placeholders that tools write: NaN, (0, 0) or (-1, -1).
-
-    Args:
-        points: Positions, shape (..., 2).
-
-    Returns:
-        The mask of the real keypoints, shape (...).
-    """
+    """Tell keypoints (..., 2) from the placeholders that tools write: NaN, (0, 0) or (-1, -1)."""
     is_placeholder = (points == 0).all(-1) | (points == -1).all(-1)
     return np.asarray(is_finite(points) & ~is_placeholder)
 
 
 def clip_confidence(scores: Float[np.ndarray, "*n"], where: str) -> Float[np.ndarray, "*n"]:
-    """Turn a tool's scores into confidences. Those of heatmaps, such as ViTPose's, may exceed 1.
+    """Clip a tool's scores to confidences from 0 to 1. NaN stays NaN.
 
-    Args:
-        scores: The scores of keypoints, of any shape.
-        where: The file and the field in it, for the message.
-
-    Returns:
-        The scores, clipped to the range from 0 to 1. NaN stays NaN.
+    The scores of heatmaps, such as ViTPose's, may exceed 1.
 
     Raises:
         InputError: A score is far above 1, such as a percentage.

@@ -13,8 +13,6 @@ class FirstEstimate:
     """The estimates of one person in the T frames that are used.
 
     Attributes:
-        header: The numbers and times of these frames, and where they are in the video.
-        pose: The estimated 3D pose.
         keypoints: The detected 2D joints, in px of the frames.
         joint_flow: The optical flow at the keypoints. `mode: paper` has none.
         background: The flow of the background. If None, the camera is taken to be at rest.

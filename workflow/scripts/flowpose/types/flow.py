@@ -68,10 +68,6 @@ class JointFlow:
             displacements: How far each keypoint has moved after 1, 2, ... frames, px of the video.
             fb_error: The forward-backward error of the first step, px of the video.
             keypoints: Where the tracks start, px of the frames, shape (T, 14, 2).
-            header: The T frames, and their crop.
-
-        Returns:
-            The flow at these keypoints.
         """
         transform = header.crop
         starts = transform.to_video(keypoints).astype(np.float32)
@@ -104,24 +100,12 @@ class BackgroundFlow:
     spread: Float[np.ndarray, "T 2"]
 
     def select_frames(self, frames: slice) -> "BackgroundFlow":
-        """Select consecutive frames.
-
-        Args:
-            frames: Their range.
-
-        Returns:
-            The flow of these frames.
-        """
+        """Select consecutive frames."""
         return BackgroundFlow(*(values[frames] for values in vars(self).values()))
 
 
 class SparseFlow(NamedTuple):
-    """All the optical flow that the pose of a sequence needs.
-
-    Attributes:
-        joints: The flow at the keypoints.
-        background: The flow of the background.
-    """
+    """All the optical flow that the pose of a sequence needs."""
 
     joints: JointFlow
     background: BackgroundFlow

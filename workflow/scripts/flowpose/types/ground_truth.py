@@ -59,22 +59,14 @@ class GroundTruth:
     moving_camera: bool = False
 
     def align_axes(self, pose: Pose) -> Pose:
-        """Give a pose the axes of this ground truth.
+        """Convert a pose to the axes of each frame's camera, if the camera of this truth moves.
 
-        Args:
-            pose: A pose of the same frames. A refined one is in the axes of the first frame.
-
-        Returns:
-            The pose in the axes of each frame's camera, if that moves. Or else the pose itself.
+        The pose has the same frames. A refined one is in the axes of the first frame.
         """
         return pose.in_moving_camera() if self.moving_camera else pose
 
     def metro_joints_2d(self) -> Joints2D:
-        """Convert the 2D joints to METRO_14.
-
-        Returns:
-            Positions in px, shape (T, 14, 2). Joints that the labels lack are NaN.
-        """
+        """Convert the 2D joints to METRO_14 in px, shape (T, 14, 2). Missing joints are NaN."""
         return convert_joints(self.joints_2d.astype(float), Skeleton(self.names_2d), METRO_14)
 
 

@@ -5,12 +5,7 @@ from typing import NamedTuple
 
 
 class OpenVinoModel(NamedTuple):
-    """A network in OpenVINO's format.
-
-    Attributes:
-        graph: Its operations, as XML.
-        weights: Their constants.
-    """
+    """A network in OpenVINO's format: its operations as XML, and their constants."""
 
     graph: bytes
     weights: bytes
@@ -22,7 +17,7 @@ class Int8Raft:
 
     Attributes:
         parts: The networks of `RaftParts`, by name. It is empty if int8 should not be used.
-        problem: Then this says why.
+        problem: Why int8 should not be used, in that case.
     """
 
     parts: dict[str, OpenVinoModel] = field(default_factory=dict)

@@ -51,27 +51,13 @@ class People:
     thumbnails: dict[int, bytes] = field(default_factory=dict)
 
     def select_person(self, number: int) -> "People":
-        """Select the track of one person.
-
-        Args:
-            number: The number of the person.
-
-        Returns:
-            A copy with only the rows of this person.
-        """
+        """Copy the rows of one person."""
         rows = self.numbers == number
         # A copy of an hour would take 100 MB.
         return self if rows.all() else self.select_rows(rows)
 
     def select_rows(self, rows: np.ndarray) -> "People":
-        """Select some of the rows.
-
-        Args:
-            rows: Their indices, or a boolean mask of shape (n,).
-
-        Returns:
-            A copy with only these rows.
-        """
+        """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""
         names = ("frames", "numbers", "joints_2d", "joints_3d", "confidence", "flow", "fb_error")
         return replace(self, **{name: getattr(self, name)[rows] for name in names})
 
@@ -80,7 +66,6 @@ class People:
 
         Args:
             keypoints: This person's joints in px of the frames, shape (T, 14, 2).
-            header: The T frames of the sequence.
 
         Returns:
             The flow at the keypoints in px of the frames, and that of the background. None if the
@@ -102,7 +87,6 @@ class Tracks:
     """The people of a video as a source of estimates.
 
     Attributes:
-        people: Everybody in the video.
         source: Where they come from, for messages.
         person: The one to use. None leaves the choice to the key `person`.
     """

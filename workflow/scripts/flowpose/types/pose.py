@@ -210,11 +210,7 @@ class Repairs:
         return (self.keypoints_swapped | self.pose_swapped).any(1)
 
     def summary(self) -> list[str]:
-        """Describe the repairs for the log.
-
-        Returns:
-            One line for each swapped limb group and each joint with outliers, with its frames.
-        """
+        """Describe each swapped limb group and each joint with outliers in a line of the log."""
         lines = []
         swaps = {"keypoints": self.keypoints_swapped, "pose": self.pose_swapped}
         for source, swapped in swaps.items():
@@ -243,26 +239,17 @@ class Keypoints:
     feet: Float[np.ndarray, "T 4 3"] | None = None
 
     def detected_joints(self) -> Joints2D:
-        """Mask the keypoints that were not detected.
-
-        Returns:
-            `joints_2d`, with NaN where the confidence is 0.
-        """
+        """Return `joints_2d`, with NaN where the confidence is 0."""
         return np.where(self.confidence[..., None] > 0, self.joints_2d, np.nan)
 
     def weights(self) -> Float[np.ndarray, "T 14"]:
-        """Compute binary weights.
-
-        Returns:
-            1 for detected keypoints and 0 for the others, shape (T, 14).
-        """
+        """Return 1 for detected keypoints and 0 for the others, shape (T, 14)."""
         return is_finite(self.detected_joints()).astype(np.float64)
 
     def pose_confidence(self) -> Float[np.ndarray, "T J"]:
-        """Give the confidence as a `Pose` has it.
+        """Give the confidence as a `Pose` has it: from 0 to 1, with the feet last.
 
-        Returns:
-            From 0 to 1, with the feet last. It is NaN for joints that the detector does not have.
+        It is NaN for joints that the detector does not have.
         """
         rows = np.dstack([self.joints_2d, self.confidence])
         if self.feet is not None:
@@ -270,14 +257,7 @@ class Keypoints:
         return np.where(np.isfinite(rows[..., 0]).any(0), rows[..., 2].clip(0, 1), np.nan)
 
     def apply_repairs(self, repairs: Repairs | None) -> "Keypoints":
-        """Undo left/right swaps, and remove outliers.
-
-        Args:
-            repairs: The errors in these keypoints. None changes nothing.
-
-        Returns:
-            The corrected keypoints. Outliers have the confidence 0.
-        """
+        """Undo left/right swaps, and give outliers the confidence 0. None changes nothing."""
         if repairs is None:
             return self
         swapped = repairs.keypoints_swapped
@@ -297,7 +277,6 @@ class RefinedPose:
     """The result of a refinement, or the initial estimate.
 
     Attributes:
-        pose: The pose.
         repairs: The swaps and outliers in the inputs. None if they were not searched for.
         loss: The energy at the start and after each iteration. None for the initial estimate.
     """

@@ -74,14 +74,9 @@ class Alignment:
     scale: float = 1.0
 
     def apply(self, view: ViewPose, time: Times) -> ViewPose:
-        """Correct a view.
+        """Correct a view, and resample it at the times of the first view's frames in s.
 
-        Args:
-            view: The view to which this belongs.
-            time: The times of the first view's frames, s.
-
-        Returns:
-            The view at these times. It is still in its own axes, and its camera has the extrinsics.
+        It stays in its own axes, and its camera gets the extrinsics.
         """
         view = view.resample(time - self.offset).zoom(self.zoom).scale(self.scale)
         observations = replace(view.observations, time=time)
@@ -122,12 +117,7 @@ def adjust_bundle(views: Sequence[ViewPose], start: Sequence[Alignment]) -> list
 def triangulate_keypoints(
     views: Sequence[ViewPose], alignments: Sequence[Alignment], time: Times
 ) -> tuple[Triangulation, ViewWeights]:
-    """Triangulate the keypoints of views.
-
-    Args:
-        views: The same person in V views.
-        alignments: Those of the views.
-        time: Times in the first video, s.
+    """Triangulate the keypoints of one person at some times in the first video, s.
 
     Returns:
         The triangulation in the axes of the first camera, and the weight of each keypoint.
@@ -137,15 +127,9 @@ def triangulate_keypoints(
 
 
 def find_shared_times(first: ViewPose, other: ViewPose, offset: float) -> Values:
-    """Find when two views both see the person.
+    """Find the times in s of the first view's frames in which both views see the person.
 
-    Args:
-        first: The first view.
-        other: Another one.
-        offset: The time in the first video at which the other one begins, s.
-
-    Returns:
-        The times of these frames of the first view, s.
+    `offset` is the time in the first video at which the other one begins, s.
     """
     return first.time[first.estimated & other.sees_person(first.time - offset)]
 

@@ -40,12 +40,9 @@ def read_calibration(path: File, videos: Sequence[str]) -> list[Calibration]:
 
 
 def write_calibration(path: File, cameras: Mapping[str, Calibration], **metadata: Any) -> None:
-    """Write a calibration that both tools read.
+    """Write a TOML file that Anipose and Pose2Sim read.
 
-    Args:
-        path: The TOML file to write.
-        cameras: Each camera by its name.
-        **metadata: Numbers, texts and lists of these, for the table `metadata`.
+    `metadata` has numbers, texts and lists of these, for the table of that name.
     """
     tables = {}
     for number, (name, camera) in enumerate(cameras.items()):

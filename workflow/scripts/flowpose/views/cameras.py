@@ -29,10 +29,6 @@ _MAX_GUESSED_HEIGHT_FACTOR = 1.4
 def check_camera_rests(pose: Pose, video: File) -> None:
     """Check that the background of a view shows no motion of its camera.
 
-    Args:
-        pose: The view's own refined pose.
-        video: Its video, for the message.
-
     Raises:
         InputError: The camera turns, travels or zooms.
     """
@@ -50,15 +46,7 @@ def check_camera_rests(pose: Pose, video: File) -> None:
 
 
 def fit_to_video(camera: Calibration, size: Size, where: str) -> Calibration:
-    """Scale a calibrated camera to the size of its video.
-
-    Args:
-        camera: The camera as its file has it.
-        size: Width and height of the video, px.
-        where: The file and the camera, for the message.
-
-    Returns:
-        The camera of the video.
+    """Scale a calibrated camera to the width and height of its video in px.
 
     Raises:
         InputError: The video has another shape than the calibration.
@@ -75,14 +63,9 @@ def fit_to_video(camera: Calibration, size: Size, where: str) -> Calibration:
 
 
 def compute_relative_pose(first: ViewPose, other: ViewPose) -> Transform:
-    """Get the transform from one calibrated camera to another, in m.
+    """Get the transform from one calibrated camera to another, in m, shape (4, 4).
 
-    Args:
-        first: A person before the first camera.
-        other: A person before the other one. Their distances show the unit of the calibration.
-
-    Returns:
-        The transform, shape (4, 4).
+    The person's distances from both cameras show the unit of the calibration.
     """
     relative = other.calibration.extrinsics @ np.linalg.inv(first.calibration.extrinsics)
     first_root, other_root = (np.median(view.root, axis=0) for view in (first, other))
@@ -100,7 +83,6 @@ def check_unit(measured: float, given: float | None, guessed: float, calibration
         measured: The height of the triangulated person, m. NaN passes.
         given: Their true height, m, if it is known.
         guessed: The height in the views' own poses, m.
-        calibration: The file, for the message.
 
     Raises:
         InputError: The heights differ, so the file has another unit than m, cm or mm.

@@ -46,9 +46,6 @@ class View:
     Attributes:
         name: Its name in the results and in a calibration.
         video: The file, for its sound and for messages.
-        settings: Its settings.
-        first: The first estimate.
-        refined: The refined pose.
         tracks: Everybody in the video. None with the estimates of another tool.
     """
 
@@ -73,13 +70,11 @@ def fuse_views(
 
     Args:
         views: Two or more cameras at rest. The first one selects the person.
-        settings: The settings of the refinement.
         height: The height of the person, m. If None, the pose has the mean size of the views' own.
             A calibration gives the size itself, and is only checked by it.
         offsets: For each view after the first, the time in the first video at which it begins, s.
             They must be accurate to within 0.2 s. None searches for an offset, or for all.
         calibration: A TOML file of Anipose or Pose2Sim. If None, the cameras are estimated.
-        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
 
     Returns:
         The pose in the frames and the axes of the first view, and the cameras.

@@ -27,7 +27,7 @@ class FusedPose:
 
     Attributes:
         refined: The pose in the frames and the axes of the first view, with that view's repairs.
-        views: The cameras, the first one first.
+        views: The cameras, beginning with that of the first view.
     """
 
     refined: RefinedPose
@@ -45,8 +45,6 @@ def make_refined_pose(
     """Put the fused joints in place of the first view's own.
 
     Args:
-        fusion: The fused pose.
-        first: The first estimate of the first view.
         own: That view's own refined pose.
         swapped: In which LIMB_GROUPS the other views have swapped its sides, shape (T, 3).
         height: The height of the person, m, if it was given or measured.
@@ -96,15 +94,9 @@ def measure_fit(
     """Measure how well the fused pose fits a view.
 
     Args:
-        fusion: The fused pose.
         index: The number of the view, from 0.
-        name: Its name.
         offset: The time in the first video at which it begins, s.
-        offset_source: How that was found.
         swapped: In which LIMB_GROUPS the other views have swapped its sides, in its own frames.
-
-    Returns:
-        The view with its camera and its errors.
     """
     view = fusion.views[index]
     pose, seen = _move_to_view(fusion, view), view.estimated

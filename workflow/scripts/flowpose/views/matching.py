@@ -127,7 +127,6 @@ def match_view(
     """Find the person of the first view in another one, with its offset and its camera.
 
     Args:
-        first: The person in the first view.
         people: The candidates in the other view, with the size of `first`.
         where: The names of the two views, for messages.
         offset: The time in the first video at which the other one begins, s; None if unknown.

@@ -21,13 +21,7 @@ _Z_UP_TO_WORLD = np.array([[0, 1, 0, 0], [0, 0, 1, 0], [1, 0, 0, 0], [0, 0, 0, 1
 
 
 def write_fused_pose(path: File, fused: FusedPose, provenance: Provenance) -> None:
-    """Write fused_pose.h5. `read_pose` reads its pose, and `read_views` the rest.
-
-    Args:
-        path: The file to write.
-        fused: The pose and its views.
-        provenance: How the file is made.
-    """
+    """Write fused_pose.h5. `read_pose` reads its pose, and `read_views` the rest."""
     with create(path, provenance) as h5:
         add_pose(h5, fused.refined)
         for number, view in enumerate(fused.views):
@@ -45,12 +39,7 @@ def write_fused_pose(path: File, fused: FusedPose, provenance: Provenance) -> No
 
 
 def write_views_table(path: File, views: Sequence[FittedView]) -> None:
-    """Write views.csv, with a row for each view. docs/views.md explains the columns.
-
-    Args:
-        path: The file to write.
-        views: Those of a fused pose.
-    """
+    """Write views.csv, with a row for each view. docs/views.md explains the columns."""
     rows = [
         {
             "view": view.name,
@@ -71,13 +60,7 @@ def write_views_table(path: File, views: Sequence[FittedView]) -> None:
 
 
 def export_calibration(path: File, views: Sequence[FittedView], camera_to_world: Transform) -> None:
-    """Write calibration.toml for Anipose and Pose2Sim: in m, with z up and the ground at z = 0.
-
-    Args:
-        path: The file to write.
-        views: Those of a fused pose.
-        camera_to_world: The world frame of that pose.
-    """
+    """Write calibration.toml for Anipose and Pose2Sim: in m, with z up and the ground at z = 0."""
     to_first = np.linalg.inv(camera_to_world) @ _Z_UP_TO_WORLD
     cameras = {
         view.name: replace(view.calibration, extrinsics=view.calibration.extrinsics @ to_first)

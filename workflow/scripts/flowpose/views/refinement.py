@@ -53,13 +53,9 @@ class Fusion:
         return 1 / compute_height_scale(self.joints[is_shared], 1.0)
 
     def scale_to(self, height: float) -> "Fusion":
-        """Scale the whole scene, so that its images stay the same.
+        """Scale the whole scene to a person's height in m, so that its images stay the same.
 
-        Args:
-            height: The new height of the person, m. If either height is NaN, nothing changes.
-
-        Returns:
-            The scaled pose, with the scaled positions of its cameras.
+        The positions of the cameras are scaled, too. If either height is NaN, nothing changes.
         """
         factor = float(np.nan_to_num(height / self.height, nan=1))
         views = [_scale_scene(view, factor) for view in self.views]
@@ -75,13 +71,7 @@ def fuse_poses(
 ) -> Fusion:
     """Triangulate the poses of the views, and refine the result against all keypoints and flows.
 
-    Args:
-        views: The same person in V views, after `Alignment.apply` and `outvote_swaps`.
-        settings: The sigmas of the energy, and whether it follows the flow.
-        progress: Wraps the loop over the windows of a long sequence, like `tqdm`.
-
-    Returns:
-        The pose.
+    The views show the same person, after `Alignment.apply` and `outvote_swaps`.
     """
     points, factors = _triangulate_poses(views)
     n_seeing = np.sum([view.estimated for view in views], axis=0)

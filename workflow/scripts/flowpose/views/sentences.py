@@ -16,11 +16,7 @@ _SOURCES = {
 def describe_views(views: Sequence[FittedView]) -> list[str]:
     """Say where the cameras are in time and in space, and how well the pose fits them.
 
-    Args:
-        views: Those of a fused pose.
-
-    Returns:
-        A sentence for each further view, one with the reprojection errors, and the warnings.
+    There is a sentence for each further view and one with the reprojection errors. Warnings follow.
     """
     first, sentences = views[0], []
     for view in views[1:]:
@@ -40,14 +36,7 @@ def describe_views(views: Sequence[FittedView]) -> list[str]:
 
 
 def list_warnings(views: Sequence[FittedView]) -> list[str]:
-    """Find cameras that add little depth to the first one.
-
-    Args:
-        views: Those of a fused pose.
-
-    Returns:
-        A sentence for each.
-    """
+    """Write a sentence for each camera that adds little depth to the first one."""
     first, *others = views
     advice = "so the depth gains little. Put them 60 to 120 degrees apart."
     warnings = [

@@ -24,15 +24,9 @@ class ViewSettings(Model):
     )
 
     def list_offsets(self, n_views: int, where: str = "offset") -> list[float | None]:
-        """Spell out the offsets.
+        """List the offset of each view after the first; None where it is unknown.
 
-        Args:
-            n_views: The number of views.
-            where: The name of the key, for the message.
-
-        Returns:
-            One for each view after the first; None where it is unknown. A single number is that of
-            all of them.
+        A single number holds for all of them.
 
         Raises:
             InputError: A list has another length.
@@ -59,11 +53,7 @@ def check_for_views(settings: Settings) -> None:
 def reset_for_further_view(crop: Any) -> dict[str, Any]:
     """Reset the keys that are meant for the first view: its person, its time and its intrinsics.
 
-    Args:
-        crop: The key `crop` of the first view.
-
-    Returns:
-        The keys that the other views have in place of the first one's.
+    `crop` is that of the first view. The other views use the result in place of its keys.
     """
     frames = {"first": 0, "start": None, "end": None, "count": None}
     changes = {"person": "largest", "intrinsics": None, "estimates": {}, "frames": frames}
@@ -71,13 +61,9 @@ def reset_for_further_view(crop: Any) -> dict[str, Any]:
 
 
 def name_views(videos: Sequence[Path | str]) -> list[str]:
-    """Name the views of a sequence after their files.
+    """Name the views of a sequence after their files or folders of images, without the suffix.
 
-    Args:
-        videos: Videos, or folders of images.
-
-    Returns:
-        Their names without the suffix. If two are the same, all begin with that of their folder.
+    If two names are the same, all begin with the name of their folder.
 
     Raises:
         InputError: Even then, two are the same.

@@ -13,13 +13,9 @@ SAMPLE_RATE_HZ = 8000
 
 
 def read_sound(path: File) -> Float[np.ndarray, "samples"] | None:
-    """Decode the sound of a video, from the time of its first frame on.
+    """Decode the sound of a video as one channel at SAMPLE_RATE_HZ, from its first frame on.
 
-    Args:
-        path: A video, or a folder of images.
-
-    Returns:
-        One channel at SAMPLE_RATE_HZ. None if there is no sound, or if it cannot be decoded.
+    The result is None for a folder of images, and if the sound is missing or cannot be decoded.
     """
     if not Path(path).is_file():
         return None

@@ -70,14 +70,11 @@ class PostureCorrelation:
     agreements: Values
 
     def find_candidates(self, count: int) -> list[Candidate]:
-        """Find the most promising offsets.
+        """Find the most promising offsets among the local maxima.
 
         Args:
             count: How many to take by each of two measures: the agreement, and its sum over the
                 overlap. The first finds short overlaps, and the second is less often misled.
-
-        Returns:
-            Local maxima.
         """
         padded = np.pad(self.agreements, 1, constant_values=-np.inf)
         peaks = find_peaks(padded, distance=MIN_SEPARATION_S * _RATE_HZ)[0] - 1
@@ -86,14 +83,7 @@ class PostureCorrelation:
         return [self._select(n) for n in dict.fromkeys(np.concatenate(best).tolist())]
 
     def find_near(self, offset: float) -> Candidate | None:
-        """Find the best offset within MIN_SEPARATION_S of another.
-
-        Args:
-            offset: The other one, s.
-
-        Returns:
-            The offset. None if the views do not overlap there.
-        """
+        """Find the best offset within MIN_SEPARATION_S of one in s; None without an overlap."""
         near = np.flatnonzero(np.abs(self.offsets - offset) <= MIN_SEPARATION_S)
         return self._select(int(near[self.agreements[near].argmax()])) if len(near) else None
 
@@ -103,15 +93,7 @@ class PostureCorrelation:
 
 
 def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
-    """Compare the postures of two views at all offsets.
-
-    Args:
-        first: A person in the first view.
-        other: A person in another view.
-
-    Returns:
-        The results for the offsets with an overlap of at least MIN_OVERLAP_S, in steps of 1/30 s.
-    """
+    """Compare two views' postures every 1/30 s of offset, if they overlap by MIN_OVERLAP_S."""
     joints = np.all(is_finite(first.body), axis=0) & np.all(is_finite(other.body), axis=0)
     (a, a_seen), (b, b_seen) = (_sample_postures(view, joints) for view in (first, other))
 
@@ -146,10 +128,6 @@ def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
 def propose_offsets(first: ViewPose, other: ViewPose) -> list[Candidate]:
     """Find offsets at which two views may show the same motion.
 
-    Args:
-        first: A person in the first view.
-        other: A person in another view.
-
     Returns:
         The best offsets of the whole motion, and of some pieces of it. If a view has swapped left
         and right for a long time, only a piece finds the right offset and rotation.
@@ -167,11 +145,7 @@ def propose_offsets(first: ViewPose, other: ViewPose) -> list[Candidate]:
 def correlate_sounds(
     first: Float[np.ndarray, "samples"], other: Float[np.ndarray, "other_samples"]
 ) -> float | None:
-    """Find the offset of two recordings of the same sound, by their spectral flux.
-
-    Args:
-        first: The sound of the first video, from `read_sound`.
-        other: That of another video.
+    """Find the offset of two results of `read_sound`, by their spectral flux.
 
     Returns:
         The time in the first video at which the other one begins, s. None if no offset stands out.

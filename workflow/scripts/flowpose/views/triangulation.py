@@ -34,7 +34,7 @@ class Triangulation:
         joints: In the world, m, shape (T, J, 3); NaN if no camera has a weight.
         covariance: Their covariance without the shifts, m², shape (T, J, 3, 3).
         across: The residual of each camera across its ray, m, shape (V, T, J, 3).
-        along: That along its ray, after the shift, m, shape (V, T, J).
+        along: The residual along its ray, after the shift, m, shape (V, T, J).
         shifts: The correction of the person's distance from each camera, m, shape (V, T).
     """
 

@@ -71,8 +71,6 @@ class ViewPose:
         """Convert the results of a view's own stages.
 
         Args:
-            first: The first estimate, for its keypoints and their sparse flow.
-            refined: The refined pose, with its repairs.
             given: The calibrated camera. None keeps the one with which the pose was refined.
 
         Returns:
@@ -147,46 +145,21 @@ class ViewPose:
         return PinholeCamera(np.ones((len(self.root), 2)), np.zeros((len(self.root), 2)))
 
     def sees_person(self, time: Values) -> Bool[np.ndarray, "n"]:
-        """Tell whether the person is seen.
-
-        Args:
-            time: Any times on the clock of this view, s.
-
-        Returns:
-            A flag for each.
-        """
+        """Tell whether the person is seen at some times on the clock of this view, s."""
         return np.interp(self._snap_to_ends(time), self.time, self.estimated, left=0, right=0) > 0.5
 
     def scale(self, factor: float) -> "ViewPose":
-        """Make the person larger and move them away, so that the image stays the same.
-
-        Args:
-            factor: For all lengths.
-
-        Returns:
-            The scaled pose.
-        """
+        """Make the person larger and move them away, so that the image stays the same."""
         return replace(self, joints=factor * self.joints, root=factor * self.root)
 
     def scale_to(self, other: "ViewPose") -> "ViewPose":
-        """Give the person the height of another pose, if both have one.
-
-        Args:
-            other: The same person in another view.
-
-        Returns:
-            The scaled pose.
-        """
+        """Give the person the height of another pose, if both have one."""
         return self.scale(float(np.nan_to_num(other.height / self.height, nan=1)))
 
     def zoom(self, factor: float) -> "ViewPose":
-        """Explain the same image with another focal length.
+        """Explain the same image with the focal length multiplied by a factor.
 
-        Args:
-            factor: For the focal length.
-
-        Returns:
-            The pose at its new distance, and the observations in the new normalized coordinates.
+        The pose moves to its new distance, and the observations get the new normalized coordinates.
         """
         old = self.observations
         new = replace(old, keypoints=old.keypoints / factor, joint_flow=old.joint_flow / factor)
@@ -195,13 +168,9 @@ class ViewPose:
         return replace(moved, observations=new, calibration=camera)
 
     def resample(self, time: Values) -> "ViewPose":
-        """Interpolate the pose and the observations.
+        """Interpolate the pose and the observations at increasing times of this view, s.
 
-        Args:
-            time: Increasing times on the clock of this view, s.
-
-        Returns:
-            The pose at these times. Outside of its own, nothing is estimated or observed.
+        Outside of its own times, nothing is estimated or observed.
         """
         old, snapped = self.observations, self._snap_to_ends(time)
         confidence = resample_linear(self.confidence, old.time, snapped, fill_value=0)
@@ -234,16 +203,13 @@ class ViewPose:
         )
 
     def swap_sides(self, swapped: Bool[np.ndarray, "T 3"]) -> "ViewPose":
-        """Exchange left and right.
+        """Exchange left and right in the pose and the observations.
 
         An estimator that swaps the hips or the shoulders takes the back for the front. So these
         joints are also mirrored in depth, and so are legs that are swapped with their hips.
 
         Args:
             swapped: In which LIMB_GROUPS of each frame, shape (T, 3).
-
-        Returns:
-            The pose and the observations with these joints renamed.
         """
         old, frames = self.observations, np.arange(len(swapped))[:, None]
         order = swap_permutations(swapped)

@@ -49,10 +49,6 @@ def outvote_swaps(
     Of two views that disagree, the swap is in the one whose joints jump at its start and its end,
     or else in the one that sees the person from the side.
 
-    Args:
-        views: The same person in V views.
-        alignments: Those of the views.
-
     Returns:
         The corrected views, and what was swapped in the frames of each.
     """

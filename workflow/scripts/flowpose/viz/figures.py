@@ -65,13 +65,7 @@ def draw_figure(
 ) -> None:
     """Draw the poses and flows of one pair of frames, and below them the metrics over time.
 
-    Args:
-        preview: The pair of frames.
-        scene: The poses to compare.
-        metrics: The metrics of the sequence.
-        *paths: The files to write, in the formats of their suffixes.
-        title: The beginning of the title.
-        losses: Those of each finetuning, if the method has any.
+    The suffixes of `paths` select the formats. `losses` has an item for each finetuning.
     """
     image, t, index = preview.image, preview.pair, scene.header.index
     title += f": {scene.header.time[t]:.2f} s, frames {index[t]} to {index[t + 1]}"
@@ -114,11 +108,7 @@ def draw_angle_curves(
     """Draw the joint angles over time, with a panel for each angle.
 
     Args:
-        pose: The pose before and after the method.
         truth: The true joints in camera coordinates, m, shape (T, 14, 3); NaN where missing.
-        *paths: The files to write, in the formats of their suffixes.
-        title: The beginning of the title.
-        cycles: The number of cycles that the method has run, for the legend.
     """
     angles = {"before": pose.angles(pose.before), "after": pose.angles(pose.after)}
     if np.isfinite(truth).any():

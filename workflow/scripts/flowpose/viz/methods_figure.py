@@ -34,7 +34,7 @@ class Example:
     """One pair of frames with the first estimate, and with the result of each method.
 
     Attributes:
-        time: That of its first frame, s.
+        time: The time of its first frame, s.
         image: That frame.
         truth: Its true joints, px; NaN if they are not known.
         poses: The joints of each result, px.
@@ -53,14 +53,7 @@ def read_example(
 ) -> Example:
     """Read the pair in the middle of a sequence, which favours no method.
 
-    Args:
-        frames: frames.h5.
-        truth: truth.h5.
-        poses: The pose_k.h5 of each result.
-        flows: Their flow_k.h5.
-
-    Returns:
-        The pair with these results.
+    `poses` and `flows` have the pose_k.h5 and the flow_k.h5 of each result.
     """
     header = read_header(frames)
     t = (len(header.time) - 1) // 2
@@ -87,9 +80,7 @@ def draw_methods(
         example: A pair of frames of the first sequence.
         files: The scores by method and sequence. The first method is the paper's, and its cycle 0
             is shown as the first estimate.
-        losses: Those of the paper's finetunings in the first sequence.
-        *paths: The files to write, in the formats of their suffixes.
-        title: The beginning of the title.
+        losses: The losses of the paper's finetunings in the first sequence.
     """
     cycles = {
         method: [read_sequence_metrics(item).by_cycle() for item in sequences.values()]

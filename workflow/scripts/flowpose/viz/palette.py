@@ -43,22 +43,14 @@ _MAX_COORDINATE_PX = 1e6
 
 
 def to_rgb(colour: str) -> tuple[int, ...]:
-    """Convert a colour for OpenCV.
-
-    Args:
-        colour: "#RRGGBB".
-
-    Returns:
-        Red, green and blue, 0 to 255.
-    """
+    """Convert "#RRGGBB" to red, green and blue from 0 to 255, for OpenCV."""
     return tuple(bytes.fromhex(colour[1:]))
 
 
 def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> None:
-    """Draw anti-aliased lines or dots. Those with NaN or huge coordinates are skipped.
+    """Draw anti-aliased lines or dots in place. Those with NaN or huge coordinates are skipped.
 
     Args:
-        image: Is drawn on in place.
         lines: The ends of lines in px, shape (n, 2, 2); or dots, shape (n, 1, 2).
         colour: "#RRGGBB".
         width: The width of a line or the diameter of a dot, px.
@@ -70,28 +62,13 @@ def draw_lines(image: RgbImage, lines: Pixels, colour: str, width: float) -> Non
 
 
 def format_series(series: str, cycles: int) -> str:
-    """Name a series for a legend.
-
-    Args:
-        series: A key of COLOURS.
-        cycles: The number of cycles that the method has run.
-
-    Returns:
-        A label such as "after 2 cycles".
-    """
+    """Name a key of COLOURS for a legend, such as "after 2 cycles"."""
     after = f"after {cycles} cycle" + ("s" if cycles > 1 else "")
     return {"after": after, "pose": "pose's motion"}.get(series, series)
 
 
 def format_joint(joint: str) -> str:
-    """Name a joint for readers.
-
-    Args:
-        joint: A name such as "l_knee".
-
-    Returns:
-        A label such as "left knee".
-    """
+    """Name a joint for readers, such as "left knee" for "l_knee"."""
     return joint.replace("l_", "left ").replace("r_", "right ")
 
 
@@ -117,14 +94,7 @@ def flow_to_rgb(flow: Pixels) -> UInt8[np.ndarray, "*n 3"]:
 
 
 def render_colour_wheel(side: int) -> RgbImage:
-    """Render the legend of `flow_to_rgb`.
-
-    Args:
-        side: The width and height of the image, px.
-
-    Returns:
-        The colour wheel on white.
-    """
+    """Render the legend of `flow_to_rgb`: the colour wheel on a white square of `side` px."""
     axis = np.linspace(-1, 1, side)
     flow = np.dstack(np.meshgrid(axis, axis))
     is_inside = np.linalg.norm(flow, axis=-1, keepdims=True) <= 1
@@ -132,13 +102,9 @@ def render_colour_wheel(side: int) -> RgbImage:
 
 
 def estimate_max_magnitude(flows: Iterable[Flow]) -> float:
-    """Choose one scale for the colours of many flows.
+    """Choose one scale for the colours of many flows. Only one is in memory at a time.
 
-    Args:
-        flows: The flows, px. Only one is in memory at a time.
-
-    Returns:
-        The magnitude that 2 % of the moving pixels exceed, px.
+    It is the magnitude in px that 2 % of the moving pixels exceed.
     """
     counts = np.zeros(len(_MAGNITUDE_BINS_PX), int)
     for flow in flows:

@@ -39,15 +39,9 @@ _STYLE: dict[Any, Any] = {
 def create_figure(
     paths: Sequence[File], title: str, size_inches: tuple[float, float]
 ) -> Iterator[Figure]:
-    """Make a figure within a `with`, and save it afterwards.
+    """Make a figure within a `with`, and save it afterwards in the formats of the paths' suffixes.
 
-    Args:
-        paths: The files to write, in the formats of their suffixes.
-        title: The line above all panels.
-        size_inches: Width and height. An inch has 100 px.
-
-    Yields:
-        The empty figure.
+    `size_inches` is its width and height. An inch has 100 px.
     """
     with rc_context(_STYLE):
         figure = Figure(size_inches, dpi=100, layout="constrained")
@@ -57,14 +51,9 @@ def create_figure(
 
 
 def find_person_crop(image: Frame, poses: Sequence[Pixels]) -> tuple[slice, slice]:
-    """Find a square around some poses, clipped to the image.
+    """Find the rows and columns of a square around poses in px, clipped to the image.
 
-    Args:
-        image: A frame.
-        poses: Joints in it, px. They may be NaN.
-
-    Returns:
-        The rows and columns of the square.
+    Joints may be NaN.
     """
     points = np.concatenate(poses)
     size = np.array(image.shape[1::-1])
@@ -77,50 +66,26 @@ def find_person_crop(image: Frame, poses: Sequence[Pixels]) -> tuple[slice, slic
 
 
 def zoom_to(axes: Axes, crop: tuple[slice, slice]) -> None:
-    """Show only a part of an image.
-
-    Args:
-        axes: The panel.
-        crop: The result of `find_person_crop`.
-    """
+    """Show only the part of an image that `find_person_crop` has found."""
     rows, columns = crop
     axes.axis(np.array([columns.start, columns.stop, rows.stop, rows.start]) - 0.5)
 
 
 def draw_image(axes: Axes, title: str, image: np.ndarray, opacity: float = 1) -> None:
-    """Show an image with a thin frame and no ticks.
-
-    Args:
-        axes: The panel.
-        title: The line above it.
-        image: RGB, or one value for each pixel.
-        opacity: From 0 to 1.
-    """
+    """Show an image with a thin frame and no ticks. It is RGB, or has one value for each pixel."""
     axes.imshow(image, alpha=opacity)
     axes.set(title=title, xticks=[], yticks=[], anchor="N")
     axes.spines[:].set(visible=True, color="0.8")
 
 
 def draw_skeleton(axes: Axes, joints: Pixels, colour: str, width: float) -> None:
-    """Draw the bones of a pose on an image.
-
-    Args:
-        axes: The panel.
-        joints: METRO_14, px.
-        colour: "#RRGGBB".
-        width: That of the lines, points.
-    """
+    """Draw the bones of a METRO_14 pose in px on an image, with lines of `width` points."""
     x, y = joints[np.array(FLOW_BONES)].T
     axes.plot(x, y, color=colour, linewidth=width, solid_capstyle="round")
 
 
 def draw_flows(panels: Sequence[Axes], flows: Mapping[str, Flow]) -> None:
-    """Draw flows with the same colour scale, and the colour wheel.
-
-    Args:
-        panels: One for each flow.
-        flows: The flows in px, by their titles.
-    """
+    """Draw flows in px with one colour scale and the colour wheel. Their keys are the titles."""
     max_magnitude = float(norm(np.array(list(flows.values()))).max()) or 1
     for panel, (title, flow) in zip(panels, flows.items(), strict=True):
         draw_image(panel, title, palette.flow_to_rgb(flow / max_magnitude))
@@ -129,26 +94,13 @@ def draw_flows(panels: Sequence[Axes], flows: Mapping[str, Flow]) -> None:
 
 
 def draw_curve(axes: Axes, x: np.ndarray, y: np.ndarray, colour: str, label: str = "") -> None:
-    """Draw a line with dots, so that a value between two gaps is visible.
-
-    Args:
-        axes: The panel.
-        x: Shape (n,).
-        y: The same; NaN in gaps.
-        colour: "#RRGGBB".
-        label: For the legend.
-    """
+    """Draw a line of shape (n,) with dots, so that a value between two gaps (NaN) is visible."""
     line_width, dot_size = (1.8, 3) if len(x) <= 100 else (1, 0.9)
     axes.plot(x, y, "o-", color=colour, label=label, linewidth=line_width, markersize=dot_size)
 
 
 def draw_losses(axes: Axes, losses: Sequence[Losses]) -> None:
-    """Draw the mean loss of each epoch, with a curve for each cycle.
-
-    Args:
-        axes: The panel.
-        losses: Those of each finetuning.
-    """
+    """Draw the mean loss of each epoch, with a curve for each cycle."""
     for k, loss in enumerate(losses, 1):
         colour = COLOURS["after"] if k == len(losses) else SKY_BLUE
         draw_curve(axes, np.arange(1, len(loss) + 1), loss.mean(1), colour, f"cycle {k}")

@@ -94,13 +94,9 @@ class _Animation:
     rotations: Mapping[str, Rotation]
 
     def compute_errors(self, joints: Points3D) -> Float[np.ndarray, "T 14"]:
-        """Compare the forward kinematics with the joints of a pose.
+        """Compute the distances in m (T, 14) between the forward kinematics and a pose's joints.
 
-        Args:
-            joints: Positions in m, shape (T, J, 3), beginning with METRO_14.
-
-        Returns:
-            The distances in m, shape (T, 14).
+        `joints` is in m, has the shape (T, J, 3), and begins with METRO_14.
         """
         positions = {"Hips": self.root_trajectory}
         for node in self.nodes[1:]:
@@ -115,10 +111,6 @@ def write_bvh(path: File, pose: PoseComparison) -> None:
     """Write the refined pose as BVH: m and degrees, y up, at the video's frame rate.
 
     Bones get their mean length, which moves the joints a little. The log says by how much.
-
-    Args:
-        path: The file to write.
-        pose: The pose before and after the refinement.
 
     Raises:
         InputError: A joint of METRO_14 has no 3D position.

@@ -22,9 +22,7 @@ _C3D_INVALID = -1
 def write_trc(path: File, pose: PoseComparison) -> None:
     """Write the refined joints as markers for OpenSim: m, y up, at the video's frame rate.
 
-    Args:
-        path: The file to write.
-        pose: The pose before and after the refinement. Joints that are not visible are NaN.
+    Joints that are not visible are NaN.
 
     Raises:
         InputError: A hip or an ankle has no 3D position.
@@ -63,9 +61,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
 def write_c3d(path: File, pose: PoseComparison) -> None:
     """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
 
-    Args:
-        path: The file to write.
-        pose: The pose before and after the refinement. Joints that are not visible are invalid.
+    Joints that are not visible are marked as invalid.
 
     Raises:
         InputError: There are more than 65,534 frames, or a hip or an ankle has no 3D position.

@@ -70,9 +70,6 @@ class _Segment:
     """A rigid body and the joint to its parent. In the neutral pose, all axes are the world's.
 
     Attributes:
-        name: The name of the body.
-        parent: The name of its parent.
-        joint: The name of the joint.
         location: Where the joint is in the parent, m. It is the origin of the body.
         rotations: The coordinates that rotate about z, x and y, each with its sign.
         end: The other end of the segment, m from its origin.

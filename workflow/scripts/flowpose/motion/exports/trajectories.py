@@ -23,7 +23,6 @@ def ground_aligned_joints(
     """Convert the refined joints to world coordinates at a constant frame rate.
 
     Args:
-        pose: The pose before and after the refinement.
         path: The name of the export, for the error message.
         required: The METRO_14 joints that must be finite in every frame.
 
