@@ -1,4 +1,4 @@
-# Our method on Human3.6M with its four cameras as views. It needs the files of README.md, Human3.6M.
+# Our method on Human3.6M with its four cameras as views. It needs the files of docs/benchmarks.md.
 #     snakemake --cores 2 results/table.csv --configfile config/h36m_views.yaml
 # It needs no GPU. docs/views.md explains it, and config/README.md all keys.
 dataset: h36m-views

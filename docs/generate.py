@@ -22,12 +22,12 @@ from flowpose.metrics.sequence import METRICS
 from flowpose.metrics.sequence_table import COUNTS
 from flowpose.pipeline import make_plan
 from flowpose.settings import Settings, VideoSettings
-from planning.configuration import Config, SequenceEntry
+from flowpose.views.workflow.configuration import Config, SequenceEntry
 
 # The picture of each mode.
 PICTURES = {"default": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
-# These rules only fetch or copy files.
-_HIDDEN_RULES = ("fetch_download", "unpack_download", "current_table")
+# These rules only fetch files.
+_HIDDEN_RULES = ("fetch_download", "unpack_download")
 
 
 def make_schema() -> str:
@@ -40,7 +40,7 @@ def make_schema() -> str:
     schema["properties"]["finetuning"] = {"anyOf": [finetuning, {"type": "null"}]}
     # A config may be added to another one, which has the required keys.
     del schema["required"]
-    header = "# `make docs` generates this file from workflow/scripts/planning/configuration.py.\n"
+    header = "# `make docs` generates this file from the models of the settings.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     return header + yaml.safe_dump(dialect | schema, sort_keys=False, width=100)
 
@@ -140,7 +140,10 @@ def draw_jobs(mode: str) -> str:
     def find_ancestors(n: int) -> set[int]:
         return parents[n].union(*map(find_ancestors, parents[n]))
 
-    stages = {step.stage for step in make_plan(Settings.parse({"mode": mode})).steps.values()}
+    stages = {
+        step.stage.removeprefix("paper_")
+        for step in make_plan(Settings.parse({"mode": mode})).steps.values()
+    }
     lines = ["graph [dpi=90, nodesep=0.3, ranksep=0.25]", "edge [color=gray30, arrowsize=0.7]"]
     lines += ['node [shape=box, style="rounded,filled", color=gray40, fontname=sans, fontsize=11]']
     for n, (rule, _, outputs) in enumerate(jobs):

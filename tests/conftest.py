@@ -27,6 +27,8 @@ from flowpose.storage.download import fetch  # noqa: E402
 from flowpose.storage.manifest import unpack_download, write_manifest  # noqa: E402
 from flowpose.storage.provenance import Provenance  # noqa: E402
 
+pytest_plugins = ["toy_fixtures"]
+
 # Hypothesis tries the same examples in every run. There is no deadline, as the machine may be busy.
 settings.register_profile("flowpose", derandomize=True, deadline=None, max_examples=50)
 settings.load_profile("flowpose")
@@ -61,7 +63,7 @@ def pytest_collection_modifyitems(items):
     def place(item):
         name = item.path.stem.removeprefix("test_")
         rank = _LONGEST.index(name) if name in _LONGEST else len(_LONGEST)
-        return rank, item.path.parent.name != "workflow"
+        return rank, item.path.parent.name != "workflow" and not name.endswith("_run")
 
     items.sort(key=place)
     # The modules are no garbage. Searching them again and again takes long.

@@ -14,6 +14,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 from collections.abc import Sequence
@@ -85,6 +86,10 @@ def _run(
     try:
         main()
     finally:
+        # Otherwise each run would wait a second for a timer of Snakemake's scheduler.
+        for thread in threading.enumerate():
+            if isinstance(thread, threading.Timer):
+                thread.cancel()
         atexit._run_exitfuncs()
 
 

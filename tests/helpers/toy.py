@@ -29,6 +29,11 @@ ESTIMATES = {
     "Walking 1": {"format": "metro", "file": "inputs/metro.npz", "keypoints": "inputs/dcpose.json"},
     "right": {"file": "inputs/estimates.npz", "camera": "right"},
 }
+DOWNLOAD = "resources/downloads/mediapipe"
+NETWORKS = [
+    "mediapipe/modules/pose_detection/pose_detection.tflite",
+    "mediapipe/modules/pose_landmark/pose_landmark_full.tflite",
+]
 CONFIG = {
     "dataset": "toy",
     "device": "cpu",
@@ -65,8 +70,6 @@ RAFT_RULES = (
     "estimate_flow",
     "adapt_flow",
     "finetune_raft",
-    "paper_estimate_flow",
-    "paper_finetune_raft",
 )
 ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in RAFT_RULES)]
 
@@ -147,6 +150,18 @@ def new_project(folder: Path, config: dict) -> Project:
     project = Project(folder)
     project.write_config(config)
     return project
+
+
+def use_spots(project):
+    """Replace the networks by fake_mediapipe.py, which finds a person at each bright spot."""
+    for file in ("fetched/VERIFIED.sha256", *NETWORKS):
+        path = project.folder / DOWNLOAD / file
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+    real = "from flowpose.pose.estimation.mediapipe_pose import MediaPipe"
+    fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
+    path = f"import sys; sys.path.append({str(ROOT / 'tests' / 'helpers')!r})"
+    project.edit("workflow/scripts/find_people.py", real, f"{path}\n{fake}")
 
 
 def write_inputs(folder: Path) -> None:

@@ -5,8 +5,7 @@ from pathlib import Path
 import pytest
 
 from flowpose.errors import InputError
-from planning.dataset import Dataset
-from planning.sequence import Sequence
+from flowpose.views.workflow.dataset import Dataset
 
 TRUTH = {"file": "truth.npz", "camera": "a"}
 SINGLES = {"left": {"video": "l.mp4", "truth": TRUTH}, "right": {"video": "r.mp4", "person": 2}}
@@ -19,7 +18,7 @@ def in_empty_folder(tmp_path, monkeypatch):
 
 def test_views_of_the_command_line_are_the_sequences_of_their_videos():
     dataset = Dataset({"views": ["in/a.mp4", "b.mp4"], "dataset": "mine", "height": 1.7})
-    assert list(dataset.sequences) == ["a", "b", "a+b"]
+    assert list(dataset.sequences) == ["a", "b"]
     assert dataset.reported == ["a+b"]
     alone = Dataset({"video": "b.mp4", "dataset": "mine", "height": 1.7})
     assert dataset.settings("b") == alone.settings("b")
@@ -28,7 +27,7 @@ def test_views_of_the_command_line_are_the_sequences_of_their_videos():
 def test_only_the_fused_pose_is_not_that_of_the_first_view():
     ablation = {"x": {"pose": {"follow_flow": False}}}
     dataset = Dataset({"views": ["a.mp4", "b.mp4"], "cycles": 2, "ablation": ablation})
-    both, variant = Sequence(dataset, "a+b"), Sequence(dataset, "ablation/x/a+b")
+    both, variant = dataset.sequence("a+b"), dataset.sequence("ablation/x/a+b")
     assert [both.file(name) for name in both.plan.poses] == [
         "results/video/a/cache/pose_0.h5",
         "results/video/a/cache/pose_1.h5",
@@ -55,29 +54,29 @@ def test_what_selects_the_person_and_the_time_is_for_the_first_view():
         1.6,
         10,
     )
-    assert ["truth" in entry for entry in dataset.sequences.values()] == [True, False, True]
+    entries = (dataset.sequences | dataset.fused).values()
+    assert ["truth" in entry for entry in entries] == [True, False, True]
 
 
 def test_views_may_be_other_sequences_which_keep_their_rows():
     both = {"views": ["left", "right"], "offset": -1}
     dataset = Dataset({"sequences": SINGLES | {"both": both}, "calibration": "c.toml"})
     assert dataset.reported == ["left", "right", "both"]
-    entry = dataset.sequences["both"]
+    entry = dataset.fused["both"]
     assert (entry["names"], entry["offset"], entry["calibration"]) == (["l", "r"], [-1], "c.toml")
     assert entry["truth"]["file"] == "truth.npz"
 
 
 def test_two_phones_may_give_their_videos_the_same_name():
-    assert Dataset({"views": ["anna/IMG_1.MOV", "ben/IMG_1.MOV"]}).views == {
-        "anna IMG_1+ben IMG_1": ["anna IMG_1", "ben IMG_1"]
-    }
+    dataset = Dataset({"views": ["anna/IMG_1.MOV", "ben/IMG_1.MOV"]})
+    assert dataset.fused["anna IMG_1+ben IMG_1"]["views"] == ["anna IMG_1", "ben IMG_1"]
 
 
 def test_a_table_may_have_views():
     Path("s.tsv").write_text("views\toffset\n[a.mp4, b.mp4, c.mp4]\t[0.5, null]\n")
     dataset = Dataset({"sequences": "s.tsv"})
     assert dataset.reported == ["a+b+c"]
-    assert dataset.sequences["a+b+c"]["offset"] == [0.5, None]
+    assert dataset.fused["a+b+c"]["offset"] == [0.5, None]
 
 
 def test_a_missing_view_leaves_out_its_sequence_and_the_other_views():
@@ -85,7 +84,7 @@ def test_a_missing_view_leaves_out_its_sequence_and_the_other_views():
         Path(f"{name}.mp4").touch()
     sequences = {"ok": {"views": ["a.mp4", "b.mp4"]}, "bad": {"views": ["c.mp4", "d.mp4"]}}
     dataset = Dataset({"sequences": sequences, "allow_missing": True})
-    assert list(dataset.sequences) == ["ok a", "ok b", "ok"]
+    assert (list(dataset.sequences), dataset.reported) == (["ok a", "ok b"], ["ok"])
     assert dataset.missing == {"bad": "d.mp4: no such file or folder"}
 
 

@@ -33,7 +33,7 @@ def test_the_rows_that_come_with_the_workflow(project):
     assert "estimate_flow" not in planned
     assert {rule: planned[rule] for rule in own} == own
     # It has another network, so its flow before the finetuning is scored, too.
-    assert (planned["paper_finetune_raft"], planned["paper_estimate_flow"]) == (4, 6)
+    assert (planned["finetune_raft"], planned["estimate_flow"]) == (4, 6)
     assert planned["score_poses"] == 18
 
 
@@ -88,7 +88,7 @@ def test_variants_are_compared(project):
     assert table.loc["only smoothed", "mpjpe_mm"] != table.loc["as estimated", "mpjpe_mm"]
     assert project.planned(target="ablation") == {}
     # The results of the config itself are still current, although variants share files with it.
-    assert project.planned() == {"make_tables": 1, "current_table": 1}
+    assert project.planned() == {"make_tables": 1}
 
 
 def test_a_variant_goes_back_to_a_shared_file(project):
@@ -106,5 +106,5 @@ def test_a_variant_goes_back_to_a_shared_file(project):
     run = project.snakemake(target=pose)
     assert run.ok and run.jobs() == {"refine_pose": 1}, run.text
     # The page of the variant shows its one cycle, not the two cycles of the config.
-    run = project.snakemake("--dry-run", target=f"{folder}/comparison.html")
+    run = project.snakemake("--dry-run", target=f"{folder}/page.html")
     assert "flow_scores_1.h5" in run.text and "flow_scores_2.h5" not in run.text

@@ -43,12 +43,14 @@ def spoilt(finished, tmp_path_factory):
     return project, project.snakemake()
 
 
-def test_messages_come_last_with_the_table_of_what_is_complete(spoilt):
-    project, run = spoilt
+def test_messages_come_last_and_name_the_key_for_a_table_of_the_rest(spoilt, tmp_path):
+    project, run = spoilt[0].copy(tmp_path / "project"), spoilt[1]
     _, _, end = run.text.rpartition("Error in rule")
     for name, message in MESSAGES.items():
         assert any(message in line for line in end.splitlines() if f"/{name}/logs/" in line)
-    assert "only the sequences that finished: results/toy/table.md, " in end
+    assert "add skip_failed=true to --config" in end
+    run = project.snakemake("--config", "skip_failed=true")
+    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
     table = pd.read_csv(project.folder / TABLE)
     table = table.set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
@@ -64,13 +66,15 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     project.write_config(config)
     targets = [TABLE, "ablation", "all_runs", "results/toy/motion.csv"]
     assert not project.snakemake(target=targets).ok
+    assert project.snakemake("--config", "skip_failed=true", target=targets).ok
     results = project.folder / "results"
     assert (results / "toy" / "right" / "pose_scores.h5").exists()
     table = pd.read_csv(project.folder / TABLE).set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
     tables = [*results.glob("*.*"), *results.glob("toy/*.*")]
-    assert len(tables) == 14
+    tables.remove(results / "toy" / "failed.json")
+    assert len(tables) == 16
     for file in tables:
         assert re.search("INCOMPLETE, without (toy/)?right", file.read_text().splitlines()[0]), file
     assert pd.read_csv(results / "toy" / "ablation.csv")["n_sequences"].tolist() == [1] * 3
@@ -86,9 +90,13 @@ def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
     project.edit(script, "yield provenance", failure)
     for made in ("toy/right/pose_scores.h5", "toy/table.csv", "table.csv"):
         (project.folder / "results" / made).unlink()
-    assert not project.snakemake().ok and (project.folder / TABLE).exists()
+    assert not project.snakemake().ok and not (project.folder / TABLE).exists()
+    assert project.snakemake("--config", "skip_failed=true").ok
     project.edit(script, failure, "yield provenance")
-    assert project.planned() == {"score_poses": 1, "make_tables": 1, "current_table": 1}
+    run = project.snakemake()
+    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1}, run.text
+    # The failure is forgotten.
+    assert project.planned("--config", "skip_failed=true") == {}
 
 
 @pytest.mark.parametrize(
@@ -129,7 +137,7 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     run = project.snakemake("--dry-run", "--keep-going")
     assert not run.ok and "sequences.no video.video: inputs/no.avi: no such file" in run.text
     run = project.snakemake("--config", "allow_missing=true")
-    assert run.ok and run.jobs() == {"make_tables": 1, "current_table": 1}, run.text
+    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
     assert project.snakemake("--config", "allow_missing=true", target="results/toy/motion.csv").ok

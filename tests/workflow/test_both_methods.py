@@ -13,7 +13,7 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
     ours = pd.read_csv(project.folder / TABLE).query("sequence == 'right'")
     project.write_config(project.config | {"mode": "both", "paper": {"steps": 20}})
     run = project.snakemake(target=[TABLE, "results/toy/figure.png"])
-    assert run.ok and run.jobs()["paper_finetune_raft"] == 2, run.text
+    assert run.ok and run.jobs()["finetune_raft"] == 2, run.text
     assert "adapt_flow" not in run.jobs()
     assert (project.folder / "results/toy/figure.png").read_bytes().startswith(b"\x89PNG")
 
@@ -31,7 +31,7 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
 
     # A row of an ablation shares the results of the paper's method, too.
     project.write_config(project.config | {"ablation": {"a": {"mode": "paper"}}})
-    assert "paper_estimate_flow" not in project.planned(target="ablation")
+    assert "estimate_flow" not in project.planned(target="ablation")
 
 
 @pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])
@@ -40,8 +40,8 @@ def test_the_profile_for_slurm_keeps_its_partition_and_time_limit(tmp_path, opti
     demo, pose = Project(tmp_path, configfile=None), "results/demo/paper/cam01/pose_1.h5"
     run = demo.snakemake("--dry-run", option, "profiles/slurm", target=pose)
     resources = dict(re.findall(r"rule (\w+):\n(?:    .*\n)*?    resources: (.*)", run.text))
-    assert "slurm_partition=cpu" in resources["paper_refine_pose"], run.text
-    assert "runtime=30" in resources["paper_refine_pose"]
+    assert "slurm_partition=cpu" in resources["refine_pose"], run.text
+    assert "runtime=30" in resources["refine_pose"]
 
 
 def test_weights_among_the_results_are_refused(project):

@@ -58,7 +58,7 @@ def read_cost(text: str) -> tuple[int, float]:
 
 
 def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m):
-    both_cores = ["--set-threads", "paper_finetune_raft=2"]
+    both_cores = ["--set-threads", "finetune_raft=2"]
     run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
     steps, n_bytes = read_cost(run.text)
     assert "Work: 59 sequences, 27,100 pairs of frames" in run.text
@@ -67,16 +67,16 @@ def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m
     assert re.search(r"would take about [\d,]+ hours \(\d{3} days\).*allow_long_run=true", run.text)
     modes = re.findall(r"mode: (\w+).* perhaps (\d+ hours).* with ([\d.]+ GB) of temp", run.text)
     assert [mode for mode, *_ in modes] == ["exact", "fast"] and "exact (chosen)" in run.text
-    # The README has the same figures.
-    readme = " ".join((ROOT / "README.md").read_text().split())
-    assert f"{round(steps, -3):,} training steps" in readme and f"{n_bytes / 1e9:.0f} GB" in readme
-    assert all(hours in readme and disk in readme for _, hours, disk in modes), modes
+    # The documents have the same figures.
+    page = " ".join((ROOT / "docs/benchmarks.md").read_text().split())
+    assert f"{round(steps, -3):,} training steps" in page and f"{n_bytes / 1e9:.0f} GB" in page
+    assert all(hours in page and disk in page for _, hours, disk in modes), modes
 
 
 def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
     run = h36m.snakemake("--dry-run", "--quiet", "rules", "--config", "device=cuda", KEEP_NOTHING)
     assert run.ok and 10e9 < read_cost(run.text)[1] < 20e9
-    assert "the first job of paper_finetune_raft will tell" in run.text
+    assert "it depends on the GPU" in run.text
     assert "allow_long_run" not in run.text
 
 
@@ -88,8 +88,8 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     )
     n = 6
     assert planned["extract_frames"] == planned["assemble_estimates"] == n
-    assert planned["paper_finetune_raft"] == n * (2 + 5 + 2 * 3)
-    assert planned["paper_estimate_flow"] == n * (3 + 5 + 2 * 3) and planned["check_data"] == 1
+    assert planned["finetune_raft"] == n * (2 + 5 + 2 * 3)
+    assert planned["estimate_flow"] == n * (3 + 5 + 2 * 3) and planned["check_data"] == 1
 
 
 def test_an_action_without_a_video_is_named(h36m):

@@ -45,7 +45,7 @@ def test_a_data_set_that_fails_leaves_the_tables_of_others(project):
     assert not failed.ok
     assert "extract_frames right: inputs/right.avi: not a video that" in failed.text
     assert (project.folder / TABLE).read_bytes() == before
-    assert "still those of an earlier run: results/table.md" in failed.text
+    assert "skip_failed" not in failed.text
     assert project.planned() == {}
 
 
@@ -55,7 +55,7 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
     results = project.folder / "results"
     assert (project.folder / TABLE).read_text() == (results / "another/table.csv").read_text()
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"current_table": 1}, run.text
+    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
     assert (project.folder / TABLE).read_text() == (results / "toy/table.csv").read_text()
     (results / "another" / "table.csv").unlink()
     assert project.planned() == {}
@@ -70,7 +70,7 @@ def test_the_table_of_all_runs_has_all_data_sets(two):
     readable = (results / "all_runs.md").read_text()
     assert readable.count("# another\n") == readable.count("# toy\n") == 1
     # Both data sets are complete.
-    assert two.planned(target=ALL_RUNS) == {} and run_another(two, "--dry-run").jobs() == {}
+    assert run_another(two, "--dry-run", target=[TABLE, ALL_RUNS]).jobs() == {}
 
 
 def test_a_report_shows_its_own_data_set(two):
@@ -85,7 +85,7 @@ def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
     project = two.copy(tmp_path / "project")
     (project.folder / "results" / "another" / "table.csv").unlink()
     run = project.snakemake(target=ALL_RUNS)
-    assert run.ok and run.jobs() == {"all_runs": 1}, run.text
+    assert run.ok and run.jobs() == {"make_tables": 1, "all_runs": 1}, run.text
     assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 

@@ -167,7 +167,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
 def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, table, tmp_path):
     project = project.copy(tmp_path / "project")
     part = ["--config", "human36m={subjects: [S9], actions: [Walking]}"]
-    tables = {"check_data": 1, "make_tables": 1, "current_table": 1}
+    tables = {"check_data": 1, "make_tables": 1}
     assert project.snakemake(*part).jobs() == tables
     assert set(pd.read_csv(project.folder / TABLE)["sequence"]) == {"S9 Walking 1", "mean"}
     assert project.planned() == tables
@@ -249,7 +249,7 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
     scores = {"score_poses": 3, "score_flow": 6}
-    tables = {"check_data": 1, "make_tables": 1, "current_table": 1}
+    tables = {"check_data": 1, "make_tables": 1}
     assert changed.planned() == {"make_labels": 1, "assemble_truth": 3, **scores, **tables}
 
 

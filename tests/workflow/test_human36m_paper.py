@@ -120,7 +120,7 @@ def test_all_missing_licensed_files_are_named_before_any_download(folder, server
         "    data/h36m/S11/Videos/*.60457274.mp4\n"
         "    data/h36m/data_3d_h36m.npz\n"
         "    data/h36m/data_2d_h36m_gt.npz\n"
-        "README.md, Human3.6M, says"
+        "docs/benchmarks.md says"
     ) in failed.text
     assert "\n## Human3.6M\n" in (ROOT / "README.md").read_text()
     # Downloads alone need no licensed files.
@@ -136,7 +136,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     checked = run(folder, CHECK)
     assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
     assert not (folder / "resources/downloads/raft-things").exists()
-    assert run(folder, TRIAL, "-n").jobs()["paper_finetune_raft"] == 2
+    assert run(folder, TRIAL, "-n").jobs()["finetune_raft"] == 2
     refused = run(folder, PAPER)
     assert not refused.ok, refused.text
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
@@ -145,7 +145,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
     paper = run(folder, PAPER, *small, "finetuning={epochs: 1}")
-    assert paper.ok and paper.jobs()["paper_finetune_raft"] == 4, paper.text
+    assert paper.ok and paper.jobs()["finetune_raft"] == 4, paper.text
     trained = torch.load(folder / "results/h36m/S9 Walking 1/raft_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"

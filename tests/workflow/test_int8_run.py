@@ -59,9 +59,9 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
 
     # A GPU computes in another precision. Neither it nor other updates compile again.
     project.write_config(config | {"device": "cuda"})
-    assert project.planned(target=target) == {"adapt_flow": 1, "export_whole_flow": 1}
+    assert project.planned(target=target) == {"adapt_flow": 1, "export_folder": 1}
     project.write_config(config | {"flow": config["flow"] | {"updates": 3}})
-    assert project.planned(target=target) == {"adapt_flow": 1, "export_whole_flow": 1}
+    assert project.planned(target=target) == {"adapt_flow": 1, "export_folder": 1}
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")
     assert "compile_raft" in project.planned(target=target)

@@ -19,7 +19,7 @@ def lean(finished, tmp_path_factory):
         shutil.rmtree(project.folder / folder)
     config = project.config
     config["keep"] = {"frames": False, "flows": False}
-    config["exports"] = ["table.csv", "figure.png", "pose.csv", "flow/flo", "comparison.html"]
+    config["exports"] = ["table.csv", "figure.png", "pose.csv", "flow/flo"]
     project.write_config(config)
     project.keep_only("right")
     run = project.snakemake(target="all")
@@ -33,11 +33,7 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
     gone |= {f"{name}_{k}.h5" for name in ("flow", "network_flow") for k in (1, 2)}
     left = {path.name for path in results.glob("toy/right/*.*")}
     all_of_it = {path.name for path in (finished.folder / "results").glob("toy/right/*.*")}
-    assert left == all_of_it - gone | {
-        "pose.csv",
-        "small_frames.h5",
-        "comparison.html",
-    }
+    assert left == all_of_it - gone | {"pose.csv"}
     flows = [f"{t:06}_{t + 2:06}.flo" for t in range(0, 8, 2)] + ["pixels.csv"]
     assert sorted(path.name for path in results.glob("toy/right/flow/flo/[!.]*")) == flows
     rows = [(project.folder / TABLE).read_text().splitlines() for project in (lean, finished)]
@@ -48,7 +44,7 @@ def test_frames_and_flows_are_deleted_and_nothing_is_to_be_done(lean, finished):
 def test_what_is_left_is_current(lean):
     found = verdicts(lean)
     assert set(found.values()) == {""} and "toy/right/frames.h5" not in found
-    for export in ("flow/flo", "pose.csv", "comparison.html"):
+    for export in ("flow/flo", "pose.csv"):
         assert f"toy/right/{export}" in found
 
 
@@ -63,16 +59,7 @@ def test_what_is_left_is_out_of_date_once_the_video_has_changed(lean, tmp_path):
 def test_a_pose_is_exported_without_frames_and_flows(lean):
     for name in ("pose.npz", "pose.coco.json"):
         assert lean.planned(target=f"results/toy/right/{name}") == {"export_pose": 1}
-    assert lean.planned(target="results/toy/right/openpose") == {"export_openpose": 1}
-
-
-def test_what_is_to_look_at_is_made_again_without_frames_and_flows(lean, tmp_path):
-    """This applies to a deleted picture, and to a page whose code has changed."""
-    project = lean.copy(tmp_path / "project")
-    (project.folder / "results/toy/right/figure.png").unlink()
-    script = "workflow/scripts/flowpose/motion/comparison_page.html"
-    project.edit(script, "const FRAMES_IN_CHARTS = 200;", "const FRAMES_IN_CHARTS = 300;")
-    assert project.planned(target="all") == {"draw_figures": 1, "draw_comparison_page": 1, "all": 1}
+    assert lean.planned(target="results/toy/right/openpose") == {"export_folder": 1}
 
 
 def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):
@@ -81,9 +68,7 @@ def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):
     project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 600")
     before = pd.read_csv(project.folder / TABLE)
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1, "current_table": 1}, (
-        run.text
-    )
+    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1}, run.text
     after = pd.read_csv(project.folder / TABLE)
     for metric in ("pck_150_percent", "auc_150_percent"):
         assert (after.pop(metric) > before.pop(metric) + 10).all()

@@ -51,7 +51,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     assert demo.planned(*arguments) == {}
     demo.edit("my_network.py", "200 *", "100 *")
     jobs = demo.planned(*arguments)
-    assert (jobs["paper_estimate_flow"], jobs["paper_finetune_raft"]) == (3, 2)
+    assert (jobs["estimate_flow"], jobs["finetune_raft"]) == (3, 2)
     assert "extract_frames" not in jobs
 
 
@@ -94,9 +94,13 @@ def test_a_folder_of_flows_is_the_first_flow_of_both_methods(demo):
     run = demo.snakemake(*arguments, "windows=2")
     assert run.ok and not run.jobs().keys() & {"estimate_flow", "adapt_flow"}, run.text
     assert (read_pairs(demo.folder / "results/toy/right/flow_0.h5", [3])[3] == MOTION).all()
-    assert demo.planned(*arguments, "mode=paper", "cycles=0", "dataset=a")["import_flow"] == 1
+    assert demo.planned(*arguments, "mode=paper", "cycles=0", "dataset=a")["estimate_flow"] == 1
     cv2.writeOpticalFlow(str(demo.folder / "flows/right/0.flo"), 2 * flow)
-    assert demo.planned(*arguments, "windows=2").keys() >= {"import_flow", "refine_pose"}
+    assert demo.planned(*arguments, "windows=2").keys() >= {
+        "estimate_flow",
+        "join_flow",
+        "refine_pose",
+    }
 
 
 @pytest.mark.slow

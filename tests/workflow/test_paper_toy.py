@@ -65,7 +65,7 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     library = project.folder / LIBRARY
     # Gait, pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.
-    patterns = ["kinematics/*.py", "viz/*.py", "io/exports/*.py", "metrics/*.py"]
+    patterns = ["motion/*.py", "viz/*.py", "exports/*.py", "metrics/*.py"]
     patterns += [
         "pose/estimation/*.py",
         "pose/refinement/*.py",
@@ -91,13 +91,13 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
             with file.open("ab") as stream:
                 stream.write(b"\nEDITED = True\n")
     planned = project.planned()
-    assert "score_poses" in planned and not planned.keys() & {*RAFT_RULES, "paper_refine_pose"}
+    assert "score_poses" in planned and not planned.keys() & {*RAFT_RULES, "refine_pose"}
     for file, old, new in (
         ("paper/targets.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23"),
         ("../planning/code_digest.py", "\nVERSION = ", "\nVERSION = 1"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)
-        assert project.planned()["paper_finetune_raft"] == 2
+        assert project.planned()["finetune_raft"] == 2
         project.edit(f"{LIBRARY}/{file}", new, old)
 
 
@@ -111,7 +111,7 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
     assert (project.folder / TABLE).read_text() == table
     # Another pose is the input of the second finetuning only.
     run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/raft_2.pt")
-    assert run.jobs()["paper_finetune_raft"] == 1 and "is not trained again" not in run.text
+    assert run.jobs()["finetune_raft"] == 1 and "is not trained again" not in run.text
 
 
 @pytest.mark.slow
@@ -137,12 +137,10 @@ def lean(tmp_path_factory):
     return project, run
 
 
-def test_the_announced_steps_are_taken_and_the_first_finetuning_tells_the_time(lean):
+def test_the_announced_steps_are_taken(lean):
     project, run = lean
     losses = [h5py.File(path)["loss"] for path in project.folder.glob("results/toy/*/raft_?.h5")]
     assert read_cost(run.text)[0] == sum(loss.size for loss in losses) == 2 * (2 + 4)
-    forecast = r"the first job of paper_finetune_raft took .* for each step. .* rest takes about"
-    assert len(re.findall(forecast, run.text)) == 1
 
 
 def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean):
@@ -180,5 +178,14 @@ def test_without_cycles_nothing_is_finetuned(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     before = pd.read_csv(project.folder / TABLE).query("cycle == 0").reset_index(drop=True)
     run = project.snakemake("--config", "cycles=0", target="all")
-    assert run.ok and not run.jobs().keys() & {*RAFT_RULES, "paper_refine_pose"}, run.text
+    assert run.ok and not run.jobs().keys() & {*RAFT_RULES, "refine_pose"}, run.text
     pd.testing.assert_frame_equal(pd.read_csv(project.folder / TABLE), before)
+
+
+def test_windows_give_the_same_flow(paper, tmp_path):
+    project = paper.copy(tmp_path / "project")
+    target = f"{RESULTS}/flow_1.h5"
+    run = project.snakemake("--config", "windows=3", "--force", target=target)
+    assert run.ok and run.jobs()["join_flow"] == 1, run.text
+    with open_flows(paper.folder / target) as whole, open_flows(project.folder / target) as joined:
+        np.testing.assert_array_equal(list(joined), list(whole))

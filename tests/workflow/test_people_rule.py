@@ -1,23 +1,16 @@
 """The workflow runs MediaPipe for sequences without estimates in the config."""
 
 import shutil
-from dataclasses import replace
 
 import numpy as np
-import pandas as pd
 import pytest
 import yaml
-from toy import ROOT, Project, copy_sources
+from toy import DOWNLOAD, NETWORKS, ROOT, Project, copy_sources, use_spots
 from video_files import write_video
 
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.people_file import read_people
 
-DOWNLOAD = "resources/downloads/mediapipe"
-NETWORKS = [
-    "mediapipe/modules/pose_detection/pose_detection.tflite",
-    "mediapipe/modules/pose_landmark/pose_landmark_full.tflite",
-]
 FOLDER = "results/toy/right"
 
 
@@ -25,18 +18,6 @@ def without_estimates(project):
     config = project.config
     del config["sequences"]["right"]["estimates"]
     project.write_config(config)
-
-
-def use_spots(project):
-    """Replace the networks by fake_mediapipe.py, which finds a person at each bright spot."""
-    for file in ("fetched/VERIFIED.sha256", *NETWORKS):
-        path = project.folder / DOWNLOAD / file
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.touch()
-    real = "from flowpose.pose.estimation.mediapipe_pose import MediaPipe"
-    fake = "from fake_mediapipe import FakeMediaPipe as MediaPipe"
-    path = f"import sys; sys.path.append({str(ROOT / 'tests' / 'helpers')!r})"
-    project.edit("workflow/scripts/find_people.py", real, f"{path}\n{fake}")
 
 
 @pytest.fixture
@@ -146,60 +127,3 @@ def test_mediapipe_says_what_the_demo_ships(tmp_path):
     assert again.estimator.endswith("model other")
     first = people.select_person(1).joints_2d[: len(again.frames)]
     np.testing.assert_allclose(again.joints_2d, first, atol=0.01)
-
-
-def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
-    project, folder = replace(project, configfile=None), project.folder / "results" / "video"
-    for name, hips in (("monday", 110), ("tuesday", 220)):
-        pictures = np.zeros((12, 240, 320, 3), np.uint8)
-        pictures[:, hips - 8 : hips + 8, 150:166] = 255
-        write_video(project.folder / f"{name}.mkv", pictures, "ffv1", fps=30)
-        targets = [
-            f"results/video/{file}" for file in ("table.csv", "motion.csv", f"{name}/page.html")
-        ]
-        run = project.snakemake("--config", f"video={name}.mkv", target=targets)
-        assert run.ok and run.text.rstrip().endswith(f"results/video/{name}/page.html"), run.text
-        assert ("The legs are not in the picture" in run.text) == (name == "tuesday")
-        assert f"results/video/{name}/flow/flo" in (folder / name / "page.html").read_text()
-    assert set(pd.read_csv(folder / "table.csv")["sequence"]) == {"tuesday", "mean"}
-    assert "monday" not in (folder / "motion.md").read_text()
-    run = project.snakemake("--config", "video=tuesday.mkv", target="all_motions")
-    assert run.ok and run.jobs() == {"all_motions": 1}, run.text
-    motions = pd.read_csv(folder / "all_motions.csv", index_col=0)
-    ankles = motions["left ankle dorsiflexion range (deg)"]
-    assert ankles["monday"] < 5 and np.isnan(ankles["tuesday"])
-    shutil.rmtree(folder / "monday")
-    run = project.snakemake("--config", "video=tuesday.mkv", target=[*targets, "all_motions"])
-    assert run.jobs() == {"all_motions": 1}
-    assert "monday" not in (folder / "all_motions.md").read_text()
-
-
-def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_request(project, spots):
-    pictures = np.zeros((12, 240, 320, 3), np.uint8)
-    pictures[:, 102:118, 150:166] = 255
-    write_video(project.folder / "a.mp4", pictures, "libx264", fps=30)
-    counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
-    project.edit("workflow/scripts/flowpose/video/decoding.py", "damaged = []", counting)
-    project, folder = replace(project, configfile=None), project.folder / "results/video/a"
-    run = project.snakemake("--config", "video=a.mp4", target="all", fork_jobs=False)
-    assert run.ok and len(run.text.splitlines()) < 30, run.text
-    # The second time is for the overlay.
-    assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
-    for_people = (
-        "motion.csv motion.md overlay.mp4 page.html people.png people.tsv pose.csv pose.npz"
-    )
-    assert sorted(path.name for path in folder.iterdir()) == ["cache", *for_people.split()]
-    cached = sorted(path.stem for path in folder.glob("cache/*.h5"))
-    assert cached == ["keypoints", "people", "pose_0", "pose_1"]
-
-    target = "results/video/a/pose.csv"
-    planned = project.planned("--config", "video=a.mp4", "height=1.8", target=target)
-    assert planned == {"refine_pose": 1, "export_pose": 1}
-    planned = project.planned("--config", "video=a.mp4", target="results/video/a/flow/flo")
-    assert set(planned) == {
-        "extract_frames",
-        "estimate_flow",
-        "extract_crops",
-        "adapt_flow",
-        "export_flow",
-    }

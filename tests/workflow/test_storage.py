@@ -6,8 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from test_people_rule import use_spots
-from toy import CONFIG, TABLE, new_project, write_inputs
+from toy import CONFIG, TABLE, new_project, use_spots, write_inputs
 from video_files import write_video
 
 # The plugin copies with rsync, which not every machine has. Its last arguments are the two paths.
@@ -38,11 +37,11 @@ def test_the_toy_project_gives_the_same_table(finished, storage, tmp_path):
     project = new_project(tmp_path / "project", CONFIG | {"cycles": 1})
     project.keep_only("right")
     write_inputs(storage / "inputs")
-    targets = [TABLE, "results/toy/right/comparison.html"]
+    targets = [TABLE, "results/toy/right/page.html"]
     run = project.snakemake(*options(storage), target=targets)
     assert run.ok, run.text
     assert not (project.folder / "results").exists()
-    assert (storage / "results/toy/right/comparison.html").is_file()
+    assert (storage / "results/toy/right/page.html").is_file()
     own, expected = ((top / TABLE).read_text().splitlines() for top in (storage, finished.folder))
     assert own[1:3] == expected[4:6]
     assert project.planned(*options(storage), target=targets) == {}

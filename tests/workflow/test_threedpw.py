@@ -4,8 +4,7 @@ import mini_3dpw as mini
 import numpy as np
 import pandas as pd
 import pytest
-from test_people_rule import use_spots
-from toy import TABLE, Project, copy_sources
+from toy import TABLE, Project, copy_sources, use_spots
 
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.storage.frames_file import read_header

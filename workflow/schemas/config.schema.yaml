@@ -1,4 +1,4 @@
-# `make docs` generates this file from workflow/scripts/planning/configuration.py.
+# `make docs` generates this file from the models of the settings.
 $schema: https://json-schema.org/draft/2020-12/schema
 $defs:
   Download:
@@ -720,7 +720,7 @@ $defs:
     properties:
       folder:
         default: data/h36m
-        description: the videos of [Human3.6M](../README.md#human36m)
+        description: the videos of [Human3.6M](../docs/benchmarks.md#human36m)
         pattern: ^[^{}]+$
         title: Folder
         type: string
@@ -796,15 +796,15 @@ $defs:
         minItems: 1
         title: Cameras
         type: array
-      as_views:
-        default: false
-        description: '`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence'
-        title: As Views
-        type: boolean
       without_shifted:
         default: false
         description: '`true` leaves out three recordings of S9 whose labels are shifted'
         title: Without Shifted
+        type: boolean
+      as_views:
+        default: false
+        description: '`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence'
+        title: As Views
         type: boolean
     title: Human36m
     type: object
@@ -964,7 +964,7 @@ $defs:
     type: object
   SequenceEntry:
     additionalProperties: false
-    description: A video with its ground truth. The settings that it has replace those of the config.
+    description: A video or several views, with their ground truth and their own settings.
     properties:
       fps:
         anyOf:
@@ -1046,27 +1046,6 @@ $defs:
         $ref: '#/$defs/FrameSettings'
       estimates:
         $ref: '#/$defs/EstimateSettings'
-      offset:
-        anyOf:
-        - type: number
-        - items:
-            anyOf:
-            - type: number
-            - type: 'null'
-          type: array
-        - type: 'null'
-        default: null
-        description: 'with `views`: the time in the first video at which the second one begins, in seconds.
-          It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
-        title: Offset
-      calibration:
-        anyOf:
-        - pattern: ^[^{}]+$
-          type: string
-        - type: 'null'
-        default: null
-        description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
-        title: Calibration
       video:
         anyOf:
         - pattern: ^[^{}]+$
@@ -1075,18 +1054,6 @@ $defs:
         default: null
         description: a video, or a folder of numbered images
         title: Video
-      views:
-        anyOf:
-        - items:
-            pattern: ^[^{}]+$
-            type: string
-          minItems: 2
-          type: array
-        - type: 'null'
-        default: null
-        description: 'instead of `video`, [several views](../docs/views.md) of one person: videos, or
-          the names of other sequences'
-        title: Views
       truth:
         anyOf:
         - additionalProperties: false
@@ -1269,6 +1236,39 @@ $defs:
         default: null
         description: label for the table
         title: Action
+      offset:
+        anyOf:
+        - type: number
+        - items:
+            anyOf:
+            - type: number
+            - type: 'null'
+          type: array
+        - type: 'null'
+        default: null
+        description: 'with `views`: the time in the first video at which the second one begins, in seconds.
+          It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
+        title: Offset
+      calibration:
+        anyOf:
+        - pattern: ^[^{}]+$
+          type: string
+        - type: 'null'
+        default: null
+        description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
+        title: Calibration
+      views:
+        anyOf:
+        - items:
+            pattern: ^[^{}]+$
+            type: string
+          minItems: 2
+          type: array
+        - type: 'null'
+        default: null
+        description: 'instead of `video`, [several views](../docs/views.md) of one person: videos, or
+          the names of other sequences'
+        title: Views
     title: SequenceEntry
     type: object
   ThreeDpw:
@@ -1470,27 +1470,6 @@ properties:
     $ref: '#/$defs/PoseSettings'
   paper:
     $ref: '#/$defs/PaperSettings'
-  offset:
-    anyOf:
-    - type: number
-    - items:
-        anyOf:
-        - type: number
-        - type: 'null'
-      type: array
-    - type: 'null'
-    default: null
-    description: 'with `views`: the time in the first video at which the second one begins, in seconds.
-      It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
-    title: Offset
-  calibration:
-    anyOf:
-    - pattern: ^[^{}]+$
-      type: string
-    - type: 'null'
-    default: null
-    description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
-    title: Calibration
   dataset:
     description: name of the data set; results are in `results/<dataset>/`
     pattern: ^[A-Za-z0-9_][A-Za-z0-9_ -]*$
@@ -1502,8 +1481,7 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: one video, or a folder of images. Set this, `videos`, `views`, `sequences`, `human36m`
-      or `threedpw`
+    description: one video, or a folder of images
     title: Video
   videos:
     anyOf:
@@ -1513,17 +1491,6 @@ properties:
     default: null
     description: a folder of videos
     title: Videos
-  views:
-    anyOf:
-    - items:
-        pattern: ^[^{}]+$
-        type: string
-      minItems: 2
-      type: array
-    - type: 'null'
-    default: null
-    description: videos of one person from [several cameras](../docs/views.md) at rest
-    title: Views
   sequences:
     anyOf:
     - default: {}
@@ -1541,34 +1508,16 @@ properties:
     title: Results
     type: string
   exports:
-    default:
-    - table.csv
-    - figure.png
-    description: 'what a run without a target makes: these two, and [further files](../docs/exports.md)'
-    items:
-      enum:
-      - table.csv
-      - figure.png
-      - pose.npz
-      - pose.csv
-      - pose.bvh
-      - pose.trc
-      - pose.c3d
-      - pose.mot
-      - pose.coco.json
-      - openpose
-      - flow/flo
-      - flow/kitti
-      - whole_flow/flo
-      - whole_flow/kitti
-      - motion.csv
-      - page.html
-      - overlay.mp4
-      - comparison.html
-      - comparison.mp4
-      type: string
+    anyOf:
+    - items:
+        minLength: 1
+        type: string
+      type: array
+    - type: 'null'
+    default: null
+    description: 'the [files](../docs/exports.md) that a run without a target makes. The default is `[table.csv,
+      figure.png]`, or with `preset: video` [these](../docs/own-video.md#results)'
     title: Exports
-    type: array
   cache_folder:
     anyOf:
     - pattern: ^[\w-]+$
@@ -1587,6 +1536,11 @@ properties:
     default: false
     description: '`true` leaves out sequences whose files are missing'
     title: Allow Missing
+    type: boolean
+  skip_failed:
+    default: false
+    description: '`true` leaves out sequences that have failed in the last run'
+    title: Skip Failed
     type: boolean
   allow_long_run:
     default: false
@@ -1627,5 +1581,37 @@ properties:
     - $ref: '#/$defs/ThreeDpw'
     - type: 'null'
     default: null
+  offset:
+    anyOf:
+    - type: number
+    - items:
+        anyOf:
+        - type: number
+        - type: 'null'
+      type: array
+    - type: 'null'
+    default: null
+    description: 'with `views`: the time in the first video at which the second one begins, in seconds.
+      It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
+    title: Offset
+  calibration:
+    anyOf:
+    - pattern: ^[^{}]+$
+      type: string
+    - type: 'null'
+    default: null
+    description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
+    title: Calibration
+  views:
+    anyOf:
+    - items:
+        pattern: ^[^{}]+$
+        type: string
+      minItems: 2
+      type: array
+    - type: 'null'
+    default: null
+    description: videos of one person from [several cameras](../docs/views.md) at rest
+    title: Views
 title: Config
 type: object

@@ -39,11 +39,19 @@ MODULES = {
 }
 
 
+def find_unused(sequence, stage):
+    """The modules that the digest of a stage leaves out for a sequence."""
+    results = [name for name, step in sequence.plan.steps.items() if step.stage == stage]
+    if stage in ("extract_frames", "assemble_estimates"):
+        return sequence.unused_modules
+    return sequence.step(results[0] if results else "flow_0").unused_modules
+
+
 def list_modules(rule, *kinds, **config):
     """The modules of the library in the digest of a rule, without their packages."""
     sequence, script = Sequence(Dataset(CONFIG | config), "walk"), f"{rule}.py"
     readers = [item.module for item in sequence.formats(*kinds)]
-    files = list_code(script, *readers, without=sequence.unused_modules(script))
+    files = list_code(script, *readers, without=find_unused(sequence, rule))
     return {
         ".".join(path.relative_to(SCRIPTS / "flowpose").with_suffix("").parts)
         for path in files
@@ -101,7 +109,7 @@ def test_what_a_digest_leaves_out_is_imported_only_on_demand():
         module
         for config in ({"mode": "paper"}, {"flow": {"model": "dis"}})
         for name in stages
-        for module in Sequence(Dataset(CONFIG | config), "walk").unused_modules(f"{name}.py")
+        for module in find_unused(Sequence(Dataset(CONFIG | config), "walk"), name)
     }
     assert all(SCRIPTS.joinpath(*name.split(".")).with_suffix(".py").exists() for name in optional)
     # The adaptation always imports dense inverse search, and its digest always has it.

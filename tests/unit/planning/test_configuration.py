@@ -11,7 +11,7 @@ from snakemake.utils import update_config
 
 from flowpose.errors import InputError
 from flowpose.settings import Settings
-from planning.configuration import parse_config
+from planning.configuration import Config
 from planning.dataset import Dataset
 
 ROOT = Path(__file__).parents[3]
@@ -34,7 +34,7 @@ def config():
 
 def problems(config):
     with pytest.raises(InputError) as error:
-        parse_config(config)
+        Config.read(config)
     return str(error.value).splitlines()
 
 
@@ -59,7 +59,7 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
 
 @pytest.mark.parametrize(("name", "epochs"), [("h36m.yaml", 8), ("sintel_paper.yaml", 50)])
 def test_the_papers_experiments_have_its_schedule(name, epochs):
-    full = parse_config(load(name))
+    full = Config.read(load(name))
     assert (full.mode, full.cycles, full.flow.model) == ("paper", 2, "raft_large")
     assert (full.finetuning.epochs, full.flow.updates) == (epochs, 20)
     assert (full.finetuning.mode, full.flow.precision) == ("exact", "exact")
@@ -187,7 +187,7 @@ def test_a_download_that_cannot_be_fetched_is_refused(config, downloads, line):
     ],
 )
 def test_what_a_sequence_says_comes_first(config, common, own, changes):
-    defaults = parse_config(config).frames.model_dump()
+    defaults = Config.read(config).frames.model_dump()
     config |= {"frames": common, "height": 1.6, "fps": 3}
     config["sequences"]["walk"] |= {"frames": own, "height": 1.8}
     assert "height: no effect, as every sequence sets its own" in problems(config)
@@ -215,12 +215,12 @@ def test_only_one_thing_says_what_to_work_on(config, others):
 
 def test_a_person_is_refused_where_no_sequence_has_numbered_people(config):
     with pytest.raises(InputError, match=r"^person: no effect"):
-        parse_config(config | {"person": 2})
+        Config.read(config | {"person": 2})
     config["sequences"]["own"] = {"video": "own.mp4"}
-    assert parse_config(config | {"person": 2}).person == 2
+    assert Config.read(config | {"person": 2}).person == 2
     config["sequences"]["walk"]["person"] = 2
     with pytest.raises(InputError, match=r"^sequences.walk.person: no effect"):
-        parse_config(config)
+        Config.read(config)
 
 
 def test_the_ablation_can_be_added_to_the_clips():

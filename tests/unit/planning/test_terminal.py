@@ -3,13 +3,11 @@
 import io
 import logging
 import os
-import threading
 
 import pytest
 from snakemake_interface_logger_plugins.common import LogEvent
 
 from flowpose._utils.stderr import silence_stderr
-from planning.internals import cancel_timers
 from planning.terminal import shorten_terminal
 
 JOB = {"event": LogEvent.JOB_INFO, "jobid": 3, "rule_name": "motions", "output": ["a.csv (update)"]}
@@ -63,12 +61,3 @@ def test_a_library_is_silenced_only_inside_the_block(capfd):
         raise KeyError
     os.write(2, b"after")
     assert capfd.readouterr().err == "after"
-
-
-def test_the_exit_waits_for_no_timer():
-    timer = threading.Timer(20, print)
-    timer.daemon = False
-    timer.start()
-    cancel_timers()
-    timer.join(5)
-    assert not timer.is_alive()

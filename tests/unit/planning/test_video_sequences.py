@@ -3,8 +3,9 @@
 import pytest
 
 from flowpose.errors import InputError
+from planning.configuration import Config
 from planning.dataset import Dataset
-from planning.named_videos import expand_sequences, sequence_name
+from planning.named_videos import sequence_name
 
 REST = {"dataset": "mine"}
 MADE = {"format": "people", "file": "results/mine/{}/people.h5"}
@@ -65,7 +66,7 @@ def test_a_video_is_a_sequence_whose_estimates_are_made():
 
 def test_the_home_folder_may_be_written_in_short(monkeypatch):
     monkeypatch.setenv("HOME", "/home/ada")
-    config = expand_sequences({"video": "~/my.mp4"})
+    config = Config.spell_out({"video": "~/my.mp4"})
     assert config["sequences"] == {"my": {"video": "/home/ada/my.mp4"}}
 
 

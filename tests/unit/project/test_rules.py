@@ -1,4 +1,4 @@
-"""A rule, its script and its log have one name, and a script decides nothing."""
+"""A rule and its script have one name, and a script only reads, calls and writes."""
 
 import ast
 import re
@@ -15,19 +15,38 @@ RULES = {
 }
 
 
-def test_each_script_and_each_stage_has_a_rule_of_its_name():
-    assert {path.stem for path in WORKFLOW.glob("scripts/*.py")} == {*RULES, "jobs"}
-    assert {path.stem for path in WORKFLOW.glob("scripts/flowpose/stages/[!_]*.py")} < set(RULES)
+# The scripts of the rules that choose one by a parameter.
+SCRIPTS = {
+    "estimate_flow": {"estimate_flow", "paper_estimate_flow", "import_flow"},
+    "finetune_raft": {"finetune_raft", "paper_finetune_raft"},
+    "refine_pose": {"refine_pose", "paper_refine_pose"},
+    "export_folder": {"export_openpose", "export_flow", "export_whole_flow"},
+}
 
 
-@pytest.mark.parametrize("rule", RULES)
-def test_a_rule_names_its_own_script_log_and_code(rule):
+def test_each_script_has_a_rule_and_each_stage_a_script():
+    scripts = {path.stem for path in WORKFLOW.glob("scripts/*.py")} - {"jobs"}
+    assert scripts == set().union(*(SCRIPTS.get(rule, {rule}) for rule in RULES))
+    assert {path.stem for path in WORKFLOW.glob("scripts/flowpose/stages/[!_]*.py")} < scripts
+
+
+@pytest.mark.parametrize("rule", sorted(RULES.keys() - SCRIPTS.keys()))
+def test_a_rule_names_its_own_script_and_code(rule):
     assert set(re.findall(r"(\w+)\.py\b", RULES[rule])) == {rule}
-    assert re.findall(r"/(\w+)[^/]*\.log\"", RULES[rule]) == [rule]
 
 
-@pytest.mark.parametrize("rule", RULES)
-def test_a_script_has_no_functions_branches_or_loops(rule):
-    tree = ast.parse((WORKFLOW / "scripts" / f"{rule}.py").read_text())
-    logic = ast.FunctionDef | ast.Lambda | ast.If | ast.For | ast.While | ast.Try
-    assert not [node for node in ast.walk(tree) if isinstance(node, logic)]
+def test_a_script_defines_no_functions():
+    for script in set(WORKFLOW.glob("scripts/*.py")) - {WORKFLOW / "scripts/jobs.py"}:
+        logic = ast.FunctionDef | ast.Lambda | ast.While | ast.Try
+        assert not [
+            node for node in ast.walk(ast.parse(script.read_text())) if isinstance(node, logic)
+        ]
+
+
+def test_only_the_options_of_snakemake_are_used():
+    """Its jobs, its scheduler and its records are not ours, and may change in any version."""
+    files = [*WORKFLOW.rglob("*.smk"), *WORKFLOW.rglob("*.py"), WORKFLOW.parent / "Snakefile"]
+    text = "".join(path.read_text() for path in files)
+    used = set(re.findall(r"(?<![\w./])workflow\.(?!rst)(\w+)", text))
+    settings = {name for name in used if name.endswith("_settings")}
+    assert used - settings == {"basedir", "dryrun", "local_exec", "touch"}

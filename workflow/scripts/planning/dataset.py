@@ -75,6 +75,7 @@ class Dataset:
         self.left_out: dict[str, str] = {}
         self.missing: dict[str, str] = {}
         self._settings: dict[tuple[str, str], Settings] = {}
+        self._inputs: dict[tuple[str, str], str] = {}
         self._by_wildcard: dict[str, Sequence] = {}
         self._downloaded: dict[str, str] = {}
         if base.human36m:
@@ -169,6 +170,13 @@ class Dataset:
 
         `results` is the folder of the results that are made from it.
         """
+        # Snakemake asks several times for each file, and there may be thousands.
+        if (path, results) not in self._inputs:
+            self._inputs[path, results] = self._make_input(path, results)
+        return self._inputs[path, results]
+
+    def _make_input(self, path: str, results: str) -> str:
+        """Make the result of `as_input`."""
         if not self.is_module and self._is_missing(path, results):
             where = f"{self._find_key(path)}: {path}"
             sys.exit(f"{where}: no such file or folder ({suggest_path(path)})")

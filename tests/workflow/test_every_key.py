@@ -12,10 +12,12 @@ from pydantic import BaseModel
 
 from flowpose.errors import InputError
 from flowpose.settings import merge
+from flowpose.views.workflow.configuration import Config, SequenceEntry
+from flowpose.views.workflow.dataset import Dataset
 from planning import threedpw
-from planning.configuration import Config, SequenceEntry, Variant
-from planning.dataset import KINDS, Dataset
-from planning.sequence import ASSEMBLY_KEYS, Sequence
+from planning.configuration import Variant
+from planning.dataset import KINDS
+from planning.sequence import ASSEMBLY_KEYS
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
 CAMERAS = ["60457274", "54138969"]
@@ -97,6 +99,8 @@ READ_AS_THEY_ARE = (
     "downloads",
     "exports",
     "keep",
+    "skip_failed",
+    "windows",
 )
 
 
@@ -163,9 +167,9 @@ def nest(key, value):
 
 def describe_sequence(dataset, name, variant):
     """List what the rules ask about a sequence, as far as its jobs use it."""
-    sequence = Sequence(dataset, f"{variant}/{name}".lstrip("/"))
+    sequence = dataset.sequence(f"{variant}/{name}")
     entry, plan, settings = sequence.entry, sequence.plan, sequence.settings
-    if sequence.views:
+    if name in dataset.fused:
         own = {key: entry[key] for key in ("views", "offset", "calibration")}
         return own | sequence.select("pose", "height")
     sources = {kind: dataset.source(name, kind, variant) for kind in KINDS}
@@ -189,13 +193,12 @@ def describe_plan(dataset):
     return {
         "sequences": {
             (name, variant): describe_sequence(dataset, name, variant)
-            for name, variant in product(dataset.sequences, dataset.variants)
+            for name, variant in product(dataset.sequences | dataset.fused, dataset.variants)
         },
         "tables": tables,
         "scores": dataset.score_files(),
         "rows": dataset.ablation_rows,
         "labels": human36m.get("raw") and (human36m["raw"], human36m["joints_2d"]),
-        "windows": config["mode"] != "paper" and config["windows"],
         **{key: config[key] for key in READ_AS_THEY_ARE},
     }
 
