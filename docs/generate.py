@@ -26,8 +26,8 @@ from flowpose.views.workflow.configuration import Config, SequenceEntry
 
 # The picture of each mode.
 PICTURES = {"default": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
-# These rules only fetch files.
-_HIDDEN_RULES = ("fetch_download", "unpack_download")
+# These rules only fetch or copy files.
+_HIDDEN_RULES = ("fetch_download", "unpack_download", "all_runs")
 
 
 def make_schema() -> str:

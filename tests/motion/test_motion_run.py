@@ -19,7 +19,7 @@ def test_the_page_and_the_overlay_compare_before_and_after_if_there_is_a_table(p
     folder, target = project.folder / "results/toy/right", "results/toy/right/page.html"
     found = []
     for exports, rule in (("[table.csv]", "draw_page"), ("[page.html]", "measure_motion")):
-        run = project.snakemake("--config", f"exports={exports}", target=target)
+        run = project.snakemake("--force", "--config", f"exports={exports}", target=target)
         assert run.ok and run.jobs() == {rule: 1}, run.text
         header, _ = decode(folder / "overlay.mp4", range(N_FRAMES // 2))
         page = (folder / "page.html").read_text()

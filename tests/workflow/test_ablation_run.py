@@ -30,7 +30,6 @@ def test_the_rows_that_come_with_the_workflow(project):
     planned = project.planned(target="ablation")
     # Only the variant in `mode: paper` needs its own frames, estimates and first flow.
     own = {"extract_frames": 2, "assemble_truth": 2, "assemble_estimates": 2}
-    assert "estimate_flow" not in planned
     assert {rule: planned[rule] for rule in own} == own
     # It has another network, so its flow before the finetuning is scored, too.
     assert (planned["finetune_raft"], planned["estimate_flow"]) == (4, 6)
@@ -88,7 +87,7 @@ def test_variants_are_compared(project):
     assert table.loc["only smoothed", "mpjpe_mm"] != table.loc["as estimated", "mpjpe_mm"]
     assert project.planned(target="ablation") == {}
     # The results of the config itself are still current, although variants share files with it.
-    assert project.planned() == {"make_tables": 1}
+    assert project.planned() == {"make_tables": 1, "all_runs": 1}
 
 
 def test_a_variant_goes_back_to_a_shared_file(project):

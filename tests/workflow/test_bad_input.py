@@ -50,7 +50,7 @@ def test_messages_come_last_and_name_the_key_for_a_table_of_the_rest(spoilt, tmp
         assert any(message in line for line in end.splitlines() if f"/{name}/logs/" in line)
     assert "add skip_failed=true to --config" in end
     run = project.snakemake("--config", "skip_failed=true")
-    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"make_tables": 1, "all_runs": 1}, run.text
     table = pd.read_csv(project.folder / TABLE)
     table = table.set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
@@ -94,7 +94,7 @@ def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
     assert project.snakemake("--config", "skip_failed=true").ok
     project.edit(script, failure, "yield provenance")
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1, "all_runs": 1}, run.text
     # The failure is forgotten.
     assert project.planned("--config", "skip_failed=true") == {}
 
@@ -137,7 +137,7 @@ def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     run = project.snakemake("--dry-run", "--keep-going")
     assert not run.ok and "sequences.no video.video: inputs/no.avi: no such file" in run.text
     run = project.snakemake("--config", "allow_missing=true")
-    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"make_tables": 1, "all_runs": 1}, run.text
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["right", "mpjpe_mm"].notna().all()
     assert project.snakemake("--config", "allow_missing=true", target="results/toy/motion.csv").ok

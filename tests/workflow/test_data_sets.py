@@ -55,10 +55,10 @@ def test_the_table_follows_from_the_config_alone(two, tmp_path):
     results = project.folder / "results"
     assert (project.folder / TABLE).read_text() == (results / "another/table.csv").read_text()
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"make_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"all_runs": 1}, run.text
     assert (project.folder / TABLE).read_text() == (results / "toy/table.csv").read_text()
-    (results / "another" / "table.csv").unlink()
     assert project.planned() == {}
+    assert project.planned("--config", "dataset=new")["make_tables"] == 1
 
 
 def test_the_table_of_all_runs_has_all_data_sets(two):
@@ -85,18 +85,16 @@ def test_a_data_set_that_is_removed_leaves_the_table(two, tmp_path):
     project = two.copy(tmp_path / "project")
     (project.folder / "results" / "another" / "table.csv").unlink()
     run = project.snakemake(target=ALL_RUNS)
-    assert run.ok and run.jobs() == {"make_tables": 1, "all_runs": 1}, run.text
+    assert run.ok and run.jobs() == {"all_runs": 1}, run.text
     assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 
 def test_a_table_that_is_none_is_named(two, tmp_path):
     project = two.copy(tmp_path / "project")
-    before = (project.folder / ALL_RUNS).read_bytes()
     (project.folder / "results" / "another" / "table.csv").write_text("a,b\n1,2\n")
     run = project.snakemake(target=ALL_RUNS)
-    assert not run.ok
-    assert "results/another/table.csv: not a table of flowpose" in run.text
-    assert (project.folder / ALL_RUNS).read_bytes() == before
+    assert run.ok and "results/another/table.csv: not a table of flowpose" in run.text
+    assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 
 def test_a_sequence_outside_the_config_is_not_a_target(project):

@@ -1,5 +1,6 @@
 """Our method runs on a small synthetic data set in the formats of Human3.6M."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -167,7 +168,7 @@ def test_own_poses_are_checked_and_compared_with_metros(project, finished_errors
 def test_a_part_is_tried_and_its_sequences_are_kept(project, finished_errors, table, tmp_path):
     project = project.copy(tmp_path / "project")
     part = ["--config", "human36m={subjects: [S9], actions: [Walking]}"]
-    tables = {"check_data": 1, "make_tables": 1}
+    tables = {"check_data": 1, "make_tables": 1, "all_runs": 1}
     assert project.snakemake(*part).jobs() == tables
     assert set(pd.read_csv(project.folder / TABLE)["sequence"]) == {"S9 Walking 1", "mean"}
     assert project.planned() == tables
@@ -185,15 +186,16 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     metro.write_bytes(metro.read_bytes()[:1000])
     run = project.snakemake()
     assert not run.ok and "check_data: S9 Walking 1: metro_estimates_h36m/S9/Walk" in run.text
+    again = project.snakemake()
+    assert "check_data" not in again.jobs() and "check.md: INCOMPLETE, without S9" in again.text
+    assert not project.snakemake(target="check").ok
+    assert project.snakemake("--config", "skip_failed=true").ok
     for name in ("check.md", "table.md", "by_action.md", "by_action.csv", "summary.tex"):
         first_line = (project.folder / "results/h36m" / name).read_text().splitlines()[0]
         assert "INCOMPLETE, without S9 Walking 1" in first_line and "Directions" not in first_line
     rest = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
     assert rest.loc[("S9 Photo 1", 1), "mpjpe_mm"] == table.loc[("S9 Photo 1", 1), "mpjpe_mm"]
     assert "labels are left out" in rest.loc["S11 Directions"]["missing"].item()
-    again = project.snakemake()
-    assert "check_data" not in again.jobs() and "check.md: INCOMPLETE, without S9" in again.text
-    assert not project.snakemake(target="check").ok
 
 
 @pytest.mark.parametrize("rule", ["check_data", "make_labels"])
@@ -206,10 +208,10 @@ def test_raft_does_not_start_if_no_sequence_can_be_scored(project, finished_erro
     files = {"labels_3d": "bad.npz", "labels_2d": "bad.npz"}
     labels = {"raw": {"S9": "bad.npz"}} if rule == "make_labels" else files
     project.write_config(project.config | {"human36m": labels})
-    run = project.snakemake("--retries", "1")
-    assert run.jobs()[rule] == 2
+    run = project.snakemake()
     assert not run.ok and f"{rule}.log: {rule}: " in run.text and "bad.npz" in run.text, run.text
-    assert "estimate_flow" not in run.jobs()
+    assert re.search(f"estimate_flow .*: not started, as .*{rule}.log has an error", run.text)
+    assert not list(project.folder.glob("results/h36m/*/flow_0.h5"))
 
 
 def test_actions(project, table):
@@ -249,7 +251,7 @@ def test_a_changed_raw_file_runs_again_what_is_made_from_it(project, finished_er
     folder = changed.folder / "data" / "h36m" / "S9" / "MyPoseFeatures" / "D3_Positions"
     shutil.copy(folder / "TakingPhoto 1.cdf", folder / "Walking 1.cdf")
     scores = {"score_poses": 3, "score_flow": 6}
-    tables = {"check_data": 1, "make_tables": 1}
+    tables = {"check_data": 1, "make_tables": 1, "all_runs": 1}
     assert changed.planned() == {"make_labels": 1, "assemble_truth": 3, **scores, **tables}
 
 

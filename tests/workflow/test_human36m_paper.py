@@ -104,8 +104,8 @@ def serve_random_weights(server) -> str:
 
 
 def test_these_are_the_documented_commands():
-    readme = " ".join((ROOT / "README.md").read_text().replace("\\\n", "").split())
-    assert all(f"snakemake --cores 2 {command} " in readme for command in (CHECK, TRIAL, PAPER))
+    page = " ".join((ROOT / "docs/benchmarks.md").read_text().replace("\\\n", "").split())
+    assert all(f"snakemake --cores 2 {command} " in page for command in (CHECK, TRIAL, PAPER))
     recipe = (ROOT / "Makefile").read_text().partition("\nh36m:")[2].partition("\n\n")[0]
     commands = [f"\t$(SNAKEMAKE) {command} $(CONFIG)" for command in (PAPER, OURS)]
     assert recipe.splitlines()[1:] == commands
@@ -122,7 +122,7 @@ def test_all_missing_licensed_files_are_named_before_any_download(folder, server
         "    data/h36m/data_2d_h36m_gt.npz\n"
         "docs/benchmarks.md says"
     ) in failed.text
-    assert "\n## Human3.6M\n" in (ROOT / "README.md").read_text()
+    assert "\n## Human3.6M\n" in (ROOT / "docs/benchmarks.md").read_text()
     # Downloads alone need no licensed files.
     assert run(folder, "fetch --configfile config/h36m.yaml -n").jobs()["fetch_download"] == 3
 

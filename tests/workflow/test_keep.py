@@ -68,7 +68,7 @@ def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):
     project.edit("workflow/scripts/flowpose/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 600")
     before = pd.read_csv(project.folder / TABLE)
     run = project.snakemake()
-    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1}, run.text
+    assert run.ok and run.jobs() == {"score_poses": 1, "make_tables": 1, "all_runs": 1}, run.text
     after = pd.read_csv(project.folder / TABLE)
     for metric in ("pck_150_percent", "auc_150_percent"):
         assert (after.pop(metric) > before.pop(metric) + 10).all()

@@ -7,7 +7,7 @@ import time
 import numpy as np
 import pytest
 
-TABLES = {"make_tables": 1}
+TABLES = {"make_tables": 1, "all_runs": 1}
 # The jobs of one cycle for each of the two sequences. The flow is that of the finetuned RAFT.
 LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", "finetune_raft", "estimate_flow"), 2)
 CYCLES = dict.fromkeys(LAST_CYCLE, 4)

@@ -40,6 +40,7 @@ def test_adding_a_true_flow_only_repeats_the_scores_of_flows(project):
         "assemble_truth": 1,
         "score_flow": 3,
         "make_tables": 1,
+        "all_runs": 1,
     }
     table = pd.read_csv(project.folder / "results" / "table.csv").set_index("sequence")
     assert table.loc["Walking 1", DENSE].isna().all(axis=None)
@@ -59,6 +60,7 @@ def test_a_file_that_comes_into_the_folder_is_noticed_and_is_one_too_many(projec
         "assemble_truth": 1,
         "score_flow": 3,
         "make_tables": 1,
+        "all_runs": 1,
     }
     run = project.snakemake()
     assert not run.ok

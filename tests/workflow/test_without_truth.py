@@ -28,7 +28,7 @@ def project(finished, tmp_path_factory):
 def test_only_what_needs_the_truth_runs_again_and_nothing_is_made_up(project):
     run = project.snakemake(target="all")
     assert run.ok, run.text
-    tables = {"make_tables": 1}
+    tables = {"make_tables": 1, "all_runs": 1}
     pictures = {"draw_figures": 1, "all": 1}
     jobs = {"assemble_truth": 1, "score_poses": 1, "score_flow": 3, **tables, **pictures}
     assert run.jobs() == jobs

@@ -14,7 +14,7 @@ TORCH_ENVIRONMENT = "../../envs/raft.yaml"
 POSE_PRIORITY = 10
 # Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all `raft_slots`
 # of the profile, of which a job with a network needs one. If the check were an input of these jobs,
-# each new check would start them again.
+# each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
 ALL_SLOTS = 10_000 if config["human36m"] else 0
 data_check = DataCheck(dataset)
@@ -172,10 +172,3 @@ def in_order(w):
     if all(config["keep"].values()) or not dataset.entry(sequence(w).name):
         return 0
     return 1 - (RANKS[sequence(w).recordings[0].name] + 1) / len(RANKS)
-
-
-def slot_after_check(w):
-    """The `raft_slots` of a job with a network. Snakemake asks again before it starts the job."""
-    if config["human36m"]:
-        data_check.stop_if_failed(STARTED)
-    return 1

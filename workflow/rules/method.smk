@@ -49,13 +49,14 @@ rule adapt_flow:
         lambda w: environment(step(w, "flow_{cycle}").environment)
     threads: 4
     resources:
-        raft_slots=slot_after_check,
+        raft_slots=1,
         gpu=lambda w: GPUS * step(w, "flow_{cycle}").runs_network,
         mem_mb=lambda w, input, attempt: attempt
         * step(w, "flow_{cycle}").memory_mb(input.crops, GPUS),
     params:
         settings=lambda w: step(w, "flow_{cycle}").settings,
         device=lambda w: step(w, "flow_{cycle}").device(GPUS),
+        unless_failed=data_check.logs,
         content=content(step_inputs("flow_{cycle}")),
         code=lambda w: step(w, "flow_{cycle}").code,
     script:

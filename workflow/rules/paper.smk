@@ -30,7 +30,7 @@ rule estimate_flow:
         lambda w: environment(step(w, "{flow}").environment)
     threads: 4
     resources:
-        raft_slots=slot_after_check,
+        raft_slots=1,
         gpu=lambda w: GPUS * step(w, "{flow}").runs_network,
         mem_mb=lambda w, input, attempt: attempt
         * step(w, "{flow}").memory_mb(input.frames, GPUS),
@@ -38,6 +38,7 @@ rule estimate_flow:
         stage=lambda w: step(w, "{flow}").stage,
         settings=lambda w: step(w, "{flow}").settings,
         device=lambda w: step(w, "{flow}").device(GPUS),
+        unless_failed=data_check.logs,
         content=content(step_inputs("{flow}")),
         code=lambda w: step(w, "{flow}").code,
         has_true_flow=lambda w: sequence(w).is_paper and sequence(w).has_true_flow,
@@ -65,7 +66,7 @@ rule finetune_raft:
         lambda w: environment(step(w, "raft_{cycle}").environment)
     threads: 4
     resources:
-        raft_slots=slot_after_check,
+        raft_slots=1,
         gpu=GPUS,
         mem_mb=lambda w, input, attempt: attempt
         * step(w, "raft_{cycle}").memory_mb(input.frames, GPUS),
@@ -73,6 +74,7 @@ rule finetune_raft:
         stage=lambda w: step(w, "raft_{cycle}").stage,
         settings=lambda w: step(w, "raft_{cycle}").settings,
         device=lambda w: step(w, "raft_{cycle}").device(GPUS),
+        unless_failed=data_check.logs,
         content=content(step_inputs("raft_{cycle}")),
         code=lambda w: step(w, "raft_{cycle}").code,
     script:

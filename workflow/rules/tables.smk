@@ -1,7 +1,13 @@
 # Errors of each frame and joint, and their means in tables.
 from flowpose.pipeline import name_method
+from planning.given_files import digest_files
 
 EXPORTS["table.csv"] = [f"{FOLDER}/table.csv"]
+other_tables = lambda w: [
+    str(path)
+    for path in sorted(Path(FOLDER).glob("*/table.csv"))
+    if path.parent.name != DATASET
+]
 
 
 rule score_poses:
@@ -84,8 +90,6 @@ rule make_tables:
             if config["human36m"]
             else []
         ),
-        # These paths are the same for all configs.
-        copies=update(multiext(f"{FOLDER}/table", ".csv", ".md")),
     log:
         f"{FOLDER}/logs/{DATASET}/make_tables.log",
     # This job is too short for the queue of a cluster.
@@ -153,20 +157,22 @@ if config["ablation"]:
 
 
 rule all_runs:
-    """The tables of this config and of all other data sets in the results, as one."""
+    """This config's table at a path that is the same for all configs, and one of all data sets."""
     input:
-        lambda w: sorted(
-            {f"{TABLES}/table.csv", *map(str, Path(FOLDER).glob("*/table.csv"))}
-        ),
+        # Another data set changes these paths, so Snakemake runs the job again.
+        multiext(f"{TABLES}/table", ".csv", ".md"),
     output:
-        csv=update(f"{FOLDER}/all_runs.csv"),
-        md=update(f"{FOLDER}/all_runs.md"),
+        copies=update(multiext(f"{FOLDER}/table", ".csv", ".md")),
+        joined=update(multiext(f"{FOLDER}/all_runs", ".csv", ".md")),
     log:
         f"{FOLDER}/logs/all_runs.log",
     localrule: True
     conda:
         ENVIRONMENT
     params:
+        # These are no inputs, as this config could not make them again.
+        others=other_tables,
+        content=lambda w: digest_files(other_tables(w)),
         code=code_digest("all_runs.py"),
     script:
         "../scripts/all_runs.py"

@@ -1,7 +1,8 @@
-"""Join the tables of all data sets in the results."""
+"""Copy the table of this config, and join it with those of the other data sets in the results."""
 
 from jobs import job
-from flowpose.metrics.dataset_tables import join_runs
+from flowpose.metrics.dataset_tables import copy_tables, join_runs
 
 with job(snakemake):
-    join_runs(snakemake.input, snakemake.output)
+    copy_tables(snakemake.input, snakemake.output.copies)
+    join_runs(snakemake.input[0], snakemake.params.others, snakemake.output.joined)

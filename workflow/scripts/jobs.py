@@ -4,6 +4,7 @@ import gc
 import logging
 import os
 import platform
+import re
 import signal
 import sys
 import traceback
@@ -58,6 +59,7 @@ def job(snakemake) -> Iterator[Provenance]:
     lock = _wait_for_same_job(log)
     _start_log(snakemake, log)
     try:
+        _stop_if_failed(snakemake.params.get("unless_failed", ()))
         provenance = _collect_provenance(snakemake)
         yield provenance
         write_record(log.with_suffix(".json"), provenance, snakemake.output)
@@ -145,6 +147,13 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
 def _raise_on_sigterm(*_: object) -> None:
     """End a job that was told to stop. If it is killed instead, its log has no end."""
     raise FlowposeError("stopped, by somebody or at the time limit of a cluster")
+
+
+def _stop_if_failed(logs: Iterable[str]) -> None:
+    """Raise a FlowposeError if the job of one of these logs has failed."""
+    for log in map(Path, logs):
+        if log.exists() and re.search(r"^\S+ \S+ failed: ", log.read_text(), re.MULTILINE):
+            raise FlowposeError(f"not started, as {log} has an error (correct it, and run check)")
 
 
 def _start_log(snakemake, log: Path) -> None:

@@ -1,10 +1,8 @@
 """Write the tables of a data set."""
 
 from jobs import job
-from flowpose.metrics.dataset_tables import TableContents, copy_tables, make_tables
+from flowpose.metrics.dataset_tables import TableContents, make_tables
 
 with job(snakemake):
-    inputs, output = snakemake.input, snakemake.output
-    tables = [path for path in output if path not in output.copies]
-    make_tables(TableContents(**snakemake.params.contents), inputs.poses, inputs.flows, tables)
-    copy_tables([output.csv, output.md], output.copies)
+    inputs, contents = snakemake.input, TableContents(**snakemake.params.contents)
+    make_tables(contents, inputs.poses, inputs.flows, list(snakemake.output))

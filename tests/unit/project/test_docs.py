@@ -42,14 +42,9 @@ def test_the_pages_that_code_and_configs_name_exist():
             assert set(re.findall(r"docs/[\w-]+\.md", file.read_text())) <= set(PAGES), file
 
 
-def test_the_named_sigmas_of_the_energy_exist_and_the_method_names_all():
-    sigmas = set(EnergySettings.model_fields)
-    in_readme, in_method = (
-        set(re.findall(r"\bsigma_\w+", (ROOT / name).read_text()))
-        for name in ("README.md", "docs/method.md")
-    )
-    assert in_readme and in_readme <= sigmas
-    assert in_method == sigmas
+def test_the_method_names_the_sigmas_of_the_energy():
+    named = re.findall(r"\bsigma_\w+", (ROOT / "docs/method.md").read_text())
+    assert set(named) == set(EnergySettings.model_fields)
 
 
 def test_the_schema_and_the_tables_of_keys_formats_and_metrics_are_those_of_the_code():

@@ -1,12 +1,10 @@
 """The check of Human3.6M: its files, and how it comes before the jobs with a flow network."""
 
 import sys
-from pathlib import Path
 from typing import Any
 
 from planning.code_digest import code_digest
 from planning.dataset import Dataset
-from planning.failures import KILLED, read_errors
 from planning.given_files import exit_on_input_error
 from planning.human36m import compare_with_test_set
 from planning.sequence import ASSEMBLY_KEYS
@@ -75,15 +73,13 @@ class DataCheck:
         formats = (item for sequence in self._sequences for item in sequence.formats(*_KINDS))
         return code_digest("check_data.py", *sorted({item.module for item in formats}))
 
-    def stop_if_failed(self, since: float) -> None:
-        """End the run if the labels or the check have failed since a time.
-
-        Otherwise the networks would run for days, and nothing could be scored.
-        """
-        logs = [Path(self.log), Path(self._dataset.labels, "logs", "make_labels.log")]
-        # The log of a job that is still running has no end, either.
-        if set(read_errors(logs, since).values()) - {KILLED}:
-            sys.exit("No sequence of Human3.6M can be scored.")
+    @property
+    def logs(self) -> list[str]:
+        """The logs of the jobs without which nothing could be scored, after days of training."""
+        if not self._config["human36m"]:
+            return []
+        of_labels = [f"{self._dataset.labels}/logs/make_labels.log"]
+        return [*(of_labels if self._config["human36m"]["raw"] else []), self.log]
 
     @property
     def _sequences(self) -> list[Any]:

@@ -339,12 +339,13 @@ def _is_finished(sequence: Sequence, result: str) -> bool:
     """
     sequence = sequence.maker(result)
     records = _find_records(sequence.folder, result)
+    if not records:
+        # The logs may have been deleted. An export is a folder, and the others are files.
+        return Path(sequence.folder, result).exists() or Path(sequence.file(result)).exists()
     if result == "frames":
         return _count_made_with(records, settings=sequence.select(*FRAME_KEYS)) > 0
-    if result == "crops":
-        return bool(records) and _is_finished(sequence, "frames")
     if result not in sequence.plan.steps:
-        return Path(sequence.folder, result).exists()
+        return _is_finished(sequence, "frames")
     step = sequence.step(result)
     records = [record for record in records if record.code == step.code]
     n_jobs = sequence.dataset.config["windows"] if "flow_" in result else 1

@@ -9,7 +9,7 @@ from flowpose.storage.atomic import write_text
 
 # The last lines of the log of a job that was not killed; see `jobs.job`.
 _LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
-KILLED = "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
+_KILLED = "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
 # The error of each sequence that has failed in the last run, for the key `skip_failed`.
 _FAILURES = "failed.json"
 
@@ -22,14 +22,14 @@ def read_errors(logs: Iterable[Path], since: float) -> dict[Path, str]:
         since: The start of the run, as `time.time()`. Older logs are ignored.
 
     Returns:
-        The error in each log that has one. A log without an end gives KILLED.
+        The error in each log that has one. A log without an end is that of a killed job.
     """
     errors = {}
     for log in logs:
         text = log.read_text() if log.exists() and log.stat().st_mtime >= since else ""
         end = _LOG_END.search(text)
         if text and (end is None or end[2]):
-            errors[log] = end[2].strip() if end else KILLED
+            errors[log] = end[2].strip() if end else _KILLED
     return errors
 
 

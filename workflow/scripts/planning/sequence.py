@@ -252,6 +252,7 @@ class Sequence:
         # The paper's method only shows a lifted pose and feet. That is not worth a finetuning.
         is_lifted = self.sources("pose")["pose"]["format"] == "none"
         is_used = {
+            "flowpose.flow.ground_truth": self.has_true_flow,
             "flowpose.pose.person_crop": self.crops_to_person,
             "flowpose.pose.lifting": is_lifted and not self.is_paper,
             "flowpose.pose.feet": not self.is_paper,

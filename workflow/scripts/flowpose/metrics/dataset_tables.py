@@ -1,5 +1,6 @@
-"""The tables of a data set. The rules write them, and so does a failed run, from what finished."""
+"""The tables of a data set, and that of all data sets."""
 
+import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -9,6 +10,7 @@ import pandas as pd
 
 from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
+from flowpose.errors import InputError
 from flowpose.metrics.sequence import group_metric_files
 from flowpose.metrics.sequence_table import build_table, join_methods, join_tables, write_table
 from flowpose.metrics.summary_tables import (
@@ -21,6 +23,8 @@ from flowpose.metrics.summary_tables import (
 )
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import mark_incomplete, read_missing
+
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -116,14 +120,20 @@ def copy_tables(sources: Sequence[File], paths: Sequence[File]) -> None:
         write_text(path, Path(source).read_text(encoding="utf-8"))
 
 
-def join_runs(sources: Sequence[File], paths: Sequence[File]) -> None:
+def join_runs(table: File, others: Sequence[File], paths: Sequence[File]) -> None:
     """Join the table.csv of several data sets, and write the result as CSV and Markdown.
 
-    Each source is in a folder with the name of its data set.
-
-    Raises:
-        InputError: A file is missing, or is not such a table.
+    Each table is in a folder with the name of its data set. If one of the `others` cannot be read,
+    it is left out with a warning.
     """
+    sources = [table]
+    for path in others:
+        try:
+            join_tables([path])
+            sources.append(path)
+        except InputError as error:
+            _log.warning("left out of all_runs: %s", error)
+    sources.sort(key=lambda path: Path(path).parent.name)
     csv, markdown = paths
     write_table(join_tables(sources), csv, markdown)
     missing = [

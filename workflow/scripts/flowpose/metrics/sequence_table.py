@@ -35,6 +35,7 @@ _HEADINGS = {metric.name: metric.heading for metric in METRICS}
 # All columns that a table can have, in order.
 _LABELS = ("dataset", "method", "sequence", "subject", "action")
 _COLUMNS = (*_LABELS, "cycle", *_COLUMN_DESCRIPTIONS, "missing")
+_KEY_COLUMNS = ("dataset", "method", "sequence", "cycle")
 _TEXT_COLUMNS = (*_LABELS, "missing")
 # table.md begins with the means of these metrics.
 _MAIN_COLUMNS = ("mpjpe_mm", "pa_mpjpe_mm", "path_mm", "accel_mm", "flexion_deg", "epe_px")
@@ -112,11 +113,9 @@ def join_tables(paths: Sequence[File]) -> pd.DataFrame:
         with wrap_read_errors(path):
             # pandas would read a sequence named 007 as a number, and one named NA as missing.
             tables.append(pd.read_csv(path, converters=dict.fromkeys(_TEXT_COLUMNS, str)))
-        lacking = [name for name in ("dataset", "sequence", "cycle") if name not in tables[-1]]
+        lacking = [name for name in _KEY_COLUMNS if name not in tables[-1]]
         problem = f"not a table of flowpose: it lacks the columns {', '.join(lacking)}"
         check(not lacking, path, problem, "move it out of the results, or delete it")
-    # Tables of earlier versions do not name their method.
-    tables = [table if "method" in table else table.assign(method="") for table in tables]
     return _tidy(pd.concat(tables, ignore_index=True).replace({"missing": {"": None}}))
 
 
