@@ -1,4 +1,4 @@
-"""The oldest version of Snakemake that the Snakefile allows works, also where we use internals."""
+"""The oldest version of Snakemake that the Snakefile allows works."""
 
 import os
 import re

@@ -92,7 +92,7 @@ def test_a_folder_of_flows_is_the_first_flow_of_both_methods(demo):
         cv2.writeOpticalFlow(str(demo.folder / f"flows/right/{t}.flo"), flow)
 
     run = demo.snakemake(*arguments, "windows=2")
-    assert run.ok and not run.jobs().keys() & {"estimate_flow", "adapt_flow"}, run.text
+    assert run.ok and "adapt_flow" not in run.jobs(), run.text
     assert (read_pairs(demo.folder / "results/toy/right/flow_0.h5", [3])[3] == MOTION).all()
     assert demo.planned(*arguments, "mode=paper", "cycles=0", "dataset=a")["estimate_flow"] == 1
     cv2.writeOpticalFlow(str(demo.folder / "flows/right/0.flo"), 2 * flow)

@@ -1,5 +1,8 @@
 # The check of Human3.6M: the errors of the first estimates, before RAFT runs. See planning/check.py.
 
+# The jobs with a network read these. As a parameter, other labels would repeat them.
+config["check_logs"] = data_check.logs
+
 
 rule check_data:
     """The errors of the first estimates, and the sequences with bad files. It fails only if all are bad."""

@@ -9,7 +9,7 @@ estimates = lambda w: sequence(w).source_files("pose", "keypoints")
 estimates_for_frames = lambda w: sequence(w).source_files(
     *sequence(w).sources_of_frames
 )
-labels = lambda w: sequence(w).source_files("truth", "true_flow")
+labels = lambda w: sequence(w).source_files(w.truth)
 raw_positions = lambda w: {
     subject: dataset.as_input(locate_raw_positions(path), dataset.labels)
     for subject, path in config["human36m"]["raw"].items()
@@ -115,32 +115,31 @@ rule assemble_estimates:
 
 
 rule assemble_truth:
-    """The ground truth of the joints in the frames that are used, and that of the flow if there is one."""
+    """The ground truth of the joints, or that of the flow, in the frames that are used."""
     input:
         unpack(labels),
-        frames=result("frames"),
+        frames=lambda w: sequence(w).file("frames") if w.truth == "truth" else [],
         # A true flow without masks needs to know where the person is.
-        estimate=lambda w: (
-            sequence(w).file("pose_0") if sequence(w).has_true_flow else []
-        ),
+        estimate=lambda w: sequence(w).file("pose_0") if w.truth == "true_flow" else [],
         keypoints=lambda w: (
-            sequence(w).file("keypoints") if sequence(w).has_true_flow else []
+            sequence(w).file("keypoints") if w.truth == "true_flow" else []
         ),
     output:
-        joints=f"{CACHE}/truth.h5",
-        flow=kept("true_flow", f"{CACHE}/true_flow.h5") if dataset.has_true_flow else [],
+        f"{CACHE}/{{truth}}.h5",
     log:
-        f"{LOGS}/assemble_truth.log",
+        f"{LOGS}/assemble_{{truth}}.log",
+    wildcard_constraints:
+        truth="truth|true_flow",
     # Before the flows, so that bad labels are found early.
     priority: 1
     conda:
-        lambda w: environment(sequence(w).environment("truth", "true_flow"))
+        lambda w: environment(sequence(w).environment(w.truth))
     params:
-        sources=lambda w: sequence(w).sources("truth", "true_flow"),
+        sources=lambda w: sequence(w).sources(w.truth),
         content=content(labels),
-        code=lambda w: sequence(w).code("assemble_truth.py", "truth", "true_flow"),
+        code=lambda w: sequence(w).code(f"assemble_{w.truth}.py", w.truth),
     script:
-        "../scripts/assemble_truth.py"
+        "../scripts/assemble_{wildcards.truth}.py"
 
 
 rule make_labels:

@@ -15,14 +15,22 @@ def show_cost():
     """Show what the run costs. End a real run if that is too much."""
     capacity = get_capacity(workflow)
     on_gpu_nodes = capacity.cluster_jobs is not None and config["device"] != "cpu"
-    cost = Cost(dataset, wanted, capacity, has_gpu=bool(GPUS or on_gpu_nodes))
+    is_forced = workflow.dag_settings.forceall
+    cost = Cost(
+        dataset, wanted, capacity, bool(GPUS or on_gpu_nodes), is_forced=is_forced
+    )
     announce_cost(cost, is_dry_run=workflow.dryrun)
+
+
+def show_cost_of_dry_run():
+    """A dry run does not call `onstart`."""
+    if wanted and workflow.dryrun:
+        show_cost()
 
 
 if not IS_MODULE:
     shorten_terminal(logger)
-    # A dry run does not call `onstart`.
-    atexit.register(lambda: wanted and workflow.dryrun and show_cost())
+    atexit.register(show_cost_of_dry_run)
 
     report: "../report/workflow.rst"
 

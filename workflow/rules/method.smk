@@ -56,7 +56,6 @@ rule adapt_flow:
     params:
         settings=lambda w: step(w, "flow_{cycle}").settings,
         device=lambda w: step(w, "flow_{cycle}").device(GPUS),
-        unless_failed=data_check.logs,
         content=content(step_inputs("flow_{cycle}")),
         code=lambda w: step(w, "flow_{cycle}").code,
     script:

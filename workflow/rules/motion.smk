@@ -23,6 +23,7 @@ COMPARES = "table.csv" in config["exports"]
 JOINS_PAGE = not COMPARES and bool(
     {"page.html", "overlay.mp4"} & set(config["exports"])
 )
+# They are taken from the formats of exports.smk, so that only one rule makes each file.
 JOINED_POSES = {
     name: WRITERS.pop(name)
     for name in ("pose.npz", "pose.csv")
@@ -109,8 +110,8 @@ rule all_motions:
     input:
         [f"{TABLES}/{name}/motion.csv" for name in dataset.reported],
     output:
-        own=update(multiext(f"{TABLES}/motion", ".csv", ".md")),
-        with_earlier=update(multiext(f"{TABLES}/all_motions", ".csv", ".md")),
+        own=multiext(f"{TABLES}/motion", ".csv", ".md"),
+        with_earlier=multiext(f"{TABLES}/all_motions", ".csv", ".md"),
     log:
         f"{FOLDER}/logs/{DATASET}/all_motions.log",
     localrule: True

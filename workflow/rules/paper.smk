@@ -38,7 +38,6 @@ rule estimate_flow:
         stage=lambda w: step(w, "{flow}").stage,
         settings=lambda w: step(w, "{flow}").settings,
         device=lambda w: step(w, "{flow}").device(GPUS),
-        unless_failed=data_check.logs,
         content=content(step_inputs("{flow}")),
         code=lambda w: step(w, "{flow}").code,
         has_true_flow=lambda w: sequence(w).is_paper and sequence(w).has_true_flow,
@@ -74,7 +73,6 @@ rule finetune_raft:
         stage=lambda w: step(w, "raft_{cycle}").stage,
         settings=lambda w: step(w, "raft_{cycle}").settings,
         device=lambda w: step(w, "raft_{cycle}").device(GPUS),
-        unless_failed=data_check.logs,
         content=content(step_inputs("raft_{cycle}")),
         code=lambda w: step(w, "raft_{cycle}").code,
     script:

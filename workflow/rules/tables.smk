@@ -69,23 +69,22 @@ rule make_tables:
         **dataset.score_files(),
         check=lambda w: data_check.for_tables(),
     output:
-        # `update` keeps the old table if the job fails.
         csv=report(
-            update(f"{TABLES}/table.csv"),
+            f"{TABLES}/table.csv",
             caption="../report/table.rst",
             category="Table",
             labels={"shows": "means of every sequence and cycle"},
         ),
-        md=update(f"{TABLES}/table.md"),
-        summary_csv=update(f"{TABLES}/summary.csv"),
-        summary_md=update(f"{TABLES}/summary.md"),
+        md=f"{TABLES}/table.md",
+        summary_csv=f"{TABLES}/summary.csv",
+        summary_md=f"{TABLES}/summary.md",
         summary_tex=report(
-            update(f"{TABLES}/summary.tex"),
+            f"{TABLES}/summary.tex",
             caption="../report/summary.rst",
             category="Data set",
             labels={"shows": "means and intervals, for LaTeX"},
         ),
-        by_action=update(
+        by_action=(
             multiext(f"{TABLES}/by_action", ".csv", ".md", ".tex")
             if config["human36m"]
             else []
@@ -128,13 +127,13 @@ if config["ablation"]:
             ],
         output:
             csv=report(
-                update(f"{TABLES}/ablation.csv"),
+                f"{TABLES}/ablation.csv",
                 caption="../report/ablation.rst",
                 category="Ablation",
                 labels={"shows": "as a table"},
             ),
-            md=update(f"{TABLES}/ablation.md"),
-            tex=update(f"{TABLES}/ablation.tex"),
+            md=f"{TABLES}/ablation.md",
+            tex=f"{TABLES}/ablation.tex",
         log:
             f"{FOLDER}/logs/{DATASET}/ablation.log",
         localrule: True
@@ -162,8 +161,8 @@ rule all_runs:
         # Another data set changes these paths, so Snakemake runs the job again.
         multiext(f"{TABLES}/table", ".csv", ".md"),
     output:
-        copies=update(multiext(f"{FOLDER}/table", ".csv", ".md")),
-        joined=update(multiext(f"{FOLDER}/all_runs", ".csv", ".md")),
+        copies=multiext(f"{FOLDER}/table", ".csv", ".md"),
+        joined=multiext(f"{FOLDER}/all_runs", ".csv", ".md"),
     log:
         f"{FOLDER}/logs/all_runs.log",
     localrule: True

@@ -1539,7 +1539,7 @@ properties:
     type: boolean
   skip_failed:
     default: false
-    description: '`true` leaves out sequences that have failed in the last run'
+    description: '`true` leaves out sequences that have failed. A run without it tries them again'
     title: Skip Failed
     type: boolean
   allow_long_run:

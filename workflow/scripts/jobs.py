@@ -59,7 +59,8 @@ def job(snakemake) -> Iterator[Provenance]:
     lock = _wait_for_same_job(log)
     _start_log(snakemake, log)
     try:
-        _stop_if_failed(snakemake.params.get("unless_failed", ()))
+        if snakemake.resources.get("raft_slots") == 1:
+            _stop_if_failed(snakemake.config["check_logs"])
         provenance = _collect_provenance(snakemake)
         yield provenance
         write_record(log.with_suffix(".json"), provenance, snakemake.output)

@@ -20,6 +20,7 @@ SCRIPTS = {
     "estimate_flow": {"estimate_flow", "paper_estimate_flow", "import_flow"},
     "finetune_raft": {"finetune_raft", "paper_finetune_raft"},
     "refine_pose": {"refine_pose", "paper_refine_pose"},
+    "assemble_truth": {"assemble_truth", "assemble_true_flow"},
     "export_folder": {"export_openpose", "export_flow", "export_whole_flow"},
 }
 

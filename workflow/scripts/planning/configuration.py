@@ -219,7 +219,9 @@ class Config(Settings):
     )
     windows: Count = key(1, "number of jobs among which the flow of a long video is divided")
     allow_missing: bool = key(False, "`true` leaves out sequences whose files are missing")
-    skip_failed: bool = key(False, "`true` leaves out sequences that have failed in the last run")
+    skip_failed: bool = key(
+        False, "`true` leaves out sequences that have failed. A run without it tries them again"
+    )
     allow_long_run: bool = key(
         False,
         "`true` starts a run that would take [more than a day on a CPU]"

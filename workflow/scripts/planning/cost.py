@@ -100,6 +100,7 @@ class Cost:
         wanted: The results that lead to its targets, be they finished or not.
         capacity: How many jobs can run at the same time.
         has_gpu: Whether the networks run on a GPU.
+        is_forced: Whether finished results are made again, too.
 
     Attributes:
         pairs: The number of pairs of frames in each sequence that has such results.
@@ -108,7 +109,13 @@ class Cost:
     """
 
     def __init__(
-        self, dataset: Dataset, wanted: Iterable[Item], capacity: Capacity, has_gpu: bool
+        self,
+        dataset: Dataset,
+        wanted: Iterable[Item],
+        capacity: Capacity,
+        has_gpu: bool,
+        *,
+        is_forced: bool = False,
     ) -> None:
         self._dataset, self._capacity, self._has_gpu = dataset, capacity, has_gpu
         self.pairs: dict[str, int] = {}
@@ -117,7 +124,7 @@ class Cost:
         self._finetunings: dict[FinetuningMode, dict[Item, Work]] = {"exact": {}, "fast": {}}
         self._chosen_modes: set[FinetuningMode] = set()
         self._on_gpu: set[Item] = set()
-        pending = [item for item in wanted if not _is_finished(*item)]
+        pending = [item for item in wanted if is_forced or not _is_finished(*item)]
         self.is_unknown = bool(pending) and find_spec("av") is None
         for sequence, result in pending:
             video = dataset.entry(sequence.name).get("video")
@@ -335,7 +342,7 @@ def _read_header(video: str) -> tuple[int, float, tuple[int, int]]:
 def _is_finished(sequence: Sequence, result: str) -> bool:
     """Whether earlier jobs have made a result, and all before it, with today's settings and code.
 
-    This is a guess at what Snakemake decides. It does not notice that a user's file has changed.
+    This is a guess at Snakemake's decision. It does not notice changed or deleted files.
     """
     sequence = sequence.maker(result)
     records = _find_records(sequence.folder, result)
@@ -348,12 +355,11 @@ def _is_finished(sequence: Sequence, result: str) -> bool:
         return _is_finished(sequence, "frames")
     step = sequence.step(result)
     records = [record for record in records if record.code == step.code]
-    n_jobs = sequence.dataset.config["windows"] if "flow_" in result else 1
+    is_flow = step.stage.endswith("_flow")
+    n_jobs = sequence.dataset.config["windows"] if is_flow else 1
     inputs = [name for name in step.inputs.values() if name in sequence.plan.steps]
-    return (
-        _count_made_with(records, settings=step.settings) >= n_jobs
-        and (Path(sequence.file(result)).exists() or not sequence.dataset.keeps(result))
-        and all(_is_finished(sequence, name) for name in ["frames", *inputs])
+    return _count_made_with(records, settings=step.settings) >= n_jobs and all(
+        _is_finished(sequence, name) for name in ["frames", *inputs]
     )
 
 

@@ -3,7 +3,6 @@
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -96,11 +95,6 @@ class Dataset:
         """The sequences that have a row in the tables."""
         return list(self.sequences)
 
-    @cached_property
-    def has_true_flow(self) -> bool:
-        """Whether any sequence has a dense ground truth."""
-        return any(entry.get("true_flow") for entry in self.sequences.values())
-
     def keeps(self, result: str) -> bool:
         """Tell whether a result, such as `flow_0`, stays after its last use; see the key `keep`."""
         # New frames would repeat all that follows. The paper's are small, as they are JPEGs.
@@ -108,7 +102,7 @@ class Dataset:
             return True
         if result in ("frames", "crops"):
             return self.config["keep"]["frames"]
-        return self.config["keep"]["flows"] or not re.fullmatch(r"(\w+_)?flow(_\d+)?", result)
+        return self.config["keep"]["flows"] or not re.fullmatch(r"(network_)?flow(_\d+)?", result)
 
     def entry(self, name: str) -> dict[str, Any]:
         """Get the keys that a sequence sets. There are none if the config lacks it."""

@@ -67,8 +67,5 @@ def report_failures(dataset: Dataset, since: float) -> str:
         # A full disk must not hide the errors of the jobs.
         with suppress(FlowposeError):
             record_failures(dataset.folder, reasons)
-            lines.append(
-                "No table has been updated. For tables of the other sequences, "
-                "add skip_failed=true to --config."
-            )
+            lines.append("For tables without these sequences, add skip_failed=true to --config.")
     return "\n".join(lines)

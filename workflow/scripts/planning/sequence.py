@@ -128,9 +128,7 @@ class Sequence:
         """Whether another variant makes a result from the same inputs and settings."""
         if self.settings.estimates != other.settings.estimates:
             has_same_frames = self._describe_frames() == other._describe_frames()
-            # With a true flow, the job of the truth reads the estimates.
-            needs_estimates = result == "truth" and self.dataset.has_true_flow
-            if result not in _WITHOUT_ESTIMATES or needs_estimates or not has_same_frames:
+            if not (result in _WITHOUT_ESTIMATES and has_same_frames):
                 return False
         step = self.plan.steps.get(result)
         inputs = step.inputs.values() if step else ()
@@ -252,7 +250,6 @@ class Sequence:
         # The paper's method only shows a lifted pose and feet. That is not worth a finetuning.
         is_lifted = self.sources("pose")["pose"]["format"] == "none"
         is_used = {
-            "flowpose.flow.ground_truth": self.has_true_flow,
             "flowpose.pose.person_crop": self.crops_to_person,
             "flowpose.pose.lifting": is_lifted and not self.is_paper,
             "flowpose.pose.feet": not self.is_paper,

@@ -75,7 +75,7 @@ class _JobLines(logging.Handler):
             self._n_jobs = fields["stats"]["total"]
         elif fields.get("event") == LogEvent.JOB_INFO:
             self._started.add(fields["jobid"])
-            job = ": ".join([fields["rule_name"], *fields["output"][:1]]).removesuffix(" (update)")
+            job = ": ".join([fields["rule_name"], *fields["output"][:1]])
             start = _CLEAR_LINE if self._stream.isatty() else ""
             self._stream.write(f"{start}[{len(self._started)}/{self._n_jobs}] {job}\n")
             self._stream.flush()

@@ -67,7 +67,6 @@ class Video:
         self._stream.codec_context.thread_count = threads
         self._is_avi = container.format.name == "avi"
         self._n_discarded = 0
-        self._unwanted_timestamps: set[int] = set()
         self._undecodable_timestamps: list[int] = []
         # Timestamps and durations are in ticks of `_time_base` s.
         self._time_base = self._stream.time_base or Fraction(1)
@@ -95,8 +94,8 @@ class Video:
     ) -> Iterator[tuple[int, RgbImage]]:
         """Decode selected frames, and convert them to RGB.
 
-        If `probe` needs no decoding, frames that these do not depend on are skipped, and damage in
-        them goes unnoticed. Otherwise, the whole video is decoded.
+        If `probe` needs no decoding, it stops at the last of them. Otherwise, the whole video is
+        decoded.
 
         Args:
             size: Width and height to scale them to, px. None keeps their size.
@@ -193,7 +192,6 @@ class Video:
         """Yield the selected frames, which are known by their timestamps, and stop at the last."""
         timestamps = self._packet_timestamps
         wanted = {timestamp: n for n, timestamp in enumerate(timestamps) if n in indices}
-        self._unwanted_timestamps = set(timestamps) - wanted.keys()
         while wanted and (frame := next(self._frames, None)):
             if frame.pts in wanted:
                 yield wanted.pop(frame.pts), frame
@@ -225,16 +223,11 @@ class Video:
 
     def _decode_frames(self) -> Iterator[av.VideoFrame]:
         """Yield all decodable frames, and keep count of the packets that give none."""
-        codec = self._stream.codec_context
         try:
             for packet in self._container.demux(self._stream):
                 # Packets before the start that an edit list sets.
                 if packet.is_discard:
                     self._n_discarded += 1
-                # In HEVC, other frames may depend on a so-called non-reference frame.
-                if codec.name == "h264":
-                    is_unwanted = packet.is_discard or packet.pts in self._unwanted_timestamps
-                    codec.skip_frame = "NONREF" if is_unwanted else "DEFAULT"
                 try:
                     yield from packet.decode()
                 except av.error.InvalidDataError:
