@@ -68,7 +68,6 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     assert not project.snakemake(target=targets).ok
     assert project.snakemake("--config", "skip_failed=true", target=targets).ok
     results = project.folder / "results"
-    assert (results / "toy" / "right" / "pose_scores.h5").exists()
     table = pd.read_csv(project.folder / TABLE).set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
@@ -81,6 +80,23 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     project.keep_only("Walking 1")
     assert project.snakemake(target=targets).ok
     assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
+
+
+def test_a_job_that_failed_with_new_settings_is_tried_again(project):
+    """Its old result was used by later jobs, whose files must not pass for current."""
+    script = "workflow/scripts/jobs.py"
+    failure = "assert 'right' not in snakemake.log[0]; yield provenance"
+    project.edit(script, "yield provenance", failure)
+    project.keep_only("right")
+    new, folder = ["--config", "pose={repair: false}"], project.folder / "results/toy"
+    run = project.snakemake(*new)
+    assert not run.ok and "later results were out of date" in run.text
+    project.edit(script, failure, "yield provenance")
+    planned = project.planned(*new)
+    assert (planned["refine_pose"], planned["make_tables"]) == (2, 1)
+    # Neither earlier results, nor other sequences, nor the finished training are lost.
+    for kept in ("right/flow_0.h5", "right/raft_1.checkpoint", "Walking 1/flow_2.h5"):
+        assert (folder / kept).exists()
 
 
 def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):

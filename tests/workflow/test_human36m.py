@@ -187,7 +187,8 @@ def test_a_bad_sequence_costs_only_itself(project, finished_errors, table, tmp_p
     run = project.snakemake()
     assert not run.ok and "check_data: S9 Walking 1: metro_estimates_h36m/S9/Walk" in run.text
     again = project.snakemake()
-    assert "check_data" not in again.jobs() and "check.md: INCOMPLETE, without S9" in again.text
+    assert not again.ok and "check_data" not in again.jobs()
+    assert "check.md: INCOMPLETE, without S9" in again.text
     assert not project.snakemake(target="check").ok
     assert project.snakemake("--config", "skip_failed=true").ok
     for name in ("check.md", "table.md", "by_action.md", "by_action.csv", "summary.tex"):

@@ -38,14 +38,14 @@ if not IS_MODULE:
 onstart:
     if not workflow.touch:
         show_cost()
-    if not config["skip_failed"]:
-        forget_failures(TABLES)
     if config["human36m"] and wanted:
         for warning in recall_warnings(f"{TABLES}/check.md"):
             print(warning, file=sys.stderr)
 
 
 onsuccess:
+    if not config["skip_failed"]:
+        forget_failures(TABLES)
     if Path(TABLES).exists():
         paragraphs = [describe_results(dataset, STARTED)]
         paragraphs += [text for announce in ANNOUNCEMENTS for text in announce()]

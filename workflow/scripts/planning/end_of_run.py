@@ -7,7 +7,7 @@ from pathlib import Path
 from flowpose.errors import FlowposeError
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
-from planning.failures import read_errors, record_failures
+from planning.failures import delete_outdated, read_errors, recall_failures, record_failures
 
 
 def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
@@ -40,7 +40,9 @@ def describe_results(dataset: Dataset, since: float) -> str:
 
 
 def report_failures(dataset: Dataset, since: float) -> str:
-    """Say why the jobs of a run have failed, and note their sequences for `skip_failed`.
+    """Say why the jobs of a run have failed, and clear up after them.
+
+    Their sequences are noted for `skip_failed`.
 
     Args:
         dataset: The data set of the run.
@@ -58,6 +60,10 @@ def report_failures(dataset: Dataset, since: float) -> str:
     ]
     errors = read_errors(logs, since)
     lines = sorted(f"{log}: {error}" for log, error in errors.items())
+    # A download that has failed says nothing about the results.
+    of_results = [log for log in errors if log.is_relative_to(config["results"])]
+    if n_deleted := delete_outdated(of_results, config["results"]):
+        lines.append(f"{n_deleted} later results were out of date, and have been deleted.")
     reasons = {}
     for log, error in errors.items():
         name = Path(log.as_posix().rpartition(f"{dataset.cache}/logs/")[0]).name
@@ -66,6 +72,7 @@ def report_failures(dataset: Dataset, since: float) -> str:
     if reasons and set(dataset.reported) - dataset.find_affected(reasons).keys():
         # A full disk must not hide the errors of the jobs.
         with suppress(FlowposeError):
-            record_failures(dataset.folder, reasons)
+            skipped = recall_failures(dataset.folder) if config["skip_failed"] else {}
+            record_failures(dataset.folder, skipped | reasons)
             lines.append("For tables without these sequences, add skip_failed=true to --config.")
     return "\n".join(lines)
