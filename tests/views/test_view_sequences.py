@@ -8,6 +8,7 @@ from flowpose.errors import InputError
 from flowpose.views.workflow.dataset import Dataset
 
 TRUTH = {"file": "truth.npz", "camera": "a"}
+ESTIMATES = {"format": "npz", "file": "{sequence}.npz"}
 SINGLES = {"left": {"video": "l.mp4", "truth": TRUTH}, "right": {"video": "r.mp4", "person": 2}}
 
 
@@ -72,6 +73,12 @@ def test_two_phones_may_give_their_videos_the_same_name():
     assert dataset.fused["anna IMG_1+ben IMG_1"]["views"] == ["anna IMG_1", "ben IMG_1"]
 
 
+def test_estimates_are_those_of_the_first_view():
+    dataset = Dataset({"views": ["a.mp4", "b.mp4"], "estimates": ESTIMATES})
+    files = [dataset.source(name, "pose")["file"] for name in "ab"]
+    assert files == ["a.npz", "results/video/b/cache/people.h5"]
+
+
 def test_a_table_may_have_views():
     Path("s.tsv").write_text("views\toffset\n[a.mp4, b.mp4, c.mp4]\t[0.5, null]\n")
     dataset = Dataset({"sequences": "s.tsv"})
@@ -98,6 +105,10 @@ def test_a_missing_view_leaves_out_its_sequence_and_the_other_views():
         ({"views": ["a.mp4", "b.mp4"], "offset": [1, 2]}, "offset: expected a time for each view"),
         ({"views": ["a.mp4", "b.mp4"], "mode": "paper"}, "mode: the paper's method has only one"),
         ({"views": ["a.mp4", "b.mp4"], "cycles": 0}, "cycles: must be at least 1"),
+        (
+            {"views": ["a.mp4", "b.mp4"], "ablation": {"a": {"estimates": ESTIMATES}}},
+            "ablation.a.estimates: not possible with views",
+        ),
         ({"video": "a.mp4", "offset": 1}, "offset: no effect without views"),
         (
             {"sequences": {"s": {"video": "a.mp4", "offset": 1}}},

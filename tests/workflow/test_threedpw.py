@@ -29,7 +29,9 @@ def couple(tmp_path_factory):
     # The real data set also has images without labels.
     (data / "imageFiles" / "downtown_cafe_01").mkdir()
     project.write_config(WITHOUT_RAFT)
-    return project, project.snakemake()
+    run = project.snakemake()
+    assert project.snakemake("--config", "skip_failed=true").ok
+    return project, run
 
 
 def test_each_labelled_person_is_a_sequence_and_a_video_is_searched_once(couple):

@@ -52,7 +52,7 @@ def test_a_variant_is_the_config_with_keys_changed(raw_config):
 
 def test_the_row_of_the_paper_is_the_paper_whatever_the_config_says_of_our_method(raw_config):
     paper = expand_rows(raw_config | {"mode": "paper"}, {})[CONFIGURED][1]
-    raw_config |= {"cycles": 3, "height": 1.7, "windows": 2, "pose": {"repair": False}}
+    raw_config |= {"cycles": 3, "height": 1.7, "pose": {"repair": False}}
     raw_config["flow"] |= {"updates": 6, "precision": "fast", "adaptation": "fuse"}
     row = expand_rows(raw_config, {"paper": {"mode": "paper"}})["paper"][1]
     assert row.model_dump() == paper.model_dump() and row.flow.updates == 20

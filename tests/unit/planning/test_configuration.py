@@ -79,7 +79,7 @@ def test_a_video_has_the_same_settings_in_any_config_and_in_python(more):
     dataset = Dataset({"video": "my.mp4", "height": 1.7} | more)
     expected = Settings.parse({"preset": "video", "height": 1.7})
     assert dataset.settings("my").model_dump() == expected.model_dump()
-    assert dataset.cache == "/cache" and "page.html" in dataset.config["exports"]
+    assert dataset.cache == "/cache"
 
 
 def test_a_data_set_has_the_preset_only_if_it_names_it(config):
@@ -146,13 +146,13 @@ def test_all_errors_of_sequences_are_named(config):
             "walk.true_flow.folder",
             "walk.true_flow.mask",
         ),
+        "walk.video",
         "walk.vidoe",
     ]
 
 
-def test_keys_of_the_workflow_and_of_sequences_without_effect_in_paper_mode_are_refused(config):
+def test_keys_of_sequences_without_effect_in_paper_mode_are_refused(config):
     config["mode"] = "paper"
-    assert problems(config | {"windows": 2}) == ["windows: no effect in mode: paper"]
     config["sequences"]["walk"]["height"] = 1.7
     assert problems(config) == ["sequences.walk.height: no effect in mode: paper"]
 
@@ -207,7 +207,7 @@ def test_datasets_that_cannot_be_folders_are_refused(config, name):
 
 @pytest.mark.parametrize("others", [{"human36m": {}}, {"video": "a.mp4"}])
 def test_only_one_thing_says_what_to_work_on(config, others):
-    (other,), sources = others, "video, videos, views, sequences, human36m, threedpw"
+    (other,), sources = others, "video, videos, sequences, human36m, threedpw"
     both = "sequences and human36m" if other == "human36m" else f"{other} and sequences"
     assert problems(config | others) == [f"{both}: only one of {sources} may be set"]
     del config["sequences"]

@@ -49,7 +49,6 @@ def list_files(dataset, name, variant=""):
         (THREEDPW, "walk_1", "{sequence}/{action}/{subject}.npz", "walk_1/walk/1.npz"),
         (VIDEOS, "b", "{sequence}/{sequence}.npz", "b/b.npz"),
         ({"sequences": {"a": {"video": "a.mp4", "subject": "Al"}}}, "a", "{subject}.npz", "Al.npz"),
-        ({"views": ["a.mp4", "b.mp4"]}, "a+b", "{sequence}.npz", "a.npz"),
     ],
 )
 def test_placeholders_are_filled(config, name, pattern, path):
@@ -83,10 +82,6 @@ def test_placeholders_are_filled(config, name, pattern, path):
             "ablation.mine.estimates.pose: a and b would have the same file",
         ),
         (VIDEOS | {"ablation": {"a": {"estimates": {}}}}, "ablation.a.estimates: expected pose"),
-        (
-            {"views": ["a.mp4", "b.mp4"], "ablation": {"a": {"estimates": MINE}}},
-            "ablation.a.estimates: not possible with views",
-        ),
     ],
 )
 def test_refused(config, message):
