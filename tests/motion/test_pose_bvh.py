@@ -59,7 +59,7 @@ def test_forward_kinematics_gives_the_joints_back(tmp_path, body, provenance):
     """All frames are used here: between frames, bones would change their length."""
     path = tmp_path / "pose.bvh"
     pose = read_pose_comparison(*write_pose_files(tmp_path, make_motion(body), provenance))
-    pose = replace(pose, header=replace(HEADER, index=np.arange(6)))
+    pose = replace(pose, header=replace(HEADER, index=np.arange(6), time=np.arange(6) / 10))
     write_bvh(path, pose)
     positions = read_back(path, 6)
     expected = ground_aligned_joints(pose, path)

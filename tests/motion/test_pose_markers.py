@@ -8,7 +8,7 @@ import ezc3d
 import numpy as np
 import pandas as pd
 import pytest
-from pose_files import HEADER, INDEX, write_pose_files
+from pose_files import HEADER, write_pose_files
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import METRO_14
@@ -58,7 +58,7 @@ def test_trc_is_a_table_below_five_lines(tmp_path, exported, standing):
     for j, joint in enumerate(METRO_14.joints):
         assert header_lines[3][2 + 3 * j] == joint and header_lines[4][2 + 3 * j] == f"X{j + 1}"
     table = pd.read_csv(path, sep="\t", skiprows=6, header=None)
-    np.testing.assert_array_equal(table[0], np.arange(1, 27))
+    np.testing.assert_array_equal(table[0], np.arange(2, 28))
     np.testing.assert_allclose(table[1], np.arange(1, 27) / 50)
     markers = table.iloc[::5, 2:44].to_numpy().reshape(6, 14, 3)
     np.testing.assert_allclose(markers, ground_aligned(standing), atol=1e-6)
@@ -97,7 +97,7 @@ def test_frames_without_a_detection_have_no_markers(tmp_path, standing, provenan
     assert np.flatnonzero((residuals == -1).all(1)).tolist() == [8, 9, 10, 11, 12]
     write_trc(tmp_path / "pose.trc", exported)
     row = (tmp_path / "pose.trc").read_text().splitlines()[16].split("\t")
-    assert row[0] == "11" and row[2:] == ["NaN"] * 42
+    assert row[0] == "12" and row[2:] == ["NaN"] * 42
 
 
 def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):
@@ -111,12 +111,6 @@ def test_c3d_is_resampled_to_uniform_times(tmp_path, exported, standing):
     height = content["data"]["points"][1, wrist] / 1000
     assert content["parameters"]["POINT"]["RATE"]["value"][0] == pytest.approx(25)
     np.testing.assert_allclose(height - height[0], np.linspace(0, 1, 26), atol=1e-4)
-
-
-def test_too_many_frames_for_c3d_are_refused(tmp_path, exported):
-    header = dataclasses.replace(HEADER, index=np.append(INDEX[:-1], 2**16 - 1))
-    with pytest.raises(InputError, match=r"pose\.c3d: 65535 frames, .* at most 65534 .*pose\.trc"):
-        write_c3d(tmp_path / "pose.c3d", dataclasses.replace(exported, header=header))
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from jaxtyping import Float
 
 from flowpose.arrays import (
     FrameMask,
+    Indices,
     JointMask,
     Points2D,
     Points3D,
@@ -133,6 +134,15 @@ class PoseComparison:
     def video_fps(self) -> float:
         """The video's frame rate in Hz, from the first frame that is used to the last."""
         return float(np.ptp(self.header.index) / np.ptp(self.header.time))
+
+    @property
+    def uniform_frames(self) -> Indices:
+        """The numbers of the frames that the pose spans, if frame k were at k / `video_fps` s.
+
+        They are those of the video, unless its rate varies: phones film slower in the dark.
+        """
+        first = round(self.header.time[0] * self.video_fps)
+        return first + np.arange(np.ptp(self.header.index) + 1)
 
     def angles(self, pose: VideoPose) -> dict[str, Float[np.ndarray, "T J"]]:
         """Compute the joint angles of `before` or `after` that depend only on visible joints.

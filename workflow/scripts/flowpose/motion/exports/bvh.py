@@ -110,7 +110,8 @@ class _Animation:
 def write_bvh(path: File, pose: PoseComparison) -> None:
     """Write the refined pose as BVH: m and degrees, y up, at the video's frame rate.
 
-    Bones get their mean length, which moves the joints a little. The log says by how much.
+    Bones get their mean length, which moves the joints a little. The log says by how much. BVH has
+    no start time, so it begins with the first frame of the pose.
 
     Raises:
         InputError: A joint of METRO_14 has no 3D position.

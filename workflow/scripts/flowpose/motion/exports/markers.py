@@ -13,8 +13,8 @@ from flowpose.motion.exports.trajectories import make_markers, uniform_times
 from flowpose.pose.comparison import PoseComparison
 from flowpose.storage.atomic import atomic_write, write_text
 
-# C3D has 16 bits for the number of frames. Not all readers support its extensions for more.
-_MAX_C3D_FRAMES = 2**16 - 2
+# C3D has 16 bits for the number of a frame. Readers ignore or misread its extensions for more.
+_MAX_C3D_FRAME = 2**16 - 2
 # C3D marks an invalid point by this residual.
 _C3D_INVALID = -1
 
@@ -29,6 +29,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
     """
     markers = make_markers(pose, path)
     n_frames, n_markers = markers.shape[:2]
+    first = pose.uniform_frames[0] + 1
     rate = f"{pose.video_fps:.6f}"
     header = {
         "DataRate": rate,
@@ -37,7 +38,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
         "NumMarkers": n_markers,
         "Units": "m",
         "OrigDataRate": rate,
-        "OrigDataStartFrame": 1,
+        "OrigDataStartFrame": first,
         "OrigNumFrames": n_frames,
     }
     lines = [
@@ -51,7 +52,7 @@ def write_trc(path: File, pose: PoseComparison) -> None:
     ]
     rows = np.column_stack([uniform_times(pose), markers.reshape(n_frames, -1)])
     # OpenSim refuses a row that ends in empty cells.
-    for number, row in enumerate(rows, start=1):
+    for number, row in enumerate(rows, start=first):
         lines.append(
             [str(number), *("NaN" if np.isnan(value) else f"{value:.6f}" for value in row)]
         )
@@ -61,17 +62,18 @@ def write_trc(path: File, pose: PoseComparison) -> None:
 def write_c3d(path: File, pose: PoseComparison) -> None:
     """Write the refined joints as C3D points: mm, y up, at the video's frame rate.
 
-    Joints that are not visible are marked as invalid.
+    The number of the first frame gives its time. Joints that are not visible are marked as invalid.
 
     Raises:
-        InputError: There are more than 65,534 frames, or a hip or an ankle has no 3D position.
+        InputError: The pose ends after frame 65,534, or a hip or an ankle has no 3D position.
     """
-    n_frames = len(uniform_times(pose))
+    first, last = (pose.uniform_frames[[0, -1]] + 1).tolist()
+    max_time_s = (_MAX_C3D_FRAME - 1) // pose.video_fps
     check(
-        n_frames <= _MAX_C3D_FRAMES,
+        last <= _MAX_C3D_FRAME,
         path,
-        f"{n_frames} frames, but a C3D file has at most {_MAX_C3D_FRAMES}",
-        "export pose.trc, or use a part of the video: frames.start, frames.end",
+        f"the pose ends at frame {last}, but C3D counts only to {_MAX_C3D_FRAME}",
+        f"export pose.trc, or cut the video into files of at most {max_time_s:.0f} s",
     )
     markers_mm = 1000 * make_markers(pose, path)
     residuals = np.where(is_finite(markers_mm), 0, _C3D_INVALID)
@@ -79,6 +81,7 @@ def write_c3d(path: File, pose: PoseComparison) -> None:
     frames = np.dstack([markers_mm, residuals, camera_masks]).astype(np.float32)
 
     writer = c3d.Writer(point_rate=pose.video_fps, point_units="mm")
+    writer.set_start_frame(first)
     writer.set_point_labels(pose.skeleton.joints)
     writer.set_screen_axis("+X", "+Y")
     no_analog_data = np.empty((0, 0))

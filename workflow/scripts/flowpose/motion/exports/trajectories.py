@@ -2,8 +2,6 @@
 
 from collections.abc import Sequence
 
-import numpy as np
-
 from flowpose.arrays import File, Points3D, Values
 from flowpose.errors import check
 from flowpose.geometry.interpolation import resample_cubic, resample_linear
@@ -13,8 +11,8 @@ from flowpose.pose.comparison import PoseComparison
 
 
 def uniform_times(pose: PoseComparison) -> Values:
-    """Make times in s at `video_fps`. The true ones may vary: phones film slower in the dark."""
-    return pose.header.time[0] + np.arange(np.ptp(pose.header.index) + 1) / pose.video_fps
+    """Make the times in s that all formats share. C3D can only begin at a whole frame."""
+    return pose.uniform_frames / pose.video_fps
 
 
 def ground_aligned_joints(
