@@ -17,7 +17,7 @@ from flowpose.exports.pose_formats import (
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, convert_joints
 from flowpose.pose.comparison_files import read_pose_comparison
-from flowpose.readers.keypoints import BODY_25, read_openpose
+from flowpose.readers.keypoints import BODY_25, read_coco, read_openpose
 from flowpose.storage.atomic import sha256
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.types.estimates import align_to_video
@@ -36,18 +36,42 @@ def test_openpose_is_what_our_reader_reads(tmp_path, exported):
     detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
     assert detections.skeleton == BODY_25 and detections.numbering == "video"
     # Nobody where the pose was interpolated.
-    assert detections.frames.tolist() == [1, 6, 16, 21, 26]
+    assert detections.frames.tolist() == [*range(1, 7), *range(16, 27)]
     joints = exported.after.joints_2d[exported.estimated]
-    reloaded = convert_joints(detections.points, BODY_25, METRO_14)
+    points = detections.points[np.isin(detections.frames, INDEX)]
+    reloaded = convert_joints(points, BODY_25, METRO_14)
     # BODY_25 has no head.
     np.testing.assert_allclose(reloaded[:, :13], joints[:, :13], atol=6e-4)
     hips = joints[:, [2, 3]].mean(1)
-    np.testing.assert_allclose(detections.points[:, BODY_25.index["mid_hip"]], hips, atol=6e-4)
+    np.testing.assert_allclose(points[:, BODY_25.index["mid_hip"]], hips, atol=6e-4)
     detected = {
         joint for joint, c in zip(BODY_25.joints, detections.confidence[0], strict=True) if c
     }
     assert detected == {*METRO_14.joints[:13], "mid_hip"}
     assert set(np.unique(detections.confidence)) == {0, 1}
+
+
+def test_openpose_has_a_file_for_every_frame_of_the_video(tmp_path, exported):
+    """The person moves to the right by 2 px in each frame."""
+    joints = exported.after.joints_2d
+    joints[:] = joints[0] + INDEX[:, None, None] * [2, 0]
+    write_openpose(tmp_path / "openpose", exported)
+    names = sorted(path.name for path in (tmp_path / "openpose").iterdir())
+    assert names == [f"pose_{frame:012}_keypoints.json" for frame in range(30)]
+    detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
+    x = detections.points[:, BODY_25.index["neck"], 0]
+    np.testing.assert_allclose(x - x[0], 2 * (detections.frames - 1), atol=2e-3)
+
+
+@pytest.mark.parametrize(
+    "filenames", [(), tuple(f"{n:06}" for n in range(1, 31))], ids=["video", "images from 1"]
+)
+def test_our_reader_finds_the_frames_of_a_coco_file_that_begins_late(tmp_path, exported, filenames):
+    video = replace(exported.header.video, filenames=filenames)
+    header = replace(exported.header, index=INDEX + 3, video=video)
+    write_coco(tmp_path / "pose.coco.json", replace(exported, header=header))
+    detections = align_to_video(read_coco(tmp_path / "pose.coco.json"), video)
+    assert detections.frames.tolist() == [4, 9, 19, 24, 29]
 
 
 def test_coco_has_one_annotation_per_frame(tmp_path, exported):
@@ -103,7 +127,7 @@ def test_joints_outside_the_image_are_not_labelled(tmp_path, exported):
 
     write_openpose(tmp_path / "openpose", exported)
     detections = align_to_video(read_openpose(tmp_path / "openpose"), exported.header.video)
-    assert detections.frames.tolist() == [1, 16, 21, 26]
+    assert detections.frames.tolist() == [1, *range(16, 27)]
     wrist = BODY_25.index["r_wrist"]
     assert (
         detections.confidence[0, wrist] == 1

@@ -1,17 +1,20 @@
 """Writers of poses as NPZ, CSV, and the JSON of OpenPose and COCO (docs/exports.md)."""
 
 import json
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from jaxtyping import Float
 
-from flowpose.arrays import File
+from flowpose.arrays import File, JointMask, Points2D
 from flowpose.geometry.camera import get_focal_length, get_principal_point
+from flowpose.geometry.frames import is_in_image
+from flowpose.geometry.interpolation import resample_cubic, resample_linear
 from flowpose.geometry.skeletons import COCO_17, HIPS, METRO_14, Skeleton, convert_joints
 from flowpose.geometry.vectors import is_finite, mask_points
 from flowpose.pose.comparison import PoseComparison
-from flowpose.readers.keypoints import BODY_25
+from flowpose.readers.keypoints import BODY_25, COCO_INFO
 from flowpose.storage.atomic import atomic_write, write_text
 
 # COCO's visibility flag for "labelled and visible". 0 is "not labelled".
@@ -88,49 +91,74 @@ def write_csv(path: File, pose: PoseComparison) -> None:
 
 
 def write_openpose(path: File, pose: PoseComparison) -> None:
-    """Write the refined 2D joints as OpenPose's BODY_25 in px of the video, one JSON per frame.
+    """Write the refined 2D joints as OpenPose's BODY_25 in px of the video.
 
-    Visible keypoints have the confidence 1, and all others 0. Interpolated frames have no people.
+    Like OpenPose, this writes a file for every frame of the video, because tools such as Pose2Sim
+    count the files. Skipped frames are interpolated, and frames without a pose have no people.
 
     Args:
         path: The folder to create or replace.
     """
-    joints_2d = mask_points(pose.after.joints_2d.astype(float), pose.visible)
-    names = tuple(joint.replace("_toe", "_big_toe") for joint in pose.skeleton.joints)
+    header = pose.header
+    used, frames = header.index.astype(float), np.arange(header.video.n_frames, dtype=float)
+    joints_2d = resample_cubic(pose.after.joints_2d.astype(float), used, frames)
+    # In a skipped frame, a joint has to be visible both before and after.
+    visible = resample_linear(_find_visible_in_video(pose).astype(float), used, frames, 0)
+    with atomic_write(path) as temporary:
+        write_openpose_frames(temporary, mask_points(joints_2d, visible == 1), pose.skeleton)
+
+
+def write_openpose_frames(folder: Path, joints_2d: Points2D, skeleton: Skeleton) -> None:
+    """Create a folder with a file of OpenPose's BODY_25 for each frame, numbered from 0.
+
+    Args:
+        joints_2d: Positions in px, shape (T, J, 2). NaN gets the confidence 0, and all others 1.
+        skeleton: METRO_14 or WITH_FEET.
+    """
+    names = tuple(joint.replace("_toe", "_big_toe") for joint in skeleton.joints)
     points = convert_joints(joints_2d, Skeleton(names), BODY_25)
     points[:, BODY_25.index["mid_hip"]] = joints_2d[:, HIPS].mean(1)
-    with atomic_write(path) as temporary:
-        temporary.mkdir()
-        for t, frame in enumerate(pose.header.index.tolist()):
-            people = []
-            if pose.estimated[t] and is_finite(points[t]).any():
-                keypoints = _flatten_keypoints(points[t], valid_flag=1)
-                people.append({"person_id": [-1], "pose_keypoints_2d": keypoints})
-            text = json.dumps({"version": 1.3, "people": people})
-            (temporary / f"pose_{frame:012}_keypoints.json").write_text(text)
+    folder.mkdir(parents=True)
+    for frame, person in enumerate(points):
+        people = []
+        if is_finite(person).any():
+            keypoints = _flatten_keypoints(person, valid_flag=1)
+            people.append({"person_id": [-1], "pose_keypoints_2d": keypoints})
+        text = json.dumps({"version": 1.3, "people": people})
+        (folder / f"pose_{frame:012}_keypoints.json").write_text(text)
 
 
 def write_coco(path: File, pose: PoseComparison) -> None:
     """Write the refined 2D joints as COCO keypoint annotations, in px of the video.
 
-    Image ids are frame numbers. Keypoints that are not visible are not labelled, and interpolated
-    frames have no annotation.
+    It lists only the frames that were used, because an image without an annotation counts as
+    empty. Image ids are frame numbers. Keypoints that are not visible are not labelled.
     """
-    points = mask_points(pose.after.joints_2d.astype(float), pose.visible)
+    points = mask_points(pose.after.joints_2d.astype(float), _find_visible_in_video(pose))
     points = convert_joints(points, METRO_14, COCO_17)
-    width, height = pose.header.video.size
+    video = pose.header.video
+    width, height = video.size
     images = []
     annotations = []
     for t, frame in enumerate(pose.header.index.tolist()):
-        name = f"{frame:06}.png"
-        images.append({"id": frame, "file_name": name, "width": width, "height": height})
-        if pose.estimated[t] and is_finite(points[t]).any():
+        name = video.filenames[frame] if video.filenames else f"{frame:06}"
+        images.append({"id": frame, "file_name": f"{name}.png", "width": width, "height": height})
+        if is_finite(points[t]).any():
             # COCO's evaluation treats the id 0 as no annotation.
             annotations.append(_make_coco_annotation(points[t], t + 1, frame))
     names = [joint.replace("l_", "left_").replace("r_", "right_") for joint in COCO_17.joints]
-    categories = [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}]
-    content = {"images": images, "annotations": annotations, "categories": categories}
+    content = {
+        "info": COCO_INFO,
+        "images": images,
+        "annotations": annotations,
+        "categories": [{"id": _COCO_PERSON_ID, "name": "person", "keypoints": names}],
+    }
     write_text(path, json.dumps(content))
+
+
+def _find_visible_in_video(pose: PoseComparison) -> JointMask:
+    """Return the visible joints, without those that are only in the images of further views."""
+    return pose.visible & is_in_image(pose.after.joints_2d, pose.header.video.size)
 
 
 def _make_coco_annotation(

@@ -36,6 +36,10 @@ _MMPOSE_SKELETONS = {17: COCO_17, 26: HALPE_26, 133: COCO_17}
 # AlphaPose's models of Halpe may add the hands (68), and also the face (136).
 _COCO_SKELETONS = {17: COCO_17, 26: HALPE_26, 68: HALPE_26, 133: COCO_17, 136: HALPE_26}
 
+# The `info` of our own COCO files. If the first frames are skipped, the names of the images do not
+# tell whether they count from 0 or from 1.
+COCO_INFO = {"description": "Keypoints by flowpose. The frames of the video count from 0."}
+
 # A line of a YOLO label file has the class, 4 numbers for the box, and then the keypoints.
 _YOLO_KEYPOINTS_START = 5
 _YOLO_KEYPOINTS_END = _YOLO_KEYPOINTS_START + 3 * len(COCO_17)
@@ -74,7 +78,7 @@ def read_coco(file: File, idx: int | None = None) -> Detections:
             images = content["images"]
             names_by_id = {image["id"]: Path(image["file_name"]).stem for image in images}
             image_sizes = {(image.get("width"), image.get("height")) for image in images}
-            first_file = None
+            first_file = 0 if content.get("info") == COCO_INFO else None
         else:
             people = content
             skeleton = None
