@@ -22,7 +22,7 @@ ANIPOSELIB = {
 JOINTS = load_motion("box")(np.zeros(1))
 PHONES = (
     Phone('the "left" one', 0, distortion=(-0.2, 0.05, 0.001, 0.002, 0.01)),
-    Phone("right", 80, distortion=(0.1, 0.01, 0, 0), fisheye=True),
+    Phone("cam2", 80, start=0.5, distortion=(0.1, 0.01, 0, 0), fisheye=True),
 )
 # In the layout of Pose2Sim, which writes sizes as floats.
 POSE2SIM = """[int_cam01_img]
@@ -68,19 +68,22 @@ def test_anipose_reads_our_cameras_with_z_up(anipose, tmp_path):
         FittedView(
             phone.name,
             replace(phone.calibration, extrinsics=phone.calibration.extrinsics @ to_world),
-            *(0.5, "given", 0.0, 1.0, 80.0, 2.0, 0.01, 0.0, 1),
+            *(phone.start, "given", 0.0, 1.0, 80.0, 2.0, 0.01, 0.0, 1),
         )
         for phone in PHONES
     ]
     export_calibration(tmp_path / "ours.toml", views, to_world)
     group = anipose.CameraGroup.load(tmp_path / "ours.toml")
-    assert group.get_names() == [phone.name for phone in PHONES]
-    assert group.metadata["offsets_s"] == [0.5, 0.5]
+    # As in Pose2Sim, names with a number come first.
+    assert group.get_names() == [phone.name for phone in PHONES[::-1]]
+    assert group.metadata["offsets_s"] == [0.5, 0]
     # Pose2Sim writes its markers as y, z, x.
     pixels = group.project(JOINTS[0][:, [2, 0, 1]])
-    np.testing.assert_allclose(
-        pixels, [p.calibration.project(JOINTS)[0] for p in PHONES], atol=1e-6
-    )
+    expected = [phone.calibration.project(JOINTS)[0] for phone in PHONES]
+    np.testing.assert_allclose(pixels[::-1], expected, atol=1e-6)
+    ours = read_calibration(tmp_path / "ours.toml", [phone.name for phone in PHONES])
+    pixels = [camera.project(JOINTS[..., [2, 0, 1]])[0] for camera in ours]
+    np.testing.assert_allclose(pixels, expected, atol=1e-6)
 
 
 def test_we_read_the_cameras_of_anipose(anipose, tmp_path):

@@ -1,5 +1,6 @@
 """Writing the results of several views: fused_pose.h5, views.csv and calibration.toml."""
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -60,7 +61,11 @@ def write_views_table(path: File, views: Sequence[FittedView]) -> None:
 
 
 def export_calibration(path: File, views: Sequence[FittedView], camera_to_world: Transform) -> None:
-    """Write calibration.toml for Anipose and Pose2Sim: in m, with z up and the ground at z = 0."""
+    """Write calibration.toml for Anipose and Pose2Sim: in m, with z up and the ground at z = 0.
+
+    Pose2Sim ignores the names of the cameras, so they have the order of its folders.
+    """
+    views = sorted(views, key=_rank_like_pose2sim)
     to_first = np.linalg.inv(camera_to_world) @ _Z_UP_TO_WORLD
     cameras = {
         view.name: replace(view.calibration, extrinsics=view.calibration.extrinsics @ to_first)
@@ -73,3 +78,12 @@ def export_calibration(path: File, views: Sequence[FittedView], camera_to_world:
         error=float(np.mean([view.reprojection_error_px for view in views])),
         offsets_s=[view.offset for view in views],
     )
+
+
+def _rank_like_pose2sim(view: FittedView) -> tuple[float, str]:
+    """Make the key by which Pose2Sim sorts the folder of a view: its last number, or else its name.
+
+    Pose2Sim leaves folders with the same last number in the order of the file system.
+    """
+    numbers = re.findall(r"\d+", view.name)
+    return int(numbers[-1]) if numbers else np.inf, f"{view.name}_json"
