@@ -1,9 +1,10 @@
 """How often a count of steps or repetitions is wrong without a mark, in filmed motion capture.
 
-    python benchmarks/check_counts.py FOLDER
+    python benchmarks/check_counts.py FOLDER [--loss gaps|ends]
 
 FOLDER has motion capture like resources/mocap/feet. Each recording is filmed from several sides,
-with the errors of training/detector_errors.py. docs/motion.md says what to expect.
+with the errors of training/detector_errors.py. With --loss, the detector also loses the person for
+a while. The true count stays that of the whole recording. docs/motion.md says what to expect.
 """
 
 import argparse
@@ -32,9 +33,10 @@ from true_steps import (  # noqa: E402
     read_recordings,
 )
 
-from flowpose.arrays import JointMask, Points3D  # noqa: E402
+from flowpose.arrays import FrameMask, JointMask, Points3D  # noqa: E402
 from flowpose.geometry.camera import PinholeCamera  # noqa: E402
 from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo  # noqa: E402
+from flowpose.geometry.interpolation import resample_linear  # noqa: E402
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HEAD, HIPS, LIMBS, NECK  # noqa: E402
 from flowpose.motion.measures import measure_motion  # noqa: E402
 from flowpose.motion.tables import compute_totals  # noqa: E402
@@ -51,6 +53,11 @@ DRIFT_SIGMA_S = 0.18
 HIDDEN_ERROR_FACTOR = 2
 # A joint is hidden if it is this near to another one in the image, and this far behind it.
 OCCLUSION_M = 0.13
+# With gaps, the person is lost so many times, and for so long. Short gaps are more frequent.
+N_GAPS = 1, 3
+GAP_S = 0.1, 2.0
+# With lost ends, the track has this fraction of the frames.
+TRACK_FRACTION = 0.2, 0.9
 # Steps are checked in the recordings that have only these activities.
 GAITS = {"walking", "running", "climbing or stairs", "standing"}
 # Most recordings of UI-PRMD come as two nearly equal pieces with ten repetitions each. Shorter
@@ -76,7 +83,7 @@ class Count(NamedTuple):
 
 
 def film(
-    joints: Points3D, view_deg: float, rng: np.random.Generator, noise: float
+    joints: Points3D, view_deg: float, rng: np.random.Generator, noise: float, loss: str
 ) -> PoseComparison:
     """Return WITH_FEET in m as flowpose would find them. The world frame is estimated as usual."""
     sine, cosine = np.sin(np.radians(view_deg)), np.cos(np.radians(view_deg))
@@ -96,21 +103,43 @@ def film(
     confidence[:, ANKLES] = legs.confidence
     confidence[:, 14:] = confidence[:, ANKLE_OF]
 
-    frames = np.arange(len(joints))
-    video = VideoInfo(IMAGE_SIZE, float(FPS), len(frames), focal_length="700 px")
+    video = VideoInfo(IMAGE_SIZE, float(FPS), len(joints), focal_length="700 px")
+    found = lose_frames(rng, len(joints), loss)
+    first, last = np.flatnonzero(found)[[0, -1]].tolist()
+    frames = np.arange(first, last + 1)
     view = CropTransform.from_video_size(IMAGE_SIZE, None, None)
     header = FramesHeader(frames, frames / FPS, video, view)
-    joints = (joints - CAMERA_M) * [1, -1, -1]
+    joints, feet = (
+        resample_linear(points[found], np.flatnonzero(found) / FPS, header.time) * [1, -1, -1]
+        for points in (joints - CAMERA_M, feet)
+    )
     root = joints[:, HIPS].mean(1)
     pose = Pose(
         joints - root[:, None],
         root,
         PinholeCamera.from_header(header).project(joints),
-        feet=feet * [1, -1, -1],
-        confidence=confidence,
-        ankle_flow=legs.flow_speed,
+        missing=tuple(np.flatnonzero(~found[frames]).tolist()),
+        feet=feet,
+        confidence=confidence[frames],
+        ankle_flow=np.where(found[:, None], legs.flow_speed, np.nan)[frames],
+        trimmed_frames=(first, len(found) - 1 - last),
     )
     return compare_poses(pose, pose, header)
+
+
+def lose_frames(rng: np.random.Generator, n_frames: int, loss: str) -> FrameMask:
+    """Return the frames in which the person is found. `loss` is "none", "gaps" or "ends"."""
+    found = np.ones(n_frames, bool)
+    if loss == "gaps":
+        for duration in np.exp(rng.uniform(*np.log(GAP_S), rng.integers(*N_GAPS, endpoint=True))):
+            length = min(round(duration * FPS), n_frames // 4)
+            found[rng.integers(1, n_frames - length) :][:length] = False
+    elif loss == "ends":
+        n_lost = round((1 - rng.uniform(*TRACK_FRACTION)) * n_frames)
+        # The track ends early, or begins late, or both.
+        n_before = rng.choice([0, n_lost, rng.integers(n_lost)])
+        found[:n_before] = found[n_frames - n_lost + n_before :] = False
+    return found
 
 
 def find_hidden(joints: Points3D) -> JointMask:
@@ -127,7 +156,7 @@ def find_hidden(joints: Points3D) -> JointMask:
 
 
 def make_views(
-    recording: Recording, n_views: int, noise: float
+    recording: Recording, n_views: int, noise: float, loss: str
 ) -> Iterator[tuple[str, int, PoseComparison]]:
     """Yield the kind of count, its true value and the pose, for views all around the person."""
     rng = np.random.default_rng(zlib.crc32(recording.name.encode()))
@@ -148,13 +177,15 @@ def make_views(
             variants[f"steps, {gait}"] = count_true_steps(bouts, new_legs), new
     for kind, (true, joints) in variants.items():
         for view_deg in rng.uniform(0, 360) + np.linspace(0, 360, n_views, endpoint=False):
-            yield kind, true, film(joints, view_deg, rng, noise)
+            yield kind, true, film(joints, view_deg, rng, noise, loss)
 
 
-def count(recording: Recording, n_views: int = 3, noise: float = 1.0) -> list[Count]:
+def count(
+    recording: Recording, n_views: int = 3, noise: float = 1.0, loss: str = "none"
+) -> list[Count]:
     """Count the steps or the repetitions of a recording in each view."""
     counts = []
-    for kind, true, pose in make_views(recording, n_views, noise):
+    for kind, true, pose in make_views(recording, n_views, noise, loss):
         totals, key = compute_totals(measure_motion(pose)), kind.split(",")[0]
         is_marked = bool(totals[f"{key} uncertain"])
         counts.append(Count(recording.name, kind, true, int(totals[key]), is_marked))
@@ -183,10 +214,12 @@ def main() -> None:
     parser.add_argument("--people", default="test", choices=["training", "validation", "test"])
     parser.add_argument("--views", type=int, default=3, help="the number of cameras")
     parser.add_argument("--noise", type=float, default=1.0, help="a factor for bias and drift")
+    parser.add_argument("--loss", default="none", choices=["none", "gaps", "ends"])
     args = parser.parse_args()
     with ProcessPoolExecutor() as pool:
         recordings = read_recordings(args.folder, args.people)
-        results = pool.map(partial(count, n_views=args.views, noise=args.noise), recordings)
+        count_views = partial(count, n_views=args.views, noise=args.noise, loss=args.loss)
+        results = pool.map(count_views, recordings)
         print(summarise([count for counts in results for count in counts]).round(1).to_string())
 
 

@@ -12,6 +12,7 @@ from true_steps import find_true_bouts
 from walks import find_all_walks, to_legs
 
 from flowpose.geometry.skeletons import ANKLES
+from flowpose.motion.coverage import Coverage
 from flowpose.motion.doubts import check_steps
 from flowpose.motion.gait import find_walks
 from flowpose.motion.measures import measure_motion
@@ -29,8 +30,9 @@ def walking():
 
 
 def find_doubts(legs, walks, readings=()):
-    n_frames = len(legs.time)
-    return check_steps(walks, list(readings), legs, np.ones(n_frames, bool), np.full(n_frames, 2))
+    seen = np.ones(len(legs.time), bool)
+    coverage = Coverage(np.pad(legs.time, (1, 2), "edge"), float(legs.time[-1]), seen, ~seen)
+    return check_steps(walks, list(readings), [], legs, coverage, 2 * seen)
 
 
 def find_reasons(legs, walks, readings=()):
@@ -150,3 +152,15 @@ def test_strides_that_go_on_without_feet_are_no_sure_repetitions():
         ("steps", "the feet are not seen, so there may be more"),
         ("repetitions", "the repetitions have the period of the steps next to them"),
     }
+
+
+@pytest.mark.parametrize(
+    ("speed", "is_marked", "is_advised"),
+    [(1.2, False, True), (1.2, True, False), (0.2, False, False), (np.nan, False, False)],
+)
+def test_slow_motion_is_suggested_only_by_a_sure_run_that_gets_somewhere(
+    speed, is_marked, is_advised
+):
+    motion = film_treadmill(ANKLES[1] if is_marked else [], after_s=0)
+    walks = [replace(motion.walks[0], running=True, cadence=80.0, speed=speed)]
+    assert ("slow motion" in " ".join(describe_motion(replace(motion, walks=walks)))) == is_advised

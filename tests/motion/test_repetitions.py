@@ -205,12 +205,45 @@ def test_repetitions_around_an_absence_count_together_and_the_summary_says_when_
     motion = measure_motion(replace(pose, header=header, estimated=estimated))
     assert describe_motion(motion)[:3] == [
         "This covers 1.0 to 15.1 s of the video's 20.0 s. "
+        "The setting frames selects only 0.0 to 15.1 s. The person is not found before 1.0 s. "
         "The person is not seen from 5.2 to 11.0 s.",
         "Perhaps 4 repetitions of the legs: one every 2.00 s (30 per minute).",
         "The number of repetitions is uncertain: "
-        "the leg is not seen, so there may be more (5.2 to 10.9 s).",
+        "the leg is not seen, so there may be more (0.0 to 1.0, 5.2 to 11.0 s).",
     ]
     assert list(compute_totals(motion).values())[-4:] == pytest.approx([1, 15 + 1 / FPS, 20, 5.8])
+
+
+def deadlifts(n, lean, joint, jump_m):
+    """The detector puts a joint of the near leg on the plate whenever that passes it."""
+    down = ease(0, *[0, 1] * n, 0, 0, times=1.5 * np.arange(2 * n + 3))
+    joints = doll(15 * down, lean * down)
+    passes = np.exp(-(((down - 0.5) / 0.25) ** 2))
+    joints[:, WITH_FEET.index[joint]] += np.outer(passes, jump_m)
+    return joints
+
+
+@pytest.mark.parametrize("n", [2, 5])
+@pytest.mark.parametrize(
+    ("joint", "jump_m", "part"),
+    [("r_toe", (-0.36, -0.13, 0), "foot"), ("r_ankle", (0.22, -0.04, 0), "leg")],
+)
+def test_a_joint_that_jumps_on_both_ways_does_not_double_the_count(n, joint, jump_m, part):
+    motion = measure(deadlifts(n, 55, joint, jump_m))
+    assert (len(motion.repetitions), motion.exercises[0].part) == (n, "trunk")
+    assert f"the {part} makes another number of motions" in {d.reason for d in motion.doubts}
+
+
+def test_a_light_part_that_is_slower_leaves_the_count_but_marks_it():
+    motion = measure(doll(ease(*[0, 70] * 6, 0), shoulders=[ease(*[0, 35, 70, 35] * 3, 0)] * 2))
+    assert (len(motion.repetitions), motion.exercises[0].disagreeing_parts) == (6, ("arm",))
+    assert compute_totals(motion)["repetitions uncertain"]
+
+
+def test_a_trunk_that_bends_on_both_ways_from_a_chair_gives_no_mark():
+    knee = ease(*[90, 0] * 4, 90, times=1.5 * np.arange(9))
+    motion = measure(doll(knee, 60 * np.sin(np.pi * knee / 90)))
+    assert (len(motion.repetitions), motion.doubts) == (4, [])
 
 
 def test_captured_exercises_with_noise_have_ten_repetitions():

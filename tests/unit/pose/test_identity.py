@@ -15,7 +15,9 @@ from flowpose.settings import DETECTOR, Settings
 from flowpose.stages.assemble_estimates import assemble_estimates
 from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import read_people, write_people
+from flowpose.storage.pose_file import read_pose, write_pose
 from flowpose.types.people import Tracks
+from flowpose.types.pose import RefinedPose
 
 GREY, DARK, RED = (25.0, 0, 0), (17.0, 0, 0), (25.0, 50, 30)
 DEMO = "resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam01.mp4"
@@ -135,3 +137,12 @@ def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_pa
     tracks = Tracks(people, "people.h5", int(people.numbers[0]))
     estimate = assemble_estimates(Sources(tracks, tracks), settings)
     assert estimate.pose.ends_at_crossing and 1 < estimate.header.time[-1] < 1.6
+
+    write_pose(tmp_path / "pose_0.h5", RefinedPose(estimate.pose), provenance)
+    pose, n_used = read_pose(tmp_path / "pose_0.h5"), len(estimate.header.index)
+    assert pose.n_other_people == 1 and pose.trimmed_frames == (0, len(people.searched) - n_used)
+    glimpse = people.select_rows(man | (copy & (np.cumsum(copy) < 8)))
+    assert glimpse.count_others(tracks.person) == 0
+    for frames in ({"count": 10}, {"end": 1.0}):
+        part = settings.model_copy(update={"frames": settings.frames.model_copy(update=frames)})
+        assert assemble_estimates(Sources(tracks, tracks), part).pose.trimmed_frames == (0, 0)

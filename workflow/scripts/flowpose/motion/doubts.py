@@ -17,11 +17,11 @@ from flowpose.arrays import FrameMask, Times, Values
 from flowpose.geometry.interpolation import find_runs, low_pass
 from flowpose.geometry.vectors import norm
 from flowpose.motion.body_parts import BodyPart
-from flowpose.motion.coverage import Coverage
+from flowpose.motion.coverage import Coverage, Stretch
 from flowpose.motion.gait import Walk
 from flowpose.motion.periodicity import find_period, find_rhythm
-from flowpose.motion.phases import Legs
-from flowpose.motion.repetitions import Exercise, find_exercises, is_during
+from flowpose.motion.phases import Legs, Swing
+from flowpose.motion.repetitions import Exercise, find_exercises, is_during, takes_turns
 from flowpose.motion.uncounted import Uncounted
 from flowpose.pose.ground import HORIZONTAL
 
@@ -39,6 +39,14 @@ _SAME_STEP_S = 0.2
 _READING_ERROR = 0.6
 # A walk that ends or starts within this time of a gap has probably gone on in it.
 _NEXT_TO_S = 1.0
+# The time of an ordinary step.
+_STEP_TIME_S = 0.55
+# If nothing is counted, a longer time without the person may hide anything.
+_MAX_ABSENCE_S = 2.0
+# A gap may hide a repetition if it lasts for this fraction of one.
+_HIDING_FRACTION = 0.3
+# But only if the repetitions around it leave room for this fraction of a period.
+_MIN_ROOM_PERIODS = 0.4
 # While only one foot is seen, this fraction of the steps may be wrong.
 _ONE_FOOT_ERROR = 0.3
 # Without a step, the hips stay within this distance, even in a lunge or in a bow.
@@ -83,20 +91,23 @@ class Doubt:
 def check_steps(
     walks: list[Walk],
     readings: list[list[Walk]],
+    bouts: list[list[Swing]],
     legs: Legs,
-    estimated: FrameMask,
+    coverage: Coverage,
     feet_seen: Int[np.ndarray, "T"],
 ) -> list[Doubt]:
     """List the doubts about the number of steps in the order of time; none if it is sure.
 
     Args:
         readings: The walks if the model of the feet is more and less ready to see steps.
-        estimated: The frames that have the person.
+        bouts: All swings that it has found, also if they are too few for a walk.
         feet_seen: How many feet each frame shows, apart from brief occlusions, shape (T,).
     """
     doubts = [doubt for other in readings for doubt in _compare_readings(walks, other)]
-    doubts += _check_travel(walks, legs, estimated)
-    doubts += _check_gaps(walks, legs.time, feet_seen)
+    doubts += _check_travel(walks, legs, coverage.estimated)
+    seen = (feet_seen > 0) & coverage.estimated & ~coverage.lacks_legs
+    doubts += _check_gaps(walks, bouts, coverage.find_gaps(seen))
+    doubts += _check_guessed_foot(walks, legs.time, feet_seen)
     for walk in walks:
         doubts += _check_walk(walk, legs.select_frames(walk.frames))
     return _keep_if_serious(doubts, sum(len(walk.steps) for walk in walks))
@@ -108,6 +119,7 @@ def check_repetitions(
     uncounted: list[Uncounted],
     walks: list[Walk],
     time: Times,
+    coverage: Coverage,
 ) -> list[Doubt]:
     """List the doubts about the number of repetitions in the order of time; none if it is sure.
 
@@ -142,16 +154,27 @@ def check_repetitions(
         doubts += [Doubt("repetitions", t, t, reason, error) for t in times]
     if exercise.part in ("leg", "foot"):
         doubts += _check_against_walks(walks, time, peaks, period)
-    doubts += _check_visibility(exercise, walks, time, peaks, period)
+    doubts += _check_visibility(exercise, walks, coverage, peaks)
     doubts += _check_durations(exercise, peaks)
+    for part in exercise.disagreeing_parts:
+        reason = f"the {part} makes another number of motions"
+        doubts.append(Doubt("repetitions", peaks[0], peaks[-1], reason, len(peaks)))
     doubts += _check_rhythm(exercise, [side for pair in parts for side in pair], peaks)
     return _keep_if_serious(doubts, len(peaks))
 
 
-def check_end(coverage: Coverage, counts: list[Count]) -> list[Doubt]:
-    """Doubt each of these counts if the person is lost among others before the video ends."""
-    start, end, reason = coverage.end, coverage.duration, _UNSEEN.format("person")
-    return [Doubt(name, start, end, reason, np.inf) for name in counts if coverage.ends_at_crossing]
+def check_coverage(coverage: Coverage, found: list[Count]) -> list[Doubt]:
+    """Doubt the counts if the rest of the video is unknown, whatever motion was seen last.
+
+    Args:
+        found: The counts that are not 0.
+    """
+    gaps = [(coverage.end, coverage.edges[-1])] if coverage.ends_at_crossing else []
+    absences = coverage.find_gaps(coverage.estimated)
+    if not found and sum(end - start for start, end in absences) > _MAX_ABSENCE_S:
+        gaps = absences
+    reason = _UNSEEN.format("person")
+    return [Doubt(name, *gap, reason, np.inf) for name in found or COUNTS for gap in gaps]
 
 
 def _keep_if_serious(doubts: list[Doubt], count: int) -> list[Doubt]:
@@ -190,15 +213,32 @@ def _check_travel(walks: list[Walk], legs: Legs, estimated: FrameMask) -> Iterat
                 yield Doubt("steps", start, end, reason, reach / _STEP_LENGTH_M)
 
 
-def _check_gaps(walks: list[Walk], time: Times, feet_seen: Int[np.ndarray, "T"]) -> Iterator[Doubt]:
-    """Yield the stretches in or next to a walk in which the feet are not seen, or only one is."""
-    starts, ends = np.reshape([time[walk.frames][[0, -1]] for walk in walks], (-1, 2)).T
-    for gap in find_runs(feet_seen == 0):
-        start, end = time[gap][[0, -1]].tolist()
-        near = np.flatnonzero(np.minimum(np.abs(ends - start), np.abs(starts - end)) < _NEXT_TO_S)
-        if len(near) and end - start > _SAME_STEP_S:
+def _check_gaps(
+    walks: list[Walk], bouts: list[list[Swing]], gaps: list[Stretch]
+) -> Iterator[Doubt]:
+    """Yield the gaps in or next to gait, with the steps that they hide or cut off from a walk."""
+    middles = [np.array([swing.middle for swing in bout]) for bout in bouts]
+    counted = {step.time for walk in walks for step in walk.steps}
+    for start, end in gaps:
+        near = [
+            n
+            for n, times in enumerate(middles)
+            if times[0] < end + _NEXT_TO_S and times[-1] > start - _NEXT_TO_S
+        ]
+        if near:
+            step_times = np.concatenate([np.diff(middles[n]) for n in near])
+            step_time = np.median(step_times) if len(step_times) else _STEP_TIME_S
+            # A swing has no strike if this gap cuts it off, or else a later one or the video's end.
+            swings = [s for n in near for s in bouts[n] if np.isfinite(s.strike) or s.middle < end]
+            n_dropped = sum(swing.strike not in counted for swing in swings)
             reason = "the feet are not seen, so there may be more"
-            yield Doubt("steps", start, end, reason, (end - start) * walks[near[0]].cadence / 60)
+            yield Doubt("steps", start, end, reason, n_dropped + (end - start) / step_time)
+
+
+def _check_guessed_foot(
+    walks: list[Walk], time: Times, feet_seen: Int[np.ndarray, "T"]
+) -> Iterator[Doubt]:
+    """Yield the stretches of a walk in which only one foot is seen."""
     for walk in walks:
         for gap in find_runs(feet_seen[walk.frames] == 1):
             start, end = time[walk.frames][gap][[0, -1]].tolist()
@@ -271,17 +311,32 @@ def _check_hidden_parts(
 
 
 def _check_visibility(
-    exercise: Exercise, walks: list[Walk], time: Times, peaks: Values, period: float
+    exercise: Exercise, walks: list[Walk], coverage: Coverage, peaks: Values
 ) -> Iterator[Doubt]:
     """Yield the gaps in or next to an exercise that could hide a repetition."""
-    unseen = np.ones(len(time), bool)
-    unseen[exercise.seen_frames] = False
+    seen = np.zeros_like(coverage.estimated)
+    seen[exercise.seen_frames] = True
     for walk in walks:
-        unseen[walk.frames] = False
-    for gap in find_runs(unseen):
-        start, end = time[gap][[0, -1]].tolist()
-        if end - start > period and _is_amid(start, end, peaks, period):
-            error = 1 + (end - start) // period
+        seen[walk.frames] = True
+    gaps = coverage.find_gaps(seen)
+    intervals = np.diff(peaks)
+    duration = 2 * float(np.median(peaks - [r.start for r in exercise.repetitions]))
+    # An interval that has a gap may be several periods long.
+    is_whole = np.ones(len(intervals), bool)
+    for start, end in gaps:
+        is_whole &= (np.minimum(peaks[1:], end) - np.maximum(peaks[:-1], start)) < duration / 2
+    period = float(np.median(intervals[is_whole])) if is_whole.any() else duration
+    # A missing peak would be at least half a period from those that are counted.
+    starts = np.array([coverage.edges[0], *peaks + period / 2])
+    ends = np.array([*peaks - period / 2, coverage.edges[-1]])
+    has_room = ends - starts > _MIN_ROOM_PERIODS * period
+    left_out = np.array(exercise.incomplete + exercise.unlike)
+    for start, end in gaps:
+        hidden = np.minimum(ends, end) - np.maximum(starts, start)
+        may_hide = (has_room & (hidden > _HIDING_FRACTION * duration)).any()
+        cuts = ((left_out > start - duration / 2) & (left_out < end + duration / 2)).any()
+        if (may_hide or cuts) and _is_amid(start, end, peaks, max(period, np.median(intervals))):
+            error = 1 + (end - start) / period
             yield Doubt("repetitions", start, end, _UNSEEN.format(exercise.part), error)
 
 
@@ -322,15 +377,14 @@ def _check_durations(exercise: Exercise, peaks: Values) -> Iterator[Doubt]:
 
 def _check_rhythm(exercise: Exercise, parts: list[BodyPart], peaks: Values) -> Iterator[Doubt]:
     """Yield the stretches in which the part that moves most has another period than the count."""
-    sides = [repetition.side for repetition in exercise.repetitions]
-    takes_turns = np.mean([a != b and bool(a and b) for a, b in pairwise(sides)]) > 0.5
+    n_sides = 1 + takes_turns(exercise)
     for window in _split(peaks):
         interval = np.ptp(window) / (len(window) - 1)
         start, end = window[0] - interval / 2, window[-1] + interval / 2
         name, period = find_rhythm(parts, start, end)
         # The legs may make two jumps in a repetition, as in jumping jacks.
         jumps = 2 if (name, exercise.part) == ("body", "leg") else 1
-        periods = [period, period / (1 + takes_turns), period * jumps]
+        periods = [period, period / n_sides, period * jumps]
         error = _compare_periods(interval, periods)
         if name != "body":
             # A limb's period does not include the rests, so the usual interval may fit as well.

@@ -141,7 +141,9 @@ def find_walks(
         The bouts that are long enough for a walk. Each has at least two steps.
     """
     walks = []
-    for swings in bouts:
+    for bout in bouts:
+        # A swing of a few frames may be timed to land with the one before it. They are one step.
+        swings = bout[:1] + [b for a, b in pairwise(bout) if not b.strike <= a.strike]
         landings = np.flatnonzero(np.isfinite([swing.strike for swing in swings]))
         if len(swings) >= _MIN_SWINGS and len(landings) > 1:
             frames = _find_frames(swings, legs.time)
@@ -284,6 +286,19 @@ def compute_symmetry_index(right: float, left: float) -> float:
     return 200 * (right - left) / (right + left) if right + left > 0 else float("nan")
 
 
+def list_gait_cycles(walks: list[Walk], side: str) -> list[tuple[Step, Step]]:
+    """List the first and the last step of each whole gait cycle of the "right" or "left" foot.
+
+    The other foot lands once in between. So a stumble, in which one foot lands twice, is left out.
+    """
+    return [
+        (first, last)
+        for walk in walks
+        for first, other, last in zip(walk.steps, walk.steps[1:], walk.steps[2:], strict=False)
+        if first.side == last.side == side != other.side and np.isfinite(first.contact)
+    ]
+
+
 def resample_gait_cycles(
     angle: Angle, time: Times, walks: list[Walk], side: str
 ) -> Float[np.ndarray, "cycles percent"]:
@@ -297,8 +312,8 @@ def resample_gait_cycles(
     Returns:
         The angle in each cycle at `CYCLE_PERCENT`, in degrees; NaN where it was not seen.
     """
-    strikes = ([step.time for step in walk.steps if step.side == side] for walk in walks)
-    starts, ends = np.reshape([pair for times in strikes for pair in pairwise(times)], (-1, 2)).T
+    times = [(first.time, last.time) for first, last in list_gait_cycles(walks, side)]
+    starts, ends = np.reshape(times, (-1, 2)).T
     return np.interp(starts[:, None] + np.outer(ends - starts, CYCLE_PERCENT / 100), time, angle)
 
 

@@ -16,9 +16,9 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, METRO_14, NECK, SHO
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.motion.body_parts import compute_body_parts
 from flowpose.motion.coverage import Coverage, find_coverage
-from flowpose.motion.doubts import COUNTS, Doubt, check_end, check_repetitions, check_steps
+from flowpose.motion.doubts import COUNTS, Doubt, check_coverage, check_repetitions, check_steps
 from flowpose.motion.gait import SIDES, Walk, find_walks
-from flowpose.motion.phases import Legs, estimate_phases
+from flowpose.motion.phases import Legs, Swing, estimate_phases
 from flowpose.motion.repetitions import Exercise, Repetition, find_exercises, is_during
 from flowpose.motion.uncounted import Uncounted, find_uncounted
 from flowpose.pose.comparison import PoseComparison
@@ -50,8 +50,8 @@ _MAX_EXERCISE_DISTANCE_M = 0.5
 _MAX_OCCLUSION_S = 1.0
 # The model of the feet gets at most this confidence for an ankle that is not visible.
 _UNSEEN_CONFIDENCE = 0.3
-# A gap in the estimates of up to this length is too short to hide a step.
-_MAX_GAP_S = 0.2
+# A walk goes on through a gap of up to this length, with the interpolated pose.
+_MAX_GAP_S = 0.5
 # A focal length that is estimated with this relative error need not be given.
 _GOOD_FOCAL_LENGTH_ERROR = 0.05
 
@@ -117,13 +117,16 @@ def measure_motion(pose: PoseComparison) -> Motion:
     time = pose.header.time
     angles = select_reported_angles(pose.angles(pose.after))
 
-    readings, legs, feet_seen = _read_walks(pose)
-    exercises, uncounted, doubts = _count_repetitions(pose, readings[0])
-    walks, *others = (_drop_exercises(reading, exercises) for reading in readings)
-    doubts += check_steps(walks, others, legs, pose.estimated, feet_seen)
     coverage = find_coverage(pose)
+    readings, bouts, legs, feet_seen = _read_walks(pose)
+    exercises, uncounted, doubts = _count_repetitions(pose, readings[0], coverage)
+    walks, *others = (_drop_exercises(reading, exercises) for reading in readings)
+    if exercises and not walks:
+        # Lunges have swings, too. But no walk goes on from them in a gap.
+        bouts = [b for b in bouts if not is_during(exercises[0], np.array([b[0].middle]))[0]]
+    doubts += check_steps(walks, others, bouts, legs, coverage, feet_seen)
     found = [count for count, items in zip(COUNTS, (exercises, walks), strict=True) if items]
-    doubts += check_end(coverage, found or list(COUNTS))
+    doubts += check_coverage(coverage, found)
 
     return Motion(
         time=time,
@@ -152,8 +155,10 @@ def _list_guessed_settings(pose: PoseComparison) -> list[str]:
     return [name for name in is_known if not is_known[name]]
 
 
-def _read_walks(pose: PoseComparison) -> tuple[list[list[Walk]], Legs, Int[np.ndarray, "T"]]:
-    """Return the walks without a bias and with each one, the legs, and how many feet are seen."""
+def _read_walks(
+    pose: PoseComparison,
+) -> tuple[list[list[Walk]], list[list[Swing]], Legs, Int[np.ndarray, "T"]]:
+    """Return the walks without a bias and with each one, the bouts, the legs and the feet seen."""
     joints = pose.joints_world
     legs = _get_legs(pose, joints)
     toes = _follow_camera(pose, get_both_sides(joints, "toe"))
@@ -161,15 +166,16 @@ def _read_walks(pose: PoseComparison) -> tuple[list[list[Walk]], Legs, Int[np.nd
     runs = [run for run in find_runs(feet_seen > 0) if run.stop - run.start > 1]
     phases = [estimate_phases(legs.select_frames(run)) for run in runs]
     travels = pose.camera.motion in ("travels", "unknown")
-    readings = [
-        find_walks([bout for run in phases for bout in run.find_bouts(bias)], legs, toes, travels)
+    bouts = [
+        [bout for run in phases for bout in run.find_bouts(bias)]
         for bias in (0, _GAIT_BIAS, -_GAIT_BIAS)
     ]
-    return readings, legs, feet_seen
+    readings = [find_walks(each, legs, toes, travels) for each in bouts]
+    return readings, bouts[0], legs, feet_seen
 
 
 def _count_repetitions(
-    pose: PoseComparison, walks: list[Walk]
+    pose: PoseComparison, walks: list[Walk], coverage: Coverage
 ) -> tuple[list[Exercise], list[Uncounted], list[Doubt]]:
     """Return the exercises outside the walks, the other motions, and the doubts about the count."""
     time, joints = pose.header.time, pose.joints_world
@@ -183,7 +189,8 @@ def _count_repetitions(
     for walk in walks:
         counted[walk.frames] = True
     uncounted = find_uncounted([part for pair in pairs for part in pair], time, counted)
-    return exercises, uncounted, check_repetitions(exercises, pairs, uncounted, certain_walks, time)
+    doubts = check_repetitions(exercises, pairs, uncounted, certain_walks, time, coverage)
+    return exercises, uncounted, doubts
 
 
 def _drop_exercises(walks: list[Walk], exercises: list[Exercise]) -> list[Walk]:

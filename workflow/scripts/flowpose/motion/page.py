@@ -5,7 +5,7 @@ import html
 import json
 import re
 from collections.abc import Mapping, Sequence
-from itertools import pairwise, product
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,7 +14,7 @@ import numpy as np
 from flowpose import __version__
 from flowpose.arrays import Angle, File
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.motion.gait import SIDES, Walk, resample_gait_cycles
+from flowpose.motion.gait import SIDES, Walk, list_gait_cycles, resample_gait_cycles
 from flowpose.motion.measures import Motion
 from flowpose.motion.overlay import write_overlay
 from flowpose.motion.summary import describe_motion
@@ -167,6 +167,5 @@ def _average_gait_cycles(motion: Motion) -> dict[str, dict[str, dict]]:
 
 def _find_toe_off_percent(walks: list[Walk], side: str) -> float:
     """Return after how many percent of its gait cycle a foot typically lifts off."""
-    by_walk = ([step for step in walk.steps if step.side == side] for walk in walks)
-    fractions = [a.contact / (b.time - a.time) for steps in by_walk for a, b in pairwise(steps)]
+    fractions = [a.contact / (b.time - a.time) for a, b in list_gait_cycles(walks, side)]
     return round(100 * float(np.median(fractions)), 1)

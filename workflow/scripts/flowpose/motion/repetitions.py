@@ -63,6 +63,12 @@ _TIMING_TOLERANCE_S = 0.1
 _MIN_EVIDENCE_DEG = 80
 # An exercise is heavier than another one if its strokes have so many times the energy.
 _HEAVIER_RATIO = 1.3
+# Another part is asked for its count if its strokes have this fraction of the energy.
+_MIN_WITNESS_ENERGY = 0.1
+# With this fraction, its count is as good as that of the heavier part.
+_MIN_RIVAL_ENERGY = 0.5
+# Two parts have different paces if one makes so many times as many motions in the same time.
+_PACE_RATIO = 1.4
 # A motion is only guessed unless the part is visible in this fraction of its frames.
 _MIN_SEEN_FRACTION = 0.25
 # After a longer gap, the motion that led to the new posture is unknown.
@@ -101,6 +107,7 @@ class Exercise:
         unlike: The times in s of other motions of this body part.
         guessed: The times in s of motions like the repetitions, in which the part is not seen.
         seen_frames: The frames that show the part, on a side that makes repetitions.
+        disagreeing_parts: The other body parts that repeat at the same time, but at another pace.
     """
 
     part: str
@@ -109,6 +116,7 @@ class Exercise:
     unlike: list[float]
     guessed: list[float]
     seen_frames: Indices = field(repr=False, compare=False)
+    disagreeing_parts: tuple[str, ...] = ()
 
 
 def find_exercises(parts: list[tuple[BodyPart, BodyPart]], time: Times) -> list[Exercise]:
@@ -214,10 +222,57 @@ def _find_main_exercise(parts: list[tuple[BodyPart, BodyPart]]) -> Exercise | No
         if proposal.energy <= _HEAVIER_RATIO * energy or (exercise := _count(proposal)) is None:
             continue
         # Of two exercises at the same time, the heavier one counts, even if the hands are faster.
-        starts = np.array([r.start for r in (main or exercise).repetitions])
-        if is_during(exercise, starts).mean() > 0.5:
+        if _overlaps(main or exercise, exercise):
             main, energy = exercise, proposal.energy
-    return main
+    return main and _compare_parts(main, energy, proposals)
+
+
+def _overlaps(exercise: Exercise, other: Exercise) -> bool:
+    """Return whether most repetitions of an exercise start during another one."""
+    starts = np.array([r.start for r in exercise.repetitions])
+    return bool(is_during(other, starts).mean() > 0.5)
+
+
+def _compare_parts(main: Exercise, energy: float, proposals: list[_Proposal]) -> Exercise:
+    """Count by the other body parts, too. Return the best count, with the parts that disagree.
+
+    A repetition ends only when the whole body is back. So the slower one of two rivals wins. A
+    light part may be faster without any doubt: on a chair, the trunk bends on both ways.
+    """
+    asked, disagreeing = {main.part}, set()
+    # A detector's errors hardly move the trunk, or two limbs alike. But feet are easily misplaced.
+    is_confirmed = main.part != "foot" and np.mean([not r.side for r in main.repetitions]) > 0.5
+    for proposal in proposals:
+        if proposal.lead.name in asked or proposal.energy < _MIN_WITNESS_ENERGY * energy:
+            continue
+        other = _count(proposal)
+        if other is None or not (_overlaps(main, other) or _overlaps(other, main)):
+            continue
+        asked.add(other.part)
+        is_rival = proposal.energy >= _MIN_RIVAL_ENERGY * energy
+        is_slower = _is_slower(other, main)
+        if is_slower or (is_rival and _is_slower(main, other)):
+            disagreeing.add(other.part)
+        if is_slower and is_rival and not is_confirmed and _overlaps(main, other):
+            return replace(other, disagreeing_parts=(main.part,))
+    return replace(main, disagreeing_parts=tuple(sorted(disagreeing)))
+
+
+def _is_slower(exercise: Exercise, other: Exercise) -> bool:
+    """Return whether the other exercise usually has more than one cycle in a cycle of this one."""
+    peaks = [r.peak_frame for r in exercise.repetitions]
+    # If the sides take turns, a cycle has a repetition of each.
+    sides = [r.side for r in other.repetitions]
+    skipped = min(("right", "left"), key=sides.count) if takes_turns(other) else None
+    others = [r.peak_frame for r in other.repetitions if r.side != skipped]
+    cycles = np.interp(peaks, others, np.arange(len(others)))
+    return bool(np.median(np.diff(cycles)) > _PACE_RATIO)
+
+
+def takes_turns(exercise: Exercise) -> bool:
+    """Tell whether the right and the left side mostly make the repetitions in turn."""
+    sides = [repetition.side for repetition in exercise.repetitions]
+    return bool(np.mean([a != b and bool(a and b) for a, b in pairwise(sides)]) > 0.5)
 
 
 def _propose(lead: BodyPart, other: BodyPart) -> Iterator[_Proposal]:

@@ -6,7 +6,7 @@ import numpy as np
 
 from flowpose._utils.text import abridge
 from flowpose.motion.doubts import COUNTS, Doubt
-from flowpose.motion.gait import SIDES
+from flowpose.motion.gait import SIDES, Walk
 from flowpose.motion.measures import Invisibility, Motion
 from flowpose.motion.repetitions import Exercise
 from flowpose.motion.tables import (
@@ -25,6 +25,8 @@ _ALWAYS_INVISIBLE_FRACTION = 0.9
 _MAX_DOUBT_GAP_S = 2.0
 # Nobody runs with a lower cadence, so the video must be in slow motion.
 _MIN_RUNNING_CADENCE_PER_MIN = 110
+# With shorter steps, it may be a drill such as high knees, which can have any cadence.
+_MIN_RUNNING_STEP_M = 0.5
 # The name of a body part for both sides.
 _BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
 
@@ -57,7 +59,7 @@ def describe_motion(motion: Motion) -> list[str]:
     sentences += motion.notes or _describe_camera(motion.camera)
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
-    if any(walk.running and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN for walk in motion.walks):
+    if not totals["steps uncertain"] and any(map(_is_slow_motion, motion.walks)):
         sentences.append(
             "This looks like slow motion. If so, set fps to the rate of the recording."
         )
@@ -161,6 +163,12 @@ def _describe_steps(motion: Motion, totals: dict[str, float]) -> list[str]:
             f"Right and left differ by less than the uncertainty, which is {', '.join(limits)}."
         )
     return sentences
+
+
+def _is_slow_motion(walk: Walk) -> bool:
+    """Return whether somebody runs along with a cadence that gravity does not allow."""
+    travels = walk.speed * 60 / walk.cadence > _MIN_RUNNING_STEP_M
+    return bool(walk.running and travels and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN)
 
 
 def _describe_camera(camera: CameraEstimate) -> list[str]:

@@ -167,7 +167,7 @@ def _tabulate_steps(walks: list[Walk]) -> pd.DataFrame:
 def _tabulate_sides(steps: pd.DataFrame, walks: list[Walk]) -> pd.DataFrame:
     """Return a row for each side: the number of its steps, and the medians of the steady ones."""
     medians = {column: [a.right, a.left] for column, a in find_asymmetries(walks).items()}
-    counts = _group_by_side(steps, walks).size().reindex(SIDES).to_numpy()
+    counts = _group_by_side(steps, walks).size().reindex(SIDES, fill_value=0).to_numpy()
     return pd.DataFrame({"side": SIDES, "steps": counts, **medians})
 
 

@@ -80,6 +80,8 @@ class PoseComparison:
         residual: The distance of each refined joint from its keypoint; see `Pose`.
         ankle_flow: The speed of the flow at the ankles; see `Pose`.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
+        trimmed_frames: How many frames without the person were left out at each end; see `Pose`.
+        n_other_people: How many other people were tracked in the video.
         views: The cameras, if the refined pose comes from several. Then a joint counts as
             estimated, inside the image and visible if it is so in any of them.
         notes: Sentences about these cameras; see `Pose`.
@@ -96,6 +98,8 @@ class PoseComparison:
     residual: Weights | None = None
     ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
+    trimmed_frames: tuple[int, int] = (0, 0)
+    n_other_people: int = 0
     views: Sequence[FittedView] = ()
     notes: tuple[str, ...] = ()
 
@@ -190,6 +194,8 @@ def compare_poses(
         refined.residual,
         refined.ankle_flow,
         refined.ends_at_crossing,
+        refined.trimmed_frames,
+        refined.n_other_people,
         views,
         refined.notes,
     )

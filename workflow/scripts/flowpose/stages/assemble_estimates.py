@@ -23,6 +23,8 @@ from flowpose.types.estimates import Detections, Joints
 from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import SparseFlow
 from flowpose.types.people import Tracks
+from flowpose.types.pose import Pose
+from flowpose.video.frame_selection import select_indices
 
 _log = logging.getLogger(__name__)
 
@@ -69,10 +71,7 @@ def assemble_estimates(
     joints = _select_joints(sources, detections, header, settings)
     pose, keypoints = assemble_pose(joints, detections, header, PinholeCamera.from_header(header))
     if isinstance(sources.keypoints, Tracks):
-        track = select_track(sources.keypoints, settings.person)
-        is_at_end = track.frames[-1] < header.index[-1] + header.frame_range.step
-        is_lost = track.numbers[0] in track.ending_at_crossing
-        pose = replace(pose, ends_at_crossing=bool(is_at_end and is_lost))
+        pose = _describe_track(pose, sources.keypoints, header, settings)
     if as_paper:
         return FirstEstimate(header, pose, keypoints)
     flow = _find_sparse_flow(
@@ -96,6 +95,29 @@ def _choose_tracked_frames(
     name = video or tracks.source
     return choose_frames(
         name, whole, sources, settings, only_with_person=True, fixed_crop=fixed_crop
+    )
+
+
+def _describe_track(
+    pose: Pose, tracks: Tracks, header: FramesHeader, settings: VideoSettings
+) -> Pose:
+    """Add what the summary says about a track: how it begins and ends, and who else was found."""
+    people, track = tracks.people, select_track(tracks, settings.person)
+    number, used = int(track.numbers[0]), header.frame_range
+    is_at_end = track.frames[-1] < used[-1] + used.step
+    # `count` begins at the person's first frame. So it cuts off nothing before that.
+    selected = select_indices(
+        settings.frames.model_copy(update={"count": None}), people.header.time
+    )
+    before = len(range(selected.start, used.start, used.step))
+    after = len(range(used[-1] + used.step, selected.stop, used.step))
+    if settings.frames.count is not None:
+        after = min(after, settings.frames.count - len(used))
+    return replace(
+        pose,
+        ends_at_crossing=bool(is_at_end and number in track.ending_at_crossing),
+        trimmed_frames=(before, after),
+        n_other_people=people.count_others(number),
     )
 
 

@@ -50,6 +50,7 @@ def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     add(h5, "estimated", pose.estimated, axes="frame")
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
     h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
+    h5.attrs.update(trimmed_frames=pose.trimmed_frames, n_other_people=pose.n_other_people)
     if pose.notes:
         write_text_attribute(h5, "notes", "\n".join(pose.notes))
     if pose.residual is not None:
@@ -95,6 +96,8 @@ def read_pose(path: File) -> Pose:
             in_crop_camera=bool(h5.attrs["in_crop_camera"]),
             needs_lifting=bool(h5.attrs["needs_lifting"]),
             ends_at_crossing=bool(h5.attrs.get("ends_at_crossing")),
+            trimmed_frames=tuple(map(int, h5.attrs.get("trimmed_frames", (0, 0)))),
+            n_other_people=int(h5.attrs.get("n_other_people", 0)),
             height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
             notes=tuple(notes.splitlines()),
         )

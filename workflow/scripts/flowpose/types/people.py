@@ -10,6 +10,9 @@ from flowpose.geometry.frames import FramesHeader
 from flowpose.geometry.skeletons import Skeleton
 from flowpose.types.flow import BackgroundFlow, JointFlow, SparseFlow
 
+# Who is seen for a shorter time is not worth mentioning, and is often no person at all.
+_MIN_PRESENCE_S = 1.0
+
 
 @dataclass(frozen=True)
 class People:
@@ -55,6 +58,11 @@ class People:
         rows = self.numbers == number
         # A copy of an hour would take 100 MB.
         return self if rows.all() else self.select_rows(rows)
+
+    def count_others(self, number: int) -> int:
+        """Count the people besides this one who are seen for at least a second."""
+        n_rows = np.bincount(self.numbers[self.numbers != number])
+        return int((n_rows * self.searched.step >= _MIN_PRESENCE_S * self.header.video.fps).sum())
 
     def select_rows(self, rows: np.ndarray) -> "People":
         """Copy some rows, given by their indices or by a boolean mask of shape (n,)."""

@@ -51,6 +51,9 @@ class Pose:
         ankle_flow: The speed of the optical flow at the right and the left ankle in m/s, without
             the camera's rotation, shape (T, 2); NaN where unknown. A first estimate has none.
         ends_at_crossing: Whether the person cannot be told from another one after the last frame.
+        trimmed_frames: How many of the frames that the settings select were left out before the
+            first frame and after the last one, because the person is not found in them.
+        n_other_people: How many other people were tracked in the video.
         notes: Sentences about the cameras of a pose from several views, for its summary.
     """
 
@@ -71,6 +74,8 @@ class Pose:
     residual: Weights | None = None
     ankle_flow: Float[np.ndarray, "T 2"] | None = None
     ends_at_crossing: bool = False
+    trimmed_frames: tuple[int, int] = (0, 0)
+    n_other_people: int = 0
     notes: tuple[str, ...] = ()
 
     @property

@@ -1,0 +1,201 @@
+"""No motion can fail a run: each one gives its results or an InputError, and no warning."""
+
+import re
+from contextlib import suppress
+
+import numpy as np
+import pytest
+from hypothesis import HealthCheck, example, given, settings
+from hypothesis import strategies as st
+from puppet import SIZE, black_video, puppet
+from stepper import on_treadmill, stepping
+
+from flowpose.errors import InputError
+from flowpose.exports.writers import POSE_WRITERS
+from flowpose.geometry.camera import PinholeCamera
+from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
+from flowpose.geometry.interpolation import resample_linear
+from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, METRO_14
+from flowpose.motion import measures, page
+from flowpose.motion.exports.writers import MOTION_WRITERS, export_pose
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.phases import Phase, Phases
+from flowpose.motion.report import write_motion, write_motion_overview
+from flowpose.pose.comparison import compare_poses, to_single_precision
+from flowpose.types.pose import Pose
+from flowpose.video.source import VideoSource
+
+pytestmark = pytest.mark.filterwarnings("error")
+
+FPS = 30
+EXPORTS = [name for name, writer in (POSE_WRITERS | MOTION_WRITERS).items() if not writer.package]
+FRACTIONS = st.integers(0, 20).map(lambda n: n / 20)
+JOINTS = st.sampled_from([[0], ANKLES, [0, 1, 4, 5], [6, 7, 10, 11], HIPS, [12, 13], range(18)])
+
+
+def walk(steps, treadmill=False):
+    """Joints with y up for steps that each have a length in m, a time in s and a lift in m."""
+    lengths, times, lifts = np.transpose(steps + steps[-1:] * (len(steps) % 2))
+    joints, time = stepping(lengths, times, n=len(times), lift=lifts)
+    return on_treadmill(joints, time) if treadmill else joints
+
+
+def exercise(postures):
+    """Joints with y up for postures that each have two flexions in degrees, and a time in s."""
+    *knees, durations = np.transpose(postures)
+    time = np.arange(0, durations.sum(), 1 / FPS)
+    knee = np.column_stack([np.interp(time, durations.cumsum(), side) for side in knees])
+    joints = puppet(0.7 * knee, knee) * [1, -1, -1]
+    return joints - joints[:, ANKLES, 1].min(1)[:, None, None] * [0, 1, 0]
+
+
+STEPS = st.tuples(
+    st.sampled_from([0.4, 0.25, 0.0, -0.25, 0.6]),
+    st.sampled_from([0.6, 0.6, 0.3, 1.2]),
+    st.sampled_from([0.08, 0.0, 0.3]),
+)
+KNEES = st.sampled_from([90, 0, 40])
+POSTURES = st.tuples(KNEES, KNEES, st.sampled_from([1.0, 0.2, 0.5]))
+MOTIONS = st.one_of(
+    st.builds(walk, st.lists(STEPS, min_size=3, max_size=10), st.booleans()),
+    st.builds(
+        lambda postures, n: exercise([(0, 0, 0.8), *postures] * n),
+        st.lists(POSTURES, max_size=3),
+        st.sampled_from([3, 2, 4, 1]),
+    ),
+)
+
+
+def film(
+    joints,
+    fps=30,
+    step=1,
+    part=(0, 1),
+    gaps=(),
+    unknown=(),
+    unsure=(),
+    has_feet=True,
+    lower=0.0,
+    noise=0.0,
+):
+    """The pose of somebody 6 m from a camera.
+
+    Args:
+        fps, step: the rate of the video, of which every `step`-th frame is used.
+        part: where the track starts and how long it is, in fractions of the video.
+        gaps: the same for the stretches without an estimate, in fractions of the track.
+        unknown, unsure: the joints that are never estimated, and those of a low confidence.
+        lower: by how much the person is below the middle of the image, m.
+        noise: the standard deviation of the joints in m, and of the times in frames.
+    """
+    rng = np.random.default_rng(0)
+    n = max(len(joints) * fps // FPS // step, 3)
+    first = min(round(part[0] * n), n - 3)
+    rows = np.arange(first, min(first + max(round(part[1] * n), 3), n))
+    time = (step * rows + np.abs(rng.normal(0, noise, len(rows)))) / fps
+    video = VideoInfo(SIZE, float(fps), step * n, focal_length="400 px")
+    header = FramesHeader(step * rows, time, video, CropTransform.from_video_size(SIZE, None, None))
+    joints = resample_linear(joints, np.arange(len(joints)) / FPS, time)
+    joints = (joints - [joints[..., 0].mean(), 0.9 + lower, 6]) * [1, -1, -1]
+    joints += rng.normal(0, noise, joints.shape)
+    root = joints[:, HIPS].mean(1)
+    joints[:, list(unknown)] = np.nan
+    confidence = np.ones(joints.shape[:2])
+    confidence[:, list(unsure)] = 0.1
+    missing = np.zeros(len(rows), bool)
+    for start, length in gaps:
+        missing[round(start * len(rows)) :][: round(length**2 * len(rows))] = True
+    main = joints[:, : len(METRO_14)]
+    pose = Pose(
+        main - root[:, None],
+        root,
+        PinholeCamera.from_header(header).project(main),
+        missing=tuple(np.flatnonzero(missing).tolist()),
+        feet=joints[:, len(METRO_14) :] - joints[:, ANKLE_OF] if has_feet else None,
+        confidence=confidence if has_feet else confidence[:, : len(METRO_14)],
+        trimmed_frames=(first, n - 1 - int(rows[-1])),
+    )
+    pose = to_single_precision(pose)
+    return compare_poses(pose, pose, header)
+
+
+FLAWS = {
+    "fps": st.sampled_from([15, 60, 5, 1]),
+    "step": st.integers(2, 6),
+    "part": st.tuples(FRACTIONS, FRACTIONS),
+    "gaps": st.lists(st.tuples(FRACTIONS, FRACTIONS), min_size=1, max_size=3),
+    "unknown": JOINTS,
+    "unsure": JOINTS,
+    "has_feet": st.just(False),
+    "lower": st.sampled_from([0.9, 1.5, -1.5, 5]),
+    "noise": st.sampled_from([0.005, 0.02, 0.1]),
+}
+# With more flaws at once, hardly anything would be counted.
+SOME_FLAWS = st.lists(
+    st.one_of(st.tuples(st.just(name), FLAWS[name]) for name in FLAWS), max_size=3
+).map(dict)
+# For each swing: its frames, what follows it and for how many frames, and whether it is the left.
+SWINGS = st.lists(
+    st.tuples(
+        st.sampled_from([12, 2, 5, 30]),
+        st.sampled_from([Phase.DOUBLE_SUPPORT, Phase.FLIGHT, Phase.NO_GAIT]),
+        st.sampled_from([4, 0, 1, 12]),
+        st.booleans(),
+    ),
+    min_size=3,
+    max_size=9,
+)
+STUMBLE = [(14, Phase.DOUBLE_SUPPORT, 4, foot == "l") for foot in "lrllrlrl"]
+
+
+def make_phases(swings, start):
+    """What the model of the feet gives if it is sure of these swings, from this frame on."""
+    frames = [(Phase.NO_GAIT, False)] * 5
+    for n_swing, phase, n_after, is_left in swings:
+        halves = [Phase.EARLY_SWING] * (n_swing // 2) + [Phase.LATE_SWING] * (n_swing // 2)
+        frames += [(each, is_left) for each in halves + [phase] * n_after]
+    phases, is_left = np.transpose((frames + frames[:5])[start:])
+    return Phases(np.arange(len(phases)) / FPS, np.eye(len(Phase))[phases], 1.0 * is_left)
+
+
+def write_results(folder, pose, video):
+    """Write the tables and the page, and check that they show no NaN."""
+    motion = measure_motion(pose)
+    write_motion(folder / "motion.csv", folder / "motion.md", motion, "a")
+    write_motion_overview(folder / "all.csv", folder / "all.md", {"a": folder / "motion.csv"}, "a")
+    paths = folder / "page.html", folder / "overlay.mp4"
+    page.draw_page(*paths, pose, motion, [VideoSource(video)], title="a", further_targets={})
+    assert not re.search(r"\b(nan|inf)\b", (folder / "motion.md").read_text())
+
+
+@settings(max_examples=10, suppress_health_check=list(HealthCheck))
+@given(joints=MOTIONS, flaws=SOME_FLAWS)
+def test_any_motion_has_a_summary_a_page_and_exports(tmp_path, monkeypatch, joints, flaws):
+    pose = film(joints, **flaws)
+    monkeypatch.setattr(page, "write_overlay", lambda path, *_, **__: path.write_bytes(b""))
+    write_results(tmp_path, pose, tmp_path / "unused.mp4")
+    for name in EXPORTS:
+        with suppress(InputError):
+            export_pose(tmp_path / name, pose)
+
+
+@settings(max_examples=6, suppress_health_check=list(HealthCheck))
+@given(swings=SWINGS, start=st.integers(0, 8), length=st.sampled_from([0.3, 0.0]))
+@example(swings=STUMBLE, start=0, length=0.3)
+def test_any_order_of_the_feet_has_a_page(tmp_path, monkeypatch, swings, start, length):
+    """A real detector's errors make the model of the feet see what no doll does."""
+    phases = make_phases(swings, start)
+    monkeypatch.setattr(measures, "estimate_phases", lambda _: phases)
+    monkeypatch.setattr(page, "write_overlay", lambda path, *_, **__: path.write_bytes(b""))
+    pose = film(walk([(length, 0.6, 0.08)] * 22, treadmill=True)[: len(phases.time)])
+    write_results(tmp_path, pose, tmp_path / "unused.mp4")
+
+
+@pytest.mark.slow
+@settings(max_examples=5, suppress_health_check=list(HealthCheck))
+@given(joints=MOTIONS, flaws=SOME_FLAWS)
+def test_any_motion_has_an_overlay_and_files_for_opensim(tmp_path, joints, flaws):
+    pose = film(joints[:20], **flaws)
+    write_results(tmp_path, pose, black_video(tmp_path, pose))
+    with suppress(InputError):
+        export_pose(tmp_path / "pose.mot", pose)
