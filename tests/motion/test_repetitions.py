@@ -225,13 +225,13 @@ def deadlifts(n, lean, joint, jump_m):
 
 @pytest.mark.parametrize("n", [2, 5])
 @pytest.mark.parametrize(
-    ("joint", "jump_m", "part"),
-    [("r_toe", (-0.36, -0.13, 0), "foot"), ("r_ankle", (0.22, -0.04, 0), "leg")],
+    ("lean", "joint", "jump_m", "part"),
+    [(45, "r_toe", (-0.36, -0.13, 0), "foot"), (55, "r_ankle", (0.22, -0.04, 0), "leg")],
 )
-def test_a_joint_that_jumps_on_both_ways_does_not_double_the_count(n, joint, jump_m, part):
-    motion = measure(deadlifts(n, 55, joint, jump_m))
-    assert (len(motion.repetitions), motion.exercises[0].part) == (n, "trunk")
-    assert f"the {part} makes another number of motions" in {d.reason for d in motion.doubts}
+def test_a_joint_that_jumps_on_both_ways_does_not_double_the_count(n, lean, joint, jump_m, part):
+    (exercise,) = find(deadlifts(n, lean, joint, jump_m))
+    assert (len(exercise.repetitions), exercise.part) == (n, "trunk")
+    assert exercise.disagreeing_parts == (part,)
 
 
 def test_a_light_part_that_is_slower_leaves_the_count_but_marks_it():

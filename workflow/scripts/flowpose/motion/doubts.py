@@ -37,12 +37,14 @@ _PERIOD_WINDOW = 8
 _SAME_STEP_S = 0.2
 # A step that only one of them has counts as this much of an error.
 _READING_ERROR = 0.6
-# A walk that ends or starts within this time of a gap has probably gone on in it.
-_NEXT_TO_S = 1.0
+# A walk may pause for this long. So it may have gone on in a gap that is this near to a swing.
+_NEXT_TO_S = 2.0
 # The time of an ordinary step.
 _STEP_TIME_S = 0.55
 # If nothing is counted, a longer time without the person may hide anything.
 _MAX_ABSENCE_S = 2.0
+# In a short video, so may this fraction of it.
+_MAX_ABSENCE_FRACTION = 0.25
 # A gap may hide a repetition if it lasts for this fraction of one.
 _HIDING_FRACTION = 0.3
 # But only if the repetitions around it leave room for this fraction of a period.
@@ -171,7 +173,8 @@ def check_coverage(coverage: Coverage, found: list[Count]) -> list[Doubt]:
     """
     gaps = [(coverage.end, coverage.edges[-1])] if coverage.ends_at_crossing else []
     absences = coverage.find_gaps(coverage.estimated)
-    if not found and sum(end - start for start, end in absences) > _MAX_ABSENCE_S:
+    limit = min(_MAX_ABSENCE_S, _MAX_ABSENCE_FRACTION * np.ptp(coverage.edges))
+    if not found and sum(end - start for start, end in absences) > limit:
         gaps = absences
     reason = _UNSEEN.format("person")
     return [Doubt(name, *gap, reason, np.inf) for name in found or COUNTS for gap in gaps]
@@ -330,11 +333,15 @@ def _check_visibility(
     starts = np.array([coverage.edges[0], *peaks + period / 2])
     ends = np.array([*peaks - period / 2, coverage.edges[-1]])
     has_room = ends - starts > _MIN_ROOM_PERIODS * period
-    left_out = np.array(exercise.incomplete + exercise.unlike)
+    incomplete = np.array(exercise.incomplete)
+    absences = coverage.find_gaps(coverage.estimated)
     for start, end in gaps:
+        # While the part is only hidden, the detector's guesses bridge a short gap.
+        if end - start < period and not any(start <= lost < end for lost, _ in absences):
+            continue
         hidden = np.minimum(ends, end) - np.maximum(starts, start)
         may_hide = (has_room & (hidden > _HIDING_FRACTION * duration)).any()
-        cuts = ((left_out > start - duration / 2) & (left_out < end + duration / 2)).any()
+        cuts = ((incomplete > start - duration / 2) & (incomplete < end + duration / 2)).any()
         if (may_hide or cuts) and _is_amid(start, end, peaks, max(period, np.median(intervals))):
             error = 1 + (end - start) / period
             yield Doubt("repetitions", start, end, _UNSEEN.format(exercise.part), error)

@@ -65,7 +65,9 @@ _MIN_EVIDENCE_DEG = 80
 _HEAVIER_RATIO = 1.3
 # Another part is asked for its count if its strokes have this fraction of the energy.
 _MIN_WITNESS_ENERGY = 0.1
-# With this fraction, its count is as good as that of the heavier part.
+# It needs less evidence than an exercise of its own, since something repeats for sure.
+_MIN_WITNESS_EVIDENCE_DEG = 40
+# With this fraction of the energy, its count is as good as that of the heavier part.
 _MIN_RIVAL_ENERGY = 0.5
 # Two parts have different paces if one makes so many times as many motions in the same time.
 _PACE_RATIO = 1.4
@@ -245,7 +247,7 @@ def _compare_parts(main: Exercise, energy: float, proposals: list[_Proposal]) ->
     for proposal in proposals:
         if proposal.lead.name in asked or proposal.energy < _MIN_WITNESS_ENERGY * energy:
             continue
-        other = _count(proposal)
+        other = _count(proposal, _MIN_WITNESS_EVIDENCE_DEG)
         if other is None or not (_overlaps(main, other) or _overlaps(other, main)):
             continue
         asked.add(other.part)
@@ -290,7 +292,7 @@ def _propose(lead: BodyPart, other: BodyPart) -> Iterator[_Proposal]:
                 yield _Proposal(lead, other, axis, turns)
 
 
-def _count(proposal: _Proposal) -> Exercise | None:
+def _count(proposal: _Proposal, min_evidence: float = _MIN_EVIDENCE_DEG) -> Exercise | None:
     """Return the proposed exercise, unless its motions are too few or too different."""
     leading, others = _find_excursions_of_both_sides(proposal)
     if not leading:
@@ -314,7 +316,7 @@ def _count(proposal: _Proposal) -> Exercise | None:
         min_amplitude = _MIN_AMPLITUDE_FRACTION * np.interp(motion.peak_time, peak_times, usual)
         counts = motion.complete and motion.amplitude >= min_amplitude
         (guessed if not motion.is_seen else counted if counts else incomplete).append(motion)
-    if len(counted) < 2 or _weigh_evidence(counted) < _MIN_EVIDENCE_DEG:
+    if len(counted) < 2 or _weigh_evidence(counted) < min_evidence:
         return None
     sides = [proposal.lead, proposal.other] if others else [proposal.lead]
     return Exercise(
