@@ -145,7 +145,8 @@ SWINGS = st.lists(
     min_size=3,
     max_size=9,
 )
-STUMBLE = [(14, Phase.DOUBLE_SUPPORT, 4, foot == "l") for foot in "lrllrlrl"]
+# With the step that closes this walk, one foot lands twice, and neither contact has an end.
+STUMBLE = [(14, Phase.DOUBLE_SUPPORT, 4, foot == "l") for foot in "lrrlr"]
 
 
 def make_phases(swings, start):
