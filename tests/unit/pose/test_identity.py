@@ -27,7 +27,8 @@ def track(start, end, *, x=50.0, shot=0, colour=GREY):
     n = len(time)
     hips = np.column_stack([np.broadcast_to(x, n), np.zeros(n)])
     colours = np.tile(colour, (n, 4, 1))
-    return Tracklet(0, range(n), shot, time, hips, np.full(n, 20.0), colours, np.zeros((n, 2)))
+    slip, fb_error = np.zeros((n, 2)), np.zeros((n, 6))
+    return Tracklet(0, range(n), shot, time, hips, np.full(n, 20.0), colours, slip, fb_error)
 
 
 def identify(*tracks):
@@ -112,6 +113,39 @@ def test_the_slip_is_measured_across_short_gaps():
     flow = np.tile(2.0 * np.arange(1, 4)[:, None, None], (4, 1, 6, 2))
     flow[:, :, 0] = np.nan
     assert measure_slip(trunk, flow, np.diff(frames))[:, 0].tolist() == [0, 1, 2, np.inf]
+
+
+def test_a_flow_that_has_lost_a_blurred_body_cuts_no_track_unless_the_colours_change():
+    for colour, n_pieces in ((GREY, 2), (RED, 4)):
+        tracks = cross(colour)
+        for blurred in tracks:
+            blurred.fb_error[30, :4] = 2
+        assert sum(len(person.tracklets) for person in identify(*tracks)) == n_pieces
+
+
+def leave_the_flow(heights_px):
+    """Somebody rises in front of a twin, and the flow stays on the background."""
+    person = track(0, 6)
+    person.hips[:, 1] = -heights_px(person.time)
+    person.slip[1:] = np.diff(person.hips, axis=0)
+    return describe(identify(person, track(0, 6, x=58.0)))
+
+
+def test_a_jump_in_front_of_a_bystander_is_kept():
+    """It is 76 cm high, and a radius is 85 cm."""
+    people = leave_the_flow(lambda time: (18 - 115 * (time - 3) ** 2).clip(0))
+    assert people == [[(0, 0, 6)], [(1, 0, 6)]]
+
+
+def test_a_track_that_slides_up_to_somebody_else_is_cut():
+    assert leave_the_flow(lambda time: 10 * (time > 3))[0] == [(0, 0, 2.8), (0, 3.4, 6)]
+
+
+def test_a_sprint_past_a_bystander_is_kept():
+    """The flow misses a tenth of 5 m/s."""
+    sprinter = track(0, 6, x=np.linspace(-310, 410, 61))
+    sprinter.slip[:, 0] = 1.2
+    assert describe(identify(sprinter, track(0, 6))) == [[(0, 0, 6)], [(1, 0, 6)]]
 
 
 def test_mediapipe_slides_to_the_next_person_but_the_pose_ends(downloads, tmp_path, provenance):

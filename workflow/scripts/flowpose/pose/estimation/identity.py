@@ -4,6 +4,9 @@ Where two people overlap, the landmark network may slide from one to the other. 
 signs of that: the joints do not move with the flow of their pixels, the colours change, and
 somebody else is near. Each also happens alone, so a track is cut where two of them come together.
 
+Fast motion alone is no such sign, although the flow loses a blurred body. So if the colours stay
+the same, the flow counts only where it also leads back, and not in a jump.
+
 The pieces are then linked by their colours, like the tracks of somebody who leaves and comes back.
 """
 
@@ -52,9 +55,16 @@ _MAX_SPEED_RADII_PER_S = 6
 
 # It takes the network about this long to slide from one person to another.
 _SWITCH_S = 0.5
-# In this time, the trunk of a lone person strays from its flow by up to 0.1 radii, and a sprinter's
-# by 0.2. A track that changes its person strays by 0.25 and more.
+# In this time, the trunk of a lone person strays from its flow by up to 0.1 radii. A track that
+# changes its person strays by 0.25 and more.
 _MAX_SLIP_RADII = 0.18
+# A fast person may stray by this fraction of the way.
+_MAX_SLIP_FRACTION = 0.25
+# The flow has lost a joint if its forward-backward error is larger than this. Where a track slides
+# to another person, the flow stays on the first one, and its error is mostly below 0.01 radii.
+_MAX_FB_ERROR_RADII = 0.03
+# A jump is over after this time.
+_JUMP_S = 1.0
 # Colours are compared between this long before and after a frame.
 _COLOUR_WINDOW_S = 1.0
 # Somebody is near if their hips are within this distance,
@@ -82,6 +92,8 @@ class Tracklet:
         radius: The size of the person, px, shape (n,).
         colours: The result of `sample_colours`, shape (n, 4, 3).
         slip: The result of `measure_slip`, px, shape (n, 2).
+        fb_error: The flow's forward-backward error at the `TRUNK` on the way out of each frame, px,
+            shape (n, 6); NaN where unknown.
         is_cut: Whether it ends where somebody else is in the way.
     """
 
@@ -93,6 +105,7 @@ class Tracklet:
     radius: Values
     colours: Float[np.ndarray, "n 4 3"]
     slip: Float[np.ndarray, "n 2"]
+    fb_error: Float[np.ndarray, "n 6"]
     is_cut: bool = False
 
     @property
@@ -102,7 +115,7 @@ class Tracklet:
 
     def select_frames(self, frames: slice) -> "Tracklet":
         """Cut out the piece with these frames."""
-        names = "rows", "time", "hips", "radius", "colours", "slip"
+        names = "rows", "time", "hips", "radius", "colours", "slip", "fb_error"
         return replace(self, **{name: copy(getattr(self, name)[frames]) for name in names})
 
 
@@ -217,12 +230,7 @@ def link_tracklets(tracklets: list[Tracklet]) -> list[Identity]:
 def _find_switches(track: Tracklet, is_crowded: _Mask) -> _Mask:
     """Return the frames in which a track may go over to somebody else."""
     time = track.time
-    first, stop = (np.searchsorted(time, time + lag * _SWITCH_S / 2) for lag in (-1, 1))
-    is_gap = np.isinf(track.slip[:, :1])
-    sums = np.vstack([[0, 0, 0], np.hstack([np.where(is_gap, 0, track.slip), is_gap]).cumsum(0)])
-    recent = sums[stop] - sums[first]
-    slips = (norm(recent[:, :2]) > _MAX_SLIP_RADII * track.radius) | is_gap[:, 0]
-
+    slips = _find_slips(track, track.slip)
     changes = np.zeros(len(time), bool)
     for t in np.flatnonzero(slips | is_crowded):
         start, end = np.searchsorted(time, time[t] + np.array([-1, 1]) * _COLOUR_WINDOW_S)
@@ -230,10 +238,37 @@ def _find_switches(track: Tracklet, is_crowded: _Mask) -> _Mask:
             before, after = _summarise(track.colours[start:t]), _summarise(track.colours[t:end])
             changes[t] = _MAX_COLOUR_DIFFERENCE < _compare(before, after) < np.inf
 
+    is_lost = track.fb_error > _MAX_FB_ERROR_RADII * track.radius[:, None]
+    is_blurred = np.append(False, is_lost[:-1].mean(1) >= 0.5)
+    sure_slip = np.where(is_blurred[:, None] & np.isfinite(track.slip), 0, track.slip)
+    slips_surely = _find_slips(track, sure_slip)
+    slips_sideways = _find_slips(track, sure_slip[:, :1])
+
     switches = changes.copy()
     for run in find_runs(slips):
-        switches[run] |= (is_crowded | changes)[run].any()
+        is_jump = not slips_sideways[run].any() and _returns_to_its_height(track, run)
+        is_fast_motion = is_jump or not slips_surely[run].any()
+        switches[run] |= changes[run].any() or (is_crowded[run].any() and not is_fast_motion)
     return switches
+
+
+def _find_slips(track: Tracklet, slip: Float[np.ndarray, "n axes"]) -> _Mask:
+    """Return the frames around which a slip adds up to too much, and those after a long gap."""
+    time = track.time
+    first, stop = (np.searchsorted(time, time + lag * _SWITCH_S / 2) for lag in (-1, 1))
+    is_gap = np.isinf(slip[:, 0])
+    sums = np.pad(np.where(is_gap[:, None], 0, slip).cumsum(0), ((1, 0), (0, 0)))
+    way = norm(track.hips[stop - 1] - track.hips[first])
+    max_slip = np.maximum(_MAX_SLIP_RADII * track.radius, _MAX_SLIP_FRACTION * way)
+    return (norm(sums[stop] - sums[first]) > max_slip) | is_gap
+
+
+def _returns_to_its_height(track: Tracklet, run: slice) -> bool:
+    """Tell whether the hips are as high at some time after these frames as before them."""
+    start, stop = np.searchsorted(track.time, track.time[run][[0, -1]] + [-_JUMP_S, _JUMP_S])
+    before, after = track.hips[start : run.start + 1, 1], track.hips[run.stop - 1 : stop, 1]
+    distance = np.abs(np.subtract.outer(before, after)).min()
+    return bool(distance < _MAX_SLIP_RADII / 2 * track.radius[run.start])
 
 
 def _is_crowded(track: Tracklet, tracks: list[Tracklet]) -> _Mask:

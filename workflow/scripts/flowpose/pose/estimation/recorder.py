@@ -123,7 +123,7 @@ class Recorder:
         """
         tracks = self._drop_false_positives()
         flows = {i: track.joint_tracker.result(track.flow_rows) for i, track in tracks.items()}
-        people = identify_people([self._to_tracklet(i, flows[i][0]) for i in tracks])
+        people = identify_people([self._to_tracklet(i, *flows[i]) for i in tracks])
         people.sort(key=lambda person: -sum(piece.radius.sum() for piece in person.tracklets))
         self._log_people(people)
         pieces = [piece for person in people for piece in person.tracklets]
@@ -201,8 +201,8 @@ class Recorder:
                 tracks[track_id] = track
         return tracks
 
-    def _to_tracklet(self, track_id: int, flow: np.ndarray) -> Tracklet:
-        """Collect what tells whose track it is. `flow` is that of its joints."""
+    def _to_tracklet(self, track_id: int, flow: np.ndarray, fb_error: np.ndarray) -> Tracklet:
+        """Collect what tells whose track it is. The flow and its error are those of its joints."""
         track = self._tracks[track_id]
         hips, top = track.pop("roi", 2, 2).swapaxes(0, 1)
         steps = np.diff(track.frames) // self._used.step
@@ -215,6 +215,7 @@ class Recorder:
             radius=norm(top - hips),
             colours=track.pop("colours", len(BODY_PARTS), 3),
             slip=measure_slip(track.pop("trunk", len(TRUNK), 2), flow[:, :, TRUNK], steps),
+            fb_error=fb_error[:, TRUNK],
         )
 
     def _log_people(self, people: list[Identity]) -> None:
