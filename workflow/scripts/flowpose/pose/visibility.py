@@ -2,7 +2,7 @@
 
 A detector is often sure of a joint that it has put on the wrong thing. So a joint must also be
 possible: its bone has the usual length, the body can bend like this, and the refined pose fits its
-keypoint. docs/motion.md lists the limits.
+keypoint. Nor may the body have flipped between front and back. docs/motion.md lists the limits.
 """
 
 import numpy as np
@@ -12,6 +12,7 @@ from scipy.ndimage import binary_propagation, gaussian_filter1d, median_filter, 
 from flowpose.arrays import FrameMask, JointMask, Points3D, Times, Values, Weights
 from flowpose.geometry.skeletons import ANKLE_OF, HIPS, LIMBS, METRO_14, NECK
 from flowpose.geometry.vectors import left_to_right, norm, normalize
+from flowpose.pose.flips import find_flipped_frames
 
 # A joint is detected if the detector's confidence is at least this in most frames of a window.
 _MIN_CONFIDENCE = 0.5
@@ -81,6 +82,7 @@ def find_visible_joints(
         impossible[:, len(METRO_14) :] = impossible[:, ANKLE_OF]
     is_misplaced = impossible[:, LIMBS[:, 2]].sum((1, 2)) > 2
     is_misplaced |= has_wrong_trunk | _check_distance(joints, time, np.any(observable, axis=1))
+    is_misplaced |= find_flipped_frames(joints, time, np.any(observable[:, HIPS], axis=1))
     return detected & ~impossible & ~is_misplaced[:, None]
 
 

@@ -14,6 +14,7 @@ from flowpose.arrays import (
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import ANKLES, HIPS, swap_permutations
 from flowpose.geometry.vectors import norm
+from flowpose.pose.flips import undo_depth_flips
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import (
     FlowWeights,
@@ -46,7 +47,7 @@ def repair_estimate(
     *,
     repair: bool,
 ) -> tuple[Pose, Observations, Repairs | None]:
-    """Undo left/right swaps, and drop the outliers among the keypoints.
+    """Undo left/right swaps and flips of the depth, and drop the outliers among the keypoints.
 
     Args:
         time: The time of each frame, s, shape (T,).
@@ -65,6 +66,7 @@ def repair_estimate(
         repairs = detect_swaps_and_outliers(joints, pixels, flow.tracks, flow_weights, camera, time)
         _log.info("%s", "\n".join(repairs.summary()) or "nothing to repair")
         joints = undo_pose_swaps(joints, repairs.pose_swapped)
+        joints = undo_depth_flips(joints, time, estimate.estimated)
     repaired = replace(estimate, joints_3d=joints, root_translation=root)
     return repaired, collect_observations(keypoints, flow, flow_weights, repairs, time), repairs
 
