@@ -2,7 +2,10 @@
 
 from dataclasses import replace
 
+import pytest
 from film import ALONGSIDE, FPS, PASSING, TIME, Film, follow
+from puppet import filmed, squats
+from scipy.spatial.transform import Rotation
 
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.motion.coverage import find_coverage
@@ -26,6 +29,16 @@ def test_a_camera_that_travels_gets_its_path_from_the_feet():
     film = Film(PASSING, position=ALONGSIDE, given=False)
     summary = summarise(film, film.refine(film.background()))
     assert "travels or zooms. The path is taken from the feet" in summary
+
+
+@pytest.mark.parametrize(("pitch", "is_named"), [(5, False), (25, True)])
+def test_a_large_tilt_is_named_with_its_size(pitch, is_named):
+    joints, time = squats(1, fps=10)
+    joints = joints @ Rotation.from_euler("x", pitch, degrees=True).as_matrix().T
+    motion = measure_motion(filmed(joints, time))
+    assert motion.camera_tilt == pytest.approx(pitch, abs=3)
+    words = f"tilted by {motion.camera_tilt:.0f} degrees"
+    assert (words in " ".join(describe_motion(motion))) == is_named
 
 
 def test_a_blank_background_is_named():

@@ -92,6 +92,48 @@ def test_a_person_hangs_under_the_hands():
     assert error < 3
 
 
+def exercise(hip_height, **extremes):
+    """The puppet moves between two postures, while its hips stay at this height."""
+    angles = {name: np.linspace(*values, 12) for name, values in extremes.items()}
+    joints = np.concatenate([posture(**{k: v[n] for k, v in angles.items()}) for n in range(12)])
+    return joints - joints[:, HIPS].mean(1, keepdims=True) + [0, hip_height, 0]
+
+
+ROWING = exercise(0.5, hip=(135, 40), knee=(110, 5), arm=(105, 10), tilt=(20, -35))
+
+
+@pytest.mark.parametrize("azimuth", [0, 50, 240])
+@pytest.mark.parametrize(
+    "joints",
+    [
+        pytest.param(ROWING, id="rowing"),
+        pytest.param(
+            exercise(0.9, hip=(115, 75), knee=(110, 35), arm=(90, 90), tilt=(45, 45)), id="cycling"
+        ),
+        pytest.param(exercise(0.4, hip=(115, 75), knee=(90, 15), tilt=(-60, -60)), id="leg press"),
+        pytest.param(
+            exercise(0.6, hip=(80, 80), knee=(90, 10), tilt=(-15, -15)), id="leg extension"
+        ),
+        pytest.param(
+            exercise(0.5, hip=(25, 25), knee=(80, 80), arm=(125, 60), tilt=(-55, -55)),
+            id="incline bench",
+        ),
+    ],
+)
+def test_a_level_camera_wins_if_a_machine_carries_the_person(joints, azimuth):
+    assert find_world(joints, azimuth=azimuth)[0] < 5
+
+
+@pytest.mark.parametrize("azimuth", [90, 270])
+def test_a_level_camera_also_wins_in_front_of_a_rower_and_behind_them(azimuth):
+    assert find_world(ROWING, azimuth=azimuth)[0] < 5
+
+
+def test_a_rower_who_also_stands_shows_a_tilted_camera():
+    joints = np.concatenate([posture(), posture(), ROWING[::2]])
+    assert find_world(joints, pitch=25, roll=12, azimuth=0)[0] < 5
+
+
 def test_stairs_are_not_made_level():
     """Ten steps of 17 by 29 cm. The ground is the lowest one."""
     joints = posture() + np.arange(10)[:, None, None] * [0.29, 0.17, 0]

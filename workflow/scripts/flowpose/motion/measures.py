@@ -82,6 +82,7 @@ class Motion:
         coverage: The seconds of the video that were measured.
         invisibility: For each limb, such as ("left", "leg"), how often it is not seen.
         camera: How the camera moves, and its focal length if that was estimated.
+        camera_tilt: The angle between the vertical and the camera's own up, in degrees.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
         notes: Sentences about the cameras, if the pose comes from several.
     """
@@ -97,6 +98,7 @@ class Motion:
     camera: CameraEstimate
     guessed_settings: list[str]
     notes: tuple[str, ...] = ()
+    camera_tilt: float = 0.0
 
     @property
     def repetitions(self) -> list[Repetition]:
@@ -137,6 +139,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         camera=pose.camera,
         guessed_settings=_list_guessed_settings(pose),
         notes=pose.notes,
+        camera_tilt=float(np.degrees(np.arccos(np.clip(-pose.up[1], -1, 1)))),
     )
 
 

@@ -25,6 +25,8 @@ _ALWAYS_INVISIBLE_FRACTION = 0.9
 _MAX_DOUBT_GAP_S = 2.0
 # Nobody runs with a lower cadence, so the video must be in slow motion.
 _MIN_RUNNING_CADENCE_PER_MIN = 110
+# A camera's tilt is mentioned from this angle on. The vertical is usually 4 degrees off.
+_LARGE_TILT_DEG = 15
 # The name of a body part for both sides.
 _BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
 
@@ -55,6 +57,12 @@ def describe_motion(motion: Motion) -> list[str]:
         )
 
     sentences += motion.notes or _describe_camera(motion.camera)
+    if motion.camera_tilt >= _LARGE_TILT_DEG:
+        sentences.append(
+            f"The camera seems to be tilted by {motion.camera_tilt:.0f} degrees. Leans and heights "
+            "are corrected for that. If it was level, the heights are wrong, and the leans are "
+            "off by up to that angle."
+        )
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
     if any(walk.running and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN for walk in motion.walks):

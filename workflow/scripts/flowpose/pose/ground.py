@@ -3,6 +3,9 @@
 The vertical is the maximum of a posterior over all directions. Its factors say that the person is
 in balance, that the ground is level, and that cameras are usually held upright. The factors are
 broad or have heavy tails, so that the others overrule one on stairs, or under a steep camera.
+
+Only a standing or hanging body shows the vertical clearly. Any other may rest on a seat or a
+bench that we do not see. So it counts little, and a level camera wins if the person never stands.
 """
 
 from collections.abc import Callable
@@ -12,8 +15,8 @@ import numpy as np
 from jaxtyping import Float
 from scipy.ndimage import gaussian_filter1d
 
-from flowpose.arrays import Points3D, Times, Transform, Vectors
-from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, NECK, SHOULDERS, WITH_FEET
+from flowpose.arrays import FrameMask, Points3D, Times, Transform, Vectors
+from flowpose.geometry.skeletons import ANKLES, HIPS, KNEES, LIMBS, NECK, SHOULDERS, WITH_FEET
 from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize
 from flowpose.types.pose import Pose
 
@@ -67,9 +70,24 @@ _LYING_SIGMA_RAD = np.radians(20)
 _ON_THE_SIDE_PROBABILITY = 0.6
 # How likely a posture is in no kind of balance, as in a leap.
 _UNBALANCED_PROBABILITY = 0.01
+# How likely something unseen carries somebody who does not stand, compared with a good balance.
+_CARRIED_PROBABILITY = 0.2
+# A person stands if the thigh and the shank of a leg are within this angle of the trunk's line,
+_MAX_STANDING_BEND_RAD = np.radians(35)
+# and the trunk is within this angle of the image's vertical. A steep camera may add more pitch,
+_MAX_STANDING_TILT_RAD = np.radians(40)
+# but if both hands are this far in front of the chest, the person rather leans on them.
+_PROPPING_REACH_M = 0.25
+# Standing has its full weight if it is seen in this fraction of the frames.
+_ENOUGH_STANDING_FRACTION = 0.4
+# Then the other postures agree with it if they move the vertical by less than this.
+_MAX_DISAGREEMENT_RAD = np.radians(10)
 # The weight of the support if the legs are only guessed.
 _MIN_LEG_WEIGHT = 0.1
-# The errors of a pose persist over time. So all frames together count as this many postures.
+# Legs with a lower weight than this are not seen.
+_MIN_SEEN_LEG_WEIGHT = 0.5
+# The errors of a pose persist over time. So all standing frames together count as this many
+# postures, and all others as one.
 _INDEPENDENT_POSTURES = 4
 # The hips and the shoulders each show the sideways slope.
 _INDEPENDENT_SIDEWAYS_SLOPES = 2
@@ -83,6 +101,9 @@ _UNEVEN_PROBABILITY = 0.02
 _MEAN_PITCH_RAD = np.radians(15)
 # The typical angle by which a camera is tilted from there, in any direction.
 _TILT_SIGMA_RAD = np.radians(30)
+# Many cameras are level to within this angle. This peak is so many times the broad prior.
+_LEVEL_SIGMA_RAD = np.radians(5)
+_LEVEL_PEAK = 3
 # Hardly any camera looks down more steeply than about this,
 _MAX_PITCH_RAD = np.radians(68)
 _MAX_PITCH_SIGMA_RAD = np.radians(5)
@@ -201,7 +222,7 @@ def estimate_camera_to_world(
         leg_weight = np.nan_to_num(confidence[sample][:, ANKLES], nan=1).max(1)
     body = _Body(joints[sample].astype(float), leg_weight.clip(_MIN_LEG_WEIGHT, 1))
 
-    up = _maximise_over_directions(lambda ups: _log_posterior(ups, body))
+    up = _find_up(body)
     right = _find_right(joints[sample].astype(float), up)
     transform = np.eye(4)
     transform[:3, :3] = np.cross(up, right), up, right
@@ -230,6 +251,21 @@ class _Body:
         self.to_hands = joints[:, _WRISTS].mean(1) - self.centre
         above_neck = np.einsum("tsi,ti->ts", joints[:, _WRISTS] - joints[:, [NECK]], self.trunk)
         self.hands_are_up = (above_neck > 0).all(1, keepdims=True)
+        self.stands = self._find_standing(joints)
+
+    def _find_standing(self, joints: Points3D) -> FrameMask:
+        """Return when the body is straight, and upright for some usual way to hold a camera."""
+        trunk = normalize(self.trunk)
+        bones = normalize(-np.diff(joints[:, LIMBS[0]], axis=1))
+        is_aligned = np.vecdot(bones, trunk[:, None, None]) > np.cos(_MAX_STANDING_BEND_RAD)
+        # Who hangs may bend the knees. Guessed legs do not show that the person sits.
+        is_aligned[:, 1] |= self.hands_are_up
+        is_straight = is_aligned.all(1).any(1) | (self.leg_weight[:, 0] < _MIN_SEEN_LEG_WEIGHT)
+        forward = normalize(np.cross(trunk, self.right))
+        reach = np.vecdot(joints[:, _WRISTS] - joints[:, [NECK]], forward[:, None]).min(1)
+        max_tilt = np.where(reach > _PROPPING_REACH_M, _MAX_STANDING_TILT_RAD, _MAX_PITCH_RAD)
+        is_upright = -trunk[:, 1] > np.cos(max_tilt)
+        return is_straight & is_upright & (np.abs(trunk[:, 0]) < np.sin(_MAX_STANDING_TILT_RAD))
 
     def heights(self, ups: Directions) -> Float[np.ndarray, "T J K"]:
         """Return the height of the body's surface under each joint, m from the centre of mass."""
@@ -277,21 +313,46 @@ class _Body:
         return np.maximum(is_level, _ON_THE_SIDE_PROBABILITY * lies)
 
 
-def _log_posterior(ups: Directions, body: _Body) -> Scores:
-    """Return the log probability that each direction is up, apart from a constant."""
+def _find_up(body: _Body) -> Direction:
+    """Find the vertical. All postures count fully only if they agree with the standing ones."""
+    cautious = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands))
+    if body.stands.all() or not body.stands.any():
+        return cautious
+    of_all = _maximise_over_directions(lambda ups: _log_posterior(ups, body, body.stands | True))
+    agrees = cautious @ of_all > np.cos(_trust(body.stands) * _MAX_DISAGREEMENT_RAD)
+    return of_all if agrees else cautious
+
+
+def _trust(stands: FrameMask) -> float:
+    """Return the weight of the frames in which the person stands, from 0 to 1."""
+    return min(float(stands.mean()) / _ENOUGH_STANDING_FRACTION, 1)
+
+
+def _log_posterior(ups: Directions, body: _Body, is_clear: FrameMask) -> Scores:
+    """Return the log probability that each direction is up, apart from a constant.
+
+    Outside the frames `is_clear`, something unseen may carry the person.
+    """
     heights = body.heights(ups)
-    balance = body.is_supported(ups, heights) + body.is_upright(ups) + body.hangs(ups)
-    score = _INDEPENDENT_POSTURES * np.log(balance + _UNBALANCED_PROBABILITY).mean(0)
+    is_upright = body.is_upright(ups)
+    balance = body.is_supported(ups, heights) + is_upright + body.hangs(ups)
+    # Sitting upright counts twice, because it needs no floor under the lowest joints.
+    score = np.log(balance + is_upright + _CARRIED_PROBABILITY)[~is_clear].sum(0) / len(balance)
+    if trust := _trust(is_clear):
+        log_balance = np.log(balance[is_clear] + _UNBALANCED_PROBABILITY).mean(0)
+        score += trust * _INDEPENDENT_POSTURES * log_balance
     score += _INDEPENDENT_SIDEWAYS_SLOPES * np.log(body.is_level_sideways(ups)).mean(0)
 
     # The lowest point of the body stays on a level ground. Guessed legs show this less well.
     lowest = heights.min(1) + body.centre @ ups.T
     scatter = np.abs(lowest - np.median(lowest, axis=0)).mean(0) * body.leg_weight.mean()
     is_level = (1 + (scatter / _GROUND_SIGMA_M) ** 2) ** (-_INDEPENDENT_CONTACTS / 2)
-    score += np.log(is_level + _UNEVEN_PROBABILITY)
+    score += np.log(is_level + _UNEVEN_PROBABILITY + (1 - trust) * _CARRIED_PROBABILITY)
 
-    score += _log_camera_prior(ups, camera_height=-lowest.min(0))
-    return score
+    # A standing body is exact enough to show a tilt of a few degrees, which this would hide.
+    is_camera_level = np.exp(-0.5 * (np.arccos(-ups[:, 1]) / _LEVEL_SIGMA_RAD) ** 2)
+    score += np.log1p((1 - trust) * _LEVEL_PEAK * is_camera_level)
+    return np.asarray(score + _log_camera_prior(ups, camera_height=-lowest.min(0)))
 
 
 def _log_camera_prior(ups: Directions, camera_height: Scores) -> Scores:
