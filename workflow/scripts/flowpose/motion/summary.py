@@ -27,6 +27,8 @@ _MAX_DOUBT_GAP_S = 2.0
 _MIN_RUNNING_CADENCE_PER_MIN = 110
 # With shorter steps, it may be a drill such as high knees, which can have any cadence.
 _MIN_RUNNING_STEP_M = 0.5
+# A camera's tilt is mentioned from this angle on. The vertical is usually 4 degrees off.
+_LARGE_TILT_DEG = 15
 # The name of a body part for both sides.
 _BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
 
@@ -57,6 +59,12 @@ def describe_motion(motion: Motion) -> list[str]:
         )
 
     sentences += motion.notes or _describe_camera(motion.camera)
+    if motion.camera_tilt >= _LARGE_TILT_DEG:
+        sentences.append(
+            f"The camera seems to be tilted by {motion.camera_tilt:.0f} degrees. Leans and heights "
+            "are corrected for that. If it was level, the heights are wrong, and the leans are "
+            "off by up to that angle."
+        )
     if any(walk.ground_moves for walk in motion.walks):
         sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
     if not totals["steps uncertain"] and any(map(_is_slow_motion, motion.walks)):
