@@ -30,7 +30,7 @@ class Result:
     Attributes:
         pose: The refined pose. `pose.joints_camera` has the shape (T, 14, 3), in m.
         comparison: The pose before and after the refinement, in px of the video and with feet.
-        motion: The angles, walks and repetitions in detail.
+        motion: The angles, walks, jumps and repetitions in detail.
     """
 
     pose: Pose
@@ -49,7 +49,7 @@ class Result:
 
     @property
     def measures(self) -> dict[str, float]:
-        """The numbers of steps and repetitions, whether they are uncertain, and their means."""
+        """The numbers of steps, repetitions and jumps, whether they are uncertain, and their means."""
         return compute_totals(self.motion)
 
     @property

@@ -1,4 +1,4 @@
-"""Measuring joint angles, repetitions and steps. See docs/motion.md.
+"""Measuring joint angles, repetitions, steps and jumps. See docs/motion.md.
 
 tables.py tabulates the result, and summary.py describes it in words.
 """
@@ -16,8 +16,10 @@ from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, METRO_14, NECK, SHO
 from flowpose.geometry.vectors import mask_points, norm
 from flowpose.motion.body_parts import compute_body_parts
 from flowpose.motion.coverage import Coverage, find_coverage
+from flowpose.motion.cycles import count_revolutions
 from flowpose.motion.doubts import COUNTS, Doubt, check_end, check_repetitions, check_steps
 from flowpose.motion.gait import SIDES, Walk, find_walks
+from flowpose.motion.jumps import Jump, find_jumps, includes_jumps, is_near
 from flowpose.motion.phases import Legs, estimate_phases
 from flowpose.motion.repetitions import Exercise, Repetition, find_exercises, is_during
 from flowpose.motion.uncounted import Uncounted, find_uncounted
@@ -89,6 +91,7 @@ class Motion:
     time: Times
     angles: dict[str, Angle]
     walks: list[Walk]
+    jumps: list[Jump]
     exercises: list[Exercise]
     uncounted: list[Uncounted]
     doubts: list[Doubt]
@@ -103,6 +106,12 @@ class Motion:
         """The repetitions that were counted, of both sides."""
         return self.exercises[0].repetitions if self.exercises else []
 
+    @property
+    def rhythm(self) -> Uncounted | None:
+        """The longest motion that has a period, but is not counted."""
+        rhythms = [other for other in self.uncounted if np.isfinite(other.period)]
+        return max(rhythms, key=lambda other: other.end - other.start, default=None)
+
 
 def select_reported_angles(angles: dict[str, np.ndarray]) -> dict[str, Angle]:
     """Pick the angles of `Motion` from the result of `joint_angles`, by their clinical names."""
@@ -113,14 +122,16 @@ def select_reported_angles(angles: dict[str, np.ndarray]) -> dict[str, Angle]:
 
 
 def measure_motion(pose: PoseComparison) -> Motion:
-    """Measure the joint angles, steps and repetitions of the refined version of a pose."""
+    """Measure the joint angles, steps, jumps and repetitions of the refined version of a pose."""
     time = pose.header.time
     angles = select_reported_angles(pose.angles(pose.after))
 
     readings, legs, feet_seen = _read_walks(pose)
-    exercises, uncounted, doubts = _count_repetitions(pose, readings[0])
+    jumps = find_jumps(_follow_camera(pose, pose.joints_world), time, feet_seen > 0, readings[0])
+    exercises, uncounted, doubts = _count_beside_jumps(pose, readings[0], jumps)
     walks, *others = (_drop_exercises(reading, exercises) for reading in readings)
     doubts += check_steps(walks, others, legs, pose.estimated, feet_seen)
+    doubts = _drop_explained(doubts, jumps)
     coverage = find_coverage(pose)
     found = [count for count, items in zip(COUNTS, (exercises, walks), strict=True) if items]
     doubts += check_end(coverage, found or list(COUNTS))
@@ -129,6 +140,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         time=time,
         angles=angles,
         walks=walks,
+        jumps=jumps,
         exercises=exercises,
         uncounted=uncounted,
         doubts=doubts,
@@ -168,21 +180,39 @@ def _read_walks(pose: PoseComparison) -> tuple[list[list[Walk]], Legs, Int[np.nd
     return readings, legs, feet_seen
 
 
+def _count_beside_jumps(
+    pose: PoseComparison, walks: list[Walk], jumps: list[Jump]
+) -> tuple[list[Exercise], list[Uncounted], list[Doubt]]:
+    """Count the repetitions without the jumps, unless these clearly belong to the exercise."""
+    time = pose.header.time
+    exercises, uncounted, doubts = _count_repetitions(pose, walks, [])
+    if not jumps or (exercises and not doubts and includes_jumps(exercises[0], jumps, time)):
+        return exercises, uncounted, doubts
+    return _count_repetitions(pose, walks, jumps)
+
+
+def _drop_explained(doubts: list[Doubt], jumps: list[Jump]) -> list[Doubt]:
+    """Leave out the doubts that jumps explain, for example that the person travels without steps."""
+    return [d for d in doubts if not is_near(jumps, np.linspace(d.start, d.end)).all()]
+
+
 def _count_repetitions(
-    pose: PoseComparison, walks: list[Walk]
+    pose: PoseComparison, walks: list[Walk], jumps: list[Jump]
 ) -> tuple[list[Exercise], list[Uncounted], list[Doubt]]:
     """Return the exercises outside the walks, the other motions, and the doubts about the count."""
     time, joints = pose.header.time, pose.joints_world
     certain_walks = [walk for walk in walks if not walk.may_be_exercise]
     joints = mask_points(joints, _find_usable_joints(pose, joints, certain_walks))
+    joints[is_near(jumps, time)] = np.nan
     pairs = compute_body_parts(joints, time, pose.visible)
-    exercises = find_exercises(pairs, time)
+    parts = [part for pair in pairs for part in pair]
+    exercises = count_revolutions(find_exercises(pairs, time), parts, time)
     counted = np.zeros(len(time), bool)
     for exercise in exercises:
         counted |= is_during(exercise, time)
     for walk in walks:
         counted[walk.frames] = True
-    uncounted = find_uncounted([part for pair in pairs for part in pair], time, counted)
+    uncounted = find_uncounted(parts, time, counted)
     return exercises, uncounted, check_repetitions(exercises, pairs, uncounted, certain_walks, time)
 
 

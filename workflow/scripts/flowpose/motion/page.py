@@ -90,6 +90,7 @@ def _collect_data(pose: PoseComparison, motion: Motion, evaluation: "Evaluation 
         [repetition.start, np.fmax(repetition.end, motion.time[repetition.peak_frame])]
         for repetition in motion.repetitions
     ]
+    flights = [[jump.take_off, jump.landing] for jump in motion.jumps]
     steps = [step for walk in motion.walks for step in walk.steps]
     compared = evaluation.compute_angles(pose) if evaluation else {}
     return {
@@ -98,6 +99,7 @@ def _collect_data(pose: PoseComparison, motion: Motion, evaluation: "Evaluation 
         "angles": _group_angles(compared | {"after": motion.angles}),
         "cycles": _average_gait_cycles(motion),
         "bands": bands,
+        "flights": flights,
         "contacts": [[step.time, SIDE_COLOURS[step.side]] for step in steps],
         "evaluation": _collect_errors(pose, evaluation) if evaluation else None,
     }

@@ -7,7 +7,7 @@ import pandas as pd
 from flowpose.arrays import File
 from flowpose.motion.doubts import COUNTS
 from flowpose.motion.measures import Motion
-from flowpose.motion.summary import describe_doubts, describe_motion
+from flowpose.motion.summary import describe_doubts, describe_jump_doubts, describe_motion
 from flowpose.motion.tables import (
     build_tables,
     compute_totals,
@@ -36,9 +36,11 @@ def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
         for (item, column), value in values.items():
             rows.append((section, item, *split_column(column), value))
     numbers = pd.DataFrame(rows, columns=_COLUMNS).assign(uncertain="")
-    for count in COUNTS:
+    reasons: dict[str, str] = {count: describe_doubts(motion.doubts, count) for count in COUNTS}
+    reasons["jumps"] = describe_jump_doubts(motion.jumps)
+    for count, reason in reasons.items():
         is_count = (numbers["section"] == "summary") & (numbers["quantity"] == count)
-        numbers.loc[is_count, "uncertain"] = describe_doubts(motion.doubts, count)
+        numbers.loc[is_count, "uncertain"] = reason
     _write_csv(csv, numbers)
 
     blocks = ["\n".join(f"- {sentence}" for sentence in describe_motion(motion))]

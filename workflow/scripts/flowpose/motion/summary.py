@@ -7,6 +7,7 @@ import numpy as np
 from flowpose._utils.text import abridge
 from flowpose.motion.doubts import COUNTS, Doubt
 from flowpose.motion.gait import SIDES
+from flowpose.motion.jumps import Jump
 from flowpose.motion.measures import Invisibility, Motion
 from flowpose.motion.repetitions import Exercise
 from flowpose.motion.tables import (
@@ -25,6 +26,8 @@ _ALWAYS_INVISIBLE_FRACTION = 0.9
 _MAX_DOUBT_GAP_S = 2.0
 # Nobody runs with a lower cadence, so the video must be in slow motion.
 _MIN_RUNNING_CADENCE_PER_MIN = 110
+# The summary gives the turning points of so many angles. The table has all.
+_MAX_TURNING_ANGLES = 4
 # The name of a body part for both sides.
 _BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
 
@@ -33,17 +36,20 @@ def describe_motion(motion: Motion) -> list[str]:
     """Describe a motion in sentences: the seconds covered, the main results, and then caveats."""
     totals = compute_totals(motion)
     sentences = [motion.coverage.describe()]
+    if motion.jumps:
+        sentences += _describe_jumps(motion.jumps, totals)
     if motion.repetitions:
         sentences.append(_describe_repetitions(motion.exercises[0], totals))
     if motion.walks:
         sentences += _describe_steps(motion, totals)
-    if not (motion.repetitions or motion.walks):
+    if not (motion.repetitions or motion.walks or motion.jumps):
         sentences.append("No steps and no repetitions were found.")
     for count in COUNTS:
         if reasons := describe_doubts(motion.doubts, count):
             sentences.append(f"The number of {count} is uncertain: {reasons}.")
     if left_out := _list_left_out(motion):
         sentences.append(f"Not counted: {'; '.join(left_out)}.")
+    sentences += _describe_cycle(motion)
 
     largest = build_tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
     ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
@@ -85,6 +91,14 @@ def describe_doubts(doubts: list[Doubt], count: str) -> str:
     return "; ".join(f"{reason} ({_list_times(times)} s)" for reason, times in stretches.items())
 
 
+def describe_jump_doubts(jumps: list[Jump]) -> str:
+    """Say which jumps are uncertain and why, by the times of their take-offs; "" if none is."""
+    times: dict[str, list[list[float]]] = {}
+    for jump in (jump for jump in jumps if jump.doubt):
+        times.setdefault(jump.doubt, []).append([jump.take_off])
+    return "; ".join(f"{reason} ({_list_times(times[reason])} s)" for reason in times)
+
+
 def _list_times(stretches: list[list[float]]) -> str:
     """Return words such as "1.0 to 2.5, 7.0"."""
     return abridge([" to ".join(dict.fromkeys(f"{t:.1f}" for t in ends)) for ends in stretches])
@@ -99,6 +113,33 @@ def _describe_repetitions(exercise: Exercise, totals: dict[str, float]) -> str:
     """Return the sentence about the repetitions that were counted."""
     name, period = _mark(totals, "repetitions") + _name_exercise(exercise), totals["period (s)"]
     return f"{name}: one every {period:.2f} s ({60 / period:.0f} per minute)."
+
+
+def _describe_jumps(jumps: list[Jump], totals: dict[str, float]) -> list[str]:
+    """Return the sentences about the jumps of a motion that has some."""
+    means = f"{totals['jump height (m)']:.2f} m high, {totals['flight time (s)']:.2f} s in the air"
+    best = max(jumps, key=lambda jump: jump.height)
+    if len(jumps) == 1:
+        sentences = [f"1 jump at {best.take_off:.1f} s: {means}."]
+    else:
+        highest = f"The highest is {best.height:.2f} m, at {best.take_off:.1f} s."
+        sentences = [f"{len(jumps)} jumps: on average {means}. {highest}"]
+    if reasons := describe_jump_doubts(jumps):
+        sentences.append(f"Uncertain jumps: {reasons}.")
+    return sentences
+
+
+def _describe_cycle(motion: Motion) -> list[str]:
+    """Return the sentences about the period and the turning points of a motion that repeats."""
+    sentences = []
+    if (rhythm := motion.rhythm) and not motion.repetitions:
+        times = _list_times([[rhythm.start, rhythm.end]])
+        sentences.append(f"The motion from {times} s repeats every {rhythm.period:.2f} s.")
+    if (table := build_tables(motion).get("turning points")) is not None:
+        rows = table.head(_MAX_TURNING_ANGLES).itertuples(index=False)
+        angles = ", ".join(f"{name} {low:z.0f} to {high:z.0f}" for name, low, high in rows)
+        sentences.append(f"The mean angles at the turning points, in degrees: {angles}.")
+    return sentences
 
 
 def _list_left_out(motion: Motion) -> list[str]:

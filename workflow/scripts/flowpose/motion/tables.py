@@ -3,8 +3,10 @@
 import numpy as np
 import pandas as pd
 
+from flowpose.motion.cycles import list_cycles, tabulate_turning_points
 from flowpose.motion.doubts import COUNTS
 from flowpose.motion.gait import SIDES, Asymmetry, Walk, compare_sides
+from flowpose.motion.jumps import Jump
 from flowpose.motion.measures import Motion
 from flowpose.motion.repetitions import Exercise
 
@@ -28,10 +30,14 @@ def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
     """Tabulate a motion.
 
     Returns:
-        The tables "angles", "repetitions", "sides" and "steps", without those that would be empty.
-        The first column names the row. The others have headings of the form "quantity (unit)".
+        The tables "angles", "jumps", "turning points", "repetitions", "sides" and "steps", without
+        those that would be empty. The first column names the row. The others have headings of the
+        form "quantity (unit)".
     """
     tables = {"angles": pd.DataFrame(_summarize_angle(name, motion) for name in motion.angles)}
+    tables["jumps"] = _tabulate_jumps(motion.jumps)
+    cycles = list_cycles(motion.repetitions, motion.rhythm, motion.time)
+    tables["turning points"] = tabulate_turning_points(motion.angles, cycles)
     if motion.repetitions:
         tables["repetitions"] = _tabulate_repetitions(motion)
     if motion.walks:
@@ -41,11 +47,11 @@ def build_tables(motion: Motion) -> dict[str, pd.DataFrame]:
 
 
 def compute_totals(motion: Motion) -> dict[str, float]:
-    """Count the repetitions and steps, and average their parameters.
+    """Count the repetitions, steps and jumps, and average their parameters.
 
     Returns:
-        The counts "repetitions" and "steps", and "repetitions uncertain" and "steps uncertain",
-        which are 1 or 0. If anything was counted, its means follow, with keys of the form
+        The counts "repetitions", "steps" and "jumps", and for each a flag like "steps uncertain",
+        which is 1 or 0. If anything was counted, its means follow, with keys of the form
         "quantity (unit)". An asymmetry is NaN unless it exceeds its uncertainty. Last come the
         seconds that are covered.
     """
@@ -55,6 +61,12 @@ def compute_totals(motion: Motion) -> dict[str, float]:
     totals: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(n_steps)}
     for count in COUNTS:
         totals[f"{count} uncertain"] = int(any(doubt.count == count for doubt in motion.doubts))
+    totals["jumps"] = len(motion.jumps)
+    totals["jumps uncertain"] = int(any(jump.doubt for jump in motion.jumps))
+    if motion.jumps:
+        totals["flight time (s)"] = tables["jumps"]["flight time (s)"].mean()
+        totals["jump height (m)"] = tables["jumps"]["height (m)"].mean()
+        totals["highest jump (m)"] = tables["jumps"]["height (m)"].max()
     if motion.repetitions:
         totals["repetition time (s)"] = tables["repetitions"]["duration (s)"].mean()
         periods = tables["repetitions"]["turn (s)"].diff()
@@ -62,6 +74,8 @@ def compute_totals(motion: Motion) -> dict[str, float]:
         totals["period (s)"] = periods[periods < 2 * periods.median()].mean()
         sides = [repetition.side for repetition in motion.repetitions]
         totals["repetitions of the other side"] = min(map(sides.count, SIDES))
+    elif motion.rhythm:
+        totals["period (s)"] = motion.rhythm.period
     if walks:
         totals["cadence (1/min)"] = np.average([walk.cadence for walk in walks], weights=n_steps)
         # Steps on the spot have no speed.
@@ -147,6 +161,22 @@ def _tabulate_repetitions(motion: Motion) -> pd.DataFrame:
         for number, repetition in enumerate(motion.repetitions, 1)
     )
     return table.join(ranges.loc[:, takes_part].add_suffix(" range (deg)"))
+
+
+def _tabulate_jumps(jumps: list[Jump]) -> pd.DataFrame:
+    """Return a row for each jump."""
+    return pd.DataFrame(
+        {
+            "jump": str(number),
+            "take-off (s)": jump.take_off,
+            "flight time (s)": jump.flight_time,
+            "height (m)": jump.height,
+            "height from flight time (m)": jump.height_from_time,
+            "height from hips (m)": jump.height_from_hips,
+            "uncertain": int(bool(jump.doubt)),
+        }
+        for number, jump in enumerate(jumps, 1)
+    )
 
 
 def _tabulate_steps(walks: list[Walk]) -> pd.DataFrame:
