@@ -326,11 +326,12 @@ def test_a_motion_that_is_counted_as_nothing_is_named():
     assert not measure(doll(ease(*[0, 12] * 4, 0))).uncounted
 
 
-def test_hops_are_a_rhythm_that_is_not_counted():
+def test_a_body_that_only_bobs_has_a_rhythm_that_is_not_counted():
     joints = doll(ease(*[0] * 8))
-    joints[..., 1] -= 0.15 * np.sin(2 * np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
+    joints[..., 1] -= 0.15 * np.sin(np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
     motion = measure(joints)
-    assert [(other.part, round(other.period, 1)) for other in motion.uncounted] == [("body", 0.5)]
+    assert [(other.part, round(other.period, 1)) for other in motion.uncounted] == [("body", 1.0)]
+    assert "The motion from 0.0 to 7.0 s repeats every 1.00 s." in describe_motion(motion)
     assert [doubt.reason for doubt in motion.doubts] == ["a rhythmic motion is not counted"]
 
 

@@ -22,12 +22,12 @@ _MIN_WIDTH_DEG = 12
 _MIN_WIDTH_FRACTION = 0.2
 # The loop's extent leaves out this percentage of the postures at each end.
 _OUTLIER_PERCENT = 3
-# A posture is on the loop if it has at least this fraction of the loop's radius.
-_MIN_RADIUS_FRACTION = 0.4
+# A motion to and fro crosses the middle. On a loop, this share of the postures is in its outer half.
+_MIN_OUTER_FRACTION = 0.8
 # The part rests if it goes round at less than this fraction of its usual speed.
 _MIN_SPEED_FRACTION = 0.2
-# That speed is smoothed by this much.
-_SPEED_SIGMA_S = 0.07
+# That speed is smoothed by this fraction of a revolution, so that a brief error is no rest.
+_SPEED_SIGMA_FRACTION = 0.15
 # In a longer gap, a revolution may be missed.
 _MAX_GAP_S = 0.3
 # It takes about two revolutions without a rest to tell that a motion goes round.
@@ -43,20 +43,19 @@ _MIN_SEEN_FRACTION = 0.8
 def count_revolutions(
     exercises: list[Exercise], parts: list[BodyPart], time: Times
 ) -> list[Exercise]:
-    """Count the main exercise anew if it goes round. Each revolution is then one repetition.
+    """Count the revolutions of the part that moves most as repetitions, if it goes round.
 
     Args:
-        exercises: The result of `find_exercises`. If it is empty, the part that moves most is tried.
+        exercises: The result of `find_exercises`. The revolutions replace its main exercise.
         parts: The body parts of both sides.
         time: The time of each frame in s, shape (T,).
     """
-    candidates = [part for part in parts if not exercises or part.name == exercises[0].part]
-    lead = max(candidates, key=lambda part: part.energy)
-    revolutions = _find_revolutions(lead)
+    name = max(parts, key=lambda part: part.energy).name
+    sides = [(part, _find_revolutions(part)) for part in parts if part.name == name]
+    lead, revolutions = max(sides, key=lambda side: (len(side[1]), side[0].energy))
     if not revolutions:
         return exercises
-    others = [part for part in parts if part.name == lead.name and part.side != lead.side]
-    if any(map(_find_revolutions, others)):
+    if any(found for part, found in sides if part.side != lead.side):
         revolutions = [replace(revolution, side="") for revolution in revolutions]
     loop = Exercise(lead.name, revolutions, [], [], [], lead.frames[lead.visible])
     for main in exercises[:1]:
@@ -110,14 +109,19 @@ def _find_revolutions(part: BodyPart) -> list[Repetition]:
     phase = np.unwrap(np.angle(loop)) / (2 * np.pi)
     phase *= np.sign(phase[-1] - phase[0])
     intervals = np.diff(part.time)
-    speed = gaussian_filter1d(np.diff(phase) / intervals, _SPEED_SIGMA_S / np.median(intervals))
-    usual_speed = np.sum(speed**2) / max(np.abs(speed).sum(), 1e-9)
-    goes_round = (speed > _MIN_SPEED_FRACTION * usual_speed) & (intervals <= _MAX_GAP_S)
+    if phase[-1] - phase[0] < _MIN_REVOLUTIONS:
+        return []
+    laps = np.interp(np.arange(phase[0], phase[-1], 0.5), np.maximum.accumulate(phase), part.time)
+    period = 2 * np.median(np.diff(laps))
+    sigma_frames = _SPEED_SIGMA_FRACTION * period / np.median(intervals)
+    speed = gaussian_filter1d(np.diff(phase) / intervals, sigma_frames)
+    goes_round = (speed > _MIN_SPEED_FRACTION / period) & (intervals <= _MAX_GAP_S)
     revolutions = []
-    for run in find_runs(goes_round & (np.abs(loop[1:]) > _MIN_RADIUS_FRACTION)):
+    for run in find_runs(goes_round):
         rows = slice(run.start, run.stop + 1)
         turned = np.maximum.accumulate(phase[rows] - phase[run.start])
-        if turned[-1] >= _MIN_REVOLUTIONS:
+        is_open = (np.abs(loop[rows]) > 0.5).mean() >= _MIN_OUTER_FRACTION
+        if is_open and turned[-1] >= _MIN_REVOLUTIONS:
             revolutions += _split_revolutions(part.select(rows), turned)
     return revolutions
 

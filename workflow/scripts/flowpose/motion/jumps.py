@@ -25,7 +25,7 @@ _MIN_STROKE_M = 0.04
 # The heights are interpolated at this interval, to find times between the frames.
 _SAMPLE_S = 0.001
 # The video shows at least this much before the take-off and after the landing.
-_MIN_CONTACT_S = 0.04
+_MIN_CONTACT_S = 0.06
 # A foot leaves the ground when its sole has risen this far. Smoothing lifts it a little early.
 _SOLE_LIFT_M = 0.02
 # By then, the ankle has risen this far, because the heel leaves first.
@@ -92,7 +92,7 @@ class Jump:
 
 
 class _Heights(NamedTuple):
-    """Heights in m at n times. Each foot's joint is that of the lower foot."""
+    """Heights in m at n times. The ankle and the sole are the lower ones."""
 
     time: Values
     hips: Values
@@ -140,6 +140,8 @@ def find_jumps(
             jump = _measure_flight(heights, has_feet)
             if jump is None or _is_step(jump, heights, peak, walks):
                 continue
+            if min(jump.take_off - time[run][0], time[run][-1] - jump.landing) < _MIN_CONTACT_S:
+                continue
             if not feet_seen[is_near([jump], time)].all():
                 jump = replace(jump, doubt="the feet are not always seen")
             jumps.append(jump)
@@ -175,7 +177,7 @@ def _measure_flight(heights: _Heights, has_feet: bool) -> Jump | None:
     flight = heights.select(slice(*np.searchsorted(heights.time, [up.time, down.time])))
     parabola = np.polynomial.Polynomial.fit(flight.time, flight.hips, 2)
     fitted = parabola(flight.time)
-    gravity_fraction = -parabola.deriv(2)(up.time) / g
+    gravity_fraction = float(-parabola.deriv(2)(up.time) / g)
     if gravity_fraction >= _MIN_GRAVITY_FRACTION:
         min_clearance = 1.5 * _SOLE_LIFT_M if has_feet else _ANKLE_LIFT_M
         flies = (up.clearance + down.clearance) / 2 > min_clearance
@@ -194,8 +196,6 @@ def _find_contact(heights: _Heights, has_feet: bool) -> _Contact | None:
         return None
     # The hips are fastest at about the end of the free fall.
     fastest = int(np.diff(heights.hips).argmin()) + 1
-    if abs(heights.time[-1] - heights.time[fastest]) < _MIN_CONTACT_S:
-        return None
     on_ground = heights.select(slice(fastest, 3 * fastest))
     floor = float(np.median(on_ground.sole))
     ankle, sole = heights.ankle - np.median(on_ground.ankle), heights.sole - floor
@@ -205,7 +205,7 @@ def _find_contact(heights: _Heights, has_feet: bool) -> _Contact | None:
     if has_feet and sole[0] > 2 * _SOLE_LIFT_M:
         row = (row + int(np.argmax(sole <= _SOLE_LIFT_M))) // 2
     leg = heights.hips - heights.ankle
-    return _Contact(float(heights.time[row]), floor, sole[0], leg[row] - leg[-1])
+    return _Contact(float(heights.time[row]), floor, float(sole[0]), float(leg[row] - leg[-1]))
 
 
 def _explain(gravity_fraction: float, step_m: float) -> str:
@@ -222,4 +222,4 @@ def _is_step(jump: Jump, heights: _Heights, peak_frame: int, walks: list[Walk]) 
     before, after = heights.left_above_right[[0, -1]]
     changes_feet = before * after < 0 and abs(after - before) > _MIN_EXCHANGE_M
     is_in_walk = any(walk.frames.start <= peak_frame < walk.frames.stop for walk in walks)
-    return jump.height < _MAX_STEP_HEIGHT_M and (changes_feet or is_in_walk)
+    return bool(jump.height < _MAX_STEP_HEIGHT_M and (changes_feet or is_in_walk))

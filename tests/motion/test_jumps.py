@@ -1,0 +1,160 @@
+"""Jumps of a doll that obeys gravity, and of captured people."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+from check_jumps import check, film
+from jumper import FIRST_S, PERIOD_S, jumping
+from puppet import filmed, puppet, squats
+from scipy.constants import g
+from true_steps import read_recordings
+from walker import captured
+
+from flowpose.geometry.skeletons import ANKLES, KNEES
+from flowpose.motion.jumps import find_jumps
+from flowpose.motion.measures import measure_motion
+from flowpose.motion.report import write_motion
+from flowpose.motion.summary import describe_motion
+from flowpose.motion.tables import compute_totals
+
+HEIGHTS = np.array([0.12, 0.45, 0.3])
+Y_UP = [1, -1, -1]
+
+
+def find(joints, time, seen=True):
+    """The jumps of joints with the axes of `puppet`."""
+    return find_jumps(joints * Y_UP, time, np.broadcast_to(seen, time.shape), [])
+
+
+def hopping(n, period=0.5, flight=0.3):
+    """Joints and times of hops of a stiff body, with half a second of standing at both ends."""
+    time = np.arange(0, n * period + 1, 1 / 30)
+    since = np.clip(time - 0.5, 0, n * period) % period
+    joints = puppet(np.zeros((len(time), 2)), 0)
+    joints[..., 1] -= np.maximum(g / 2 * since * (flight - since), 0)[:, None]
+    return joints, time
+
+
+def assert_exact(jumps, time_s, height_m):
+    take_offs = FIRST_S + PERIOD_S * np.arange(3)
+    assert [jump.take_off for jump in jumps] == pytest.approx(take_offs, abs=time_s)
+    flights = np.sqrt(8 * HEIGHTS / g)
+    assert [jump.flight_time for jump in jumps] == pytest.approx(flights, abs=time_s)
+    assert [jump.height for jump in jumps] == pytest.approx(HEIGHTS, abs=height_m)
+    assert not any(jump.doubt for jump in jumps)
+
+
+@pytest.mark.parametrize("fps", [24, 30, 60])
+@pytest.mark.parametrize("n_joints", [14, 18])
+def test_jumps_have_their_times_and_heights_with_and_without_feet(fps, n_joints):
+    joints, time = jumping(*HEIGHTS, fps=fps)
+    assert_exact(find(joints[:, :n_joints], time), 0.03, 0.03)
+
+
+def test_jumps_survive_the_errors_of_a_detector_and_the_refinement():
+    pose = film(jumping(*HEIGHTS)[0] * Y_UP, np.random.default_rng(0))
+    assert_exact(measure_motion(pose).jumps, 0.04, 0.04)
+
+
+def test_jumps_are_in_the_summary_and_the_tables_and_are_no_repetitions(tmp_path):
+    joints, time = jumping(0.2, 0.4)
+    motion = measure_motion(filmed(joints, time))
+    assert (motion.repetitions, motion.walks, motion.uncounted, motion.doubts) == ([], [], [], [])
+    assert describe_motion(motion)[1] == (
+        "2 jumps: on average 0.30 m high, 0.49 s in the air. The highest is 0.40 m, at 3.0 s."
+    )
+    assert "No steps" not in " ".join(describe_motion(motion))
+    write_motion(tmp_path / "csv", tmp_path / "md", motion, "jumps")
+    table = pd.read_csv(tmp_path / "csv").set_index(["item", "quantity"])["value"]
+    assert (table["all", "jumps"], table["all", "jumps uncertain"]) == (2, 0)
+    found = [table["all", "jump height"], table["all", "highest jump"], table["1", "height"]]
+    assert found == pytest.approx([0.3, 0.4, 0.2], abs=0.025)
+    assert table["2", "flight time"] == pytest.approx(0.571, abs=0.02)
+
+
+def test_slow_motion_is_named_and_keeps_the_height_of_the_hips():
+    joints, time = jumping(0.3, fps=120)
+    motion = measure_motion(filmed(joints, 4 * time))
+    assert [jump.height for jump in motion.jumps] == pytest.approx([0.3], abs=0.03)
+    assert "if this is slow motion, set fps" in describe_motion(motion)[2]
+    assert compute_totals(motion)["jumps uncertain"] == 1
+
+
+def test_a_jump_onto_a_box_is_marked_and_keeps_the_height_of_the_hips():
+    (jump,) = find(*jumping(0.5, box=0.4))
+    assert jump.height == pytest.approx(0.5, abs=0.03) and jump.height_from_time < 0.3
+    assert "another level" in jump.doubt
+
+
+def test_a_wrong_scale_is_marked():
+    joints, time = jumping(0.3)
+    assert "wrong body height" in find(1.6 * joints, time)[0].doubt
+
+
+def test_tucked_legs_do_not_add_to_the_height():
+    assert [j.height for j in find(*jumping(0.3, tuck=0.35))] == pytest.approx([0.3], abs=0.03)
+
+
+def test_a_jump_next_to_a_gap_is_marked_and_one_that_is_cut_off_is_left_out():
+    joints, time = jumping(0.3, 0.3)
+    jumps = find(joints, time, seen=(time < 0.3) | (time > 0.6))
+    assert [jump.doubt for jump in jumps] == ["the feet are not always seen", ""]
+    assert len(find(joints[time < 3.4], time[time < 3.4])) == 1
+
+
+def test_hops_on_one_leg_are_jumps_but_from_foot_to_foot_they_are_steps():
+    joints, time = hopping(6)
+    lifted = joints.copy()
+    lifted[:, [ANKLES[1], 16, 17], 1] -= 0.2
+    assert [j.flight_time for j in find(lifted, time)] == pytest.approx([0.3] * 6, abs=0.05)
+    lift = 0.2 * np.cos(2 * np.pi * (time - 0.4))
+    joints[:, ANKLES, 1] -= np.maximum(np.outer(lift, [1, -1]), 0)
+    assert find(joints[:, :14], time) == []
+
+
+def test_jumping_jacks_are_two_jumps_and_one_repetition_each():
+    joints, time = hopping(12)
+    spread = np.sin(np.pi * np.clip(time - 0.4, 0, 6))[:, None] ** 2
+    joints[:, KNEES, 2] += spread * [-0.12, 0.12]
+    joints[:, [*ANKLES, 14, 15, 16, 17], 2] += 0.24 * spread * [-1, 1, -1, -1, 1, 1]
+    motion = measure_motion(filmed(joints, time))
+    assert (len(motion.jumps), len(motion.repetitions), motion.walks) == (12, 6, [])
+
+
+def test_squats_before_a_jump_keep_their_count():
+    bends, (jump, _) = squats(3)[0], jumping(0.3)
+    joints = np.concatenate([bends, bends[[-1] * 20], jump])
+    motion = measure_motion(filmed(joints, np.arange(len(joints)) / 30))
+    assert (len(motion.repetitions), len(motion.jumps), motion.doubts) == (3, 1, [])
+
+
+@pytest.mark.parametrize("n_joints", [14, 18])
+def test_squats_heel_raises_pull_ups_and_running_are_no_jumps(n_joints):
+    bends, time = squats(3)
+    rise = np.sin(np.pi * time[:, None]) ** 2
+    heel_raises = puppet(0 * rise + [0, 0], 0, -35 * rise)
+    heel_raises[..., 1] -= heel_raises[:, 14:, 1].max(1, keepdims=True)
+    pull_ups = puppet(0 * rise + [0, 0], 0) - 0.45 * rise[..., None] * [0, 1, 0]
+    for joints, slowdown in ((bends, 0.4), (heel_raises, 0.8), (pull_ups, 1.5)):
+        assert find(joints[:, :n_joints], slowdown * time) == []
+    joints, time = captured("09_01")
+    assert find(joints * Y_UP, time) == []
+
+
+@pytest.mark.parametrize("n_frames", [1, 2, 3, 5])
+def test_few_frames_of_a_jump_and_unknown_joints_give_no_jump(n_frames):
+    joints, time = jumping(0.3)
+    assert find(joints[36:][:n_frames], time[:n_frames]) == []
+    assert find(np.nan * joints, time) == []
+
+
+@pytest.mark.slow
+def test_captured_jumps_are_found_after_the_refinement():
+    recordings = read_recordings(Path(__file__).parents[2] / "resources/mocap/feet", "training")
+    chosen = [r for r in recordings if r.name in ("105_48", "118_13", "118_21", "16_06")]
+    table = pd.DataFrame(row for r in chosen for row in check(r, 30, feet=True))
+    assert (table["missed"].count(), table["missed"].sum()) == (4, 0) and "false" not in table
+    assert table["flight time (ms)"].abs().mean() < 40
