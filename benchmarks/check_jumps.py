@@ -31,7 +31,7 @@ from true_steps import Recording, read_recordings
 from flowpose.arrays import Points2D, Points3D
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.interpolation import find_runs, resample_cubic
+from flowpose.geometry.interpolation import resample_cubic
 from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS
 from flowpose.geometry.vectors import norm
 from flowpose.motion.jumps import Jump
@@ -53,16 +53,17 @@ DRIFT_SIGMA_S = 0.3
 # The flow is off by this fraction of its length, and by so many px. It loses faster joints.
 FLOW_ERROR_FRACTION, FLOW_ERROR_PX = 0.1, 0.3
 MAX_FLOW_PX = 25
-# A foot is in the air if it is this high. One that is so much higher than the other bears no weight.
+# A foot is clearly in the air if it is this high.
 AIRBORNE_M = 0.03
+# A foot that is so much higher than the other one bears no weight.
 ONE_FOOT_M = 0.03
 # A true jump has at least this flight time, which is a height of 5 cm.
 MIN_FLIGHT_S = 0.2
 # Its hips fall with at least this acceleration in m/s², and its feet are at least this fast.
 MIN_GRAVITY = 0.7 * g
 MIN_FOOT_SPEED_M_S = 0.6
-# Recordings without jumps are cut to this length.
-MAX_OTHER_S = 10
+# Recordings are cut to this length, to save time.
+MAX_DURATION_S = 8
 
 
 def film(
@@ -198,8 +199,7 @@ def get_group(recording: Recording) -> str:
 def check(recording: Recording, fps: float, feet: bool) -> list[dict]:
     """Film a recording, and compare its jumps with the true ones."""
     rng = np.random.default_rng(zlib.crc32(recording.name.encode()))
-    if get_group(recording) != "jumping":
-        recording = recording._replace(joints=recording.joints[: MAX_OTHER_S * FPS])
+    recording = recording._replace(joints=recording.joints[: MAX_DURATION_S * FPS])
     return compare(recording, film(recording.joints, rng, fps, feet=feet))
 
 

@@ -22,7 +22,9 @@ def get_turning_points(motion):
     return build_tables(motion)["turning points"].set_index("angle")
 
 
-@pytest.mark.parametrize(("period", "fps", "phase"), [(0.5, 30, 0), (0.8, 15, 0.15), (0.8, 15, 0.4), (-2, 15, 0.25)])
+@pytest.mark.parametrize(
+    ("period", "fps", "phase"), [(0.5, 30, 0), (0.8, 15, 0.15), (0.8, 15, 0.4), (-2, 15, 0.25)]
+)
 def test_three_turns_of_the_pedals_count_as_three(period, fps, phase):
     time = np.arange(round(3 * abs(period) * fps)) / fps
     motion = measure_motion(filmed(pedalling(phase + time / period), time))

@@ -49,7 +49,7 @@ class Result:
 
     @property
     def measures(self) -> dict[str, float]:
-        """The numbers of steps, repetitions and jumps, whether they are uncertain, and their means."""
+        """The counts of steps, repetitions and jumps, whether these are sure, and their means."""
         return compute_totals(self.motion)
 
     @property

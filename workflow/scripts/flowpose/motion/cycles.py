@@ -22,7 +22,7 @@ _MIN_WIDTH_DEG = 12
 _MIN_WIDTH_FRACTION = 0.2
 # The loop's extent leaves out this percentage of the postures at each end.
 _OUTLIER_PERCENT = 3
-# A motion to and fro crosses the middle. On a loop, this share of the postures is in its outer half.
+# A motion to and fro crosses the middle. A loop has this share of its postures in its outer half.
 _MIN_OUTER_FRACTION = 0.8
 # The part rests if it goes round at less than this fraction of its usual speed.
 _MIN_SPEED_FRACTION = 0.2
@@ -78,11 +78,12 @@ def tabulate_turning_points(
         The columns "angle", "mean smallest (deg)" and "mean largest (deg)". The largest range is
         first.
     """
-    rows = []
+    rows: list[tuple[str, float, float]] = []
     for name, angle in angles.items():
         own = [angle[frames] for frames, side in cycles if name.startswith((side, "trunk"))]
         if seen := [a for a in own if len(a) and np.isfinite(a).mean() >= _MIN_SEEN_FRACTION]:
-            rows.append((name, *np.mean([(np.nanmin(a), np.nanmax(a)) for a in seen], axis=0)))
+            smallest, largest = np.mean([(np.nanmin(a), np.nanmax(a)) for a in seen], axis=0)
+            rows.append((name, smallest, largest))
     rows.sort(key=lambda row: row[1] - row[2])
     ranges = [largest - smallest for _, smallest, largest in rows]
     min_range = min(_MIN_RANGE_DEG, max(ranges, default=0) / 2)

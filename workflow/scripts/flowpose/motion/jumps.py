@@ -75,7 +75,7 @@ class Jump:
 
     @property
     def height_from_time(self) -> float:
-        """The height in m that this flight time gives (Bosco et al., Eur. J. Appl. Physiol. 1983)."""
+        """The height in m for this flight time (Bosco et al., Eur. J. Appl. Physiol. 1983)."""
         return g * self.flight_time**2 / 8
 
     @property

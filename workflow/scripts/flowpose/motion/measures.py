@@ -192,7 +192,7 @@ def _count_beside_jumps(
 
 
 def _drop_explained(doubts: list[Doubt], jumps: list[Jump]) -> list[Doubt]:
-    """Leave out the doubts that jumps explain, for example that the person travels without steps."""
+    """Leave out the doubts that jumps explain, such as that the person travels without steps."""
     return [d for d in doubts if not is_near(jumps, np.linspace(d.start, d.end)).all()]
 
 
