@@ -128,7 +128,7 @@ def test_a_track_that_ends_among_other_people_leaves_the_count_open():
     assert (totals["steps uncertain"], totals["repetitions uncertain"]) == (1, 0)
     still = filmed(joints[:1].repeat(len(time), axis=0) * [1, -1, -1] + [0, 0.9, 0], time)
     doubts = measure_motion(replace(still, ends_at_crossing=True)).doubts
-    assert {doubt.count for doubt in doubts} == {"steps", "repetitions"}
+    assert {doubt.count for doubt in doubts} == {"repetitions", "steps", "jumps"}
 
 
 def film_treadmill(hidden, after_s):

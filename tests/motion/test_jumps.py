@@ -1,5 +1,6 @@
 """Jumps of a doll that obeys gravity, and of captured people."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -157,3 +158,12 @@ def test_captured_jumps_are_found_after_the_refinement():
     table = pd.DataFrame(row for r in chosen for row in check(r, 30, feet=True))
     assert (table["missed"].count(), table["missed"].sum()) == (4, 0) and "false" not in table
     assert table["flight time (ms)"].abs().mean() < 40
+
+
+def test_a_jump_that_is_lost_in_the_air_marks_the_count():
+    joints, time = jumping(0.2, 0.4)
+    pose = filmed(joints, time)
+    is_lost = (time > FIRST_S + PERIOD_S - 0.2) & (time < FIRST_S + PERIOD_S + 0.8)
+    motion = measure_motion(replace(pose, estimated=~is_lost))
+    assert [doubt.count for doubt in motion.doubts if doubt.count == "jumps"] == ["jumps"]
+    assert compute_totals(motion)["jumps uncertain"] == 1

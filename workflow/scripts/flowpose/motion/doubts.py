@@ -69,7 +69,7 @@ _UNCLEAR_MOTION = "the person moves for a long time, but nothing repeats clearly
 _UNSEEN = "the {} is not seen, so there may be more"
 _HIDDEN_MOTION = "a hidden {} seems to move"
 
-Count = Literal["repetitions", "steps"]
+Count = Literal["repetitions", "steps", "jumps"]
 COUNTS: tuple[Count, ...] = get_args(Count)
 
 
@@ -177,7 +177,11 @@ def check_coverage(coverage: Coverage, found: list[Count]) -> list[Doubt]:
     if not found and sum(end - start for start, end in absences) > limit:
         gaps = absences
     reason = _UNSEEN.format("person")
-    return [Doubt(name, *gap, reason, np.inf) for name in found or COUNTS for gap in gaps]
+    doubts = [Doubt(name, *gap, reason, np.inf) for name in found or COUNTS for gap in gaps]
+    if "jumps" in found and not gaps:
+        # A flight is so short that any absence may hide one.
+        doubts += [Doubt("jumps", *gap, reason, np.inf) for gap in absences]
+    return doubts
 
 
 def _keep_if_serious(doubts: list[Doubt], count: int) -> list[Doubt]:

@@ -138,7 +138,7 @@ def measure_motion(pose: PoseComparison) -> Motion:
         bouts = [b for b in bouts if not is_during(exercises[0], np.array([b[0].middle]))[0]]
     doubts += check_steps(walks, others, bouts, legs, coverage, feet_seen)
     doubts = _drop_explained(doubts, jumps)
-    found = [count for count, items in zip(COUNTS, (exercises, walks), strict=True) if items]
+    found = [count for count, items in zip(COUNTS, (exercises, walks, jumps), strict=True) if items]
     doubts += check_coverage(coverage, found)
 
     return Motion(

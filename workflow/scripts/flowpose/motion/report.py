@@ -37,7 +37,9 @@ def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
             rows.append((section, item, *split_column(column), value))
     numbers = pd.DataFrame(rows, columns=_COLUMNS).assign(uncertain="")
     reasons: dict[str, str] = {count: describe_doubts(motion.doubts, count) for count in COUNTS}
-    reasons["jumps"] = describe_jump_doubts(motion.jumps)
+    reasons["jumps"] = "; ".join(
+        filter(None, [reasons["jumps"], describe_jump_doubts(motion.jumps)])
+    )
     for count, reason in reasons.items():
         is_count = (numbers["section"] == "summary") & (numbers["quantity"] == count)
         numbers.loc[is_count, "uncertain"] = reason

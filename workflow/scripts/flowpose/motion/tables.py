@@ -59,10 +59,11 @@ def compute_totals(motion: Motion) -> dict[str, float]:
     walks = motion.walks
     n_steps = [len(walk.steps) for walk in walks]
     totals: dict[str, float] = {"repetitions": len(motion.repetitions), "steps": sum(n_steps)}
+    totals["jumps"] = len(motion.jumps)
     for count in COUNTS:
         totals[f"{count} uncertain"] = int(any(doubt.count == count for doubt in motion.doubts))
-    totals["jumps"] = len(motion.jumps)
-    totals["jumps uncertain"] = int(any(jump.doubt for jump in motion.jumps))
+    if any(jump.doubt for jump in motion.jumps):
+        totals["jumps uncertain"] = 1
     if motion.jumps:
         totals["flight time (s)"] = tables["jumps"]["flight time (s)"].mean()
         totals["jump height (m)"] = tables["jumps"]["height (m)"].mean()
