@@ -36,7 +36,7 @@ from flowpose.video.source import VideoSource
 from flowpose.viz.palette import GREEN, YELLOW, to_rgb
 
 WRIST = METRO_14.index["l_wrist"]
-WITHOUT_TRUTH = ["Pose from flow", "Pose from detections", "Acceleration"]
+WITHOUT_TRUTH = ["Flow–pose consistency", "Reprojection error", "Acceleration"]
 # The colours of a flow to the right, and of none.
 RED, WHITE = (255, 0, 0), (255, 255, 255)
 
@@ -59,7 +59,7 @@ def read_data(page):
 
 def test_with_a_truth_there_are_errors_before_and_after(results, walk):
     charts = read_curves(results(walk))
-    errors = ["MPJPE", "2D error", "Acceleration error", "Motion error", "EPE"]
+    errors = ["MPJPE", "2D error", "Acceleration error", "2D velocity error", "EPE"]
     assert list(charts) == [*errors, *WITHOUT_TRUTH]
     assert all(list(charts[title]) == ["before", "after"] for title in errors)
     # Before, joint j is j + 1 cm off, and the middle of hips 2 and 3 by 3.5 cm.

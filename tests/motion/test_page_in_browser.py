@@ -109,7 +109,11 @@ def test_the_errors_follow_the_video_and_the_selected_joint(opened, walk):
 def test_without_a_truth_nothing_is_made_up(opened, walk):
     page = opened(walk, np.full_like(walk, np.nan), missing=(2,))
     titles = page.locator("#errors b").all_inner_texts()
-    assert titles == ["Pose from flow (px)", "Pose from detections (px)", "Acceleration (m/s²)"]
+    assert titles == [
+        "Flow–pose consistency (px)",
+        "Reprojection error (px)",
+        "Acceleration (m/s²)",
+    ]
     click_on_frame(page, 2)
     assert chart_values(page, 1) == ["–", "–"]
     assert page.inner_text("#remark").endswith("interpolated")
