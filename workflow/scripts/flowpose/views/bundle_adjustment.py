@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 from jaxtyping import Bool, Float
+from scipy.ndimage import maximum_filter1d
 from scipy.optimize import least_squares
 from scipy.spatial.transform import Rotation
 
@@ -20,6 +21,7 @@ from flowpose.geometry.camera import look_at_rotation
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.skeletons import LIMBS
 from flowpose.geometry.vectors import norm
+from flowpose.views.synchronisation import MIN_OVERLAP_S
 from flowpose.views.triangulation import (
     SIGMA_ACROSS_M,
     SIGMA_ALONG_M,
@@ -49,6 +51,10 @@ _SIGMA_OFFSET_S = 0.1
 # Velocities are differences over this time. Without the noise of single frames, the offset is not
 # drawn to the middle between two frames, where the interpolation is smoothest.
 _VELOCITY_INTERVAL_S = 0.1
+# The keypoints are moved along these velocities, which holds only for a short time.
+_MAX_OFFSET_CHANGE_S = 0.1
+# A frame is left out if the views differ this many times as much in it as in most frames.
+_BAD_FRAME_FACTOR = 2.5
 _MAX_EVALUATIONS = 20
 _RELATIVE_TOLERANCE = 1e-4
 
@@ -88,7 +94,7 @@ def adjust_bundle(views: Sequence[ViewPose], start: Sequence[Alignment]) -> list
     """Improve the alignments of views.
 
     Args:
-        views: The same person in V views. Each overlaps with the first one in time.
+        views: The same person in V views. Each `shares_enough` with the first one.
         start: The initial alignments. The offsets have to be right to about a frame.
 
     Returns:
@@ -102,16 +108,23 @@ def adjust_bundle(views: Sequence[ViewPose], start: Sequence[Alignment]) -> list
     free[0, :_ZOOM] = False
     # Without a calibration, the person in the first view gives the scene its size.
     free[0, _SCALE] = is_calibrated
-    bundle = _Bundle(views, start, free)
+    bundle = _Bundle(views, start, free, _select_times(views, start))
+    limits = np.full(free.shape, np.inf)
+    limits[:, _OFFSET] = _MAX_OFFSET_CHANGE_S
     solution = least_squares(
         bundle.compute_residuals,
         np.zeros(free.sum()),
+        bounds=(-limits[free], limits[free]),
         loss="soft_l1",
         max_nfev=_MAX_EVALUATIONS,
         ftol=_RELATIVE_TOLERANCE,
         x_scale=0.1,
     )
-    return bundle.align(solution.x)[0]
+    # If the person is seen only now and then, even a small change can lose the shared frames.
+    return [
+        new if shares_enough(views[0], view, new.offset) else replace(new, offset=old.offset)
+        for view, old, new in zip(views, start, bundle.align(solution.x)[0], strict=True)
+    ]
 
 
 def triangulate_keypoints(
@@ -134,6 +147,12 @@ def find_shared_times(first: ViewPose, other: ViewPose, offset: float) -> Values
     return first.time[first.estimated & other.sees_person(first.time - offset)]
 
 
+def shares_enough(first: ViewPose, other: ViewPose, offset: float) -> bool:
+    """Tell whether two views share MIN_OVERLAP_S at an offset in s. Each end may lose a frame."""
+    n_frames = len(find_shared_times(first, other, offset))
+    return n_frames > 1 and (n_frames + 2) * first.frame_interval >= MIN_OVERLAP_S
+
+
 class _Bundle:
     """The keypoints of some frames, and their residuals as a function of the free parameters."""
 
@@ -142,10 +161,9 @@ class _Bundle:
         views: Sequence[ViewPose],
         start: Sequence[Alignment],
         free: Bool[np.ndarray, "V 9"],
-        time: Times | None = None,
+        time: Times,
     ) -> None:
         self._start, self._free = start, free
-        time = _select_times(views, start) if time is None else time
         points, velocities, weights = [], [], []
         for view, alignment in zip(views, start, strict=True):
             own_time = time - alignment.offset
@@ -257,9 +275,24 @@ def _select_times(views: Sequence[ViewPose], alignments: Sequence[Alignment]) ->
     """Select times of the first view that are spread over its overlap with each of the others."""
     first, selected = views[0], []
     for view, alignment in zip(views[1:], alignments[1:], strict=True):
-        shared = find_shared_times(first, view, alignment.offset)
+        shared = _find_good_times([first, view], [alignments[0], alignment])
         selected.append(shared[:: int(np.ceil(len(shared) * (len(views) - 1) / _MAX_FRAMES))])
     return np.unique(np.concatenate(selected))
+
+
+def _find_good_times(views: Sequence[ViewPose], alignments: Sequence[Alignment]) -> Values:
+    """Find the shared times of two views, but for those in and next to bad frames.
+
+    Where a track begins, the estimator may be far off. The jump from there looks like a fast
+    motion, which would decide the offset alone.
+    """
+    time = find_shared_times(views[0], views[1], alignments[1].offset)
+    result, weights = triangulate_keypoints(views, alignments, time)
+    deviations = _average(result.deviations, weights, axis=(0, 2)).ravel()
+    is_bad = deviations > _BAD_FRAME_FACTOR * np.median(deviations)
+    reach = round(_VELOCITY_INTERVAL_S / views[0].frame_interval)
+    good = time[~maximum_filter1d(is_bad, 2 * reach + 1)]
+    return good if len(good) > len(time) / 3 else time
 
 
 def _average(values: np.ndarray, weights: np.ndarray, axis: int | tuple[int, ...]) -> np.ndarray:

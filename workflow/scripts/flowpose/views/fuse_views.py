@@ -4,7 +4,6 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import partial
 
 import numpy as np
 
@@ -77,7 +76,8 @@ def fuse_views(
         calibration: A TOML file of Anipose or Pose2Sim. If None, the cameras are estimated.
 
     Returns:
-        The pose in the frames and the axes of the first view, and the cameras.
+        The pose in the frames and the axes of the first view, and the cameras. If the views may not
+        belong together, the log and the notes of the pose say so.
 
     Raises:
         InputError: A camera moves, the calibration is not valid, or a view does not show the motion
@@ -89,22 +89,22 @@ def fuse_views(
 
     # 1. In each further view, find the person and the offset.
     first = _convert(views[0], cameras[0])
-    poses, starts, sources = [first], [], [""]
+    poses, matches = [first], []
     for n, view in enumerate(views[1:], 1):
         people = _list_people(view, cameras[n], settings)
-        person, start, source = match_view(
+        match = match_view(
             first,
             [pose.scale_to(first) for pose in people],
             where=f"{views[0].video} and {view.video}",
             offset=offsets[n - 1] if offsets else None,
             extrinsics=compute_relative_pose(first, people[0]) if calibration else None,
-            find_sound_offset=partial(_find_sound_offset, views[0], view),
+            sound_offset=_find_sound_offset(views[0], view),
         )
-        poses.append(people[person])
-        starts.append(start)
-        sources.append(source)
+        poses.append(people[match.person])
+        matches.append(match)
 
     # 2. Adjust all cameras together, and outvote the views that swap left and right.
+    starts = [match.start for match in matches]
     fixed, alignments, swaps = align_views([pose.scale_to(first) for pose in poses], starts)
     aligned = [each.apply(pose, first.time) for each, pose in zip(alignments, fixed, strict=True)]
 
@@ -113,13 +113,15 @@ def fuse_views(
     height = height or next(filter(None, (view.settings.height for view in views)), None)
     fusion, height = _settle_size(fusion, height, poses, calibration)
 
+    sources = ["", *(match.source for match in matches)]
     fitted = tuple(
         measure_fit(fusion, n, view.name, alignments[n].offset, sources[n], swaps[n])
         for n, view in enumerate(views)
     )
-    for warning in list_warnings(fitted):
+    warnings = list_warnings(fitted, [match.doubt for match in matches])
+    for warning in warnings:
         _log.warning("%s", warning)
-    notes = describe_views(fitted)
+    notes = [*describe_views(fitted), *warnings]
     refined = make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0], height, notes)
     return FusedPose(refined, fitted)
 

@@ -48,7 +48,7 @@ def make_refined_pose(
         own: That view's own refined pose.
         swapped: In which LIMB_GROUPS the other views have swapped its sides, shape (T, 3).
         height: The height of the person, m, if it was given or measured.
-        notes: The result of `describe_views`.
+        notes: Sentences about the views, for the summary.
 
     Returns:
         The pose with its world frame. A joint has the confidence and the residual of its best view.

@@ -1,18 +1,18 @@
 """Which person of another view does what the person of the first view does, and when.
 
-The postures propose offsets. For each, swaps are undone and the cameras are adjusted. A match has
-to explain the motion, and to fit the keypoints. If several do, the clearly best one is taken.
+The postures and the sound propose offsets. For each, swaps are undone, and a learned model gives
+the odds that the motion is the same. One person at one offset has to be clearly the best.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from typing import NamedTuple
 
 import numpy as np
 from scipy.spatial.transform import Rotation
 
 from flowpose._utils.text import abridge
-from flowpose.arrays import Transform, Values
+from flowpose.arrays import Transform
 from flowpose.errors import InputError, check
 from flowpose.geometry.interpolation import resample_linear
 from flowpose.geometry.vectors import norm
@@ -20,8 +20,10 @@ from flowpose.views.bundle_adjustment import (
     Alignment,
     adjust_bundle,
     find_shared_times,
+    shares_enough,
     triangulate_keypoints,
 )
+from flowpose.views.evidence import Evidence, measure_evidence, read_model
 from flowpose.views.synchronisation import (
     MIN_OVERLAP_S,
     MIN_SEPARATION_S,
@@ -29,24 +31,21 @@ from flowpose.views.synchronisation import (
     correlate_postures,
     propose_offsets,
 )
-from flowpose.views.triangulation import SIGMA_ACROSS_M
 from flowpose.views.view_pose import ViewPose
 from flowpose.views.voting import Swaps, outvote_swaps
 
-# The same motion has an agreement of at least _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / overlap,
-# because short pieces of different motions agree better by chance. In rendered and real pairs of
-# some seconds, different motions had up to 0.6, and the same motion mostly more than 0.85.
-_MIN_AGREEMENT = 0.6
-_CHANCE_AGREEMENT_S = 0.45
-# An offset with this fraction of the agreement of an accepted one is examined, too.
-_RIVAL_AGREEMENT = 0.7
 # No motion repeats itself faster. Offsets that are nearer to each other belong to the same cycle.
-_MIN_PERIOD_S = 0.3
-# A person whose joints move less than this about their mean posture does not show the time.
-_MIN_MOTION_M = 0.03
-# The keypoints of a match are on average nearer than this many sigmas to the triangulated joints.
-_MAX_DEVIATION = 1.8
-# A given calibration may raise that deviation by this factor, because it may be a little off.
+MIN_PERIOD_S = 0.3
+# Proposals with about the same offset are the same, unless their rotations differ by more.
+_SAME_ROTATION_DEG = 30
+# If more frames would have to be swapped, the offset is wrong by one step of a walk.
+_MAX_SWAPPED_FRACTION = 0.5
+# A hypothesis is clearly better than another if its odds are 20 times as high.
+_CLEAR_LOG_ODDS = 3.0
+# What a clear sound adds to the log odds of its offset, and takes from those of all others. It is
+# no proof, because two takes may have the same music, and the sound of a video may be edited.
+_SOUND_LOG_ODDS = 3.0
+# A given calibration may raise the deviation by this factor, because it may be a little off.
 _MAX_CALIBRATION_FACTOR = 2.0
 # An offset is wrong if, with the calibration, it has this many times the deviation of another.
 _WRONG_PATH_FACTOR = 1.5
@@ -54,65 +53,39 @@ _WRONG_PATH_FACTOR = 1.5
 _CLIP_SIGMAS = 5.0
 # The error of the person's distance from a camera, as a fraction of it.
 _SIGMA_DISTANCE = 0.06
-# If more frames would have to be swapped, the offset is wrong by one step of a walk.
-_MAX_SWAPPED_FRACTION = 0.5
-# By chance, the errors of two offsets differ by this fraction over one second, and less over more.
-_CHANCE_DIFFERENCE = 0.3
-_MIN_DIFFERENCE = 0.05
-# Any periodic motion also fits where the videos barely overlap. Such an offset is no rival unless
-# it fits clearly better, or has at least this fraction of the overlap.
-_MIN_RIVAL_OVERLAP = 0.4
 # A long overlap is judged in this many frames.
 _MAX_JUDGED_FRAMES = 900
 
+_CAUSES = "They may be of different takes or of different people, or may not overlap in time."
 
-@dataclass(frozen=True)
-class Match:
-    """A person of another view, aligned with the person of the first view.
+
+class Match(NamedTuple):
+    """The person of the first view in another one.
 
     Attributes:
-        person: The index of that person among the candidates.
-        alignments: Those of the first view and of the other one.
-        views: The two views, with left and right corrected.
-        time: The times of the first view's frames in which both see the person, s.
+        person: Their index among the candidates.
+        start: The offset and the camera of that view, for `align_views`.
+        source: Where the offset comes from: "given", "postures" or "sound".
+        doubt: Why the views may not belong together; empty if they surely do.
     """
 
     person: int
-    alignments: Sequence[Alignment]
-    views: Sequence[ViewPose]
-    time: Values
+    start: Alignment
+    source: str
+    doubt: str
+
+
+@dataclass(frozen=True)
+class _Hypothesis:
+    """That a person of the other view is the one of the first view, at an offset."""
+
+    person: int
+    evidence: Evidence
+    log_odds: float
 
     @property
     def offset(self) -> float:
-        """The time in the first video at which the other one begins, s."""
-        return self.alignments[1].offset
-
-    @cached_property
-    def deviation(self) -> float:
-        """The result of `measure_deviation` in the whole overlap."""
-        return self.measure_deviation(self.time)
-
-    def measure_deviation(self, time: Values, *, of_motion: bool = False) -> float:
-        """Measure how far the keypoints and the paths of the two views are from each other.
-
-        Args:
-            time: The times of the first view at which to compare them, s.
-            of_motion: Whether to leave out the depths, and the errors that are the same at all of
-                these times. The rest is what tells one cycle of a motion from another.
-
-        Returns:
-            The mean Mahalanobis distance from the triangulated joints.
-        """
-        time = time[:: 1 + len(time) // _MAX_JUDGED_FRAMES]
-        result, weights = triangulate_keypoints(self.views, self.alignments, time)
-        distances = np.array([np.median(norm(view.root)) for view in self.views])
-        deviations, shifts = result.deviations, result.shifts / distances[:, None]
-        if of_motion:
-            across = result.across - np.median(result.across, axis=1, keepdims=True)
-            deviations = norm(across) / SIGMA_ACROSS_M
-            shifts = shifts - np.median(shifts, axis=1, keepdims=True)
-        deviations = np.hypot(deviations, shifts[..., None] / _SIGMA_DISTANCE).mean(0)
-        return float(np.average(deviations.clip(max=_CLIP_SIGMAS), weights=weights.min(0)))
+        return self.evidence.offset
 
 
 def match_view(
@@ -120,10 +93,10 @@ def match_view(
     people: Sequence[ViewPose],
     *,
     where: str,
-    offset: float | None,
-    extrinsics: Transform | None,
-    find_sound_offset: Callable[[], float | None],
-) -> tuple[int, Alignment, str]:
+    offset: float | None = None,
+    extrinsics: Transform | None = None,
+    sound_offset: float | None = None,
+) -> Match:
     """Find the person of the first view in another one, with its offset and its camera.
 
     Args:
@@ -131,45 +104,43 @@ def match_view(
         where: The names of the two views, for messages.
         offset: The time in the first video at which the other one begins, s; None if unknown.
         extrinsics: The transform from the first camera to the other one, m; None if unknown.
-        find_sound_offset: Gives the offset from the sound, or None. It is called only if needed.
-
-    Returns:
-        The index of the person, their alignment, and where its offset comes from: "given",
-        "postures" or "sound".
+        sound_offset: The offset at which the sounds clearly agree, s; None if there is none.
 
     Raises:
         InputError: The views do not overlap, do not show the same motion, or do not show which of
-            several offsets or people is right. Or the calibration does not fit them.
+            several offsets or people is right. Or one is mirrored, or the calibration does not fit.
     """
-    # A calibration that is a little off must not decide which offsets are tried.
-    free_first, *free = (replace(view, is_calibrated=False) for view in (first, *people))
-
-    def select(matches: Sequence[Match]) -> list[Match]:
-        if extrinsics is not None and matches:
-            matches = _apply_calibration(matches, extrinsics, where)
-        # The limit comes last. Otherwise, a wrong cycle could outlive the right one.
-        best = _select_best(matches)
-        return best if any(match.deviation <= _MAX_DEVIATION for match in best) else []
-
-    source, matches = "given", []
-    if offset is None:
-        source, matches = "postures", select(_search(free_first, free))
-        if len(matches) != 1 and (offset := find_sound_offset()) is not None:
-            source = "sound"
+    model = read_model()
     if offset is not None:
-        at_offset = _try_offset(free_first, free, offset)
+        overlaps = any(correlate_postures(first, other).find_near(offset) for other in people)
         problem = f"with the offset {offset:g} s, they share less than {MIN_OVERLAP_S:g} s"
         remedy = "offset is the time in the first video at which the other one begins"
-        check(at_offset or source == "sound", where, f"{problem} with the person", remedy)
-        matches = (
-            select([each for each in at_offset if each.deviation <= _MAX_DEVIATION]) or matches
-        )
-    if len(matches) != 1:
-        problem = _explain(first, matches, offset if source == "given" else None)
-        raise InputError(f"{where}: {problem}")
-    start = matches[0].alignments[1]
+        check(overlaps, where, f"{problem} with the person", remedy)
+    found = _rank_hypotheses(first, people, offset, sound_offset)
+    mirrored = _rank_hypotheses(first, [other.mirror() for other in people], offset, sound_offset)
+    best, best_mirrored = (each[0].log_odds if each else -np.inf for each in (found, mirrored))
+    check(
+        best_mirrored < max(best + _CLEAR_LOG_ODDS, model.warn_below),
+        where,
+        "one video shows the mirror image of the other's motion, as some selfie cameras record it",
+        "flip that video back, for example with ffmpeg -i in.mp4 -vf hflip out.mp4",
+    )
+    if best < model.refuse_below:
+        raise InputError(f"{where}: {_explain_refusal(offset, sound_offset)}")
+
+    rivals = [each for each in found if each.log_odds > best - _CLEAR_LOG_ODDS]
+    if extrinsics is not None:
+        rivals = _apply_calibration(first, people, rivals, extrinsics, where)
+    winner = rivals[0]
+    is_heard = _is_near(winner.offset, sound_offset)
+    source = "given" if offset is not None else "sound" if is_heard else "postures"
+    if len(rivals) > 1 or (source == "postures" and not winner.evidence.shows_time):
+        raise InputError(f"{where}: {_explain_rivals(rivals)}")
+
+    start = _make_start(winner.evidence)
     start = start if extrinsics is None else replace(start, extrinsics=extrinsics)
-    return matches[0].person, start, source
+    doubt = _explain_doubt(winner, sound_offset, best_mirrored > best + _CLEAR_LOG_ODDS)
+    return Match(winner.person, start, source, doubt)
 
 
 def align_views(
@@ -203,162 +174,149 @@ def align_views(
     return corrected, alignments, final_swaps
 
 
-def _search(first: ViewPose, people: Sequence[ViewPose]) -> list[Match]:
-    """Find all people and offsets at which the motion is that of the first view."""
-    found = [
-        (person, candidate)
-        for person, other in enumerate(people)
-        for candidate, swapped_fraction in _correct(first, other, propose_offsets(first, other))
-        if swapped_fraction <= _MAX_SWAPPED_FRACTION
-    ]
-    agreements = [candidate.agreement for _, candidate in found if _is_same_motion(candidate)]
-    # If one cycle of a motion just passes the limit, those that just miss it are its rivals.
-    min_agreement = _RIVAL_AGREEMENT * min(agreements, default=np.inf)
-    matches: list[Match] = []
-    for person, candidate in sorted(found, key=lambda pair: -pair[1].agreement):
-        if candidate.agreement >= min_agreement and _is_new(candidate.offset, person, matches):
-            match = _align(first, people[person], person, _make_start(candidate))
-            # In a slow motion, the adjustment may lead to an offset that is known already.
-            matches += [match] if _is_new(match.offset, person, matches) else []
-    return matches
+def collect_evidence(
+    first: ViewPose, other: ViewPose, offset: float | None = None
+) -> Iterator[Evidence]:
+    """Examine each offset that the postures propose, or else only a known one in s."""
+    proposals = propose_offsets(first, other)
+    if offset is not None:
+        # The proposals still give the rotations with which swaps are found.
+        nearest = correlate_postures(first, other).find_near(offset)
+        near = (each for each in (nearest, *proposals) if each and _is_near(each.offset, offset))
+        proposals = [replace(each, offset=offset) for each in near]
+    examined: list[Candidate] = []
+    for proposal in proposals:
+        if any(_is_same_proposal(proposal, each) for each in examined):
+            continue
+        examined.append(proposal)
+        views, swaps = outvote_swaps([first, other], [Alignment(), _make_start(proposal)])
+        swapped_s = swaps[0].sum(0) * first.frame_interval + swaps[1].sum(0) * other.frame_interval
+        is_swapped = swapped_s.max() > _MAX_SWAPPED_FRACTION * proposal.overlap
+        if not is_swapped and shares_enough(first, other, proposal.offset):
+            evidence = measure_evidence(views[0], views[1], proposal.offset)
+            if shares_enough(first, other, evidence.offset):
+                yield evidence
 
 
-def _is_new(offset: float, person: int, matches: Sequence[Match]) -> bool:
-    """Whether no match of a person has about this offset."""
-    known = (match.offset for match in matches if match.person == person)
-    return all(abs(offset - other) > _MIN_PERIOD_S for other in known)
-
-
-def _try_offset(first: ViewPose, people: Sequence[ViewPose], offset: float) -> list[Match]:
-    """Align each person who is seen at a known offset."""
-    matches = []
+def _rank_hypotheses(
+    first: ViewPose, people: Sequence[ViewPose], offset: float | None, sound_offset: float | None
+) -> list[_Hypothesis]:
+    """List the people and the offsets that may be right, beginning with the most probable."""
+    found = []
     for person, other in enumerate(people):
-        proposals = [
-            correlate_postures(first, other).find_near(offset),
-            *propose_offsets(first, other),
-        ]
-        near = [
-            replace(candidate, offset=offset)
-            for candidate in proposals
-            if candidate and abs(candidate.offset - offset) <= MIN_SEPARATION_S
-        ]
-        if corrected := [candidate for candidate, _ in _correct(first, other, near)]:
-            best = max(corrected, key=lambda candidate: candidate.agreement)
-            # Without a motion that shows the time, the offset stays.
-            best = best if _is_same_motion(best) else replace(best, offset=offset)
-            matches.append(_align(first, other, person, _make_start(best)))
-    return matches
+        evidences = list(collect_evidence(first, other, offset))
+        if offset is None and sound_offset is not None:
+            evidences += collect_evidence(first, other, sound_offset)
+        for evidence in evidences:
+            log_odds = read_model().compute_log_odds(evidence.features)
+            if sound_offset is not None:
+                log_odds += _SOUND_LOG_ODDS * (1 if _is_near(evidence.offset, sound_offset) else -1)
+            found.append(_Hypothesis(person, evidence, log_odds))
+    distinct: list[_Hypothesis] = []
+    for each in sorted(found, key=lambda hypothesis: -hypothesis.log_odds):
+        known = (better.offset for better in distinct if better.person == each.person)
+        if all(offset is None and abs(each.offset - other) > MIN_PERIOD_S for other in known):
+            distinct.append(each)
+    return distinct
 
 
-def _correct(
-    first: ViewPose, other: ViewPose, candidates: Sequence[Candidate]
-) -> Iterator[tuple[Candidate, float]]:
-    """Yield each candidate as it is without swaps, and the fraction of its frames that had them."""
-    views = [first, other]
-    for candidate in candidates:
-        corrected, swaps = outvote_swaps(views, [Alignment(), _make_start(candidate)])
-        if better := correlate_postures(*corrected).find_near(candidate.offset):
-            swapped_s = sum(
-                swapped.sum(0) * view.frame_interval
-                for view, swapped in zip(views, swaps, strict=True)
-            )
-            yield better, float(np.max(swapped_s) / better.overlap)
+def _is_near(offset: float, other: float | None) -> bool:
+    return other is not None and abs(offset - other) <= MIN_SEPARATION_S
 
 
-def _make_start(candidate: Candidate) -> Alignment:
-    """Convert a candidate to an alignment that only rotates."""
+def _is_same_proposal(one: Candidate, other: Candidate) -> bool:
+    degrees = np.degrees(Rotation.from_matrix(one.rotation @ other.rotation.T).magnitude())
+    return abs(one.offset - other.offset) <= MIN_SEPARATION_S / 2 and degrees < _SAME_ROTATION_DEG
+
+
+def _make_start(found: Candidate | Evidence) -> Alignment:
+    """Make an alignment that only rotates."""
     extrinsics = np.eye(4)
-    extrinsics[:3, :3] = candidate.rotation
-    return Alignment(candidate.offset, extrinsics)
+    extrinsics[:3, :3] = found.rotation
+    return Alignment(found.offset, extrinsics)
 
 
-def _align(first: ViewPose, other: ViewPose, person: int, start: Alignment) -> Match:
-    """Align two views."""
-    views, alignments, _ = align_views([first, other], [start])
-    return Match(person, alignments, views, find_shared_times(first, other, alignments[1].offset))
-
-
-def _apply_calibration(matches: Sequence[Match], extrinsics: Transform, where: str) -> list[Match]:
-    """Keep the matches whose two paths are the same with these cameras. Raise if none fits."""
-    deviations = []
-    for match in matches:
-        first, other = (replace(view, is_calibrated=True) for view in match.views)
-        deviations.append(_align(first, other, 0, Alignment(match.offset, extrinsics)).deviation)
-    best = matches[int(np.argmin(deviations))]
-    rotation = Rotation.from_matrix(best.alignments[1].extrinsics[:3, :3] @ extrinsics[:3, :3].T)
-    fits = min(deviations) <= _MAX_CALIBRATION_FACTOR * best.deviation
-    # Views that do not even fit each other get another message.
-    check(
-        fits or best.deviation > _MAX_DEVIATION,
-        where,
-        f"the videos fit each other, but not the calibration: their keypoints are "
-        f"{min(deviations) / best.deviation:.1f} times as far apart with it, and its rotation "
-        f"differs by {np.degrees(rotation.magnitude()):.0f} degrees from the estimated one",
-        "was a camera moved, or are the names mixed up? Leave out calibration, or set offset",
-    )
-    limit = _WRONG_PATH_FACTOR * min(deviations)
-    return [match for match, value in zip(matches, deviations, strict=True) if value <= limit]
-
-
-def _is_same_motion(candidate: Candidate) -> bool:
-    """Whether the postures agree better than those of different motions do."""
-    return candidate.agreement >= _MIN_AGREEMENT + _CHANCE_AGREEMENT_S / candidate.overlap
-
-
-def _select_best(matches: Sequence[Match]) -> list[Match]:
-    """Drop each match that is clearly worse than another, or that overlaps far less."""
-    best = [match for match in matches if not any(_beats(rival, match) for rival in matches)]
-    best = best or list(matches)
-    longest = max((len(match.time) for match in best), default=0)
-    return [match for match in best if len(match.time) >= _MIN_RIVAL_OVERLAP * longest]
-
-
-def _beats(one: Match, other: Match) -> bool:
-    """Whether a match is clearly better than another."""
-    if one is other:
-        return False
-    interval, shift = one.views[0].frame_interval, other.offset - one.offset
-    # Some parts of a motion are harder to detect. So the two are compared in the same frames of the
-    # first view, or else in the same frames of the other view.
-    same_first = np.intersect1d(one.time, other.time)
-    same_other = one.time[
-        (one.time + shift >= other.time[0]) & (one.time + shift <= other.time[-1])
+def _apply_calibration(
+    first: ViewPose,
+    people: Sequence[ViewPose],
+    rivals: Sequence[_Hypothesis],
+    extrinsics: Transform,
+    where: str,
+) -> list[_Hypothesis]:
+    """Keep the rivals whose two paths are the same with these cameras. Raise if none fits."""
+    deviations = [
+        _measure_deviation(first, people[each.person], Alignment(each.offset, extrinsics))
+        for each in rivals
     ]
-    same_other = same_other[one.views[0].sees_person(same_other + shift)]
-    times = (one.time, other.time)
-    if len(same_first) * interval >= MIN_OVERLAP_S / 2:
-        times = (same_first, same_first)
-    elif len(same_other) * interval >= MIN_OVERLAP_S / 2 and one.person == other.person:
-        times = (same_other, same_other + shift)
-    margin = _CHANCE_DIFFERENCE / np.sqrt(min(map(len, times)) * interval)
-    own, rival = (
-        match.measure_deviation(time, of_motion=True)
-        for match, time in zip((one, other), times, strict=True)
+    best = rivals[int(np.argmin(deviations))]
+    free = (replace(view, is_calibrated=False) for view in (first, people[best.person]))
+    factor = min(deviations) / _measure_deviation(*free, start=_make_start(best.evidence))
+    rotation = Rotation.from_matrix(best.evidence.rotation @ extrinsics[:3, :3].T)
+    problem = (
+        f"their keypoints are {factor:.1f} times as far apart with it, and its rotation differs by "
+        f"{np.degrees(rotation.magnitude()):.0f} degrees from the estimated one"
     )
-    return bool(rival > own * (1 + max(margin, _MIN_DIFFERENCE)))
+    remedy = "was a camera moved, or are the names mixed up?"
+    if best.log_odds >= read_model().warn_below:
+        problem = f"the videos fit each other, but not the calibration: {problem}"
+        remedy += " Calibrate again, or leave out calibration"
+    else:
+        problem = f"the videos do not fit the calibration: {problem}"
+        remedy += " The videos may also be of different takes"
+    check(factor <= _MAX_CALIBRATION_FACTOR, where, problem, remedy)
+    limit = _WRONG_PATH_FACTOR * min(deviations)
+    return [each for each, value in zip(rivals, deviations, strict=True) if value <= limit]
 
 
-def _explain(first: ViewPose, matches: Sequence[Match], given_offset: float | None) -> str:
-    """Say why there is not exactly one match, and what the user can do."""
+def _measure_deviation(first: ViewPose, other: ViewPose, start: Alignment) -> float:
+    """Align two views, and return the mean Mahalanobis distance of their keypoints and paths."""
+    views, alignments, _ = align_views([first, other], [start])
+    time = find_shared_times(first, other, alignments[1].offset)
+    time = time[:: 1 + len(time) // _MAX_JUDGED_FRAMES]
+    result, weights = triangulate_keypoints(views, alignments, time)
+    shifts = result.shifts / np.array([[np.median(norm(view.root))] for view in views])
+    deviations = np.hypot(result.deviations, shifts[..., None] / _SIGMA_DISTANCE).mean(0)
+    return float(np.average(deviations.clip(max=_CLIP_SIGMAS), weights=weights.min(0)))
+
+
+def _explain_refusal(offset: float | None, sound_offset: float | None) -> str:
+    """Say that the motions differ."""
+    when = (
+        f"for {MIN_OVERLAP_S:g} s or longer" if offset is None else f"at the offset {offset:g} s"
+    )
+    sentences = [f"the videos do not show the same motion {when}.", _CAUSES]
+    if sound_offset is not None:
+        sentences.append(f"Their sounds agree at the offset {sound_offset:.2f} s.")
+    return " ".join([*sentences, "If they are of one take, check the pose of each view alone."])
+
+
+def _explain_rivals(rivals: Sequence[_Hypothesis]) -> str:
+    """Say why no person and offset is clearly the best, and what the user can do."""
     set_offset = "Set offset to the time in the first video at which the other one begins, in s."
-    if len({match.person for match in matches}) > 1:
+    if len({each.person for each in rivals}) > 1:
         return (
             "several people in the other video move like the person in the first one. Choose one "
             "with the key person of that view (docs/views.md)."
         )
-    if matches:
-        offsets = abridge([f"{offset:.2f}" for offset in sorted(m.offset for m in matches)])
-        return (
-            f"the motion repeats itself, so the offsets {offsets} s fit equally well, and no sound "
-            f"decides. {set_offset}"
-        )
-    motion = np.sqrt(np.nanmean(np.var(first.body[first.estimated], axis=0).sum(-1)))
-    if given_offset is None and motion < _MIN_MOTION_M:
+    if not rivals[0].evidence.shows_time:
         return f"the person moves too little to show the time, and no sound shows it. {set_offset}"
-    causes = "They may be of different takes or of different people, or may not overlap in time."
-    if given_offset is not None:
-        return f"the videos do not show the same motion at the offset {given_offset:g} s. {causes}"
+    if rivals[0].log_odds < read_model().warn_below:
+        return f"the motions are alike at several offsets, but clearly the same at none. {_CAUSES}"
+    offsets = abridge([f"{offset:.2f}" for offset in sorted(each.offset for each in rivals)])
     return (
-        f"the videos do not show the same motion for {MIN_OVERLAP_S:g} s or longer. {causes} Or "
-        f"the poses may be too inexact to show the time. {set_offset}"
+        f"the motion repeats itself, so the offsets {offsets} s fit equally well, and no sound "
+        f"decides. {set_offset}"
     )
+
+
+def _explain_doubt(winner: _Hypothesis, sound_offset: float | None, may_be_mirrored: bool) -> str:
+    """Say why views that are fused may not belong together. Without a doubt, this is empty."""
+    if sound_offset is not None and not _is_near(winner.offset, sound_offset):
+        return f"their sounds agree at another offset, {sound_offset:.2f} s"
+    if may_be_mirrored:
+        return "the mirror image of one fits better, as if it came from a selfie camera"
+    if winner.log_odds >= read_model().warn_below:
+        return ""
+    if winner.evidence.shows_time:
+        return "their motions are alike, but so are those of two takes or of two people"
+    return "the person moves too little to show that"

@@ -16,7 +16,7 @@ _SOURCES = {
 def describe_views(views: Sequence[FittedView]) -> list[str]:
     """Say where the cameras are in time and in space, and how well the pose fits them.
 
-    There is a sentence for each further view and one with the reprojection errors. Warnings follow.
+    There is a sentence for each further view and one with the reprojection errors.
     """
     first, sentences = views[0], []
     for view in views[1:]:
@@ -32,14 +32,23 @@ def describe_views(views: Sequence[FittedView]) -> list[str]:
         f"in {view.name}"
         for view in views
     )
-    return [*sentences, f"The reprojection error is {', '.join(errors)}.", *list_warnings(views)]
+    return [*sentences, f"The reprojection error is {', '.join(errors)}."]
 
 
-def list_warnings(views: Sequence[FittedView]) -> list[str]:
-    """Write a sentence for each camera that adds little depth to the first one."""
+def list_warnings(views: Sequence[FittedView], doubts: Sequence[str]) -> list[str]:
+    """Warn of each view that may not belong to the first one, or that adds little depth to it.
+
+    `doubts` has the `Match.doubt` of each view after the first.
+    """
     first, *others = views
-    advice = "so the depth gains little. Put them 60 to 120 degrees apart."
     warnings = [
+        f"It is not certain that {first.name} and {view.name} show the same motion: {doubt}. "
+        "If they do not, this pose is wrong, so check the videos."
+        for view, doubt in zip(others, doubts, strict=True)
+        if doubt
+    ]
+    advice = "so the depth gains little. Put them 60 to 120 degrees apart."
+    warnings += [
         f"The cameras of {first.name} and {view.name} are only {view.angle:.0f} degrees apart, "
         + advice
         for view in others

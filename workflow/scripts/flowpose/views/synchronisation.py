@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from jaxtyping import Float
+from scipy.fft import irfft, next_fast_len, rfft
 from scipy.ndimage import maximum_filter1d
 from scipy.signal import fftconvolve, find_peaks
 
@@ -107,7 +108,10 @@ def correlate_postures(first: ViewPose, other: ViewPose) -> PostureCorrelation:
     sum_a, sum_b = correlate(a, b_seen)[valid], correlate(a_seen, b)[valid]
     squares = correlate((a**2).sum((1, 2), keepdims=True), b_seen)
     squares += correlate(a_seen, (b**2).sum((1, 2), keepdims=True))
-    products = sum(correlate(a[:, j, None], b[:, j, :, None])[valid] for j in range(a.shape[1]))
+    # The sum over the joints is taken of the spectra, which saves most of the transforms.
+    length = next_fast_len(len(valid), real=True)
+    spectra = rfft(b[::-1], length, axis=0).mT @ rfft(a, length, axis=0)
+    products = irfft(spectra, length, axis=0)[: len(valid)][valid]
 
     u, _, vt = np.linalg.svd(products)
     u[..., 2] *= np.linalg.det(u @ vt)[:, None]

@@ -6,18 +6,19 @@ from functools import cached_property
 import numpy as np
 from jaxtyping import Bool, Float
 
-from flowpose.arrays import FrameMask, Joints3D, Times, Values, Vectors, Weights
+from flowpose.arrays import FrameMask, Joints2D, Joints3D, Times, Values, Vectors, Weights
 from flowpose.geometry.calibration import Calibration
 from flowpose.geometry.camera import PinholeCamera, look_at_rotation, solve_translation
 from flowpose.geometry.interpolation import fill_gaps, low_pass, resample_linear
 from flowpose.geometry.skeletons import (
     HIPS,
     LIMB_GROUPS,
+    LIMBS,
     METRO_14,
     WITH_FEET,
     swap_permutations,
 )
-from flowpose.geometry.vectors import is_finite, normalize, root_relative
+from flowpose.geometry.vectors import is_finite, norm, normalize, root_relative
 from flowpose.pose.refinement.energy import Observations
 from flowpose.pose.refinement.flow_weights import compute_flow_weights
 from flowpose.pose.refinement.initialisation import compute_height_scale
@@ -49,6 +50,7 @@ class ViewPose:
         estimated: The frames in which the person is seen.
         observations: The repaired keypoints and their flow, in normalized image coordinates.
         calibration: The camera behind these coordinates.
+        bone_noise: The result of `measure_bone_noise` for the first estimate, m.
         is_calibrated: Whether that camera comes from a calibration file.
         is_focal_length_known: Whether its focal length was given, in any way.
         person: The person's number in people.png; 0 with the estimates of another tool.
@@ -60,6 +62,7 @@ class ViewPose:
     estimated: FrameMask
     observations: Observations
     calibration: Calibration
+    bone_noise: float
     is_calibrated: bool = False
     is_focal_length_known: bool = False
     person: int = 0
@@ -88,6 +91,7 @@ class ViewPose:
         confidence = first.keypoints.apply_repairs(refined.repairs).pose_confidence()
         confidence = np.pad(confidence, ((0, 0), (0, len(WITH_FEET) - confidence.shape[1])))
         root = pose.joints_camera[:, HIPS].mean(1).astype(float)
+        depths = (root_relative(first.pose.joints_3d) + root[:, None])[..., 2]
         view = cls(
             joints,
             root,
@@ -95,6 +99,7 @@ class ViewPose:
             pose.estimated,
             observations,
             calibration,
+            measure_bone_noise(observations.keypoints[pose.estimated], depths[pose.estimated]),
             is_calibrated=given is not None,
             is_focal_length_known=is_focal_length_known,
         )
@@ -232,6 +237,15 @@ class ViewPose:
         joints = joints - 2 * (is_mirrored * np.vecdot(joints, ray))[..., None] * ray
         return replace(self, joints=joints, confidence=confidence, observations=observations)
 
+    def mirror(self) -> "ViewPose":
+        """Return the pose that an estimator would find in the mirror image of the video."""
+        old, flip = self.observations, np.array([-1, 1, 1])
+        new = replace(old, keypoints=old.keypoints * flip[:2], joint_flow=old.joint_flow * flip[:2])
+        flipped = replace(self, joints=self.joints * flip, root=self.root * flip, observations=new)
+        swapped = flipped.swap_sides(np.ones((len(self.time), len(LIMB_GROUPS)), bool))
+        # Unlike in a swap, the depths stay.
+        return replace(swapped, joints=flipped.joints[:, WITH_FEET.mirror_permutation()])
+
     def _snap_to_ends(self, time: Values) -> Values:
         """Move the times that just miss the first or the last frame onto it."""
         inside = time.clip(self.time[0], self.time[-1])
@@ -241,6 +255,21 @@ class ViewPose:
         """Put the person elsewhere, and turn them so that the camera sees the same side."""
         turn = look_at_rotation(self.root).mT @ look_at_rotation(root)
         return replace(self, joints=self.joints @ turn, root=root)
+
+
+def measure_bone_noise(keypoints: Joints2D, depths: Float[np.ndarray, "T 14"]) -> float:
+    """Measure how much the lengths of the limbs vary, which shows how exact an estimator is.
+
+    Args:
+        keypoints: In normalized image coordinates, shape (T, 14, 2); NaN where not detected.
+        depths: Their estimated depths, m, shape (T, 14).
+
+    Returns:
+        The mean distance of a bone's length from its median, m. It is NaN without any bone.
+    """
+    points = np.pad(keypoints, ((0, 0), (0, 0), (0, 1)), constant_values=1) * depths[..., None]
+    lengths = np.ma.masked_invalid(norm(np.diff(points[:, LIMBS], axis=2)))
+    return float(np.ma.filled(np.abs(lengths - np.ma.median(lengths, axis=0)).mean(), np.nan))
 
 
 def _normalise_observations(
