@@ -24,9 +24,10 @@ from true_steps import read_recordings  # noqa: E402
 from flowpose.errors import InputError  # noqa: E402
 from flowpose.views.matching import MIN_PERIOD_S, match_view  # noqa: E402
 
-OUTCOMES = ["fused", "warned", "asked for offset", "refused"]
+# The last two are refusals. A pair is undecided if several offsets fit.
+OUTCOMES = ["fused", "warned", "undecided", "called different"]
 # The seeds of the training are lower.
-FIRST_SEED = 10_000
+FIRST_SEED = 20_000
 
 
 def judge(pair: Pair) -> dict[str, str | float]:
@@ -34,7 +35,7 @@ def judge(pair: Pair) -> dict[str, str | float]:
     try:
         match = match_view(pair.first, [pair.other], where="")
     except InputError as error:
-        outcome = "asked for offset" if "Set offset" in str(error) else "refused"
+        outcome = "called different" if "not show the same motion" in str(error) else "undecided"
         return {"kind": pair.kind, "outcome": outcome, "error": np.nan}
     outcome = "warned" if match.doubt else "fused"
     return {"kind": pair.kind, "outcome": outcome, "error": abs(match.start.offset - pair.offset)}
@@ -56,7 +57,7 @@ def summarise(results: Iterable[dict[str, str | float]]) -> pd.DataFrame:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
-    parser.add_argument("--pairs", type=int, default=400, help="half of them are wrong")
+    parser.add_argument("--pairs", type=int, default=300, help="half of them are wrong")
     args = parser.parse_args()
     recordings = list(read_recordings(args.folder, "test"))
     pairs = make_pairs(recordings, range(FIRST_SEED, FIRST_SEED + args.pairs // 2))

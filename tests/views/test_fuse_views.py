@@ -277,9 +277,11 @@ class TestPeriodicMotion:
         with pytest.raises(InputError, match=r"repeats itself, so the offsets .*Set offset"):
             fuse(*views)
 
-    def test_a_rough_offset_is_refined(self, views):
-        view = fuse(*views, offsets=[1.1]).views[1]
+    def test_a_rough_offset_is_refined_but_proves_nothing(self, views, caplog):
+        result = fuse(*views, offsets=[1.1])
+        view, warning = result.views[1], "It is not certain that a and b show the same motion"
         assert (view.offset, view.offset_source) == (pytest.approx(1.25, abs=0.015), "given")
+        assert warning in caplog.text and warning in result.refined.pose.notes[-1]
 
     def test_the_path_decides_if_the_cameras_are_known(self, views, tmp_path):
         view = fuse(*views, calibration=write_cameras(tmp_path, *self.phones)).views[1]

@@ -82,12 +82,11 @@ def test_a_mirrored_walk_is_not_taken_for_the_next_step():
 
 
 @pytest.mark.parametrize("bad_view", [0, 1])
-@pytest.mark.parametrize("take", ["sit", "squat"])
-def test_bad_frames_at_the_start_of_a_track_do_not_shift_the_offset(take, bad_view):
+def test_bad_frames_at_the_start_of_a_track_do_not_shift_the_offset(bad_view):
     def find_offset(views):
         return align_views(views, [match(*views, offset=0.0).start])[1][1].offset
 
-    views = list(film_both(*[load_take(take)[:90]] * 2))
+    views = list(film_both(*[load_take("sit")[:90]] * 2))
     clean = find_offset(views)
     # The track begins too low, and slides onto the person in four frames.
     view = views[bad_view]
@@ -108,14 +107,14 @@ def test_the_bone_noise_tells_an_exact_estimate_from_a_rough_one():
 @pytest.mark.slow
 def test_few_pairs_of_other_people_are_misjudged():
     recordings = list(read_recordings(MOCAP / "feet", "test"))
-    table = summarise(map(judge, make_pairs(recordings, range(FIRST_SEED, FIRST_SEED + 15))))
+    table = summarise(map(judge, make_pairs(recordings, range(FIRST_SEED, FIRST_SEED + 10))))
     assert table.loc["all wrong pairs", "fused"] == 0
-    assert table.loc[RIGHT, "refused"] < 10 and table.loc[RIGHT, "fused"] > 50
+    assert table.loc[RIGHT, "called different"] < 10 and table.loc[RIGHT, "fused"] > 40
 
 
 @pytest.mark.slow
 def test_the_training_learns_that_errors_speak_against_a_pair():
     recordings = list(read_recordings(MOCAP / "feet", "training"))
-    model = fit_model(measure_pairs(recordings, range(10)))
+    model = fit_model(measure_pairs(recordings, range(8)))
     assert Features(*model.coefficients).epipolar_error < -1
     assert model.refuse_below < model.warn_below

@@ -4,6 +4,7 @@ The postures and the sound propose offsets. For each, swaps are undone, and a le
 the odds that the motion is the same. One person at one offset has to be clearly the best.
 """
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
@@ -55,8 +56,6 @@ _CLIP_SIGMAS = 5.0
 _SIGMA_DISTANCE = 0.06
 # A long overlap is judged in this many frames.
 _MAX_JUDGED_FRAMES = 900
-
-_CAUSES = "They may be of different takes or of different people, or may not overlap in time."
 
 
 class Match(NamedTuple):
@@ -120,10 +119,10 @@ def match_view(
     mirrored = _rank_hypotheses(first, [other.mirror() for other in people], offset, sound_offset)
     best, best_mirrored = (each[0].log_odds if each else -np.inf for each in (found, mirrored))
     check(
-        best_mirrored < max(best + _CLEAR_LOG_ODDS, model.warn_below),
+        best_mirrored < max(best + _CLEAR_LOG_ODDS, model.refuse_below),
         where,
-        "one video shows the mirror image of the other's motion, as some selfie cameras record it",
-        "flip that video back, for example with ffmpeg -i in.mp4 -vf hflip out.mp4",
+        "the videos do not show the same motion, but the mirror image of one fits the other",
+        "if a selfie camera has mirrored it, flip it back: ffmpeg -i in.mp4 -vf hflip out.mp4",
     )
     if best < model.refuse_below:
         raise InputError(f"{where}: {_explain_refusal(offset, sound_offset)}")
@@ -139,7 +138,12 @@ def match_view(
 
     start = _make_start(winner.evidence)
     start = start if extrinsics is None else replace(start, extrinsics=extrinsics)
-    doubt = _explain_doubt(winner, sound_offset, best_mirrored > best + _CLEAR_LOG_ODDS)
+    # An offset must not be a way past the checks. If another cycle fits, so could another take.
+    if offset is not None:
+        found = _rank_hypotheses(first, [people[winner.person]], None, sound_offset)
+        others = (each for each in found if abs(each.offset - winner.offset) > MIN_PERIOD_S)
+        rivals += [each for each in others if each.log_odds > best - _CLEAR_LOG_ODDS]
+    doubt = _explain_doubt(rivals, sound_offset, best_mirrored)
     return Match(winner.person, start, source, doubt)
 
 
@@ -191,7 +195,8 @@ def collect_evidence(
         examined.append(proposal)
         views, swaps = outvote_swaps([first, other], [Alignment(), _make_start(proposal)])
         swapped_s = swaps[0].sum(0) * first.frame_interval + swaps[1].sum(0) * other.frame_interval
-        is_swapped = swapped_s.max() > _MAX_SWAPPED_FRACTION * proposal.overlap
+        shared_s = len(find_shared_times(first, other, proposal.offset)) * first.frame_interval
+        is_swapped = swapped_s.max() > _MAX_SWAPPED_FRACTION * shared_s
         if not is_swapped and shares_enough(first, other, proposal.offset):
             evidence = measure_evidence(views[0], views[1], proposal.offset)
             if shares_enough(first, other, evidence.offset):
@@ -221,11 +226,11 @@ def _rank_hypotheses(
 
 
 def _is_near(offset: float, other: float | None) -> bool:
-    return other is not None and abs(offset - other) <= MIN_SEPARATION_S
+    return other is not None and bool(abs(offset - other) <= MIN_SEPARATION_S)
 
 
 def _is_same_proposal(one: Candidate, other: Candidate) -> bool:
-    degrees = np.degrees(Rotation.from_matrix(one.rotation @ other.rotation.T).magnitude())
+    degrees = math.degrees(Rotation.from_matrix(one.rotation @ other.rotation.T).magnitude())
     return abs(one.offset - other.offset) <= MIN_SEPARATION_S / 2 and degrees < _SAME_ROTATION_DEG
 
 
@@ -281,13 +286,13 @@ def _measure_deviation(first: ViewPose, other: ViewPose, start: Alignment) -> fl
 
 def _explain_refusal(offset: float | None, sound_offset: float | None) -> str:
     """Say that the motions differ."""
-    when = (
-        f"for {MIN_OVERLAP_S:g} s or longer" if offset is None else f"at the offset {offset:g} s"
+    when = f"for {MIN_OVERLAP_S:g} s or longer" if offset is None else f"at the offset {offset:g} s"
+    heard = "" if sound_offset is None else f" Their sounds agree at the offset {sound_offset:.2f} s."
+    return (
+        f"the videos do not show the same motion {when}. They may be of different takes or of "
+        f"different people, or may not overlap in time.{heard} If they are of one take, check the "
+        "pose of each view alone."
     )
-    sentences = [f"the videos do not show the same motion {when}.", _CAUSES]
-    if sound_offset is not None:
-        sentences.append(f"Their sounds agree at the offset {sound_offset:.2f} s.")
-    return " ".join([*sentences, "If they are of one take, check the pose of each view alone."])
 
 
 def _explain_rivals(rivals: Sequence[_Hypothesis]) -> str:
@@ -300,23 +305,30 @@ def _explain_rivals(rivals: Sequence[_Hypothesis]) -> str:
         )
     if not rivals[0].evidence.shows_time:
         return f"the person moves too little to show the time, and no sound shows it. {set_offset}"
-    if rivals[0].log_odds < read_model().warn_below:
-        return f"the motions are alike at several offsets, but clearly the same at none. {_CAUSES}"
     offsets = abridge([f"{offset:.2f}" for offset in sorted(each.offset for each in rivals)])
+    if rivals[0].log_odds < read_model().warn_below:
+        return (
+            f"the poses do not show whether the videos are of one take. They are alike at the "
+            f"offsets {offsets} s, but clearly the same at none. Film with sound, or include a "
+            "motion that happens only once."
+        )
     return (
         f"the motion repeats itself, so the offsets {offsets} s fit equally well, and no sound "
         f"decides. {set_offset}"
     )
 
 
-def _explain_doubt(winner: _Hypothesis, sound_offset: float | None, may_be_mirrored: bool) -> str:
-    """Say why views that are fused may not belong together. Without a doubt, this is empty."""
+def _explain_doubt(
+    rivals: Sequence[_Hypothesis], sound_offset: float | None, mirrored_log_odds: float
+) -> str:
+    """Say why the first of the rivals may be wrong. Without a doubt, this is empty."""
+    winner, is_sure = rivals[0], rivals[0].log_odds >= read_model().warn_below
     if sound_offset is not None and not _is_near(winner.offset, sound_offset):
         return f"their sounds agree at another offset, {sound_offset:.2f} s"
-    if may_be_mirrored:
+    if mirrored_log_odds > winner.log_odds + _CLEAR_LOG_ODDS / 2:
         return "the mirror image of one fits better, as if it came from a selfie camera"
-    if winner.log_odds >= read_model().warn_below:
-        return ""
-    if winner.evidence.shows_time:
-        return "their motions are alike, but so are those of two takes or of two people"
-    return "the person moves too little to show that"
+    if not is_sure and not winner.evidence.shows_time:
+        return "the person moves too little to show that"
+    if len(rivals) > 1:
+        return f"the offset {rivals[1].offset:.2f} s fits, too, and so might another take"
+    return "" if is_sure else "their motions are alike, but two takes can be as much alike"
