@@ -38,7 +38,8 @@ def measure_pairs(recordings: Sequence[Recording], seeds: range) -> pd.DataFrame
     for number, pair in enumerate(make_pairs(recordings, seeds), 2 * seeds.start):
         of_pair = {"pair": number, "kind": pair.kind}
         found = [
-            of_pair | {"offset": each.offset, "error": abs(each.offset - pair.offset)}
+            of_pair
+            | {"offset": each.offset, "error": abs(each.offset - pair.offset)}
             | each.features._asdict()
             for each in collect_evidence(pair.first, pair.other)
         ]
@@ -77,6 +78,7 @@ def fit_logistic(features: np.ndarray, labels: np.ndarray) -> tuple[np.ndarray, 
 
 
 def main() -> None:
+    """Train the model, and print its coefficients."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
     parser.add_argument("--pairs", type=int, default=700, help="half of them are wrong")

@@ -73,7 +73,9 @@ def test_any_two_views_give_a_pose_or_an_input_error(
     with suppress(InputError):
         fused = fuse_views(views, PoseSettings(), offsets=[offset], calibration=calibration)
         assert np.isfinite(fused.refined.pose.joints_camera).all()
-        assert all(np.isfinite([view.offset, view.reprojection_error_m]).all() for view in fused.views)
+        assert all(
+            np.isfinite([view.offset, view.reprojection_error_m]).all() for view in fused.views
+        )
 
 
 def test_the_adjustment_does_not_follow_a_path_out_of_the_overlap():
@@ -84,5 +86,7 @@ def test_the_adjustment_does_not_follow_a_path_out_of_the_overlap():
         ViewPose.from_refined(view.first, view.refined, phone.calibration)
         for view, phone in zip(filmed, cameras, strict=True)
     ]
-    extrinsics = cameras[1].calibration.extrinsics @ np.linalg.inv(cameras[0].calibration.extrinsics)
+    extrinsics = cameras[1].calibration.extrinsics @ np.linalg.inv(
+        cameras[0].calibration.extrinsics
+    )
     assert adjust_bundle(views, [Alignment(), Alignment(1.0, extrinsics)])[1].offset < 1.11

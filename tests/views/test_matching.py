@@ -71,7 +71,7 @@ def test_a_sound_that_contradicts_the_only_offset_gives_a_doubt(boxing):
 def test_a_mirrored_video_is_named(offset):
     take = load_take("box")[:, :14]
     views = film_both(take[:90], take[30:120, MIRRORED] * [-1, 1, 1])
-    with pytest.raises(InputError, match="mirror image .* selfie"):
+    with pytest.raises(InputError, match=r"mirror image .* selfie"):
         match(*views, offset=offset)
 
 

@@ -133,7 +133,7 @@ def measure_evidence(first: ViewPose, other: ViewPose, offset: float) -> Evidenc
     geometry = _Geometry(a, b, weights)
     epipolar_error, posture_error = geometry.measure_errors(b)
     bone_noise = np.nan_to_num(np.hypot(first.bone_noise, other.bone_noise) / np.sqrt(2))
-    motion = sum(norm(subtract_mean(subtract_mean(each, 1), 0)) for each in (a, b))
+    motion = norm(subtract_mean(subtract_mean(np.array([a, b]), 2), 1)).sum(0)
     features = Features(
         epipolar_error=float(epipolar_error),
         posture_error=float(posture_error),
@@ -161,12 +161,11 @@ class _Geometry:
 
     def measure_errors(self, other: _Points) -> Float[np.ndarray, "2 *shifts"]:
         """Return the first two `Features` for keypoints of the other view."""
-        errors = (
-            norm(residuals - np.median(residuals, axis=-3, keepdims=True))
-            for residuals in self._compare(other)
-        )
-        floors = _FLOOR_M, _FLOOR_SIGMAS
-        return np.array([_average_log(e, self._weights, floor) for e, floor in zip(errors, floors, strict=True)])
+        errors = []
+        for residuals, floor in zip(self._compare(other), (_FLOOR_M, _FLOOR_SIGMAS), strict=True):
+            bias = np.median(residuals, axis=-3, keepdims=True)
+            errors.append(_average_log(norm(residuals - bias), self._weights, floor))
+        return np.array(errors)
 
     def _compare(self, other: _Points) -> tuple[Float[np.ndarray, "*shifts T J 1"], _Points]:
         """Return the Sampson distances in m, and the differences of the postures in sigmas."""

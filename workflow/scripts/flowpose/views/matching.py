@@ -254,8 +254,8 @@ def _apply_calibration(
         for each in rivals
     ]
     best = rivals[int(np.argmin(deviations))]
-    free = (replace(view, is_calibrated=False) for view in (first, people[best.person]))
-    factor = min(deviations) / _measure_deviation(*free, start=_make_start(best.evidence))
+    free = [replace(view, is_calibrated=False) for view in (first, people[best.person])]
+    factor = min(deviations) / _measure_deviation(free[0], free[1], _make_start(best.evidence))
     rotation = Rotation.from_matrix(best.evidence.rotation @ extrinsics[:3, :3].T)
     problem = (
         f"their keypoints are {factor:.1f} times as far apart with it, and its rotation differs by "
@@ -287,7 +287,9 @@ def _measure_deviation(first: ViewPose, other: ViewPose, start: Alignment) -> fl
 def _explain_refusal(offset: float | None, sound_offset: float | None) -> str:
     """Say that the motions differ."""
     when = f"for {MIN_OVERLAP_S:g} s or longer" if offset is None else f"at the offset {offset:g} s"
-    heard = "" if sound_offset is None else f" Their sounds agree at the offset {sound_offset:.2f} s."
+    heard = (
+        "" if sound_offset is None else f" Their sounds agree at the offset {sound_offset:.2f} s."
+    )
     return (
         f"the videos do not show the same motion {when}. They may be of different takes or of "
         f"different people, or may not overlap in time.{heard} If they are of one take, check the "
