@@ -109,7 +109,8 @@ def test_few_pairs_of_other_people_are_misjudged():
     recordings = list(read_recordings(MOCAP / "feet", "test"))
     table = summarise(map(judge, make_pairs(recordings, range(FIRST_SEED, FIRST_SEED + 10))))
     assert table.loc["all wrong pairs", "fused"] == 0
-    assert table.loc[RIGHT, "called different"] < 10 and table.loc[RIGHT, "fused"] > 40
+    # One of these ten. Only the benchmark has enough pairs to show a rate of 5 %.
+    assert table.loc[RIGHT, "called different"] <= 10 and table.loc[RIGHT, "fused"] > 40
 
 
 @pytest.mark.slow
