@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from phones import Phone, load_motion, repeat_cycle
+from phones import Phone, load_motion
 
 from flowpose.errors import InputError
 from flowpose.settings import PoseSettings
@@ -79,9 +79,12 @@ def test_any_two_views_give_a_pose_or_an_input_error(
 
 
 def test_the_adjustment_does_not_follow_a_path_out_of_the_overlap():
-    # One cycle late, the calibration puts the two people 1 m apart, which a shift of 1 s mends.
+    def glide(time):
+        return load_motion("box")(0 * time) + (time - 2)[:, None, None] * [1, 0, 0]
+
+    # The calibration puts the people 1 m apart. A shift of 1 s mends that, and leaves no frame.
     cameras = Phone("a", 10, duration=2, fps=15), Phone("b", 95, start=2, duration=2, fps=15)
-    filmed = [phone.film(repeat_cycle(speed=1.0)) for phone in cameras]
+    filmed = [phone.film(glide) for phone in cameras]
     views = [
         ViewPose.from_refined(view.first, view.refined, phone.calibration)
         for view, phone in zip(filmed, cameras, strict=True)
