@@ -6,6 +6,7 @@ from flowpose.exports.writers import POSE_WRITERS
 from planning.check import DataCheck
 from planning.code_digest import code_digest
 from planning.dataset import any_of
+from planning.options import get_capacity
 
 STARTED = time.time()
 ENVIRONMENT = "../../envs/base.yaml"
@@ -165,6 +166,14 @@ def content(*inputs):
 def environment(name):
     """The path of a conda environment."""
     return f"../../envs/{name}.yaml"
+
+
+def threads_of_video(w):
+    """Up to 4 threads. On one machine, several videos at a time make better use of its cores."""
+    capacity = get_capacity(workflow)
+    if capacity.cluster_jobs is not None:
+        return 4
+    return min(4, max(1, capacity.cores // max(1, len(dataset.sequences))))
 
 
 def in_order(w):

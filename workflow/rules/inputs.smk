@@ -36,7 +36,7 @@ rule find_people:
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
-    threads: 4
+    threads: threads_of_video
     params:
         # people.tsv names these two as a config does.
         video=lambda w: sequence(w).entry["video"],

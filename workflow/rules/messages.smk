@@ -7,7 +7,6 @@ from planning.cost import Cost, announce_cost
 from planning.end_of_run import describe_results, report_failures
 from planning.failures import forget_failures
 from planning.human36m import recall_warnings
-from planning.options import get_capacity
 from planning.terminal import shorten_terminal
 
 

@@ -61,7 +61,7 @@ rule measure_motion:
     priority: POSE_PRIORITY
     conda:
         ENVIRONMENT
-    threads: 4 if JOINS_PAGE else 1
+    threads: threads_of_video if JOINS_PAGE else 1
     params:
         writers=[writer.function for writer in JOINED_POSES.values()],
         fps=frame_rates,
