@@ -129,11 +129,16 @@ def measure_take(folder: Path) -> list[dict]:
     with tempfile.TemporaryDirectory() as temporary:
         calibration = Path(temporary, "calibration.toml")
         write_calibration(calibration, {name: take.get_calibration(name) for name in take.views})
-        return [
-            {"take": folder.name, "pair": pair, "method": method, **errors}
-            for pair in PAIRS
-            for method, errors in compare_methods(take, pair, calibration)
-        ]
+        rows = []
+        for pair in PAIRS:
+            try:
+                methods = list(compare_methods(take, pair, calibration))
+            except flowpose.InputError as error:
+                print(f"{folder.name}, {pair} is left out: {error}")
+                continue
+            names = {"take": folder.name, "pair": pair}
+            rows += [names | {"method": method, **errors} for method, errors in methods]
+        return rows
 
 
 def main() -> None:

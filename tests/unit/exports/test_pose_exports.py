@@ -16,7 +16,7 @@ from flowpose.exports.pose_formats import (
 )
 from flowpose.geometry.joint_angles import joint_angles
 from flowpose.geometry.skeletons import METRO_14
-from flowpose.pose.comparison_files import read_pose_comparison, read_refined_pose
+from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.readers.npz import read_npz
 
 PAGE = Path(__file__).parents[3] / "docs" / "exports.md"
@@ -37,13 +37,6 @@ def test_joints_are_in_camera_coordinates_and_in_px_of_the_video(exported, walk)
         np.testing.assert_allclose(video_pose.joints_2d, project(joints), atol=EXACT_PX)
     assert exported.estimated.tolist() == [True, True, False, True, True, True]
     assert exported.header.index.tolist() == INDEX.tolist()
-
-
-def test_the_refined_pose_alone_is_that_of_the_comparison(tmp_path, exported):
-    alone = read_refined_pose(tmp_path / "pose_2.h5", tmp_path / "pose_0.h5")
-    assert alone.before is alone.after and alone.after.joints_2d.dtype == np.float32
-    np.testing.assert_array_equal(alone.after.joints_3d, exported.after.joints_3d)
-    np.testing.assert_array_equal(alone.visible, exported.visible)
 
 
 def test_angles_do_not_depend_on_the_blocks_of_frames(exported, monkeypatch):

@@ -10,7 +10,7 @@ from walker import JointFlow, walker
 
 from flowpose.exports.pose_formats import write_coco, write_openpose
 from flowpose.geometry.skeletons import ANKLES, COCO_17, WITH_FEET
-from flowpose.pose.comparison_files import read_refined_pose
+from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.readers.keypoints import BODY_25
 from flowpose.storage.pose_file import write_pose
 from flowpose.types.pose import Keypoints, RefinedPose
@@ -96,7 +96,7 @@ def test_the_evidence_of_the_refinement_reaches_the_exports(tmp_path, provenance
     residual[:, ANKLE] = 0.3
     pose = replace(pose, residual=residual, ankle_flow=flow)
     write_pose(tmp_path / "pose.h5", RefinedPose(pose), provenance, header)
-    pose = read_refined_pose(tmp_path / "pose.h5", tmp_path / "pose.h5")
+    pose = read_pose_comparison(tmp_path / "pose.h5", tmp_path / "pose.h5")
     np.testing.assert_array_equal(pose.ankle_flow, flow)
 
     write_coco(tmp_path / "coco.json", pose)

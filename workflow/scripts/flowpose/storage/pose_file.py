@@ -181,16 +181,6 @@ def read_first_estimate(pose_path: File, keypoints_path: File) -> FirstEstimate:
     )
 
 
-def read_missing_frames(path: File) -> tuple[int, ...]:
-    """Read only the indices of the frames of pose_k.h5 that have no estimate.
-
-    Raises:
-        InputError: The file is missing or damaged.
-    """
-    with open_file(path) as h5:
-        return _read_missing(h5)
-
-
 def _read_missing(h5: h5py.File) -> tuple[int, ...]:
     """Return the frames without an estimate."""
     return tuple(np.flatnonzero(~read(h5, "estimated")).tolist())

@@ -331,6 +331,10 @@ def _explain_doubt(
         return "the mirror image of one fits better, as if it came from a selfie camera"
     if not is_sure and not winner.evidence.shows_time:
         return "the person moves too little to show that"
+    if len(rivals) > 1 and rivals[1].log_odds > winner.log_odds + _CLEAR_LOG_ODDS:
+        return f"the offset {rivals[1].offset:.2f} s fits clearly better than the given one"
     if len(rivals) > 1:
-        return f"the offset {rivals[1].offset:.2f} s fits, too, and so might another take"
+        return (
+            f"the postures also fit at the offset {rivals[1].offset:.2f} s, as might another take"
+        )
     return "" if is_sure else "their motions are alike, but two takes can be as much alike"
