@@ -106,3 +106,19 @@ def test_the_summary_names_other_people_and_legs_outside_the_picture():
         "The legs are not fully in the picture from 1.0 to 2.0 s. "
         "2 other people were found: see people.png, and choose with person=N."
     )
+
+
+def test_a_person_who_is_lost_for_most_of_the_video_marks_the_count():
+    joints = np.pad(squats(3)[0], ((0, 20 * FPS), (0, 0), (0, 0)), "edge")
+    motion = measure_part(joints, np.arange(len(joints)) / FPS, 0, 9)
+    assert read(motion, "repetitions") == (3, True)
+
+
+def test_one_reason_for_all_counts_is_said_once():
+    joints = squats(1)[0][[0] * 6 * FPS]
+    motion = measure_part(joints, np.arange(len(joints)) / FPS, 0, 2)
+    assert describe_motion(motion)[1:3] == [
+        "No steps, repetitions or jumps were found.",
+        "All three counts are uncertain: "
+        "the person is not seen, so there may be more (2.0 to 6.0 s).",
+    ]

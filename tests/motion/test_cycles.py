@@ -54,3 +54,13 @@ def test_turning_points_are_means_of_the_angles_that_take_part():
     assert table.loc["right knee flexion"].tolist() == pytest.approx([20, 92], abs=0.5)
     assert table.loc["right hip flexion"].tolist() == pytest.approx([10, 64], abs=0.5)
     assert "knee flexion 20 to 92" in describe_motion(motion)[2]
+
+
+@pytest.mark.parametrize(
+    ("times", "turns", "expected"),
+    [([0, 3, 5, 6.6, 8, 9.6], [0, 3, 3, 4.6, 4.6, 6.2], 7), ([0, 7, 8.4, 10], [0, 7, 7, 8.6], 9)],
+)
+def test_short_bursts_of_pedalling_count_beside_a_long_one(times, turns, expected):
+    time = np.arange(150) / 15
+    motion = measure_motion(filmed(pedalling(np.interp(time, times, turns)), time))
+    assert len(motion.repetitions) == expected

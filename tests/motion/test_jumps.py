@@ -10,11 +10,13 @@ from check_jumps import check, film
 from jumper import FIRST_S, PERIOD_S, jumping
 from puppet import filmed, puppet, squats
 from scipy.constants import g
+from test_coverage import measure_part, measure_with_gap, read
 from true_steps import read_recordings
 from walker import captured
 
 from flowpose.geometry.skeletons import ANKLES, KNEES
-from flowpose.motion.jumps import find_jumps
+from flowpose.motion.doubts import Doubt, drop_explained
+from flowpose.motion.jumps import find_cut_flights, find_jumps
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.report import write_motion
 from flowpose.motion.summary import describe_motion
@@ -26,7 +28,7 @@ Y_UP = [1, -1, -1]
 
 def find(joints, time, seen=True):
     """The jumps of joints with the axes of `puppet`."""
-    return find_jumps(joints * Y_UP, time, np.broadcast_to(seen, time.shape), [])
+    return find_jumps(joints * Y_UP, time, np.broadcast_to(seen, time.shape), np.isfinite(time), [])
 
 
 def hopping(n, period=0.5, flight=0.3):
@@ -167,3 +169,52 @@ def test_a_jump_that_is_lost_in_the_air_marks_the_count():
     motion = measure_motion(replace(pose, estimated=~is_lost))
     assert [doubt.count for doubt in motion.doubts if doubt.count == "jumps"] == ["jumps"]
     assert compute_totals(motion)["jumps uncertain"] == 1
+
+
+@pytest.mark.parametrize("start", [2.85, 3.2, 3.35])
+def test_a_short_gap_in_a_flight_marks_that_jump(start):
+    first, second = measure_with_gap(*jumping(0.3, 0.3), start, start + 0.2).jumps
+    assert not first.doubt and "not seen" in second.doubt
+
+
+def test_hidden_legs_mark_the_count_of_jumps():
+    joints, time = jumping(0.3, 0.3, 0.3)
+    joints = np.concatenate([joints[:68], joints[[67] * 75], joints[68:]])
+    time = np.arange(len(joints)) / 30
+    confidence = np.ones(joints.shape[:2])
+    confidence[np.ix_(time > 3.5, [*ANKLES, *KNEES])] = 0.1
+    sentences = describe_motion(measure_motion(filmed(joints, time, confidence)))
+    assert sentences[1].startswith("Perhaps 1 jump at 1.0 s")
+    assert "The number of jumps is uncertain: the feet are not seen" in " ".join(sentences)
+
+
+@pytest.mark.parametrize(("n", "period"), [(3, 1.2), (4, 1.0), (5, 1.2)])
+def test_quick_squats_between_jumps_are_all_counted(n, period):
+    deep = np.sin(np.pi * np.arange(round(n * period * 30)) / 30 / period)[:, None] ** 2 * [1, 1]
+    bends, jump = puppet(45 * deep, 90 * deep, 45 * deep), jumping(0.3)[0]
+    bends += (jump[0, 0] - bends[:, :1]) * [0, 1, 0]
+    joints = np.concatenate([jump[:62], bends, jump[6:]])
+    motion = measure_motion(filmed(joints, np.arange(len(joints)) / 30))
+    assert (len(motion.repetitions), len(motion.jumps)) == (n, 2)
+    assert (motion.doubts, motion.uncounted) == ([], [])
+
+
+def test_a_jump_explains_travel_but_no_gap():
+    reasons = "the person travels, but no steps are found", "the feet are not seen"
+    travel, gap = (Doubt("steps", 0.8, 1.8, reason, 2) for reason in reasons)
+    assert drop_explained([travel, gap], find(*jumping(0.3))) == [gap]
+
+
+@pytest.mark.parametrize(
+    ("start", "end", "n_whole"), [(0, 3.3, 1), (0, 3.52, 1), (1.15, 5, 1), (0, 1.45, 0)]
+)
+def test_a_jump_that_is_cut_off_marks_the_count(start, end, n_whole):
+    motion = measure_part(*jumping(0.3, 0.3), start, end, is_selected=True)
+    assert read(motion, "jumps") == (n_whole, True)
+    assert [doubt.reason for doubt in motion.doubts] == ["a jump is cut off"]
+
+
+def test_a_running_step_that_is_cut_off_is_no_jump():
+    joints, time = captured("09_01")
+    for end in range(10, len(time)):
+        assert find_cut_flights(joints[:end], time[:end], np.ones(end, bool), []) == []

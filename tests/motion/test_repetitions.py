@@ -302,7 +302,7 @@ def test_repetitions_of_a_hidden_arm_are_not_counted_but_mentioned():
     confidence = np.ones(joints.shape[:2])
     confidence[:, [WITH_FEET.index[name] for name in ("l_elbow", "l_wrist")]] = 0.2
     assert describe_motion(measure(joints, confidence))[1:3] == [
-        "No steps and no repetitions were found.",
+        "No steps, repetitions or jumps were found.",
         "The number of repetitions is uncertain: a hidden arm seems to move (0.2 to 9.0 s).",
     ]
 
@@ -353,7 +353,7 @@ def test_repetitions_of_very_different_lengths_are_doubted():
 def test_a_motion_that_is_counted_as_nothing_is_named():
     motion = measure(doll(shoulders=(ease(0, 0, 0, 0, 0, 150, 40, 40, 40, 40), 0)))
     assert describe_motion(motion)[1:3] == [
-        "No steps and no repetitions were found.",
+        "No steps, repetitions or jumps were found.",
         "Not counted: motion of the arms from 3.3 to 6.7 s.",
     ]
     assert not measure(doll(ease(*[0, 12] * 4, 0))).uncounted

@@ -50,7 +50,7 @@ def test_a_blank_background_is_named():
 def test_feet_that_are_not_seen_give_no_counts():
     film = Film(PASSING, follow(PASSING))
     film.confidence[:, ANKLES] = 0.1
-    assert "No steps and no repetitions" in summarise(film, film.refine(film.background()))
+    assert "No steps, repetitions or jumps" in summarise(film, film.refine(film.background()))
 
 
 def test_the_summary_says_when_a_person_is_away_and_does_not_call_them_hidden():

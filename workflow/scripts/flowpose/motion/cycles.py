@@ -117,14 +117,16 @@ def _find_revolutions(part: BodyPart) -> list[Repetition]:
     sigma_frames = _SPEED_SIGMA_FRACTION * period / np.median(intervals)
     speed = gaussian_filter1d(np.diff(phase) / intervals, sigma_frames)
     goes_round = (speed > _MIN_SPEED_FRACTION / period) & (intervals <= _MAX_GAP_S)
-    revolutions = []
+    bursts = []
     for run in find_runs(goes_round):
         rows = slice(run.start, run.stop + 1)
         turned = np.maximum.accumulate(phase[rows] - phase[run.start])
-        is_open = (np.abs(loop[rows]) > 0.5).mean() >= _MIN_OUTER_FRACTION
-        if is_open and turned[-1] >= _MIN_REVOLUTIONS:
-            revolutions += _split_revolutions(part.select(rows), turned)
-    return revolutions
+        if (np.abs(loop[rows]) > 0.5).mean() >= _MIN_OUTER_FRACTION:
+            bursts.append((part.select(rows), turned))
+    # Once it is clear that the part goes round, its shorter bursts count, too.
+    if all(turned[-1] < _MIN_REVOLUTIONS for _, turned in bursts):
+        return []
+    return [revolution for burst in bursts for revolution in _split_revolutions(*burst)]
 
 
 def _fit_loop(part: BodyPart) -> np.ndarray | None:

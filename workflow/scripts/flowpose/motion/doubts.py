@@ -19,6 +19,7 @@ from flowpose.geometry.vectors import norm
 from flowpose.motion.body_parts import BodyPart
 from flowpose.motion.coverage import Coverage, Stretch
 from flowpose.motion.gait import Walk
+from flowpose.motion.jumps import Jump, is_jumping, is_near
 from flowpose.motion.periodicity import find_period, find_rhythm
 from flowpose.motion.phases import Legs, Swing
 from flowpose.motion.repetitions import Exercise, find_exercises, is_during, takes_turns
@@ -45,6 +46,8 @@ _STEP_TIME_S = 0.55
 _MAX_ABSENCE_S = 2.0
 # In a short video, so may this fraction of it.
 _MAX_ABSENCE_FRACTION = 0.25
+# If something is counted, so may this fraction.
+_MAX_UNKNOWN_FRACTION = 0.5
 # A gap may hide a repetition if it lasts for this fraction of one.
 _HIDING_FRACTION = 0.3
 # But only if the repetitions around it leave room for this fraction of a period.
@@ -67,6 +70,8 @@ _MIN_STEPS = 5
 _AMBIGUOUS_FEET = "the motion of the feet is unclear"
 _UNCLEAR_MOTION = "the person moves for a long time, but nothing repeats clearly"
 _UNSEEN = "the {} is not seen, so there may be more"
+_UNSEEN_FEET = "the feet are not seen, so there may be more"
+_TRAVEL = "the person travels, but no steps are found"
 _HIDDEN_MOTION = "a hidden {} seems to move"
 
 Count = Literal["repetitions", "steps", "jumps"]
@@ -120,6 +125,7 @@ def check_repetitions(
     parts: list[tuple[BodyPart, BodyPart]],
     uncounted: list[Uncounted],
     walks: list[Walk],
+    jumps: list[Jump],
     time: Times,
     coverage: Coverage,
 ) -> list[Doubt]:
@@ -129,6 +135,7 @@ def check_repetitions(
         exercises: The result of `find_exercises`. The first one was counted.
         parts: The body parts in which they were searched.
         walks: The walks, in which nothing was searched.
+        jumps: The jumps in which nothing was searched.
         time: The time of each frame in s, shape (T,).
     """
     doubts = [
@@ -156,7 +163,7 @@ def check_repetitions(
         doubts += [Doubt("repetitions", t, t, reason, error) for t in times]
     if exercise.part in ("leg", "foot"):
         doubts += _check_against_walks(walks, time, peaks, period)
-    doubts += _check_visibility(exercise, walks, coverage, peaks)
+    doubts += _check_visibility(exercise, walks, is_jumping(jumps, time), coverage, peaks)
     doubts += _check_durations(exercise, peaks)
     for part in exercise.disagreeing_parts:
         reason = f"the {part} makes another number of motions"
@@ -165,23 +172,40 @@ def check_repetitions(
     return _keep_if_serious(doubts, len(peaks))
 
 
-def check_coverage(coverage: Coverage, found: list[Count]) -> list[Doubt]:
+def check_coverage(coverage: Coverage, found: list[Count], feet_seen: FrameMask) -> list[Doubt]:
     """Doubt the counts if the rest of the video is unknown, whatever motion was seen last.
 
     Args:
         found: The counts that are not 0.
+        feet_seen: The frames that show a foot, shape (T,).
     """
     gaps = [(coverage.end, coverage.edges[-1])] if coverage.ends_at_crossing else []
     absences = coverage.find_gaps(coverage.estimated)
-    limit = min(_MAX_ABSENCE_S, _MAX_ABSENCE_FRACTION * np.ptp(coverage.edges))
-    if not found and sum(end - start for start, end in absences) > limit:
+    duration = np.ptp(coverage.edges)
+    limit = min(_MAX_ABSENCE_S, _MAX_ABSENCE_FRACTION * duration)
+    if found:
+        limit = _MAX_UNKNOWN_FRACTION * duration
+    if sum(end - start for start, end in absences) > limit:
         gaps = absences
     reason = _UNSEEN.format("person")
     doubts = [Doubt(name, *gap, reason, np.inf) for name in found or COUNTS for gap in gaps]
     if "jumps" in found and not gaps:
-        # A flight is so short that any absence may hide one.
-        doubts += [Doubt("jumps", *gap, reason, np.inf) for gap in absences]
+        # A flight is so short that any gap may hide one.
+        doubts += [
+            Doubt("jumps", *gap, reason if gap in absences else _UNSEEN_FEET, np.inf)
+            for gap in coverage.find_gaps(coverage.estimated & feet_seen)
+        ]
     return doubts
+
+
+def drop_explained(doubts: list[Doubt], jumps: list[Jump]) -> list[Doubt]:
+    """Leave out the doubts that jumps explain: travel without steps, and unclear feet."""
+
+    def is_explained(doubt: Doubt) -> bool:
+        times = np.linspace(doubt.start, doubt.end)
+        return doubt.reason in (_TRAVEL, _AMBIGUOUS_FEET) and bool(is_near(jumps, times).all())
+
+    return [doubt for doubt in doubts if not is_explained(doubt)]
 
 
 def _keep_if_serious(doubts: list[Doubt], count: int) -> list[Doubt]:
@@ -216,8 +240,7 @@ def _check_travel(walks: list[Walk], legs: Legs, estimated: FrameMask) -> Iterat
             if reach > _MAX_REACH_M:
                 speed = norm(np.gradient(path, time, axis=0))
                 start, end = time[speed > speed.max() / 4][[0, -1]].tolist()
-                reason = "the person travels, but no steps are found"
-                yield Doubt("steps", start, end, reason, reach / _STEP_LENGTH_M)
+                yield Doubt("steps", start, end, _TRAVEL, reach / _STEP_LENGTH_M)
 
 
 def _check_gaps(
@@ -238,8 +261,7 @@ def _check_gaps(
             # A swing has no strike if this gap cuts it off, or else a later one or the video's end.
             swings = [s for n in near for s in bouts[n] if np.isfinite(s.strike) or s.middle < end]
             n_dropped = sum(swing.strike not in counted for swing in swings)
-            reason = "the feet are not seen, so there may be more"
-            yield Doubt("steps", start, end, reason, n_dropped + (end - start) / step_time)
+            yield Doubt("steps", start, end, _UNSEEN_FEET, n_dropped + (end - start) / step_time)
 
 
 def _check_guessed_foot(
@@ -318,10 +340,10 @@ def _check_hidden_parts(
 
 
 def _check_visibility(
-    exercise: Exercise, walks: list[Walk], coverage: Coverage, peaks: Values
+    exercise: Exercise, walks: list[Walk], jumping: FrameMask, coverage: Coverage, peaks: Values
 ) -> Iterator[Doubt]:
     """Yield the gaps in or next to an exercise that could hide a repetition."""
-    seen = np.zeros_like(coverage.estimated)
+    seen = jumping & coverage.estimated
     seen[exercise.seen_frames] = True
     for walk in walks:
         seen[walk.frames] = True

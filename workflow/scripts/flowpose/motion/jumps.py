@@ -6,6 +6,7 @@ anew at each take-off and landing, because errors in depth shift it by several c
 """
 
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
@@ -46,8 +47,12 @@ _MIN_EXCHANGE_M = 0.12
 _TOLERANCE_M, _TOLERANCE_FRACTION = 0.04, 0.15
 # A landing that is so much higher or lower is on another level, like a stair.
 _OTHER_LEVEL_M = 0.15
-# This long before and after a flight, a motion belongs to the jump.
+# At most this long before and after a flight, a motion belongs to the jump.
 _MARGIN_S = 1.2
+# The frames this long before and after a flight decide its times.
+_CONTACT_MARGIN_S = 0.15
+# It takes so many frames in the air to tell a free fall.
+_MIN_FALL_FRAMES = 4
 # An exercise is made of pairs of jumps if at least this fraction of its repetitions has two.
 _MIN_PAIRS_FRACTION = 0.25
 
@@ -60,12 +65,16 @@ class Jump:
         take_off: The time in s at which the last foot leaves the ground.
         landing: The time in s at which the first foot touches it.
         height_from_hips: The height of the hips' parabola in m.
+        start: The time in s at which the hips begin to sink into the crouch before the flight.
+        end: The time in s at which they have risen from the crouch after it.
         doubt: Why the jump's numbers are uncertain, or "".
     """
 
     take_off: float
     landing: float
     height_from_hips: float
+    start: float
+    end: float
     doubt: str = ""
 
     @property
@@ -115,7 +124,7 @@ class _Contact(NamedTuple):
 
 
 def find_jumps(
-    joints: Points3D, time: Times, feet_seen: FrameMask, walks: list[Walk]
+    joints: Points3D, time: Times, feet_seen: FrameMask, estimated: FrameMask, walks: list[Walk]
 ) -> list[Jump]:
     """Find the jumps whose take-off and landing are both in the video, in order.
 
@@ -123,6 +132,7 @@ def find_jumps(
         joints: METRO_14 or WITH_FEET in m with y up, shape (T, J, 3); NaN where missing.
         time: The time of each frame in s, shape (T,).
         feet_seen: The frames that show a foot, shape (T,).
+        estimated: The frames whose pose is not interpolated, shape (T,).
         walks: The walks and runs. A low flight in one of them is a step.
     """
     has_feet = joints.shape[1] > len(METRO_14)
@@ -133,7 +143,8 @@ def find_jumps(
     jumps = []
     for run in find_runs(np.isfinite(table).all(1)):
         turns = [run.start + turn for turn in find_turns(hips[run], _MIN_STROKE_M)]
-        for first, peak, last in zip(turns, turns[1:], turns[2:], strict=False):
+        turn_times = [-np.inf, *time[turns].tolist(), np.inf]
+        for n, (first, peak, last) in enumerate(zip(turns, turns[1:], turns[2:], strict=False)):
             if hips[peak] < hips[first] or not feet_seen[[first, last]].any():
                 continue
             heights = _interpolate(table[first : last + 1], time[first : last + 1])
@@ -144,14 +155,56 @@ def find_jumps(
                 continue
             if not feet_seen[is_near([jump], time)].all():
                 jump = replace(jump, doubt="the feet are not always seen")
-            jumps.append(jump)
+            if not estimated[is_near([jump], time, _CONTACT_MARGIN_S)].all():
+                jump = replace(jump, doubt="the person is not seen in a part of the flight")
+            # Beyond the hips' neighbouring peaks, there may be a squat.
+            start, end = max(jump.start, turn_times[n]), min(jump.end, turn_times[n + 4])
+            jumps.append(replace(jump, start=start, end=end))
     return jumps
 
 
-def is_near(jumps: list[Jump], time: Times) -> FrameMask:
-    """Tell which times in s, shape (n,), are in a jump, or in the crouch before or after it."""
-    started = np.searchsorted([jump.take_off - _MARGIN_S for jump in jumps], time)
-    return started > np.searchsorted([jump.landing + _MARGIN_S for jump in jumps], time)
+def find_cut_flights(
+    joints: Points3D, time: Times, feet_seen: FrameMask, jumps: list[Jump]
+) -> list[float]:
+    """Return the times in s of the first and the last frame, if they cut off a clear flight.
+
+    Args:
+        joints: METRO_14 or WITH_FEET in m with y up, shape (T, J, 3); NaN where missing.
+        time: The time of each frame in s, shape (T,).
+        feet_seen: The frames that show a foot, shape (T,).
+        jumps: The jumps that were found. They are whole.
+    """
+    hips, ankle = joints[:, HIPS, 1].mean(1), joints[:, ANKLES, 1].min(1)
+    known = np.flatnonzero(np.isfinite(hips + ankle))
+    usable = feet_seen & ~is_near(jumps, time, 0)
+    edges = []
+    for rows in (known, known[::-1]):
+        turns = rows[find_turns(hips[rows], _MIN_STROKE_M)]
+        # The first turn may be the edge itself. In the next valley, the feet are on the floor.
+        valleys = [turn for peak, turn in pairwise(turns) if hips[turn] < hips[peak]]
+        if not valleys:
+            continue
+        outer = rows[: np.argmax(rows == valleys[0])]
+        air = outer[usable[outer] & (ankle[outer] > ankle[valleys[0]] + _ANKLE_LIFT_M)]
+        if len(air) < _MIN_FALL_FRAMES or abs(time[air[0]] - time[rows[0]]) > _CONTACT_MARGIN_S:
+            continue
+        acceleration = 2 * np.polyfit(time[air] - time[air[0]], hips[air], 2)[0]
+        # A runner's hips rise less than this in the air.
+        if np.ptp(hips[air]) > _CLEAR_MOTION_M and -acceleration >= _MIN_GRAVITY_FRACTION * g:
+            edges.append(float(time[rows[0]]))
+    return edges
+
+
+def is_near(jumps: list[Jump], time: Times, margin_s: float = _MARGIN_S) -> FrameMask:
+    """Tell which times in s, shape (n,), are in a flight, or within a margin of one."""
+    started = np.searchsorted([jump.take_off - margin_s for jump in jumps], time)
+    return started > np.searchsorted([jump.landing + margin_s for jump in jumps], time)
+
+
+def is_jumping(jumps: list[Jump], time: Times) -> FrameMask:
+    """Tell which times in s, shape (n,), are in a flight, or in the crouch before or after it."""
+    started = np.searchsorted([jump.start for jump in jumps], time, "right")
+    return started > np.searchsorted([jump.end for jump in jumps], time)
 
 
 def includes_jumps(exercise: Exercise, jumps: list[Jump], time: Times) -> bool:
@@ -184,7 +237,8 @@ def _measure_flight(heights: _Heights, has_feet: bool) -> Jump | None:
     else:
         is_clear = min(up.push, down.push, up.clearance, down.clearance) > _CLEAR_MOTION_M
         flies = is_clear and np.std(flight.hips - fitted) < _MAX_RESIDUAL_FRACTION * np.ptp(fitted)
-    jump = Jump(up.time, down.time, float(fitted.max() - fitted[0]))
+    height = float(fitted.max() - fitted[0])
+    jump = Jump(up.time, down.time, height, up.time - _MARGIN_S, down.time + _MARGIN_S)
     if not jump.heights_agree:
         jump = replace(jump, doubt=_explain(gravity_fraction, down.floor - up.floor))
     return jump if flies else None

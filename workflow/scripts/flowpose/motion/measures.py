@@ -17,9 +17,16 @@ from flowpose.geometry.vectors import mask_points, norm
 from flowpose.motion.body_parts import compute_body_parts
 from flowpose.motion.coverage import Coverage, find_coverage
 from flowpose.motion.cycles import count_revolutions
-from flowpose.motion.doubts import COUNTS, Doubt, check_coverage, check_repetitions, check_steps
+from flowpose.motion.doubts import (
+    COUNTS,
+    Doubt,
+    check_coverage,
+    check_repetitions,
+    check_steps,
+    drop_explained,
+)
 from flowpose.motion.gait import SIDES, Walk, find_walks
-from flowpose.motion.jumps import Jump, find_jumps, includes_jumps, is_near
+from flowpose.motion.jumps import Jump, find_cut_flights, find_jumps, includes_jumps, is_jumping
 from flowpose.motion.phases import Legs, Swing, estimate_phases
 from flowpose.motion.repetitions import Exercise, Repetition, find_exercises, is_during
 from flowpose.motion.uncounted import Uncounted, find_uncounted
@@ -80,7 +87,7 @@ class Motion:
             where its joints are not visible.
         exercises: The exercise that was counted, followed by a second one that was left out.
         uncounted: The stretches in which the person moves, but nothing is counted.
-        doubts: Why the number of steps or of repetitions is uncertain. Empty if both are sure.
+        doubts: Why the number of steps, repetitions or jumps is uncertain. Empty if all are sure.
         coverage: The seconds of the video that were measured.
         invisibility: For each limb, such as ("left", "leg"), how often it is not seen.
         camera: How the camera moves, and its focal length if that was estimated.
@@ -130,16 +137,19 @@ def measure_motion(pose: PoseComparison) -> Motion:
 
     coverage = find_coverage(pose)
     readings, bouts, legs, feet_seen = _read_walks(pose)
-    jumps = find_jumps(_follow_camera(pose, pose.joints_world), time, feet_seen > 0, readings[0])
+    joints, shows_foot = _follow_camera(pose, pose.joints_world), feet_seen > 0
+    jumps = find_jumps(joints, time, shows_foot, pose.estimated, readings[0])
     exercises, uncounted, doubts = _count_beside_jumps(pose, readings[0], jumps, coverage)
     walks, *others = (_drop_exercises(reading, exercises) for reading in readings)
     if exercises and not walks:
         # Lunges have swings, too. But no walk goes on from them in a gap.
         bouts = [b for b in bouts if not is_during(exercises[0], np.array([b[0].middle]))[0]]
     doubts += check_steps(walks, others, bouts, legs, coverage, feet_seen)
-    doubts = _drop_explained(doubts, jumps)
+    doubts = drop_explained(doubts, jumps)
     found = [count for count, items in zip(COUNTS, (exercises, walks, jumps), strict=True) if items]
-    doubts += check_coverage(coverage, found)
+    doubts += check_coverage(coverage, found, shows_foot)
+    for edge in find_cut_flights(joints, time, shows_foot, jumps):
+        doubts.append(Doubt("jumps", edge, edge, "a jump is cut off", 1))
 
     return Motion(
         time=time,
@@ -200,11 +210,6 @@ def _count_beside_jumps(
     return _count_repetitions(pose, walks, jumps, coverage)
 
 
-def _drop_explained(doubts: list[Doubt], jumps: list[Jump]) -> list[Doubt]:
-    """Leave out the doubts that jumps explain, such as that the person travels without steps."""
-    return [d for d in doubts if not is_near(jumps, np.linspace(d.start, d.end)).all()]
-
-
 def _count_repetitions(
     pose: PoseComparison, walks: list[Walk], jumps: list[Jump], coverage: Coverage
 ) -> tuple[list[Exercise], list[Uncounted], list[Doubt]]:
@@ -212,7 +217,7 @@ def _count_repetitions(
     time, joints = pose.header.time, pose.joints_world
     certain_walks = [walk for walk in walks if not walk.may_be_exercise]
     joints = mask_points(joints, _find_usable_joints(pose, joints, certain_walks))
-    joints[is_near(jumps, time)] = np.nan
+    joints[is_jumping(jumps, time)] = np.nan
     pairs = compute_body_parts(joints, time, pose.visible)
     parts = [part for pair in pairs for part in pair]
     exercises = count_revolutions(find_exercises(pairs, time), parts, time)
@@ -222,7 +227,7 @@ def _count_repetitions(
     for walk in walks:
         counted[walk.frames] = True
     uncounted = find_uncounted(parts, time, counted)
-    doubts = check_repetitions(exercises, pairs, uncounted, certain_walks, time, coverage)
+    doubts = check_repetitions(exercises, pairs, uncounted, certain_walks, jumps, time, coverage)
     return exercises, uncounted, doubts
 
 

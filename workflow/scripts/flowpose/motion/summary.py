@@ -41,16 +41,14 @@ def describe_motion(motion: Motion) -> list[str]:
     totals = compute_totals(motion)
     sentences = [motion.coverage.describe()]
     if motion.jumps:
-        sentences += _describe_jumps(motion.jumps, totals)
+        sentences += _describe_jumps(motion, totals)
     if motion.repetitions:
         sentences.append(_describe_repetitions(motion.exercises[0], totals))
     if motion.walks:
         sentences += _describe_steps(motion, totals)
     if not (motion.repetitions or motion.walks or motion.jumps):
-        sentences.append("No steps and no repetitions were found.")
-    for count in COUNTS:
-        if reasons := describe_doubts(motion.doubts, count):
-            sentences.append(f"The number of {count} is uncertain: {reasons}.")
+        sentences.append("No steps, repetitions or jumps were found.")
+    sentences += _describe_uncertain_counts(motion.doubts)
     if left_out := _list_left_out(motion):
         sentences.append(f"Not counted: {'; '.join(left_out)}.")
     sentences += _describe_cycle(motion)
@@ -109,6 +107,14 @@ def describe_jump_doubts(jumps: list[Jump]) -> str:
     return "; ".join(f"{reason} ({_list_times(times[reason])} s)" for reason in times)
 
 
+def _describe_uncertain_counts(doubts: list[Doubt]) -> list[str]:
+    """Return a sentence for each uncertain count, or one for all if they have the same reasons."""
+    reasons = {count: describe_doubts(doubts, count) for count in COUNTS}
+    if reasons["steps"] and len(set(reasons.values())) == 1:
+        return [f"All three counts are uncertain: {reasons['steps']}."]
+    return [f"The number of {count} is uncertain: {why}." for count, why in reasons.items() if why]
+
+
 def _list_times(stretches: list[list[float]]) -> str:
     """Return words such as "1.0 to 2.5, 7.0"."""
     return abridge([" to ".join(dict.fromkeys(f"{t:.1f}" for t in ends)) for ends in stretches])
@@ -125,15 +131,18 @@ def _describe_repetitions(exercise: Exercise, totals: dict[str, float]) -> str:
     return f"{name}: one every {period:.2f} s ({60 / period:.0f} per minute)."
 
 
-def _describe_jumps(jumps: list[Jump], totals: dict[str, float]) -> list[str]:
+def _describe_jumps(motion: Motion, totals: dict[str, float]) -> list[str]:
     """Return the sentences about the jumps of a motion that has some."""
+    jumps = motion.jumps
+    # The flag in the totals is also set if only a height is in doubt.
+    mark = "Perhaps " if describe_doubts(motion.doubts, "jumps") else ""
     means = f"{totals['jump height (m)']:.2f} m high, {totals['flight time (s)']:.2f} s in the air"
     best = max(jumps, key=lambda jump: jump.height)
     if len(jumps) == 1:
-        sentences = [f"1 jump at {best.take_off:.1f} s: {means}."]
+        sentences = [f"{mark}1 jump at {best.take_off:.1f} s: {means}."]
     else:
         highest = f"The highest is {best.height:.2f} m, at {best.take_off:.1f} s."
-        sentences = [f"{len(jumps)} jumps: on average {means}. {highest}"]
+        sentences = [f"{mark}{len(jumps)} jumps: on average {means}. {highest}"]
     if reasons := describe_jump_doubts(jumps):
         sentences.append(f"Uncertain jumps: {reasons}.")
     return sentences
