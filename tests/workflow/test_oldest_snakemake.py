@@ -36,12 +36,11 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
         (project.folder / path).unlink()
     snakemake(*toy, "--", *made)
     assert all((project.folder / path).is_file() for path in made)
-    # After a failed run, the workflow asks Snakemake which jobs are not finished.
     (project.folder / "inputs" / "right.avi").write_text("no video")
     text = snakemake(*toy, "--keep-going", "--", "results/table.csv", fails=True)
     assert (
         "right/logs/extract_frames.log: extract_frames right: inputs/right.avi: not a video that"
         in text
     )
-    assert "only the sequences that finished: results/toy/table.md" in text
+    assert "add skip_failed=true" in text
     assert "make_tables" in snakemake(*toy, "--dry-run", "results/table.csv")

@@ -10,7 +10,7 @@ from snakemake_interface_logger_plugins.common import LogEvent
 from flowpose._utils.stderr import silence_stderr
 from planning.terminal import shorten_terminal
 
-JOB = {"event": LogEvent.JOB_INFO, "jobid": 3, "rule_name": "motions", "output": ["a.csv (update)"]}
+JOB = {"event": LogEvent.JOB_INFO, "jobid": 3, "rule_name": "motions", "output": ["a.csv"]}
 MESSAGES = [
     (logging.INFO, "Building DAG of jobs...", {}),
     (logging.INFO, "Job stats", {"event": LogEvent.RUN_INFO, "stats": {"total": 2}}),
