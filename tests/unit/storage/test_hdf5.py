@@ -81,7 +81,7 @@ def test_a_reader_of_the_format_of_hdf5_1_8_reads_all(tmp_path, provenance, refi
         assert len(h5.attrs["inputs"]) > 2**16
         assert {*other} == {*h5} and len(other) >= 6
         for item, expected in ((other, h5), *((other[name], h5[name]) for name in h5)):
-            assert dict(item.attrs) == dict(expected.attrs)
+            np.testing.assert_equal(dict(item.attrs), dict(expected.attrs))
         for name in h5:
             np.testing.assert_array_equal(other[name][()], h5[name][()])
 
