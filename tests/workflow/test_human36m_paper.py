@@ -154,7 +154,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     server.requests.clear()
     ours = run(folder, OURS, *small)
     assert ours.ok and not server.requests, ours.text
-    assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m"}
+    assert set(pd.read_csv(folder / TABLE)["dataset"]) == {"h36m-ours"}
     table = pd.read_csv(folder / "results" / "all_runs.csv")
     means = table[table["sequence"] == "mean"].set_index(["dataset", "cycle"])["mpjpe_mm"]
     assert sorted(means.index) == [
