@@ -15,11 +15,11 @@ from pathlib import Path
 
 import numpy as np
 import torch
-from exact_raft import estimate_flow, finetune_toward
 from torch.nn.functional import smooth_l1_loss
 
 sys.path.insert(0, str(Path(__file__).parents[2] / "workflow" / "scripts"))
 
+from exact_raft import estimate_flow, finetune_toward
 from golden_compare import (
     BONE_M,
     CPU,
