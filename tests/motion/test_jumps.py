@@ -127,20 +127,20 @@ def test_jumping_jacks_are_two_jumps_and_one_repetition_each():
 
 
 def test_squats_before_a_jump_keep_their_count():
-    bends, (jump, _) = squats(3)[0], jumping(0.3)
-    joints = np.concatenate([bends, bends[[-1] * 20], jump])
+    squatting, (jump, _) = squats(3)[0], jumping(0.3)
+    joints = np.concatenate([squatting, squatting[[-1] * 20], jump])
     motion = measure_motion(filmed(joints, np.arange(len(joints)) / 30))
     assert (len(motion.repetitions), len(motion.jumps), motion.doubts) == (3, 1, [])
 
 
 @pytest.mark.parametrize("n_joints", [14, 18])
 def test_squats_heel_raises_pull_ups_and_running_are_no_jumps(n_joints):
-    bends, time = squats(3)
+    squatting, time = squats(3)
     rise = np.sin(np.pi * time[:, None]) ** 2
     heel_raises = puppet(0 * rise + [0, 0], 0, -35 * rise)
     heel_raises[..., 1] -= heel_raises[:, 14:, 1].max(1, keepdims=True)
     pull_ups = puppet(0 * rise + [0, 0], 0) - 0.45 * rise[..., None] * [0, 1, 0]
-    for joints, slowdown in ((bends, 0.4), (heel_raises, 0.8), (pull_ups, 1.5)):
+    for joints, slowdown in ((squatting, 0.4), (heel_raises, 0.8), (pull_ups, 1.5)):
         assert find(joints[:, :n_joints], slowdown * time) == []
     joints, time = captured("09_01")
     assert find(joints * Y_UP, time) == []
@@ -191,9 +191,9 @@ def test_hidden_legs_mark_the_count_of_jumps():
 @pytest.mark.parametrize(("n", "period"), [(3, 1.2), (4, 1.0), (5, 1.2)])
 def test_quick_squats_between_jumps_are_all_counted(n, period):
     deep = np.sin(np.pi * np.arange(round(n * period * 30)) / 30 / period)[:, None] ** 2 * [1, 1]
-    bends, jump = puppet(45 * deep, 90 * deep, 45 * deep), jumping(0.3)[0]
-    bends += (jump[0, 0] - bends[:, :1]) * [0, 1, 0]
-    joints = np.concatenate([jump[:62], bends, jump[6:]])
+    squatting, jump = puppet(45 * deep, 90 * deep, 45 * deep), jumping(0.3)[0]
+    squatting += (jump[0, 0] - squatting[:, :1]) * [0, 1, 0]
+    joints = np.concatenate([jump[:62], squatting, jump[6:]])
     motion = measure_motion(filmed(joints, np.arange(len(joints)) / 30))
     assert (len(motion.repetitions), len(motion.jumps)) == (n, 2)
     assert (motion.doubts, motion.uncounted) == ([], [])

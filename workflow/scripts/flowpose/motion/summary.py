@@ -82,7 +82,7 @@ def describe_motion(motion: Motion) -> list[str]:
 
 
 def describe_doubts(doubts: list[Doubt], count: str) -> str:
-    """Say when and why the count of "steps" or "repetitions" is uncertain; "" if it is sure.
+    """Say when and why a count, such as "steps", is uncertain; "" if it is sure.
 
     Example:
         >>> doubts = [Doubt("steps", 1.0, 2.0, "why", 1.0), Doubt("steps", 7.0, 7.0, "why", 1.0)]
