@@ -12,6 +12,8 @@ from flowpose.storage.atomic import wrap_read_errors
 
 # Training scripts often save the weights under one of these keys, beside the optimizer's state.
 _STATE_KEYS = ("state_dict", "model", "model_state_dict")
+# The attribute of a folder in a zip archive.
+_IS_FOLDER = 0x10
 
 
 def load_tensors(path: File) -> Any:
@@ -22,7 +24,13 @@ def load_tensors(path: File) -> Any:
     """
     if zipfile.is_zipfile(path):
         with wrap_read_errors(path), zipfile.ZipFile(path) as archive:
-            damaged = archive.testzip()
+            # No checksum covers this flag. With it, PyTorch would not read the tensor's values.
+            folders = (
+                item.filename
+                for item in archive.infolist()
+                if item.external_attr & _IS_FOLDER and item.file_size
+            )
+            damaged = archive.testzip() or next(folders, None)
         check(not damaged, path, f"damaged: {damaged}", "delete it, and make or download it again")
     return torch.load(path, map_location="cpu", weights_only=True)
 
