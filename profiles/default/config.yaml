@@ -10,10 +10,8 @@ __definitions__:
   - installed = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
   - memory = min(installed, int(limit)) if limit.isdecimal() else installed
 
-# Without the trigger "code": the parameters of each rule contain a digest of its code.
-rerun-triggers: [mtime, params, input, software-env]
-# Compare the checksums of all files: if only the date has changed, nothing is run again.
-max-checksum-file-size: 100GB
+# The keys of the results decide what runs again (docs/results.md). They cover code and inputs.
+rerun-triggers: [mtime, params]
 rerun-incomplete: true
 # A bad sequence does not stop the others.
 keep-going: true

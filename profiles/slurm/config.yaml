@@ -41,8 +41,7 @@ groups:
 latency-wait: 60
 
 # The same as in profiles/default.
-rerun-triggers: [mtime, params, input, software-env]
-max-checksum-file-size: 100GB
+rerun-triggers: [mtime, params]
 rerun-incomplete: true
 keep-going: true
 show-failed-logs: false

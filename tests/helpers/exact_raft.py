@@ -1,19 +1,10 @@
 """The paper's exact inference and training, for comparisons with other implementations."""
 
-import numpy as np
-
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.finetuning import finetune
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.training import ExactPass
 from flowpose.settings import FinetuningSettings
-
-
-class _GivenTargets(ExactPass):
-    """The targets are given. So no flow is estimated first, which would change BatchNorm."""
-
-    def prepare(self, pairs):
-        return (np.zeros((1, 1, 2)) for _ in pairs)
 
 
 def estimate_flow(model, frames, *, updates):
@@ -23,6 +14,6 @@ def estimate_flow(model, frames, *, updates):
 
 def finetune_toward(model, frames, targets, *, epochs, updates, memory_mb=None):
     """Train toward a flow for each pair. Returns the losses by epoch and pair."""
-    forward = _GivenTargets(RaftNetwork(model.train(), updates), frames, memory_mb)
+    forward = ExactPass(RaftNetwork(model.train(), updates), frames, memory_mb)
     pairs, settings = range(len(frames) - 1), FinetuningSettings(mode="exact", epochs=epochs)
-    return finetune(forward, pairs, lambda t, _: targets[t], settings, TrainingOptions())
+    return finetune(forward, pairs, lambda t: targets[t], settings, TrainingOptions())

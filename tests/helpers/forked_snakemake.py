@@ -17,8 +17,12 @@ import tempfile
 import threading
 import time
 import traceback
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import partialmethod
+from itertools import count
 from pathlib import Path
+from typing import Literal
 
 _TESTS = Path(__file__).parents[1]
 _LONGEST_S = 1800
@@ -33,8 +37,24 @@ scipy.sparse scipy.spatial scipy.stats tabulate torch._dynamo torchvision tqdm y
 _FORKS.set_forkserver_preload(_PRELOADED.split())
 
 
+@dataclass(frozen=True)
+class Fault:
+    """What happens to one job of a run. All jobs also list their outputs in `started.txt`.
+
+    Attributes:
+        kind: "refused" ends it before it has a log, as when a cluster does not take it. The others
+            strike when it completes a file: an "error", or SIGKILL for the "job" or the "run".
+        job: How many jobs start before it.
+        file: How many files it completes before that.
+    """
+
+    kind: Literal["refused", "error", "job", "run"]
+    job: int = 0
+    file: int = 0
+
+
 def run_snakemake(
-    arguments: Sequence[str], folder: Path, fork_jobs: bool = True
+    arguments: Sequence[str], folder: Path, fork_jobs: bool = True, fault: Fault | None = None
 ) -> tuple[int, str]:
     """Run `python -m snakemake` in a folder. Returns its exit status and output, errors last.
 
@@ -42,7 +62,7 @@ def run_snakemake(
     """
     with tempfile.TemporaryDirectory() as scratch:
         printed = [Path(scratch, name) for name in ("stdout", "stderr")]
-        given = (arguments, folder, printed, dict(os.environ), fork_jobs)
+        given = (arguments, folder, printed, dict(os.environ), fork_jobs, fault)
         process = _FORKS.Process(target=_run, args=given)
         process.start()
         process.join(_LONGEST_S)
@@ -59,6 +79,7 @@ def _run(
     printed: list[Path],
     environment: dict[str, str],
     fork_jobs: bool,
+    fault: Fault | None,
 ) -> None:
     # A search for garbage would make the fork copy all the memory of the preloaded modules.
     gc.freeze()
@@ -80,7 +101,7 @@ def _run(
     from snakemake.script import PythonScript
 
     if fork_jobs:
-        PythonScript.execute_script = _execute_in_fork
+        PythonScript.execute_script = partialmethod(_execute_in_fork, fault, count())
     # A fork does not call these functions at its exit, as Python does.
     atexit._clear()
     try:
@@ -93,12 +114,19 @@ def _run(
         atexit._run_exitfuncs()
 
 
-def _execute_in_fork(script, path: str, edit: bool = False) -> None:
+def _execute_in_fork(
+    script, fault: Fault | None, numbers: Iterator[int], path: str, edit: bool = False
+) -> None:
     """Run the file that Snakemake has written for a job, and wait for its end."""
-    started = time.monotonic()
+    started, is_struck = time.monotonic(), fault and fault.job == next(numbers)
+    if fault:
+        with Path("started.txt").open("a") as file:
+            file.writelines(f"{output}\n" for output in script.output)
     if (child := os.fork()) == 0:
         code = 1
         try:
+            if is_struck:
+                _arm(fault)
             code = _run_job(path, script.threads)
         finally:
             os._exit(code)
@@ -107,6 +135,24 @@ def _execute_in_fork(script, path: str, edit: bool = False) -> None:
         script.bench_record.running_time = time.monotonic() - started
     if code:
         raise subprocess.CalledProcessError(code, path)
+
+
+def _arm(fault: Fault) -> None:
+    """Make this job fail. Each file that it writes is completed by a call of `fsync`."""
+    files = count()
+
+    def strike(_: int) -> None:
+        if next(files) != fault.file:
+            return
+        if fault.kind == "error":
+            raise RuntimeError("a fault of the test")
+        if fault.kind == "run":
+            os.kill(os.getppid(), signal.SIGKILL)
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    if fault.kind == "refused":
+        os._exit(1)
+    os.fsync = strike
 
 
 def _run_job(path: str, threads: int) -> int:

@@ -76,7 +76,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     for_people = (
         "motion.csv motion.md overlay.mp4 page.html people.png people.tsv pose.csv pose.npz"
     )
-    assert sorted(path.name for path in folder.iterdir()) == ["cache", *for_people.split()]
+    assert sorted(path.name for path in folder.glob("[!.]*")) == ["cache", *for_people.split()]
     cached = sorted(path.stem for path in folder.glob("cache/*.h5"))
     assert cached == ["keypoints", "people", "pose_0", "pose_1"]
 

@@ -71,7 +71,7 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     table = pd.read_csv(project.folder / TABLE).set_index("sequence")
     assert table.loc["Walking 1", "mpjpe_mm"].notna().all()
     assert "estimates in 1 of the 5 frames" in table.loc["right", "missing"]
-    tables = [*results.glob("*.*"), *results.glob("toy/*.*")]
+    tables = [*results.glob("[!.]*.*"), *results.glob("toy/[!.]*.*")]
     tables.remove(results / "toy" / "failed.json")
     assert len(tables) == 16
     for file in tables:
@@ -82,6 +82,18 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
 
 
+def test_a_sequence_whose_job_has_left_no_log_can_be_skipped(project):
+    project.edit(
+        "workflow/scripts/score_poses.py",
+        "from jobs",
+        "assert 'right' not in snakemake.log[0]\nfrom jobs",
+    )
+    run = project.snakemake()
+    assert not run.ok and "right/pose_scores.h5: score_poses has not finished" in run.text
+    assert project.snakemake("--config", "skip_failed=true").ok
+    assert "INCOMPLETE, without right" in (project.folder / TABLE).read_text()
+
+
 def test_a_job_that_failed_with_new_settings_is_tried_again(project):
     """Its old result was used by later jobs, whose files must not pass for current."""
     script = "workflow/scripts/jobs.py"
@@ -90,12 +102,12 @@ def test_a_job_that_failed_with_new_settings_is_tried_again(project):
     project.keep_only("right")
     new, folder = ["--config", "pose={repair: false}"], project.folder / "results/toy"
     run = project.snakemake(*new)
-    assert not run.ok and "later results were out of date" in run.text
+    assert not run.ok and "pose.repair changed from true to false: 2 finetunings and " in run.text
     project.edit(script, failure, "yield provenance")
     planned = project.planned(*new)
     assert (planned["refine_pose"], planned["make_tables"]) == (2, 1)
-    # Neither earlier results, nor other sequences, nor the finished training are lost.
-    for kept in ("right/flow_0.h5", "right/raft_1.checkpoint", "Walking 1/flow_2.h5"):
+    # Neither earlier nor later results are lost, nor those of other sequences.
+    for kept in ("right/flow_0.h5", "right/raft_1.pt", "table.csv", "Walking 1/flow_2.h5"):
         assert (folder / kept).exists()
 
 

@@ -111,6 +111,8 @@ def test_kill(broken, number):
         assert unlocked.ok, unlocked.text
     again = broken.snakemake(target=[target, TABLE])
     assert again.ok, again.text
+    # The job of a killed Snakemake goes on, and may start more slowly than the whole second run.
+    assert psutil.wait_procs([job], timeout=120)[0]
     assert (results / "table.csv").read_bytes() == table
     assert not list(results.rglob("*.part"))
     assert broken.planned(target=[target, TABLE]) == {}
@@ -122,15 +124,15 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
     made = ("raft_1.h5", "raft_1.pt")
     target = "results/toy/right/raft_1.pt"
     folder = (project.folder / target).parent
-    (folder / "raft_1.checkpoint").unlink()
+    earlier = [(folder / name).read_bytes() for name in made]
     whole = project.copy(tmp_path / "whole")
     run = whole.snakemake(target=target)
     assert run.ok, run.text
     with started(project, target) as run:
-        wait_for((folder / "raft_1.checkpoint").exists, run)
+        wait_for((folder / "raft_1.unfinished.checkpoint").exists, run)
         kill(*jobs("finetune_raft", project.folder))
         run.wait(timeout=120)
-    assert not any((folder / name).exists() for name in made)
+    assert [(folder / name).read_bytes() for name in made] == earlier
     again = project.snakemake(target=target)
     assert again.ok, again.text
     message = r"continues after step \d+, where it was interrupted"

@@ -1,5 +1,6 @@
 """The workflow downloads the files that the config names, and each only once."""
 
+import re
 import shutil
 import zipfile
 
@@ -49,8 +50,12 @@ def test_a_video_and_weights_are_fetched_once(tmp_path):
         server.files[f"/new/{VIDEO}"] = other
         clip["url"] = server.url(f"/new/{VIDEO}")
         project.write_config(config | {"downloads": {"clip": clip, "raft": raft}})
+        shutil.rmtree(project.folder / ".snakemake")
+        assert "frames.h5: out of date" in project.snakemake(target="verify").text
         run = project.snakemake(target=frames)
         assert run.ok and run.jobs()["extract_frames"] == 1, run.text
+        assert re.search(r"avi \(download \w+\) replaces .*: 1 job\nWork:", run.text)
+        assert project.planned(target=frames) == {}
     assert (project.folder / DOWNLOADS / "clip" / VIDEO).read_bytes() == other
     assert (project.folder / DOWNLOADS / "raft" / "models" / "raft.pth").stat().st_size > 1_000_000
 

@@ -69,7 +69,7 @@ def test_removed_added_and_changed_files_are_noticed(project):
     text = first.read_text()
     first.write_text(text.replace("1.0", "0.5"))
     assert project.planned(target=POSE) == {"assemble_estimates": 1}
-    assert state(project) == f"{FOLDER} has changed"
+    assert state(project) == f"out of date: {FOLDER} changed"
     first.write_text(text)
     assert project.planned(target=POSE) == {}
     shutil.copy(first, extra)
@@ -112,8 +112,7 @@ def test_a_folder_is_fetched(project, flat):
     assert len(list((project.folder / downloaded).glob("*.json"))) == N_FRAMES
     if flat:
         return
-    run = project.snakemake(target=POSE)
-    assert run.ok and run.jobs() == {"assemble_estimates": 1}, run.text
+    # It has the same files as the folder from which the pose was made.
     assert project.planned(target=POSE) == {}
     assert state(project) == ""
     # If a downloaded file was deleted, there is an error that says what to do.

@@ -57,9 +57,9 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
         assert whole.shape == (128, 128, 2) and (row.x0, row.y0, row.dx, row.dy) == (0, 0, 1, 1)
         np.testing.assert_allclose(whole[14:114, 18:110], flows[0][10:-10, 10:-10], atol=1e-3)
 
-    # A GPU computes in another precision. Neither it nor other updates compile again.
+    # A GPU would compute in another precision, but that is no reason to compute it again.
     project.write_config(config | {"device": "cuda"})
-    assert project.planned(target=target) == {"adapt_flow": 1, "export_folder": 1}
+    assert project.planned(target=target) == {}
     project.write_config(config | {"flow": config["flow"] | {"updates": 3}})
     assert project.planned(target=target) == {"adapt_flow": 1, "export_folder": 1}
     with Path("inputs/raft.pth").open("ab") as weights:

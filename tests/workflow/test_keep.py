@@ -53,7 +53,7 @@ def test_what_is_left_is_out_of_date_once_the_video_has_changed(lean, tmp_path):
     project = lean.copy(tmp_path / "project")
     with (project.folder / "inputs" / "right.avi").open("ab") as stream:
         stream.write(b"\0")
-    assert verdicts(project)["toy/right/pose_scores.h5"] == "inputs/right.avi has changed"
+    assert verdicts(project)["toy/right/pose_scores.h5"] == "out of date: inputs/right.avi changed"
 
 
 def test_a_pose_is_exported_without_frames_and_flows(lean):

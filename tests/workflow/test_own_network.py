@@ -55,6 +55,20 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     assert "extract_frames" not in jobs
 
 
+def test_a_file_that_only_the_running_network_can_find_counts(demo):
+    (demo.folder / "elsewhere").mkdir()
+    (demo.folder / "elsewhere/blocks.py").touch()
+    (demo.folder / "folder.txt").write_text("elsewhere")
+    imports = "import sys\nsys.path.append(open('folder.txt').read())\nimport blocks\n"
+    demo.edit("my_network.py", "import torch\n", f"{imports}import torch\n")
+    flow, target = "flow={model: 'my_network.py:build'}", "results/toy/right/flow_0.h5"
+    run = demo.snakemake("--config", flow, target=target)
+    assert run.ok and demo.planned("--config", flow, target=target) == {}, run.text
+    (demo.folder / "elsewhere/blocks.py").write_text("WIDTH = 3")
+    run = demo.snakemake("--dry-run", "--config", flow, target=target)
+    assert "elsewhere/blocks.py changed: 1 job" in run.text
+
+
 @pytest.mark.parametrize(("model", "partition"), [("my_network.py:build", "gpu"), ("dis", "cpu")])
 def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, model, partition):
     arguments = ["--profile", "profiles/slurm", "--config", f"flow={{model: '{model}'}}"]
@@ -114,3 +128,4 @@ def test_a_model_of_ptlflow_goes_through_the_workflow(demo):
     ptlflow.get_model("pwcnet", ckpt_path=str(demo.folder / "results/toy/right/raft_1.pt"))
     named = "flow={model: 'ptlflow:pwcnet', weights: things}"
     assert "compile_raft" not in demo.planned("--config", named)
+    assert demo.planned("--config", named, target="fetch") == {"fetch_checkpoint": 1, "fetch": 1}

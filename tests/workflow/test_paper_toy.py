@@ -115,12 +115,15 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
 
 
 @pytest.mark.slow
-def test_a_finetuning_that_diverges_caches_nothing(paper, tmp_path):
+def test_a_finetuning_that_diverges_keeps_the_earlier_weights(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
+    folder = project.folder / RESULTS
+    earlier = {path: path.read_bytes() for path in folder.glob("*.*") if path.is_file()}
     run = project.snakemake("--config", "finetuning={learning_rate: 1e30}")
     assert not run.ok and "the training has diverged" in run.text
-    (left,) = (project.folder / RESULTS).glob("raft_1.*")
-    assert not np.isfinite(pd.read_csv(left)["loss"].iloc[-1])
+    now = {path: path.read_bytes() for path in folder.glob("*.*") if path.is_file()}
+    (changed,) = [path for path in now | earlier if now.get(path) != earlier.get(path)]
+    assert not np.isfinite(pd.read_csv(changed)["loss"].iloc[-1])
 
 
 @pytest.fixture(scope="module")

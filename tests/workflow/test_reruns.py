@@ -9,7 +9,8 @@ import pytest
 
 TABLES = {"make_tables": 1, "all_runs": 1}
 # The jobs of one cycle for each of the two sequences. The flow is that of the finetuned RAFT.
-LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", "finetune_raft", "estimate_flow"), 2)
+FINETUNING = ("finetune_raft", "replace_weights", "estimate_flow")
+LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", *FINETUNING), 2)
 CYCLES = dict.fromkeys(LAST_CYCLE, 4)
 # Jobs that depend on the estimates of one sequence.
 OF_ONE_ESTIMATE = {
@@ -51,7 +52,7 @@ def set_key(project, path: str, value) -> None:
         (
             "finetuning.epochs",
             3,
-            {"finetune_raft": 4, "estimate_flow": 4, "adapt_flow": 2, "score_flow": 4, **TABLES},
+            dict.fromkeys(FINETUNING, 4) | {"adapt_flow": 2, "score_flow": 4, **TABLES},
         ),
         ("flow.updates", 3, ALL_FLOWS),
         ("cycles", 3, LAST_CYCLE | {"score_poses": 2, "score_flow": 2, **TABLES}),
@@ -154,7 +155,6 @@ def test_edits_that_change_no_result(project):
     for file, old, new, _ in EDITS:
         project.edit(f"{LIBRARY}/{file}", old, new)
         project.edit(f"{LIBRARY}/{file}", new, old)
-    # In float32, a GPU computes the same.
     set_key(project, "device", "cuda")
     set_key(project, "allow_missing", True)
     # The order of keys in the config.
@@ -206,7 +206,6 @@ def test_a_copy_with_other_dates_is_as_the_original(project):
 
 
 def test_planning_writes_no_records_of_snakemake(project):
-    """Without its records, Snakemake compares only dates."""
     shutil.rmtree(project.folder / ".snakemake")
     assert project.planned(target="all") == {}
     assert not list(project.folder.glob(".snakemake/metadata/*"))
@@ -258,9 +257,11 @@ def test_a_mistyped_path_is_an_error_also_if_there_are_results(project, key, pat
     assert f": {path}: no such file or folder (" in run.text
 
 
-def test_another_video_is_read(project):
+def test_a_video_counts_by_its_content_and_not_by_its_name(project):
     shutil.copy(project.folder / "inputs" / "right.avi", project.folder / "inputs" / "other.avi")
     set_key(project, "sequences.right.video", "inputs/other.avi")
+    assert project.planned() == {}
+    set_key(project, "sequences.right.video", "inputs/Walking 1.60457274.avi")
     assert project.planned()["extract_frames"] == 1
 
 
@@ -273,7 +274,7 @@ def test_removed_files(project):
     """If the table exists, deleted files are made again only if they are targets."""
     folder = "results/toy/right"
     (project.folder / folder / "raft_1.pt").unlink()
-    assert project.planned(target=f"{folder}/raft_1.pt") == {"finetune_raft": 1}
+    assert project.planned(target=f"{folder}/raft_1.pt") == dict.fromkeys(FINETUNING[:2], 1)
     for file in ("frames.h5", "pose_1.h5", "pose_scores.h5", "flow_scores_0.h5"):
         (project.folder / folder / file).unlink()
     assert project.planned() == {}

@@ -17,6 +17,7 @@ from flowpose import __version__
 from flowpose.metrics.sequence import METRICS, SUBSTITUTE_FOR
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.hdf5 import read_text_attribute
+from flowpose.storage.provenance import locate_record, read_record
 
 STAGES = [
     "frames",
@@ -64,7 +65,7 @@ def test_table(finished):
 
 def test_snakemake_measures_the_long_jobs(finished):
     logs = finished.folder / "results" / "toy" / "right" / "logs"
-    for job in ("extract_frames", "estimate_flow.flow_0", "refine_pose.1", "finetune_raft.1"):
+    for job in ("frames", "flow_0", "pose_1", "raft_1.new"):
         assert "max_rss" in pd.read_csv(logs / f"{job}.benchmark.tsv", sep="\t")
 
 
@@ -74,6 +75,8 @@ def test_every_stage_explains_itself(finished):
         with h5py.File(folder / f"{stage}.h5") as h5:
             assert read_text_attribute(h5, "flowpose_version") == __version__
             assert len(read_text_attribute(h5, "code")) == 12
+            record = read_record(locate_record(folder / f"{stage}.h5"))
+            assert read_text_attribute(h5, "key") == record.key == record.recipe["key"]
             assert isinstance(json.loads(read_text_attribute(h5, "parameters")), dict), stage
             digests = json.loads(read_text_attribute(h5, "inputs")).values()
             assert digests and all(len(digest) == 64 for digest in digests), stage
@@ -87,6 +90,10 @@ def test_every_stage_explains_itself(finished):
                 assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
     with h5py.File(folder / "raft_1.h5") as h5:
         settings = json.loads(read_text_attribute(h5, "parameters"))["settings"]
+        assert [read_text_attribute(h5, name) for name in ("device", "precision")] == [
+            "cpu",
+            "exact",
+        ]
     assert (settings["flow"]["updates"], settings["finetuning"]["epochs"]) == (2, 1)
 
 
@@ -115,7 +122,7 @@ def test_finetuned_weights_can_be_used_again(project):
     project.keep_only("right")
     folder, target = "results/toy/right", "results/again/right/flow_0.h5"
     # The second cycle continues from the checkpoint of the first.
-    assert "raft_1.pt" in (project.folder / folder / "logs/finetune_raft.2.json").read_text()
+    assert "raft_1.pt" in (project.folder / folder / ".records/raft_2.new.pt.json").read_text()
     reuse = ["--config", "dataset=again", f"flow={{weights: {folder}/raft_1.pt}}"]
     run = project.snakemake(*reuse, target=target)
     assert run.ok, run.text

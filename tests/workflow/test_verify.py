@@ -12,7 +12,7 @@ def verdicts(project) -> dict[str, str]:
     lines = re.findall(r"^results/(.*?): (.*)$", run.text, re.MULTILINE)
     found = {path: "" if said == "current" else said for path, said in lines}
     assert found and run.ok == (not any(found.values())), run.text
-    assert ("Delete these, and run the workflow" in run.text) == any(found.values())
+    assert ("the workflow to make them again" in run.text) == any(found.values())
     assert set(run.jobs()) == {"verify"}
     return found
 
@@ -34,7 +34,9 @@ def flip_bit(path) -> None:
 
 def is_output(path) -> bool:
     """Logs and checkpoints are no outputs of rules. A checkpoint has checksums of its own."""
-    is_log = "logs" in path.parts or path.name.endswith((".loss.csv", ".checkpoint"))
+    is_log = {"logs", ".records"} & set(path.parts) or path.name.endswith(
+        (".loss.csv", ".checkpoint")
+    )
     return path.is_file() and not is_log
 
 
@@ -50,7 +52,7 @@ def test_changed_inputs_are_found_without_snakemakes_records(project):
     inputs = project.folder / "inputs"
     shutil.copy(inputs / "right.avi", inputs / "Walking 1.60457274.avi")
     found = verdicts(project)
-    changed = "inputs/Walking 1.60457274.avi has changed"
+    changed = "out of date: inputs/Walking 1.60457274.avi changed"
     for file in ("Walking 1/frames.h5", "Walking 1/raft_2.pt", "table.csv"):
         assert found[f"toy/{file}"] == changed
     assert found["toy/right/figure.png"] == ""

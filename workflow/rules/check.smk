@@ -1,17 +1,22 @@
-# The check of Human3.6M: the errors of the first estimates, before RAFT runs. See planning/check.py.
+# The check of Human3.6M: the errors of the first estimates, before RAFT runs.
+CHECK = multiext(f"{TABLES}/check", ".csv", ".md")
+CHECK_LOG = f"{FOLDER}/logs/{DATASET}/check_data.log"
+LABELS_LOG = f"{dataset.labels}/logs/make_labels.log"
 
-# The jobs with a network read these. As a parameter, other labels would repeat them.
-config["check_logs"] = data_check.logs
+# The jobs with a network stop if one of these has an error: nothing could be scored after them.
+config["check_logs"] = [CHECK_LOG] if config["human36m"] else []
+if config["human36m"] and config["human36m"]["raw"]:
+    config["check_logs"].insert(0, LABELS_LOG)
 
 
 rule check_data:
     """The errors of the first estimates, and the sequences with bad files. It fails only if all are bad."""
     input:
-        unpack(lambda w: data_check.files()),
+        inputs_of(f"{TABLES}/check.csv"),
     output:
-        data_check.outputs,
+        CHECK,
     log:
-        data_check.log,
+        CHECK_LOG,
     priority: CHECK_PRIORITY
     # Its warnings must reach the terminal.
     localrule: True
@@ -22,12 +27,7 @@ rule check_data:
         raft_slots=ALL_SLOTS,
         mem_mb=2000,
     params:
-        sequences=lambda w: data_check.sequences(),
-        sources=lambda w: data_check.sources(),
-        missing=dataset.missing,
-        difference=lambda w: data_check.difference(),
-        content=content(lambda w: data_check.files()),
-        code=lambda w: data_check.code(),
+        **key_and_settings(f"{TABLES}/check.csv"),
     script:
         "../scripts/check_data.py"
 
@@ -35,7 +35,7 @@ rule check_data:
 rule check:
     """Score the first estimates of Human3.6M alone. METRO's are shown beside its published result."""
     input:
-        data_check.outputs,
+        CHECK,
     log:
         f"{FOLDER}/logs/{DATASET}/check.log",
     localrule: True

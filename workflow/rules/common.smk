@@ -2,11 +2,10 @@
 import time
 
 from flowpose.errors import check
-from flowpose.exports.writers import POSE_WRITERS
-from planning.check import DataCheck
-from planning.code_digest import code_digest
 from planning.dataset import any_of
+from planning.memory import job_mb
 from planning.options import get_capacity
+from planning.reruns import Reruns
 
 STARTED = time.time()
 ENVIRONMENT = "../../envs/base.yaml"
@@ -18,23 +17,22 @@ POSE_PRIORITY = 10
 # each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
 ALL_SLOTS = 10_000 if config["human36m"] else 0
-data_check = DataCheck(dataset)
+reruns = Reruns(
+    dataset, lambda path: any(rule.is_producer(path) for rule in workflow.rules)
+)
 
 # For a long video, `windows` divides the jobs of the flow: flow_0.2_of_9.h5 is a part of flow_0.h5.
-WINDOWS = [f".{n + 1}_of_{config['windows']}" for n in range(config["windows"])]
-WINDOW = "{window}" if len(WINDOWS) > 1 else ""
+WINDOW = "{window}" if dataset.windows else ""
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
 # The files of rules add to these. The paths that each name in `exports` stands for:
 EXPORTS = {}
-# The formats of a pose that exports.smk writes.
-WRITERS = dict(POSE_WRITERS)
+# The exports that an application writes with a job of its own.
+JOINED = []
 # Further files for a run without a target.
 FURTHER_TARGETS = []
 # Functions that give paragraphs for the end of a run.
 ANNOUNCEMENTS = []
-# The large results that lead to the targets of this run, for its cost.
-wanted = set()
 
 
 wildcard_constraints:
@@ -68,81 +66,53 @@ def sequence(w):
     return dataset.sequence(w.sequence)
 
 
-def step(w, name):
-    """The step of flowpose/pipeline.py that makes a result, such as `pose_{cycle}`."""
-    return sequence(w).step(name.format(**w))
+# --- Inputs and parameters ---
+# planning/sequence_jobs.py and dataset_jobs.py describe the job that makes each file. A rule names
+# its first output to get that description.
 
 
-# --- Inputs ---
+def job_of(output, w):
+    """The description of a job. It is None if the config has no such job."""
+    return dataset.job(output.format(**w))
 
 
-def result(name):
-    """An input function for a file of the sequence, which variants of an ablation may share."""
-    return lambda w: sequence(w).file(name)
+def inputs_of(output):
+    """The input function of a rule."""
+
+    def list_inputs(w):
+        with exit_on_input_error():
+            if job := job_of(output, w):
+                return reruns.list_inputs(job)
+        # With a missing input, Snakemake shows this text, or accepts a result that exists already.
+        if not sequence(w).entry:
+            return {"job": f"The config has no sequence {sequence(w).name!r}."}
+        return {"job": "With this config, there is no such step: see cycles and flow."}
+
+    return unpack(list_inputs)
 
 
-def step_inputs(name):
-    """An input function for what flowpose/pipeline.py lets the step of this result read."""
-    return lambda w: step(w, name).files()
+def key_and_settings(output):
+    """The parameters of a rule: `key`, `settings`, `options`, `recipe` and `script`."""
+
+    def define(name):
+        def get(w):
+            return reruns.get_parameter(job_of(output, w), name)
+
+        # `reruns` cannot read the records in a remote storage, so Snakemake compares the keys.
+        if name == "key" and dataset.has_storage:
+            return get
+        # It does not compare a parameter that takes `input`. A dry run only looks for the script.
+        return lambda w, input: (
+            get(w) if name == "script" or not workflow.dryrun else None
+        )
+
+    return {
+        name: define(name)
+        for name in ("key", "settings", "options", "recipe", "script")
+    }
 
 
-def large(name):
-    """An input function without files. It counts this result in the cost of the run.
-
-    Snakemake calls it for each job that leads to a target.
-    """
-
-    def note(w):
-        wanted.add((sequence(w), name.format(**w)))
-        return []
-
-    return note
-
-
-def video(w):
-    return sequence(w).video()
-
-
-def videos(w):
-    """The videos that show the pose of a sequence."""
-    return [recording.video() for recording in sequence(w).recordings]
-
-
-def depth_network(w):
-    return sequence(w).depth_network()
-
-
-def poses(w):
-    """The distinct pose files of all cycles."""
-    return [sequence(w).file(name) for name in dict.fromkeys(sequence(w).plan.poses)]
-
-
-def flows(w):
-    """The distinct flow files of all cycles."""
-    return [sequence(w).file(name) for name in dict.fromkeys(sequence(w).plan.flows)]
-
-
-def flow_scores(w):
-    """The files with the flow's metrics in each cycle."""
-    cycles = range(sequence(w).settings.cycles + 1)
-    return [f"{sequence(w).folder}{dataset.cache}/flow_scores_{k}.h5" for k in cycles]
-
-
-def first_and_last(files):
-    return files if len(files) == 1 else [files[0], files[-1]]
-
-
-def pose_before_and_after(w):
-    files = poses(w)
-    return {"before": files[0], "after": files[-1]}
-
-
-def true_flow(w):
-    """true_flow.h5, if the sequence has a true flow."""
-    return sequence(w).file("true_flow") if sequence(w).has_true_flow else []
-
-
-# --- Outputs, parameters and resources ---
+# --- Outputs and resources ---
 
 
 def kept(name, path):
@@ -150,22 +120,21 @@ def kept(name, path):
     return path if dataset.keeps(name) and "{window}" not in path else temp(path)
 
 
-def content(*inputs):
-    """A parameter that changes with the content of the user's files among these input functions."""
-
-    def digest(w):
-        found = [function(w) for function in inputs]
-        files = [
-            list(item.values()) if isinstance(item, dict) else item for item in found
-        ]
-        return dataset.content_digest(dict.fromkeys(flatten(files)))
-
-    return digest
+def environment_of(output):
+    """The function that locates the conda environment of a job."""
+    return lambda w: f"../../envs/{job_of(output, w).environment}.yaml"
 
 
-def environment(name):
-    """The path of a conda environment."""
-    return f"../../envs/{name}.yaml"
+def gpus_of(output):
+    """The function that counts the GPUs of a job."""
+    return lambda w: GPUS * job_of(output, w).runs_network
+
+
+def memory_of(output, images):
+    """The function that estimates the memory of a job from its input `frames` or `crops`, MB."""
+    return lambda w, input, attempt: attempt * job_mb(
+        job_of(output, w), input[images], GPUS
+    )
 
 
 def threads_of_video(w):

@@ -41,8 +41,10 @@ if not Path("resources/demo").exists():
     config = json.loads(text)
 
 with exit_on_input_error():
-    dataset = Dataset(config, IS_MODULE, has_default_storage(workflow))
-    check_networks(dataset.networks(), deploys_software(workflow))
+    dataset = Dataset(
+        config, IS_MODULE, has_default_storage(workflow), deploys_software(workflow)
+    )
+    check_networks(dataset.networks(), dataset.uses_conda)
 # Scripts and the report see the complete config, too.
 config = dataset.config
 
@@ -65,5 +67,5 @@ LOGS = f"{CACHE}/logs"
 # The GPUs of a job with a flow network. On a cluster, the profile sets this resource.
 GPUS = int(
     bool(dataset.networks())
-    and has_gpu(config["device"], uses_conda=deploys_software(workflow))
+    and has_gpu(config["device"], uses_conda=dataset.uses_conda)
 )

@@ -1,5 +1,15 @@
 # Downloads stay in this folder, also with a default storage provider.
 from flowpose.settings import DOWNLOADS
+from planning.networks import CHECKPOINTS
+from planning.reruns import mark
+
+MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
+MEMBER = f"{DOWNLOADS}/{{package}}/{{member}}"
+download_key = lambda w: dataset.keys.download_key(MANIFEST.format(**w))
+# A file from another source than the config has now is downloaded again.
+marker_of = lambda path: lambda w: mark(
+    list(filter(dataset.keys.is_old_download, [path.format(**w)]))
+)
 
 
 wildcard_constraints:
@@ -8,8 +18,10 @@ wildcard_constraints:
 
 rule fetch_download:
     """Download the files of a package, and list them in a manifest."""
+    input:
+        marker=marker_of(MANIFEST),
     output:
-        local(f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"),
+        local(MANIFEST),
     log:
         local(f"{DOWNLOADS}/logs/{{package}}/fetch_download.log"),
     priority: CHECK_PRIORITY
@@ -19,9 +31,8 @@ rule fetch_download:
     resources:
         raft_slots=ALL_SLOTS,
     params:
-        download=lambda w: config["downloads"][w.package],
-        # No digest: new code must not download the files again.
-        code="",
+        key=download_key,
+        settings=lambda w: config["downloads"][w.package],
     script:
         "../scripts/fetch_download.py"
 
@@ -29,9 +40,10 @@ rule fetch_download:
 rule unpack_download:
     """Unpack a file of a download, or a folder, whose manifest is the output."""
     input:
-        local(f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"),
+        local(MANIFEST),
+        marker=marker_of(MEMBER),
     output:
-        local(f"{DOWNLOADS}/{{package}}/{{member}}"),
+        local(MEMBER),
     log:
         local(f"{DOWNLOADS}/logs/{{package}}/{{member}}/unpack_download.log"),
     wildcard_constraints:
@@ -43,10 +55,25 @@ rule unpack_download:
     resources:
         raft_slots=ALL_SLOTS,
     params:
-        # No digest: unpacking again would repeat all that is made from the file.
-        code="",
+        key=download_key,
     script:
         "../scripts/unpack_download.py"
+
+
+rule fetch_checkpoint:
+    """Download a checkpoint of ptlflow by its name. A node with a GPU often has no internet."""
+    output:
+        local(f"{CHECKPOINTS}/{{model}}/{{checkpoint}}.ckpt"),
+    log:
+        local(f"{DOWNLOADS}/logs/ptlflow.checkpoints/{{model}}/{{checkpoint}}.log"),
+    priority: CHECK_PRIORITY
+    localrule: True
+    conda:
+        "../../envs/ptlflow.yaml"
+    params:
+        key="{model}/{checkpoint}",
+    script:
+        "../scripts/fetch_checkpoint.py"
 
 
 rule fetch:

@@ -6,14 +6,7 @@ EXPORTS["figure.png"] = [f"{RESULTS}/figure.png"]
 rule draw_figures:
     """What the method did to a sequence, in two figures."""
     input:
-        truth=result("truth"),
-        poses=lambda w: first_and_last(poses(w)),
-        frames=result("frames"),
-        true_flow=true_flow,
-        flows=lambda w: first_and_last(flows(w)),
-        pose_scores=f"{CACHE}/pose_scores.h5",
-        flow_scores=flow_scores,
-        losses=lambda w: sequence(w).loss_files(),
+        inputs_of(f"{RESULTS}/figure.png"),
     output:
         figure=report(
             f"{RESULTS}/figure.png",
@@ -35,28 +28,18 @@ rule draw_figures:
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("draw_figures.py"),
+        **key_and_settings(f"{RESULTS}/figure.png"),
     script:
         "../scripts/draw_figures.py"
 
 
 if len(dataset.methods) > 1 and dataset.reported:
     EXPORTS["figure.png"].append(f"{TABLES}/figure.png")
-    # The example is the first sequence: the paper's first cycle, then the last one of each method.
-    PAPER, OURS = (
-        dataset.sequence(f"{name}/{dataset.reported[0]}") for name in dataset.methods
-    )
-    SHOWN = (PAPER, 0), (PAPER, -1), (OURS, -1)
 
     rule draw_methods:
         """The first estimate and both methods in one figure."""
         input:
-            **dataset.score_files(),
-            frames=PAPER.file("frames"),
-            truth=PAPER.file("truth"),
-            example_poses=[method.file(method.plan.poses[k]) for method, k in SHOWN],
-            example_flows=[method.file(method.plan.flows[k]) for method, k in SHOWN],
-            losses=PAPER.loss_files(),
+            inputs_of(f"{TABLES}/figure.png"),
         output:
             report(
                 f"{TABLES}/figure.png",
@@ -70,7 +53,6 @@ if len(dataset.methods) > 1 and dataset.reported:
         conda:
             ENVIRONMENT
         params:
-            contents=dataset.describe_tables(),
-            code=code_digest("draw_methods.py"),
+            **key_and_settings(f"{TABLES}/figure.png"),
         script:
             "../scripts/draw_methods.py"

@@ -1,43 +1,60 @@
-# What a run says before its first job and after its last one. A module leaves that to its user.
+# What a run says before its first job and after its last one. A module leaves most to its user.
 import atexit
 
 from snakemake.logging import logger
 
-from planning.cost import Cost, announce_cost
+from planning.cost import Cost, announce_cost, has_checkpoint
 from planning.end_of_run import describe_results, report_failures
 from planning.failures import forget_failures
 from planning.human36m import recall_warnings
 from planning.terminal import shorten_terminal
 
+pending = []
+
+
+def show_reasons():
+    """Say why jobs run again."""
+    settings = workflow.dag_settings
+    pending[:] = (
+        reruns.wanted if settings.forceall else reruns.list_pending(settings.targets)
+    )
+    if not settings.forceall and (reasons := reruns.describe(pending)):
+        print(reasons, file=sys.stderr)
+
 
 def show_cost():
     """Show what the run costs. End a real run if that is too much."""
     capacity = get_capacity(workflow)
+    # A finetuning that still has its key only reads its checkpoint.
+    jobs = [
+        job for job in pending if not (has_checkpoint(job) and reruns.is_finished(job))
+    ]
     on_gpu_nodes = capacity.cluster_jobs is not None and config["device"] != "cpu"
-    is_forced = workflow.dag_settings.forceall
-    cost = Cost(
-        dataset, wanted, capacity, bool(GPUS or on_gpu_nodes), is_forced=is_forced
-    )
+    cost = Cost(dataset, jobs, capacity, bool(GPUS or on_gpu_nodes))
     announce_cost(cost, is_dry_run=workflow.dryrun)
 
 
-def show_cost_of_dry_run():
+def show_plan_of_dry_run():
     """A dry run does not call `onstart`."""
-    if wanted and workflow.dryrun:
-        show_cost()
+    if reruns.wanted and workflow.dryrun:
+        show_reasons()
+        if not IS_MODULE:
+            show_cost()
 
+
+atexit.register(show_plan_of_dry_run)
 
 if not IS_MODULE:
     shorten_terminal(logger)
-    atexit.register(show_cost_of_dry_run)
 
     report: "../report/workflow.rst"
 
 
 onstart:
     if not workflow.touch:
+        show_reasons()
         show_cost()
-    if config["human36m"] and wanted:
+    if config["human36m"] and any(job.runs_network for job in reruns.wanted):
         for warning in recall_warnings(f"{TABLES}/check.md"):
             print(warning, file=sys.stderr)
 
@@ -53,4 +70,7 @@ onsuccess:
 
 
 onerror:
-    print(report_failures(dataset, STARTED), file=sys.stderr)
+    print(
+        report_failures(dataset, reruns.list_failed(pending), STARTED),
+        file=sys.stderr,
+    )

@@ -1,29 +1,25 @@
 # What our method adds to the steps of paper.smk: it adapts the flow to the pose, on zoomed crops.
 from flowpose._utils.memory import PROCESS_MB
-from planning.networks import find_checkpoint
 
-weights_to_compile = lambda w: find_checkpoint(dataset, w.folder, w.checkpoint)[0]
+ADAPTED_FLOW = f"{CACHE}/flow_{{cycle}}{WINDOW}.h5"
+INT8 = f"{TABLES}{{folder}}/{{checkpoint}}.int8.h5"
 
 
 rule extract_crops:
     """Zoomed crops of the person, from the video's own pixels."""
     input:
-        large("crops"),
-        video=video,
-        estimate=result("pose_0"),
+        inputs_of(f"{CACHE}/crops.h5"),
     output:
         kept("crops", f"{CACHE}/crops.h5"),
     log:
         f"{LOGS}/extract_crops.log",
     benchmark:
-        f"{LOGS}/extract_crops.benchmark.tsv"
+        f"{LOGS}/crops.benchmark.tsv"
     priority: in_order
     conda:
         ENVIRONMENT
     params:
-        fps=lambda w: sequence(w).settings.fps,
-        content=content(video),
-        code=code_digest("extract_crops.py"),
+        **key_and_settings(f"{CACHE}/crops.h5"),
     script:
         "../scripts/extract_crops.py"
 
@@ -31,33 +27,25 @@ rule extract_crops:
 rule adapt_flow:
     """The flow, estimated again on the crops with the pose as a guide."""
     input:
-        large("flow_{cycle}"),
-        unpack(step_inputs("flow_{cycle}")),
-        int8=lambda w: step(w, "flow_{cycle}").int8_file(),
-        estimate=result("pose_0"),
-        crops=result("crops"),
+        inputs_of(ADAPTED_FLOW),
     output:
-        kept("flow", f"{CACHE}/flow_{{cycle}}{WINDOW}.h5"),
+        kept("flow", ADAPTED_FLOW),
     log:
         f"{LOGS}/adapt_flow.{{cycle}}{WINDOW}.log",
     benchmark:
-        f"{LOGS}/adapt_flow.{{cycle}}{WINDOW}.benchmark.tsv"
+        f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         sequence=dataset.sequence_pattern("default"),
     priority: in_order
     conda:
-        lambda w: environment(step(w, "flow_{cycle}").environment)
+        environment_of(ADAPTED_FLOW)
     threads: 4
     resources:
         raft_slots=1,
-        gpu=lambda w: GPUS * step(w, "flow_{cycle}").runs_network,
-        mem_mb=lambda w, input, attempt: attempt
-        * step(w, "flow_{cycle}").memory_mb(input.crops, GPUS),
+        gpu=gpus_of(ADAPTED_FLOW),
+        mem_mb=memory_of(ADAPTED_FLOW, "crops"),
     params:
-        settings=lambda w: step(w, "flow_{cycle}").settings,
-        device=lambda w: step(w, "flow_{cycle}").device(GPUS),
-        content=content(step_inputs("flow_{cycle}")),
-        code=lambda w: step(w, "flow_{cycle}").code,
+        **key_and_settings(ADAPTED_FLOW),
     script:
         "../scripts/adapt_flow.py"
 
@@ -68,9 +56,9 @@ ruleorder: adapt_flow > estimate_flow
 rule compile_raft:
     """A checkpoint of RAFT in int8: `flow.weights` for all sequences, or one's finetuned weights."""
     input:
-        weights=weights_to_compile,
+        inputs_of(INT8),
     output:
-        f"{TABLES}{{folder}}/{{checkpoint}}.int8.h5",
+        INT8,
     log:
         f"{FOLDER}/logs/{DATASET}{{folder}}/compile_raft.{{checkpoint}}.log",
     wildcard_constraints:
@@ -81,8 +69,6 @@ rule compile_raft:
     resources:
         mem_mb=lambda w, attempt: attempt * PROCESS_MB,
     params:
-        model=lambda w: find_checkpoint(dataset, w.folder, w.checkpoint)[1],
-        content=content(weights_to_compile),
-        code=code_digest("compile_raft.py"),
+        **key_and_settings(INT8),
     script:
         "../scripts/compile_raft.py"

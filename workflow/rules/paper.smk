@@ -1,109 +1,105 @@
 # The three steps of the paper: estimate the flow, finetune the network, and refine the pose.
 # Our method takes the same steps with stages of its own; method.smk has what it adds.
 # flowpose/pipeline.py says which stage makes each result, and which flow, pose and weights it reads.
-
-# Our first flow does not read the estimates, so that other estimates do not repeat it.
-estimate_for_flow = lambda name: lambda w: (
-    [] if step(w, "{flow}").stage == "estimate_flow" else sequence(w).file(name)
-)
+FLOW = f"{CACHE}/{{flow}}{WINDOW}.h5"
+NEW_WEIGHTS = f"{CACHE}/raft_{{cycle}}.new.pt"
+POSE = f"{CACHE}/pose_{{cycle}}.h5"
+# Snakemake leaves such an output in place while its job runs. It cannot do that in a storage.
+replaced = str if dataset.has_storage else update
 
 
 rule estimate_flow:
     """The flow of the network, before or after a finetuning; or that of `dis`, or of a folder."""
     input:
-        large("{flow}"),
-        unpack(step_inputs("{flow}")),
-        int8=lambda w: step(w, "{flow}").int8_file(),
-        frames=result("frames"),
-        estimate=estimate_for_flow("pose_0"),
-        keypoints=estimate_for_flow("keypoints"),
+        inputs_of(FLOW),
     output:
-        kept("flow", f"{CACHE}/{{flow}}{WINDOW}.h5"),
+        kept("flow", FLOW),
     log:
         f"{LOGS}/estimate_flow.{{flow}}{WINDOW}.log",
     benchmark:
-        f"{LOGS}/estimate_flow.{{flow}}{WINDOW}.benchmark.tsv"
+        f"{LOGS}/{{flow}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
         flow=r"(?:network_)?flow_\d+",
     priority: in_order
     conda:
-        lambda w: environment(step(w, "{flow}").environment)
+        environment_of(FLOW)
     threads: 4
     resources:
         raft_slots=1,
-        gpu=lambda w: GPUS * step(w, "{flow}").runs_network,
-        mem_mb=lambda w, input, attempt: attempt
-        * step(w, "{flow}").memory_mb(input.frames, GPUS),
+        gpu=gpus_of(FLOW),
+        mem_mb=memory_of(FLOW, "frames"),
     params:
-        stage=lambda w: step(w, "{flow}").stage,
-        settings=lambda w: step(w, "{flow}").settings,
-        device=lambda w: step(w, "{flow}").device(GPUS),
-        content=content(step_inputs("{flow}")),
-        code=lambda w: step(w, "{flow}").code,
-        has_true_flow=lambda w: sequence(w).is_paper and sequence(w).has_true_flow,
+        **key_and_settings(FLOW),
     script:
-        "../scripts/{params.stage}.py"
+        "../scripts/{params.script}.py"
 
 
 rule finetune_raft:
     """A checkpoint of the network that has learned the motion of the pose, or our adapted flow."""
     input:
-        large("raft_{cycle}"),
-        unpack(step_inputs("raft_{cycle}")),
-        frames=result("frames"),
+        inputs_of(NEW_WEIGHTS),
     output:
-        # Never deleted: with these 21 MB, a deleted flow is estimated again without a finetuning.
-        weights=f"{CACHE}/raft_{{cycle}}.pt",
-        loss=f"{CACHE}/raft_{{cycle}}.h5",
+        weights=temp(NEW_WEIGHTS),
+        loss=temp(f"{CACHE}/raft_{{cycle}}.new.h5"),
     log:
         f"{LOGS}/finetune_raft.{{cycle}}.log",
         loss=f"{CACHE}/raft_{{cycle}}.loss.csv",
     benchmark:
-        f"{LOGS}/finetune_raft.{{cycle}}.benchmark.tsv"
+        f"{LOGS}/raft_{{cycle}}.new.benchmark.tsv"
     priority: in_order
     conda:
-        lambda w: environment(step(w, "raft_{cycle}").environment)
+        environment_of(NEW_WEIGHTS)
     threads: 4
     resources:
         raft_slots=1,
         gpu=GPUS,
-        mem_mb=lambda w, input, attempt: attempt
-        * step(w, "raft_{cycle}").memory_mb(input.frames, GPUS),
+        mem_mb=memory_of(NEW_WEIGHTS, "frames"),
     params:
-        stage=lambda w: step(w, "raft_{cycle}").stage,
-        settings=lambda w: step(w, "raft_{cycle}").settings,
-        device=lambda w: step(w, "raft_{cycle}").device(GPUS),
-        content=content(step_inputs("raft_{cycle}")),
-        code=lambda w: step(w, "raft_{cycle}").code,
+        **key_and_settings(NEW_WEIGHTS),
     script:
-        "../scripts/{params.stage}.py"
+        "../scripts/{params.script}.py"
+
+
+# A rule of its own, because Snakemake deletes the outputs of a job that fails on a cluster.
+rule replace_weights:
+    """The earlier weights stay until the new ones are complete."""
+    input:
+        inputs_of(f"{CACHE}/raft_{{cycle}}.pt"),
+    output:
+        # With these 21 MB, a deleted flow is estimated again without a finetuning.
+        weights=replaced(f"{CACHE}/raft_{{cycle}}.pt"),
+        loss=replaced(f"{CACHE}/raft_{{cycle}}.h5"),
+    log:
+        f"{LOGS}/replace_weights.{{cycle}}.log",
+    priority: POSE_PRIORITY
+    localrule: True
+    conda:
+        ENVIRONMENT
+    params:
+        **key_and_settings(f"{CACHE}/raft_{{cycle}}.pt"),
+    script:
+        "../scripts/replace_weights.py"
 
 
 rule refine_pose:
     """The estimated pose, refined against a flow."""
     input:
-        unpack(step_inputs("pose_{cycle}")),
-        estimate=result("pose_0"),
-        keypoints=result("keypoints"),
-        network=depth_network,
+        inputs_of(POSE),
     output:
-        f"{CACHE}/pose_{{cycle}}.h5",
+        POSE,
     log:
         f"{LOGS}/refine_pose.{{cycle}}.log",
     benchmark:
-        f"{LOGS}/refine_pose.{{cycle}}.benchmark.tsv"
+        f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
-        lambda w: environment(step(w, "pose_{cycle}").environment)
+        environment_of(POSE)
     resources:
         mem_mb=lambda w, input, attempt: attempt * (1000 + input.size_mb // 2),
     params:
-        stage=lambda w: step(w, "pose_{cycle}").stage,
-        settings=lambda w: step(w, "pose_{cycle}").settings,
-        content=content(depth_network),
-        code=lambda w: step(w, "pose_{cycle}").code,
+        **key_and_settings(POSE),
     script:
-        "../scripts/{params.stage}.py"
+        "../scripts/{params.script}.py"
 
 
 if WINDOW:
@@ -111,7 +107,7 @@ if WINDOW:
     rule join_flow:
         """The flow of all windows."""
         input:
-            [f"{CACHE}/{{flow}}{window}.h5" for window in WINDOWS],
+            inputs_of(f"{CACHE}/{{flow}}.h5"),
         output:
             kept("flow", f"{CACHE}/{{flow}}.h5"),
         log:
@@ -122,6 +118,6 @@ if WINDOW:
         conda:
             ENVIRONMENT
         params:
-            code=code_digest("join_flow.py"),
+            **key_and_settings(f"{CACHE}/{{flow}}.h5"),
         script:
             "../scripts/join_flow.py"

@@ -1,21 +1,12 @@
 # Errors of each frame and joint, and their means in tables.
-from flowpose.pipeline import name_method
-from planning.given_files import digest_files
 
 EXPORTS["table.csv"] = [f"{FOLDER}/table.csv"]
-other_tables = lambda w: [
-    str(path)
-    for path in sorted(Path(FOLDER).glob("*/table.csv"))
-    if path.parent.name != DATASET
-]
 
 
 rule score_poses:
     """How far the poses of all cycles are from the ground truth and the detections."""
     input:
-        truth=result("truth"),
-        poses=poses,
-        keypoints=result("keypoints"),
+        inputs_of(f"{CACHE}/pose_scores.h5"),
     output:
         f"{CACHE}/pose_scores.h5",
     log:
@@ -23,29 +14,15 @@ rule score_poses:
     conda:
         ENVIRONMENT
     params:
-        code=code_digest("score_poses.py"),
+        **key_and_settings(f"{CACHE}/pose_scores.h5"),
     script:
         "../scripts/score_poses.py"
 
 
-# Separate from score_poses: a new metric of poses needs no flows, which may be deleted.
 rule score_flow:
     """How far a cycle's flow is from the true motion, and from that of its pose."""
     input:
-        pose=lambda w: sequence(w).file(sequence(w).plan.poses[int(w.cycle)]),
-        flow=lambda w: sequence(w).file(sequence(w).plan.flows[int(w.cycle)]),
-        # If our method finetunes the network, its own flow is scored, too.
-        network_flow=lambda w: (
-            sequence(w).file(sequence(w).plan.network_flows[int(w.cycle)])
-            if sequence(w).plan.network_flows
-            else []
-        ),
-        truth=result("truth"),
-        true_flow=true_flow,
-        # For the photometric error, on the same pixels in every cycle.
-        frames=result("frames"),
-        estimate=result("pose_0"),
-        keypoints=result("keypoints"),
+        inputs_of(f"{CACHE}/flow_scores_{{cycle}}.h5"),
     output:
         f"{CACHE}/flow_scores_{{cycle}}.h5",
     log:
@@ -57,8 +34,7 @@ rule score_flow:
     conda:
         ENVIRONMENT
     params:
-        as_paper=lambda w: sequence(w).is_paper,
-        code=code_digest("score_flow.py"),
+        **key_and_settings(f"{CACHE}/flow_scores_{{cycle}}.h5"),
     script:
         "../scripts/score_flow.py"
 
@@ -66,8 +42,7 @@ rule score_flow:
 rule make_tables:
     """Mean metrics of every sequence and cycle, of the data set, and for Human3.6M of every action."""
     input:
-        **dataset.score_files(),
-        check=lambda w: data_check.for_tables(),
+        inputs_of(f"{TABLES}/table.csv"),
     output:
         csv=report(
             f"{TABLES}/table.csv",
@@ -96,8 +71,7 @@ rule make_tables:
     conda:
         ENVIRONMENT
     params:
-        contents=dataset.describe_tables(),
-        code=code_digest("make_tables.py"),
+        **key_and_settings(f"{TABLES}/table.csv"),
     script:
         "../scripts/make_tables.py"
 
@@ -108,23 +82,7 @@ if config["ablation"]:
     rule ablation:
         """Mean metrics of the variants of the config, and their differences."""
         input:
-            check=lambda w: data_check.for_tables(),
-            # All sequences of a row, then those of the next one.
-            poses=[
-                Path(TABLES, row.variant, name + dataset.cache, "pose_scores.h5")
-                for row in dataset.ablation_rows
-                for name in dataset.reported
-            ],
-            flows=[
-                Path(
-                    TABLES,
-                    row.variant,
-                    name + dataset.cache,
-                    f"flow_scores_{row.cycle}.h5",
-                )
-                for row in dataset.ablation_rows
-                for name in dataset.reported
-            ],
+            inputs_of(f"{TABLES}/ablation.csv"),
         output:
             csv=report(
                 f"{TABLES}/ablation.csv",
@@ -140,17 +98,7 @@ if config["ablation"]:
         conda:
             ENVIRONMENT
         params:
-            contents=dataset.describe_tables(),
-            rows=[
-                {
-                    "name": row.name,
-                    "method": name_method(dataset.variants[row.variant]),
-                    "compared_with": row.compared_with,
-                    "cycle": row.cycle,
-                }
-                for row in dataset.ablation_rows
-            ],
-            code=code_digest("ablation.py"),
+            **key_and_settings(f"{TABLES}/ablation.csv"),
         script:
             "../scripts/ablation.py"
 
@@ -158,8 +106,7 @@ if config["ablation"]:
 rule all_runs:
     """This config's table at a path that is the same for all configs, and one of all data sets."""
     input:
-        # Another data set changes these paths, so Snakemake runs the job again.
-        multiext(f"{TABLES}/table", ".csv", ".md"),
+        inputs_of(f"{FOLDER}/table.csv"),
     output:
         copies=multiext(f"{FOLDER}/table", ".csv", ".md"),
         joined=multiext(f"{FOLDER}/all_runs", ".csv", ".md"),
@@ -169,16 +116,13 @@ rule all_runs:
     conda:
         ENVIRONMENT
     params:
-        # These are no inputs, as this config could not make them again.
-        others=other_tables,
-        content=lambda w: digest_files(other_tables(w)),
-        code=code_digest("all_runs.py"),
+        **key_and_settings(f"{FOLDER}/table.csv"),
     script:
         "../scripts/all_runs.py"
 
 
 rule verify:
-    """Check that results and their inputs have not changed since the results were written."""
+    """Check that the results are not damaged, and have the keys of the config."""
     log:
         f"{FOLDER}/logs/verify.log",
     localrule: True
@@ -186,5 +130,6 @@ rule verify:
         ENVIRONMENT
     params:
         folder=FOLDER,
+        outdated=lambda w: reruns.check_results(),
     script:
         "../scripts/verify.py"

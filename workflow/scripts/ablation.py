@@ -4,6 +4,6 @@ from jobs import job
 from flowpose.metrics.dataset_tables import TableContents, make_ablation_tables
 
 with job(snakemake):
-    inputs, params = snakemake.input, snakemake.params
-    contents = TableContents(**params.contents)
-    make_ablation_tables(contents, params.rows, inputs.poses, inputs.flows, list(snakemake.output))
+    inputs, options = snakemake.input, snakemake.params.options
+    contents, rows = TableContents(**options["contents"]), options["rows"]
+    make_ablation_tables(contents, rows, inputs.poses, inputs.flows, list(snakemake.output))

@@ -7,11 +7,11 @@ from flowpose.motion.report import write_motion_overview
 from flowpose.storage.tables import mark_incomplete
 
 with job(snakemake):
-    params, output = snakemake.params, snakemake.output
-    for tables, paths in (
-        (output.own, [*snakemake.input]),
-        (output.with_earlier, [*snakemake.input, *params.earlier]),
+    tables, options, output = snakemake.input.tables, snakemake.params.options, snakemake.output
+    for files, paths in (
+        (output.own, tables),
+        (output.with_earlier, [*tables, *options["earlier"]]),
     ):
-        files = {Path(path).parent.name: path for path in sorted(paths)}
-        write_motion_overview(*tables, files, params.dataset)
-        mark_incomplete(tables, params.missing)
+        by_name = {Path(path).parent.name: path for path in sorted(paths)}
+        write_motion_overview(*files, by_name, options["dataset"])
+        mark_incomplete(files, options["missing"])

@@ -4,5 +4,6 @@ from jobs import job
 from flowpose.metrics.dataset_tables import copy_tables, join_runs
 
 with job(snakemake):
-    copy_tables(snakemake.input, snakemake.output.copies)
-    join_runs(snakemake.input[0], snakemake.params.others, snakemake.output.joined)
+    tables, others = snakemake.input.tables, snakemake.params.options["others"]
+    copy_tables(tables, snakemake.output.copies)
+    join_runs(tables[0], others, snakemake.output.joined)

@@ -8,13 +8,15 @@ from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import write_first_estimate
 
 with job(snakemake) as provenance:
-    inputs, params = snakemake.input, snakemake.params
+    inputs, options = snakemake.input, snakemake.params.options
     estimate = assemble_estimates(
         read_sources(get_source(snakemake, "pose"), get_source(snakemake, "keypoints")),
-        VideoSettings(**params.settings),
+        VideoSettings(**snakemake.params.settings),
         video=inputs.get("video"),
         header=read_header(inputs.frames) if inputs.get("frames") else None,
-        **params.options,
+        fixed_crop=options["fixed_crop"],
+        as_paper=options["as_paper"],
+        calibrated_size=options["calibrated_size"],
         progress=progress(snakemake, "frame"),
     )
     write_first_estimate(snakemake.output.pose, snakemake.output.keypoints, estimate, provenance)

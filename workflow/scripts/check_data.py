@@ -6,7 +6,7 @@ from flowpose.settings import VideoSettings
 from flowpose.stages.check_data import SequenceFiles, check_data
 
 with job(snakemake):
-    params = snakemake.params
+    options = snakemake.params.options
     sequences = {
         name: SequenceFiles(
             snakemake.input.videos[n],
@@ -14,7 +14,7 @@ with job(snakemake):
             VideoSettings(**settings),
             calibrated_size,
         )
-        for n, (name, settings, calibrated_size) in enumerate(params.sequences)
+        for n, (name, settings, calibrated_size) in enumerate(options["sequences"])
     }
     scores, errors = check_data(sequences, snakemake.threads, progress(snakemake, "sequence"))
-    write_check(snakemake.output, scores, params.missing | errors, params.difference)
+    write_check(snakemake.output, scores, options["missing"] | errors, options["difference"])

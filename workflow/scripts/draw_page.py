@@ -8,7 +8,7 @@ from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.video.source import VideoSource
 
 with job(snakemake):
-    inputs, params = snakemake.input, snakemake.params
+    inputs, options = snakemake.input, snakemake.params.options
     pose, evaluation = read_pose_comparison(inputs.before, inputs.after), None
     if inputs.flows:
         poses = list(dict.fromkeys([inputs.before, inputs.after]))
@@ -17,7 +17,7 @@ with job(snakemake):
         )
     videos = [
         VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
-        for path, fps in zip(inputs.videos, params.fps, strict=True)
+        for path, fps in zip(inputs.videos, options["fps"], strict=True)
     ]
     draw_page(
         *snakemake.output,
@@ -25,6 +25,6 @@ with job(snakemake):
         measure_motion(pose),
         videos,
         title=snakemake.wildcards.sequence,
-        further_targets=params.further_targets,
+        further_targets=options["further_targets"],
         evaluation=evaluation,
     )

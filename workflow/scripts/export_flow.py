@@ -8,4 +8,4 @@ from flowpose.storage.frames_file import read_header
 with job(snakemake), open_flows(snakemake.input.flow) as flows:
     header = read_header(snakemake.input.before)
     fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))
-    export_flow(snakemake.output[0], fields, header, snakemake.params.format)
+    export_flow(snakemake.output[0], fields, header, snakemake.params.options["format"])

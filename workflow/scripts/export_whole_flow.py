@@ -13,7 +13,7 @@ with job(snakemake), open_flows(inputs.flow) as flows:
     header = read_header(inputs.before)
     whole = show_whole_image(header)
     images = FrameExtraction(
-        inputs.video, whole, snakemake.params.fps, progress=progress(snakemake, "frame")
+        inputs.video, whole, snakemake.params.settings["fps"], progress=progress(snakemake, "frame")
     )
     extended = extend_flow(flows, header, images)
-    export_flow(snakemake.output[0], extended, whole, snakemake.params.format)
+    export_flow(snakemake.output[0], extended, whole, snakemake.params.options["format"])

@@ -8,14 +8,14 @@ from flowpose.storage.atomic import write_text
 from flowpose.video.frame_extraction import write_frames
 
 with job(snakemake) as provenance:
-    params = snakemake.params
+    options = snakemake.params.options
     frames = extract_frames(
         snakemake.input.video,
         read_sources(get_source(snakemake, "pose"), get_source(snakemake, "keypoints")),
-        VideoSettings(**params.settings),
-        only_with_person=params.only_with_person,
-        fixed_crop=params.fixed_crop,
-        as_paper=params.as_paper,
+        VideoSettings(**snakemake.params.settings),
+        only_with_person=options["only_with_person"],
+        fixed_crop=options["fixed_crop"],
+        as_paper=options["as_paper"],
         threads=snakemake.threads,
         progress=progress(snakemake, "frame"),
     )

@@ -4,7 +4,8 @@ from pathlib import Path
 
 from jobs import job
 from flowpose.storage.download import fetch_download
+from flowpose.storage.provenance import locate_record
 
 with job(snakemake):
-    record = Path(snakemake.log[0]).with_suffix(".json")
-    fetch_download(Path(snakemake.output[0]), snakemake.params.download, record)
+    manifest = Path(snakemake.output[0])
+    fetch_download(manifest, snakemake.params.settings, locate_record(manifest))

@@ -8,15 +8,15 @@ from flowpose.stages.find_people import find_people
 from flowpose.storage.people_file import write_people
 
 with job(snakemake) as provenance:
-    inputs, params, output = snakemake.input, snakemake.params, snakemake.output
-    settings = VideoSettings(**params.settings)
+    inputs, options, output = snakemake.input, snakemake.params.options, snakemake.output
+    settings = VideoSettings(**snakemake.params.settings)
     people = find_people(
         inputs.video,
         MediaPipe(inputs.detector, inputs.landmarks, snakemake.threads),
         settings,
-        allow_nobody=params.allow_nobody,
+        allow_nobody=options["allow_nobody"],
         progress=progress(snakemake, "frame"),
     )
     write_people(output.people, people, provenance)
-    write_people_table(output.table, people, params.file, params.video, settings)
+    write_people_table(output.table, people, options["file"], options["video"], settings)
     draw_people(output.picture, people)

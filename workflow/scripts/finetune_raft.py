@@ -1,7 +1,7 @@
 """Teach the network the adapted flow."""
 
 from jobs import get_device, job, progress
-from flowpose.flow.checkpoints import compute_fingerprint, resumable_training
+from flowpose.flow.checkpoints import CheckpointFile, compute_fingerprints, resumable_training
 from flowpose.flow.opening import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.finetune_raft import finetune_raft
@@ -18,14 +18,15 @@ with (
     open_network(flow, inputs.weights or None, device, snakemake.threads) as network,
     open_frames(inputs.frames) as frames,
     open_flows(inputs.teacher) as teacher,
-    resumable_training(
-        output.weights,
-        compute_fingerprint(dict(params), network.model, frames, teacher),
+):
+    fingerprints = compute_fingerprints(params.recipe, network.model, frames, teacher)
+    file = CheckpointFile(output.weights, fingerprints, network.hardware)
+    with resumable_training(
+        file,
         progress=progress(snakemake, "step"),
         loss_csv=snakemake.log.loss,
         memory_mb=snakemake.resources.mem_mb,
-    ) as options,
-):
-    loss = finetune_raft(frames, teacher, network, settings, options)
+    ) as options:
+        loss = finetune_raft(frames, teacher, network, settings, options)
     network.save(output.weights)
-    write_loss(output.loss, loss, provenance)
+    write_loss(output.loss, loss, provenance, file.hardware)

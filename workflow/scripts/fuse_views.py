@@ -12,14 +12,14 @@ with job(snakemake) as provenance:
     inputs, outputs, params = snakemake.input, snakemake.output, snakemake.params
     views = [
         View(
-            params.names[n],
+            params.options["names"][n],
             inputs.videos[n],
             VideoSettings(**settings),
             read_first_estimate(inputs.estimates[n], inputs.keypoints[n]),
             RefinedPose(read_pose(inputs.poses[n]), read_repairs(inputs.poses[n])),
             read_tracks(inputs[f"people{n}"]) if inputs.get(f"people{n}") else None,
         )
-        for n, settings in enumerate(params.views)
+        for n, settings in enumerate(params.options["views"])
     ]
     # The job's own path of other weights for the network.
     network = inputs.network or params.settings["pose"]["network"]
@@ -27,7 +27,7 @@ with job(snakemake) as provenance:
         views,
         PoseSettings(**params.settings["pose"] | {"network": network}),
         height=params.settings["height"],
-        offsets=params.offsets,
+        offsets=params.settings["offset"],
         calibration=inputs.calibration or None,
         progress=progress(snakemake, "step"),
     )

@@ -8,17 +8,24 @@ import re
 import signal
 import sys
 import traceback
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 from filelock import FileLock, Timeout
 
-from flowpose.errors import FlowposeError
+from flowpose.errors import FlowposeError, check
 from flowpose.storage.atomic import sha256
 from flowpose.storage.manifest import FOLDER_MANIFEST, check_folder
-from flowpose.storage.provenance import Provenance, get_software_versions, write_record
+from flowpose.storage.notes import start_notes
+from flowpose.storage.provenance import (
+    Provenance,
+    get_software_versions,
+    locate_record,
+    read_record,
+    write_record,
+)
 
 # Ctrl-C during the imports ends a script without a traceback. So scripts import this module first.
 signal.signal(signal.SIGINT, signal.SIG_DFL)
@@ -47,8 +54,8 @@ _MAX_WARNING_CHARACTERS = 600
 def job(snakemake) -> Iterator[Provenance]:
     """Run the body of a rule's script with a log, and yield the provenance for its HDF5 outputs.
 
-    An error ends the script, and is the last line of the log. After a success, a record of the job
-    is written beside the log.
+    An error ends the script, and is the last line of the log. After a success, each output gets a
+    record with its key.
     """
     # The modules are not searched for garbage again, not even at the exit.
     gc.freeze()
@@ -61,9 +68,15 @@ def job(snakemake) -> Iterator[Provenance]:
     try:
         if snakemake.resources.get("raft_slots") == 1:
             _stop_if_failed(snakemake.config["check_logs"])
-        provenance = _collect_provenance(snakemake)
+        # Downloads and `check` have no recipe, as they are not part of the plan.
+        recipe = snakemake.params.get("recipe", {})
+        provenance = _collect_provenance(snakemake, recipe)
+        _check_inputs(recipe, provenance.inputs)
+        if recipe.get("notes"):
+            start_notes(**recipe["notes"])
         yield provenance
-        write_record(log.with_suffix(".json"), provenance, snakemake.output)
+        for output in snakemake.output:
+            write_record(output, provenance, recipe)
     except KeyboardInterrupt:
         logging.error("interrupted")
         sys.exit(130)
@@ -86,13 +99,14 @@ def get_source(snakemake, kind: str) -> dict[str, Any] | None:
     With a storage provider, these paths are not those of the config.
 
     Args:
-        snakemake: The job's `snakemake` object, with the parameter `sources`.
+        snakemake: The job's `snakemake` object, with the option `sources`.
         kind: "pose", "keypoints", "truth" or "true_flow".
 
     Returns:
         The argument for `read_source`. None if the job does not read this input.
     """
-    if kind not in snakemake.params.sources:
+    sources = snakemake.params.options["sources"]
+    if kind not in sources:
         return None
     files = {
         # A manifest stands for its folder.
@@ -100,7 +114,7 @@ def get_source(snakemake, kind: str) -> dict[str, Any] | None:
         for name, path in snakemake.input.items()
         if name.startswith(f"{kind}_")
     }
-    return snakemake.params.sources[kind] | files
+    return sources[kind] | files
 
 
 def get_device(snakemake) -> str:
@@ -177,24 +191,41 @@ def _start_log(snakemake, log: Path) -> None:
         logging.info("%s has reserved GPU %s", platform.node(), gpus)
 
 
-def _collect_provenance(snakemake) -> Provenance:
+def _collect_provenance(snakemake, recipe: Mapping[str, Any]) -> Provenance:
     """The provenance of a job's outputs.
 
     Raises:
         InputError: A file of a downloaded folder is missing or has changed.
     """
-    inputs = {str(path): sha256(path) for path in snakemake.input if Path(path).exists()}
+    params, marker = snakemake.params, snakemake.input.get("marker")
+    inputs = {str(path): sha256(path) for path in snakemake.input if path != marker}
     for path in inputs:
         if Path(path).name == FOLDER_MANIFEST:
             check_folder(Path(path))
     return Provenance(
         stage=snakemake.rule,
-        parameters={key: value for key, value in snakemake.params.items() if key != "code"},
+        parameters={"settings": params.get("settings", {}), **params.get("options", {})},
         threads=snakemake.threads,
-        code=snakemake.params.get("code", ""),
+        code=recipe.get("code_digest", ""),
         inputs=inputs,
         software=get_software_versions(),
+        key=params.get("key", ""),
     )
+
+
+def _check_inputs(recipe: Mapping[str, Any], checksums: Mapping[str, str]) -> None:
+    """Raise an InputError if an earlier result is not the one that the job's key stands for.
+
+    Snakemake uses an outdated file if it cannot make it again, or is told not to.
+    """
+    for path, key in recipe.get("results", {}).items():
+        record = read_record(locate_record(path))
+        problem = "out of date: it was made with other settings, code or inputs"
+        remedy = "run the same command again; if that does not help, ask for this file"
+        check(record and record.key == key, path, problem, remedy)
+        problem = "damaged: its content is not what was written"
+        remedy = "delete it, and run the workflow to make it again"
+        check(record.sha256 == checksums[path], path, problem, remedy)
 
 
 def _wait_for_same_job(log: Path) -> FileLock:

@@ -10,17 +10,17 @@ from flowpose.pose.comparison_files import read_pose_comparison
 from flowpose.video.source import VideoSource
 
 with job(snakemake):
-    inputs, output, params = snakemake.input, snakemake.output, snakemake.params
+    inputs, output, options = snakemake.input, snakemake.output, snakemake.params.options
     title = snakemake.wildcards.sequence
     pose = read_pose_comparison(inputs.before, inputs.after)
-    for path, writer in zip(output.poses, params.writers, strict=True):
+    for path, writer in zip(output.poses, options["writers"], strict=True):
         resolve_name(writer)(path, pose)
     motion = measure_motion(pose)
     write_motion(output.csv, output.md, motion, title)
     if output.page:
         videos = [
             VideoSource(path, snakemake.threads, fps, progress(snakemake, "frame"))
-            for path, fps in zip(inputs.videos, params.fps, strict=True)
+            for path, fps in zip(inputs.videos, options["fps"], strict=True)
         ]
-        further = params.further_targets
+        further = options["further_targets"]
         draw_page(*output.page, pose, motion, videos, title=title, further_targets=further)

@@ -18,7 +18,7 @@ with (
     open_frames(inputs.frames) as frames,
 ):
     first = read_first_estimate(inputs.estimate, inputs.keypoints)
-    mode, has_true_flow = settings["finetuning"]["mode"], snakemake.params.has_true_flow
+    mode, has_true_flow = settings["finetuning"]["mode"], snakemake.params.options["has_true_flow"]
     pairs = select_pairs(len(frames) - 1, snakemake.wildcards.get("window"))
     flows = paper_estimate_flow(frames, network, mode, None if has_true_flow else first, pairs)
     write_flows(

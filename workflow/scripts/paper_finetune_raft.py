@@ -1,7 +1,7 @@
 """Finetune the network toward the motion of a pose, as the paper's authors do."""
 
 from jobs import get_device, job, progress
-from flowpose.flow.checkpoints import compute_fingerprint, resumable_training
+from flowpose.flow.checkpoints import CheckpointFile, compute_fingerprints, resumable_training
 from flowpose.flow.opening import open_network
 from flowpose.paper.targets import select_joints
 from flowpose.settings import FinetuningSettings, FlowSettings
@@ -20,13 +20,14 @@ with (
     open_frames(inputs.frames) as frames,
 ):
     pose = read_pose(inputs.pose)
+    fingerprints = compute_fingerprints(params.recipe, network.model, frames, select_joints(pose))
+    file = CheckpointFile(output.weights, fingerprints, network.hardware)
     with resumable_training(
-        output.weights,
-        compute_fingerprint(dict(params), network.model, frames, select_joints(pose)),
+        file,
         progress=progress(snakemake, "step"),
         loss_csv=snakemake.log.loss,
         memory_mb=snakemake.resources.mem_mb,
     ) as options:
         loss = paper_finetune_raft(frames, pose, network, settings, options)
     network.save(output.weights)
-    write_loss(output.loss, loss, provenance)
+    write_loss(output.loss, loss, provenance, file.hardware)

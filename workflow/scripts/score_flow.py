@@ -28,6 +28,6 @@ with (
         read_first_estimate(inputs.estimate, inputs.keypoints),
         true_flows=true_flows,
         network_flows=read_pairs(inputs.network_flow, held_out) if inputs.network_flow else None,
-        as_paper=snakemake.params.as_paper,
+        as_paper=snakemake.params.options["as_paper"],
     )
     write_flow_scores(snakemake.output[0], scores, truth, provenance)

@@ -15,7 +15,7 @@ from flowpose.flow.checkpoints import (
     CheckpointFile,
     DivergenceError,
     TrainingOptions,
-    compute_fingerprint,
+    compute_fingerprints,
     resumable_training,
 )
 from flowpose.flow.raft.network import RaftNetwork
@@ -25,7 +25,10 @@ from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
 N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)
-FINGERPRINT = "d1gest"
+
+
+def open_file(folder, fingerprints=("d1gest",), device="cpu"):
+    return CheckpointFile(folder / "raft_1.new.pt", list(fingerprints), {"device": device})
 
 
 class InterruptionError(Exception):
@@ -69,7 +72,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
         return model.state_dict(), losses
 
     whole = run(Steps())
-    file = CheckpointFile(tmp_path / "raft_1.pt", FINGERPRINT)
+    file = open_file(tmp_path)
     with pytest.raises(InterruptionError):
         run(Steps(interrupted=3), save=file.write)
     checkpoint = file.read()
@@ -87,7 +90,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
 def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     def run(steps):
         torch.manual_seed(0)
-        with resumable_training(tmp_path / "raft_1.pt", FINGERPRINT, progress=steps) as options:
+        with resumable_training(open_file(tmp_path), progress=steps) as options:
             return finetune("fast", raft_small(), options)
 
     with pytest.raises(InterruptionError):
@@ -97,21 +100,40 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     assert "continues after step 2" in caplog.text
 
 
-def test_only_settings_code_and_arrays_make_the_fingerprint():
+def test_one_fingerprint_is_of_settings_code_and_arrays_and_the_other_of_the_key():
     model, arrays = torch.nn.Linear(2, 2), [np.zeros(3)]
-    flow = {"weights": "a.pth", "updates": 2}
-    parameters = {"settings": {"flow": flow}, "device": None, "code": "c0de", "content": "a"}
-    fingerprints = [
-        compute_fingerprint(parameters, model, arrays),
-        compute_fingerprint(parameters | {"code": "other"}, model, arrays),
-        compute_fingerprint(parameters | {"device": "cuda"}, model, arrays),
-        compute_fingerprint(parameters | {"settings": {"flow": {"updates": 3}}}, model, arrays),
-        compute_fingerprint(parameters, torch.nn.Linear(2, 2), arrays),
-        compute_fingerprint(parameters, model, [np.array([0, 0, 1e-9])]),
-    ]
-    assert len(set(fingerprints)) == len(fingerprints)
-    moved = {"settings": {"flow": flow | {"weights": "b.pth"}}, "content": "b"}
-    assert compute_fingerprint(parameters | moved, model, arrays) == fingerprints[0]
+    recipe = {"settings": {"epochs": 2}, "code_digest": "c0de", "key": "k3y", "covers_inputs": True}
+    own = compute_fingerprints(recipe, model, arrays)
+
+    def compare(changes, model=model, arrays=arrays):
+        return [other in own for other in compute_fingerprints(recipe | changes, model, arrays)]
+
+    assert compare({"key": "other"}) == [True, False]
+    assert compare({"key": "other", "code_digest": "other"}) == [False, False]
+    assert compare({"key": "other", "settings": {"epochs": 3}}) == [False, False]
+    assert compare({}, model=torch.nn.Linear(2, 2)) == [False, False]
+    rounded = [np.array([0, 0, 1e-9])]
+    assert compare({}, arrays=rounded) == [False, True]
+    assert compare({"covers_inputs": False}, arrays=rounded) == [False]
+
+
+def test_a_finished_checkpoint_is_known_by_its_latest_key_and_keeps_its_hardware(tmp_path):
+    open_file(tmp_path, ["arrays", "key 1"], "A100").write(Checkpoint({}, [0.5]))
+    for fingerprints in (["arrays", "key 2"], ["rounded arrays", "key 2"], ["arrays", "key 3"]):
+        file = open_file(tmp_path, fingerprints)
+        assert file.read().losses == [0.5] and file.hardware == {"device": "A100"}
+
+
+def test_a_finished_checkpoint_stays_until_another_finetuning_is_finished(tmp_path):
+    earlier, later = (open_file(tmp_path, [name]) for name in ("earlier", "later"))
+    earlier.write(Checkpoint({}, [0.5]))
+    with pytest.raises(DivergenceError), resumable_training(later) as options:
+        options.save(Checkpoint({}, [0.7], {"state": {}}))
+        raise DivergenceError
+    assert earlier.read().losses == [0.5] and later.read() is None
+    later.write(Checkpoint({}, [0.7], {"state": {}}))
+    later.write(Checkpoint({}, [0.7, 0.6]))
+    assert earlier.read() is None and list(tmp_path.iterdir()) == [later.finished]
 
 
 @pytest.mark.parametrize(
@@ -119,7 +141,7 @@ def test_only_settings_code_and_arrays_make_the_fingerprint():
 )
 def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broken, message):
     """It breaks in the second epoch, when there is a checkpoint already."""
-    model, output = raft_small(), tmp_path / "raft_1.pt"
+    model = raft_small()
     bias = model.update_block.flow_head.conv2.bias
 
     def break_second_step(steps):
@@ -133,7 +155,7 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
     raft, settings = RaftNetwork(model, 1), FinetuningSettings(epochs=12)
     with (
         pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
-        resumable_training(output, FINGERPRINT, progress=break_second_step) as options,
+        resumable_training(open_file(tmp_path), progress=break_second_step) as options,
     ):
         finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, options)
     assert not list(tmp_path.iterdir())
@@ -146,33 +168,36 @@ def checkpoint_path(tmp_path):
     adam = torch.optim.Adam([weight], fused=True)
     weight.sum().backward()
     adam.step()
-    file = CheckpointFile(tmp_path / "raft_1.pt", FINGERPRINT)
+    file = open_file(tmp_path)
     file.write(Checkpoint({"weight": weight.detach()}, [0.5, 0.25], adam.state_dict()))
-    return file.path
+    return file.unfinished
 
 
 def test_a_checkpoint_with_another_fingerprint_is_ignored(checkpoint_path, caplog):
-    assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read() is not None
+    assert open_file(checkpoint_path.parent).read() is not None
     with caplog.at_level(logging.INFO):
-        assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), "other").read() is None
+        assert open_file(checkpoint_path.parent, ["other"]).read() is None
     assert "was made with other inputs, settings or code" in caplog.messages[-1]
 
 
 def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
     """A truncated file or a flipped bit either changes nothing, or is rejected and logged."""
     whole = checkpoint_path.read_bytes()
-    expected = CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read()
+    expected = open_file(checkpoint_path.parent).read()
     rng = random.Random(0)
     damaged = [whole[: rng.randrange(len(whole))] for _ in range(20)]
     for offset in [*rng.sample(range(len(whole)), 200), *range(len(whole) - 100, len(whole))]:
         flipped = bytearray(whole)
         flipped[offset] ^= 1 << rng.randrange(8)
         damaged.append(bytes(flipped))
+    # The attributes of a tensor in the archive's directory, which say that it is a folder.
+    attributes = whole.rindex(b"PK\x01\x02", 0, whole.rindex(b"/data/0")) + 38
+    damaged.append(whole[:attributes] + b"\x10" + whole[attributes + 1 :])
     n_rejected = 0
     for content in damaged:
         checkpoint_path.write_bytes(content)
         caplog.clear()
-        checkpoint = CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read()
+        checkpoint = open_file(checkpoint_path.parent).read()
         if checkpoint is None:
             n_rejected += 1
             assert str(checkpoint_path) in caplog.messages[-1]
@@ -191,7 +216,7 @@ def test_code_in_the_file_is_not_run(checkpoint_path, tmp_path, caplog):
             return (tmp_path.joinpath("made").touch, ())
 
     torch.save({"weights": Evil()}, checkpoint_path)
-    assert CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT).read() is None
+    assert open_file(checkpoint_path.parent).read() is None
     assert not (tmp_path / "made").exists()
 
 
@@ -199,7 +224,7 @@ def test_code_in_the_file_is_not_run(checkpoint_path, tmp_path, caplog):
 def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
     checkpoint_path, monkeypatch, caplog, error
 ):
-    file = CheckpointFile(checkpoint_path.with_name("raft_1.pt"), FINGERPRINT)
+    file = open_file(checkpoint_path.parent)
     checkpoint = file.read()
 
     def refuse(*_):

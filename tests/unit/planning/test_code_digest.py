@@ -35,16 +35,15 @@ def scripts(tmp_path, monkeypatch):
     for name, text in FILES.items():
         (tmp_path / name).write_text(textwrap.dedent(text))
     yield tmp_path
-    code_digest.code_digest.cache_clear()
+    code_digest.digest_code.cache_clear()
 
 
 def digest(script="rule.py", *modules):
     """The digest that a new process would come to."""
-    code_digest.code_digest.cache_clear()
+    code_digest.digest_code.cache_clear()
     code_digest._parse.cache_clear()
-    code_digest._content.cache_clear()
-    code_digest._module_files.cache_clear()
-    return code_digest.code_digest(script, *modules)
+    code_digest._digest_module.cache_clear()
+    return code_digest.digest_code(script, *modules)
 
 
 def edit(path, old, new):
@@ -147,7 +146,7 @@ def test_a_module_that_is_imported_by_name_counts_where_it_is_named(scripts):
 def test_a_module_that_a_job_skips_does_not_count(scripts):
     def digest_without_tools():
         digest()
-        return code_digest.code_digest("rule.py", without=("library.tools",))
+        return code_digest.digest_code("rule.py", without=("library.tools",))
 
     before = digest_without_tools()
     (scripts / "library" / "tools.py").write_text("changed = True")
@@ -199,11 +198,13 @@ PYTHONS = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
 def test_the_digest_is_the_same_in_every_version_of_python(sample, python):
     """The number is part of the test: `make test-pythons` checks it in 3.11 and 3.14."""
     shutil.rmtree(sample / "__pycache__", ignore_errors=True)
-    script = "from planning.code_digest import code_digest; print(code_digest('sample.py'))"
+    script = (
+        "from planning.code_digest import digest_code; print(*digest_code('sample.py').values())"
+    )
     done = subprocess.run(
         [python, "-c", script], cwd=sample, capture_output=True, text=True, check=True
     )
-    assert done.stdout == "407ccbe66c9f\n"
+    assert done.stdout == "cf9ae07005ca\n"
 
 
 @pytest.mark.parametrize(
@@ -236,9 +237,7 @@ def test_no_change_of_syntax_is_overlooked(sample, old, new):
 
 def test_a_file_is_parsed_once_for_all_scripts_that_import_it(scripts, monkeypatch):
     parsed, parse = [], code_digest.ast.parse
-    monkeypatch.setattr(
-        code_digest.ast, "parse", lambda text, _: parsed.append(text) or parse(text)
-    )
+    monkeypatch.setattr(code_digest.ast, "parse", lambda text: parsed.append(text) or parse(text))
     (scripts / "second.py").write_text((scripts / "rule.py").read_text() + "import other\n")
-    assert digest() != code_digest.code_digest("second.py")
+    assert digest() != code_digest.digest_code("second.py")
     assert len(parsed) == len(set(parsed)) == 7

@@ -4,14 +4,16 @@ If a list here grows, an edit of the new module repeats hours of training. Add i
 change the result of that stage.
 """
 
+import re
 import subprocess
 import sys
+from itertools import chain
 
 import pytest
 
-from planning.code_digest import SCRIPTS, list_code
+from planning.code_digest import SCRIPTS
 from planning.dataset import Dataset
-from planning.sequence import Sequence
+from planning.networks import _IMPORTED
 
 METRO = {"format": "metro", "file": "metro.npz", "keypoints": "dcpose.json"}
 CONFIG = {"dataset": "a", "sequences": {"walk": {"video": "walk.mp4", "estimates": METRO}}}
@@ -26,10 +28,13 @@ RAFT = """_utils.devices flow.network flow.padding flow.tensors flow.weight_file
 INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator flow.raft.parts
     flow.raft.openvino_estimator flow.raft.torch_estimator storage.int8_file types.int8_raft"""
 FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening flow.pairs geometry.warping"
-TRAINING = "flow.finetuning flow.schedule flow.raft.training"
+ADAPTER = "flow.network flow.forward_pass flow.padding flow.tensors"
+RAFT_ADAPTER = f"{ADAPTER} flow.raft.network flow.raft.training flow.raft.correlation"
+TRAINING = f"flow.finetuning flow.schedule {RAFT_ADAPTER}"
 MODULES = {
     "paper_finetune_raft": f"{TRAINING} paper.targets",
-    "paper_estimate_flow": "flow.raft.training paper.compact_flow",
+    "paper_estimate_flow": f"""{RAFT_ADAPTER} paper.compact_flow flow.estimator flow.raft.estimator
+        flow.raft.parts flow.raft.torch_estimator""",
     "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
         storage.hdf5""",
     "estimate_flow": f"{FLOW} flow.consistency",
@@ -37,26 +42,28 @@ MODULES = {
         geometry.interpolation""",
     "finetune_raft": TRAINING,
 }
+RESULTS = {
+    "extract_frames": "frames.h5",
+    "assemble_estimates": "pose_0.h5",
+    "extract_crops": "crops.h5",
+    "compile_raft": "raft_1.int8.h5",
+    "estimate_flow": "flow_0.h5",
+    "adapt_flow": "flow_1.h5",
+    "finetune_raft": "raft_1.new.pt",
+    "refine_pose": "pose_1.h5",
+}
 
 
-def find_unused(sequence, stage):
-    """The modules that the digest of a stage leaves out for a sequence."""
-    results = [name for name, step in sequence.plan.steps.items() if step.stage == stage]
-    if stage in ("extract_frames", "assemble_estimates"):
-        return sequence.unused_modules
-    return sequence.step(results[0] if results else "flow_0").unused_modules
-
-
-def list_modules(rule, *kinds, **config):
-    """The modules of the library in the digest of a rule, without their packages."""
-    sequence, script = Sequence(Dataset(CONFIG | config), "walk"), f"{rule}.py"
-    readers = [item.module for item in sequence.formats(*kinds)]
-    files = list_code(script, *readers, without=find_unused(sequence, rule))
-    return {
-        ".".join(path.relative_to(SCRIPTS / "flowpose").with_suffix("").parts)
-        for path in files
-        if path != SCRIPTS / script and path.name != "__init__.py"
-    }
+def list_modules(script, **config):
+    """The modules of the library in the key of a script's job, without their packages."""
+    if script.startswith("paper_"):
+        config["mode"] = "paper"
+    elif script.endswith("_raft"):
+        config["flow"] = {"adaptation": "finetune"} | config.get("flow", {})
+    job = Dataset(CONFIG | config).sequence("walk").job(RESULTS[script.removeprefix("paper_")])
+    assert job.script == script
+    files = [file for file in job.code if file.startswith("flowpose/") and "__init__" not in file]
+    return {file.removeprefix("flowpose/").removesuffix(".py").replace("/", ".") for file in files}
 
 
 @pytest.mark.parametrize("rule", MODULES)
@@ -64,11 +71,35 @@ def test_the_modules_of_a_stage_with_raft(rule):
     assert list_modules(rule) == {f"stages.{rule}", *MODULES[rule].split()}
 
 
+@pytest.mark.parametrize(
+    ("model", "adapters"),
+    [("my.py:build", {"plain_network"}), ("ptlflow:gma", {"plain_network", "ptlflow_network"})],
+)
+@pytest.mark.parametrize(
+    "script", ["paper_finetune_raft", "paper_estimate_flow", "finetune_raft", "estimate_flow"]
+)
+def test_the_adapters_of_another_network_count_in_all_its_jobs(script, model, adapters):
+    modules = list_modules(script, flow={"model": model, "weights": "a.pt"})
+    assert {f"flow.{name}" for name in adapters} <= modules
+    assert not [name for name in modules if name.startswith("flow.raft")]
+
+
+@pytest.mark.parametrize("model", ["raft_large", "my.py:build", "ptlflow:gma"])
+def test_the_code_of_a_finetuning_has_no_messages(model):
+    """Otherwise a reworded one would repeat the training."""
+    flow = {"model": model, "weights": "a.pt"}
+    for module in list_modules("paper_finetune_raft", flow=flow) | list_modules(
+        "finetune_raft", flow=flow
+    ):
+        text = (SCRIPTS / "flowpose" / f"{module.replace('.', '/')}.py").read_text()
+        assert not re.search(r"^ +(check\(|raise |logging\.)", text, re.MULTILINE), module
+
+
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
     modules = list_modules("extract_frames", mode="paper") | list_modules("paper_refine_pose")
-    modules |= list_modules("assemble_estimates", "pose", "keypoints", mode="paper")
+    modules |= list_modules("assemble_estimates", mode="paper")
     in_2d = {"walk": {"video": "walk.mp4", "estimates": {"pose": {"format": "none"}}}}
-    modules |= list_modules("assemble_estimates", "pose", mode="paper", sequences=in_2d)
+    modules |= list_modules("assemble_estimates", mode="paper", sequences=in_2d)
     ours = (
         "pose.feet",
         "motion.",
@@ -85,7 +116,7 @@ def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
 
 def test_gait_pictures_and_exports_do_not_reach_our_adaptation_through_the_pose():
     modules = list_modules("refine_pose") | list_modules("extract_crops")
-    modules |= list_modules("assemble_estimates", "pose", "keypoints")
+    modules |= list_modules("assemble_estimates")
     late = ("motion.gait", "motion.measures", "viz.", "exports.", "video.encoding")
     assert "pose.lifting" in modules and not [m for m in modules if m.startswith(late)]
 
@@ -105,12 +136,8 @@ def test_code_that_is_imported_on_demand_counts_where_it_runs():
 def test_what_a_digest_leaves_out_is_imported_only_on_demand():
     """Otherwise a job could use it without anybody noticing."""
     stages = ("extract_frames", "assemble_estimates", "estimate_flow", "adapt_flow")
-    optional = {
-        module
-        for config in ({"mode": "paper"}, {"flow": {"model": "dis"}})
-        for name in stages
-        for module in find_unused(Sequence(Dataset(CONFIG | config), "walk"), name)
-    }
+    in_paper = Dataset(CONFIG | {"mode": "paper"}).sequence("walk").unused_modules
+    optional = {*in_paper, *(f"flowpose.flow.{name}" for name in chain(*_IMPORTED.values()))}
     assert all(SCRIPTS.joinpath(*name.split(".")).with_suffix(".py").exists() for name in optional)
     # The adaptation always imports dense inverse search, and its digest always has it.
     optional.remove("flowpose.flow.dis")

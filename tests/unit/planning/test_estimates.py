@@ -81,6 +81,10 @@ def test_placeholders_are_filled(config, name, pattern, path):
             | {"ablation": {"mine": with_pose({}, "a.npz")}},
             "ablation.mine.estimates.pose: a and b would have the same file",
         ),
+        (
+            with_pose({"sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}, "a.npz"),
+            "estimates.pose: a and b would have the same file (put {sequence} into its path)",
+        ),
         (VIDEOS | {"ablation": {"a": {"estimates": {}}}}, "ablation.a.estimates: expected pose"),
     ],
 )
@@ -93,7 +97,9 @@ def test_refused(config, message):
 def test_a_missing_file_is_named_with_its_key():
     dataset = Dataset(H36M | {"ablation": {"a": {"estimates": {"pose": MINE}}}})
     with pytest.raises(SystemExit, match=r"^ablation.a.estimates.pose.file: mine/S9 Photo 1.npz"):
-        Sequence(dataset, f"ablation/a/{PHOTO}").source_files("pose")
+        dataset.require_file(
+            *Sequence(dataset, f"ablation/a/{PHOTO}").source_files("pose").values()
+        )
 
 
 def test_human36m_takes_from_the_paper_what_is_left_out_and_downloads_only_that():
@@ -134,13 +140,14 @@ def test_a_row_replaces_the_part_that_it_names(config, name, mode):
 def list_shared(config, estimates, name):
     dataset = Dataset(config | {"ablation": {"a": {"estimates": estimates}}})
     row, base = Sequence(dataset, f"ablation/a/{name}"), Sequence(dataset, name)
-    results = {"frames", "truth", "true_flow", "pose_0", "keypoints", "crops", *row.plan.steps}
+    results = {"frames", "truth", "pose_0", "keypoints", "crops", *row.plan.steps}
     return {result for result in results if row.file(result) == base.file(result)}
 
 
 @pytest.mark.parametrize("mode", ["default", "paper"])
 def test_a_row_with_other_estimates_shares_the_first_flow_if_the_frames_are_the_same(mode):
-    of_frames = {"frames", "truth", "flow_0"}
+    """The paper's first flow is stored with all digits only where the estimates have the person."""
+    of_frames = {"frames", "truth"} | ({"flow_0"} if mode == "default" else set())
     assert list_shared(H36M | {"mode": mode}, {"pose": MINE, "keypoints": COCO}, PHOTO) == of_frames
     # The crop follows the keypoints.
     cropped = H36M | {"mode": mode, "crop": "person"}

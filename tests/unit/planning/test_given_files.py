@@ -1,4 +1,5 @@
 import os
+import time
 
 import pytest
 
@@ -6,24 +7,13 @@ from flowpose.errors import InputError
 from flowpose.storage.atomic import sha256
 from flowpose.storage.provenance import write_record
 from planning import given_files
-from planning.given_files import check_same_video, digest_files, suggest_path, was_read
+from planning.given_files import check_same_video, digest_file, suggest_path, was_read
 
 
 @pytest.fixture(autouse=True)
-def forgotten():
-    """A plan looks at a file once; each test is a plan of its own."""
-    yield
-    forget()
-
-
-def forget():
-    was_read.cache_clear()
-    given_files._content_digest.cache_clear()
-
-
-def new_digest(*paths):
-    forget()
-    return digest_files(map(str, paths))
+def folder(tmp_path_factory, monkeypatch):
+    """The hashes are kept in the working directory."""
+    monkeypatch.chdir(tmp_path_factory.mktemp("run"))
 
 
 @pytest.mark.parametrize("size", [10, 1_000_000])
@@ -33,30 +23,43 @@ def test_the_digest_is_of_the_content_whatever_the_date(tmp_path, size):
     for content in (bytes(size), b"1" + bytes(size - 1), bytes(size - 1) + b"1", bytes(size + 1)):
         path.write_bytes(content)
         os.utime(path, (1e9, 1e9))
-        digests.append(new_digest(path))
+        digests.append(digest_file(path))
     assert len(set(digests)) == 4
     path.write_bytes(bytes(size))
-    assert new_digest(path) == digests[0]
+    assert digest_file(path) == digests[0]
 
 
-def test_a_correction_in_the_middle_of_an_estimate_changes_the_digest(tmp_path):
-    path, digests = tmp_path / "pose.npz", []
+def test_a_correction_in_the_middle_of_a_video_changes_the_digest(tmp_path):
+    path, digests = tmp_path / "video.avi", []
     for corrected in (b"0", b"1"):
         path.write_bytes(bytes(500_000) + corrected + bytes(500_000))
         os.utime(path, (1e9, 1e9))
-        digests.append(new_digest(path))
+        digests.append(digest_file(path))
     assert digests[0] != digests[1]
 
 
 def test_the_digest_of_a_folder_is_of_all_files_in_it(tmp_path):
     (tmp_path / "deep").mkdir()
     (tmp_path / "deep" / "1.json").write_text("1")
-    digests = [new_digest(tmp_path)]
+    digests = [digest_file(tmp_path)]
     (tmp_path / "2.json").write_text("2")
-    digests.append(new_digest(tmp_path))
+    digests.append(digest_file(tmp_path))
     (tmp_path / "deep" / "1.json").write_text("3")
-    digests.append(new_digest(tmp_path))
+    digests.append(digest_file(tmp_path))
     assert len(set(digests)) == 3
+
+
+def test_a_folder_is_read_again_only_if_a_file_has_changed(tmp_path, monkeypatch):
+    read = []
+    monkeypatch.setattr(given_files, "sha256", lambda path: read.append(path) or sha256(path))
+    digests = []
+    for content in ("1", "2"):
+        (tmp_path / "0.flo").write_text(content)
+        os.utime(tmp_path / "0.flo", (1e9, 1e9))
+        # The hash of a file that has only just been written is not kept.
+        time.sleep(0.15)
+        digests += [digest_file(tmp_path), digest_file(tmp_path)]
+    assert len(read) == len(set(digests)) == 2 and digests[-1] == sha256(tmp_path)
 
 
 def test_a_path_that_does_not_exist_gets_a_similar_one(tmp_path, monkeypatch):
@@ -76,11 +79,9 @@ def results(tmp_path, provenance):
     def made_from(video):
         folder = tmp_path / "results" / "video" / "clip"
         folder.mkdir(parents=True)
-        made = vars(provenance) | {
-            "parameters": {"video": str(video)},
-            "inputs": {str(video): sha256(video)},
-        }
-        write_record(folder / "logs" / "frames.json", type(provenance)(**made), [])
+        recipe = {"files": {"video": str(video)}, "inputs": {"video": sha256(video)}}
+        (frames := folder / "frames.h5").touch()
+        write_record(frames, provenance, recipe)
         return str(folder)
 
     return made_from

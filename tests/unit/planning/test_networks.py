@@ -1,11 +1,16 @@
 """What `flow.model` may name, and what a run checks about it before the first job."""
 
+import os
+import subprocess
+import sys
+from pathlib import Path
+
 import pytest
 
 from flowpose.errors import InputError
 from flowpose.settings import Settings
 from planning import networks
-from planning.code_digest import digest_source
+from planning.code_digest import SCRIPTS
 from planning.dataset import Dataset
 
 FOLDER, MODULE = "folder:flows/{sequence}", "my.py:build"
@@ -86,17 +91,70 @@ def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeyp
     networks.check_networks([flow], uses_conda=True)
 
 
-@pytest.mark.parametrize(
-    ("file", "counts"), [("core/__init__.py", True), ("core/layers.py", True), ("other.py", False)]
-)
-def test_the_modules_that_a_users_file_imports_count(tmp_path, file, counts):
-    (tmp_path / "core").mkdir()
+# Ways in which repo/my.py can run repo/core/layers.py. The plan sees these before any job.
+IMPORTS = [
+    "from core.net import Net",
+    "import sys\nsys.path.append('repo/core')\nimport layers",
+    "import sys\nsys.path.insert(0, str(Path(__file__).parent / 'core'))\nimport layers",
+    "import add_paths\nimport layers",
+]
+# Only the running network shows these.
+LOADS = [
+    "import sys as system\nsystem.path += ['repo/' + 'core']\nimport layers",
+    "import importlib\nimportlib.import_module('core.' + 'layers')",
+    "import runpy\nrunpy.run_path('repo/core/layers.py')",
+    "exec(open('repo/core/layers.py').read())",
+]
+
+
+@pytest.mark.parametrize("code", IMPORTS + LOADS)
+def test_the_files_of_a_users_network_count_however_they_are_imported(tmp_path, monkeypatch, code):
+    monkeypatch.chdir(tmp_path)
     files = {
-        "my.py": "import torch\nfrom core.net import Net",
-        "core/net.py": "from . import layers",
+        "repo/my.py": f"import json\nfrom pathlib import Path\n{code}",
+        "repo/add_paths.py": "import sys\nsys.path.append('repo/core')",
+        "repo/core/net.py": "from . import layers\nNet = 1",
+        "repo/core/layers.py": "WIDTH = 2",
+        "repo/plot.py": "",
     }
-    for name, text in (files | {"core/__init__.py": "", "core/layers.py": ""}).items():
-        (tmp_path / name).write_text(text)
-    before = digest_source.__wrapped__(tmp_path / "my.py")
-    (tmp_path / file).write_text("WIDTH = 3")
-    assert (digest_source.__wrapped__(tmp_path / "my.py") != before) == counts
+    for name, text in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_text(text)
+
+    def compute_key():
+        dataset = Dataset({"video": "a.mp4", "flow": {"model": "repo/my.py:build"}})
+        return dataset.keys.key(dataset.sequence("a").job("flow_0.h5"))
+
+    before = compute_key()
+    if code in LOADS:
+        start = "start_notes('results/video/.records/files of my.py', 'repo/my.py', [])"
+        job = f"from flowpose.storage.notes import start_notes; {start}; import my"
+        paths = {"PYTHONPATH": f"{SCRIPTS}:repo"}
+        subprocess.run([sys.executable, "-c", job], env=os.environ | paths, check=True)
+    Path("repo/plot.py").write_text("WIDTH = 3")
+    Path("repo/core/layers.py").write_text("WIDTH = 2  # A remark.")
+    assert compute_key() == before
+    Path("repo/core/layers.py").write_text("WIDTH = 3")
+    assert compute_key() != before
+
+
+def test_a_named_checkpoint_of_ptlflow_is_fetched_like_other_weights():
+    config = {"video": "a.mp4", "flow": {"model": "ptlflow:gma", "weights": "things"}}
+    dataset, file = Dataset(config), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
+    assert file in dataset.downloads()
+    assert dataset.sequence("a").job("flow_0.h5").inputs["weights"] == file
+
+
+def test_the_version_of_ptlflow_is_in_the_keys_of_its_jobs(monkeypatch):
+    config = {
+        "video": "a.mp4",
+        "mode": "paper",
+        "flow": {"model": "ptlflow:gma", "weights": "a.pt"},
+    }
+    keys = []
+    for version in ("0.4.2", "0.4.3"):
+        monkeypatch.setattr(networks, "_find_ptlflow_version", lambda _, found=version: found)
+        dataset = Dataset(config)
+        jobs = map(dataset.sequence("a").job, ("frames.h5", "flow_0.h5", "raft_1.pt"))
+        keys.append(list(map(dataset.keys.key, jobs)))
+    assert [old == new for old, new in zip(*keys, strict=True)] == [True, False, False]

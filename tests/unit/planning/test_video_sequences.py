@@ -90,7 +90,7 @@ def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
         ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),
     ):
         with pytest.raises(SystemExit, match=f"^{key}: my.mp4: no such file"):
-            Dataset(REST | config).as_input("my.mp4", "results")
+            Dataset(REST | config).require_file("my.mp4")
 
 
 def test_every_video_in_a_folder_is_a_sequence(tmp_path):

@@ -24,5 +24,5 @@ def test_gpus_for_the_rules_that_can_use_one():
 
 
 def test_the_same_runs_again_as_on_one_machine():
-    for key in ("rerun-triggers", "max-checksum-file-size", "rerun-incomplete", "keep-going"):
+    for key in ("rerun-triggers", "rerun-incomplete", "keep-going"):
         assert SLURM[key] == DEFAULT[key]

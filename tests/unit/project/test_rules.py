@@ -32,8 +32,13 @@ def test_each_script_has_a_rule_and_each_stage_a_script():
 
 
 @pytest.mark.parametrize("rule", sorted(RULES.keys() - SCRIPTS.keys()))
-def test_a_rule_names_its_own_script_and_code(rule):
+def test_a_rule_names_its_own_script(rule):
     assert set(re.findall(r"(\w+)\.py\b", RULES[rule])) == {rule}
+
+
+@pytest.mark.parametrize("rule", sorted(RULES.keys() - {"check", "verify"}))
+def test_every_rule_that_makes_a_file_has_its_key_as_a_parameter(rule):
+    assert re.search(r"params:\n +(key=|\*\*key_and_settings\()", RULES[rule])
 
 
 def test_a_script_defines_no_functions():
@@ -50,4 +55,4 @@ def test_only_the_options_of_snakemake_are_used():
     text = "".join(path.read_text() for path in files)
     used = set(re.findall(r"(?<![\w./])workflow\.(?!rst)(\w+)", text))
     settings = {name for name in used if name.endswith("_settings")}
-    assert used - settings == {"basedir", "dryrun", "local_exec", "touch"}
+    assert used - settings == {"basedir", "dryrun", "local_exec", "rules", "touch"}

@@ -1,14 +1,12 @@
-"""Digests of the code of a rule, so that the rule runs again when its code changes.
+"""Digests of the code of a job, which are part of its key.
 
-Snakemake itself looks only at a script's date: it misses edits of imported modules, and re-runs
-rules whose script was only touched. Most rules hash all that their script imports. Those that can
-take days hash only their own mathematics, and a version number stands for the rest.
+Most jobs hash all that their script imports. Those that can take days hash only their own
+mathematics and their network, and a version number stands for the rest.
 """
 
 import ast
 import hashlib
 import json
-import os
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -17,12 +15,12 @@ SCRIPTS = Path(__file__).parents[1]
 # Raise this if an edit outside OWN_MATHEMATICS changes the results of those rules. That repeats all
 # finetunings. tests/unit/planning/test_version.py fails if the results change and this does not.
 VERSION = 2
-_TRAINING = ("flow/finetuning.py", "flow/schedule.py", "flow/raft/training.py")
-# The modules of the library that count for a script, beside its stage.
+_TRAINING = ("flow/finetuning.py", "flow/schedule.py")
+# The modules of the library that count for a script, beside its stage and its network.
 OWN_MATHEMATICS = {
     "finetune_raft.py": _TRAINING,
     "paper_finetune_raft.py": (*_TRAINING, "paper/targets.py"),
-    "paper_estimate_flow.py": ("flow/raft/training.py", "paper/compact_flow.py"),
+    "paper_estimate_flow.py": ("paper/compact_flow.py",),
     "paper_refine_pose.py": ("paper/energy.py", "paper/refine.py", "paper/sampling.py"),
 }
 # These files change no result. They only log, check and define types, or their values are among a
@@ -45,62 +43,36 @@ _DATA_SUFFIXES = (".html", ".js", ".npz")
 
 
 @cache
-def code_digest(script: str, *readers: str, without: tuple[str, ...] = ()) -> str:
-    """Hash the files that `list_code` finds for these arguments, as 12 hexadecimal digits.
+def digest_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> dict[str, str]:
+    """Hash each file that `list_code` finds for these arguments, by its path in workflow/scripts.
 
     Comments, docstrings and formatting do not count.
     """
-    digest = hashlib.sha256(b"%d" % VERSION if script in OWN_MATHEMATICS else b"")
-    for path in list_code(script, *readers, without=without):
-        digest.update(_content(path))
-    return digest.hexdigest()[:12]
+    files = list_code(script, *modules, without=without)
+    digests = {path.relative_to(SCRIPTS).as_posix(): _digest_module(path) for path in files}
+    return digests | ({"flowpose's VERSION": str(VERSION)} if script in OWN_MATHEMATICS else {})
 
 
-@cache
-def digest_source(file: Path) -> str:
-    """Hash the code of a user's file, and of the modules in its folder that it imports.
-
-    The digest has 12 hexadecimal digits. Comments, docstrings and formatting do not count.
-
-    Raises:
-        SyntaxError: A file is not valid Python.
-    """
-    digests, frontier = dict[Path, str](), {file}
-    while frontier:
-        path = frontier.pop()
-        digests[path], imports = _digest_and_imports(path.read_bytes(), str(path))
-        for name in imports:
-            # A relative import begins with a dot for each level.
-            level = len(name) - len(name.lstrip("."))
-            root = path.joinpath(*[".."] * level) if level else file.parent
-            frontier |= set(_module_files(name[level:], Path(os.path.normpath(root))))
-        frontier -= digests.keys()
-    text = "\n".join(digests[path] for path in sorted(digests))
-    return hashlib.sha256(text.encode()).hexdigest()[:12]
-
-
-def list_code(script: str, *readers: str, without: tuple[str, ...] = ()) -> list[Path]:
+def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list[Path]:
     """List a script and all modules that it imports from workflow/scripts, directly or not.
 
     Args:
         script: The name of a file in workflow/scripts.
-        *readers: The modules of the formats that the job reads, which it imports by name.
+        *modules: Those that the job chooses while it runs: its readers, or its network.
         without: Modules that cannot change this job's result, such as those of another estimator.
             They are left out, and so is what only they import.
 
     Returns:
-        The sorted files. For a script of OWN_MATHEMATICS, only its stage and those modules.
+        The sorted files. For a script of OWN_MATHEMATICS, only its stage and the named modules.
     """
+    files = [file for module in modules for file in find_module(module, SCRIPTS)]
     if script in OWN_MATHEMATICS:
         names = f"stages/{script}", *OWN_MATHEMATICS[script]
-        return sorted(SCRIPTS / "flowpose" / name for name in names)
+        own = {file for file in files if file.name != "__init__.py"}
+        return sorted(own | {SCRIPTS / "flowpose" / name for name in names})
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
     ignored |= {SCRIPTS.joinpath(*module.split(".")).with_suffix(".py") for module in without}
-    files = [
-        SCRIPTS / script,
-        *(file for module in readers for file in _module_files(module, SCRIPTS)),
-    ]
-    visited, frontier = set[Path](), set(files) - ignored
+    visited, frontier = set[Path](), {SCRIPTS / script, *files} - ignored
     while frontier:
         visited |= frontier
         frontier = {file for path in frontier for file in _parse(path)[1]} - visited - ignored
@@ -108,11 +80,11 @@ def list_code(script: str, *readers: str, without: tuple[str, ...] = ()) -> list
 
 
 @cache
-def _content(path: Path) -> bytes:
-    """What counts of a module: its name, the digest of its code, and its data files."""
-    code = f"{path.relative_to(SCRIPTS).as_posix()}\n{_parse(path)[0]}\n".encode()
+def _digest_module(path: Path) -> str:
+    """Hash the code of a module and its data files, as 12 hexadecimal digits."""
     data_files = filter(Path.is_file, map(path.with_suffix, _DATA_SUFFIXES))
-    return b"".join([code, *map(Path.read_bytes, data_files)])
+    content = b"".join([_parse(path)[0].encode(), *map(Path.read_bytes, data_files)])
+    return hashlib.sha256(content).hexdigest()[:12]
 
 
 @cache
@@ -125,16 +97,16 @@ def _parse(path: Path) -> tuple[str, set[Path]]:
     try:
         digest, imports = json.loads(cached.read_text())
     except (OSError, ValueError):
-        digest, imports = _digest_and_imports(source)
+        digest, imports = digest_tree(ast.parse(source))
         with suppress(OSError):
             cached.parent.mkdir(exist_ok=True)
             cached.write_text(json.dumps([digest, imports]))
-    return digest, {file for name in imports for file in _module_files(name, SCRIPTS)}
+    return digest, {file for name in imports for file in find_module(name, SCRIPTS)}
 
 
-def _digest_and_imports(source: bytes, file: str = "") -> tuple[str, list[str]]:
-    """The digest of code without its comments and docstrings; and what it imports."""
-    tree, imports = ast.parse(source, file), []
+def digest_tree(tree: ast.AST) -> tuple[str, list[str]]:
+    """Remove the docstrings of a syntax tree. Return its digest, and the names that it imports."""
+    imports = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             if ast.get_docstring(node, clean=False) is not None:
@@ -165,11 +137,10 @@ def _serialize(node: object) -> str:
     return repr(node)
 
 
-@cache
-def _module_files(name: str, root: Path) -> list[Path]:
-    """The module's file and the `__init__.py` of its packages, if they are in the folder `root`."""
+def find_module(name: str, root: Path) -> list[Path]:
+    """Find a module's file and the `__init__.py` of its packages, if they are in `root`."""
     if not name:
         return []
     path = root.joinpath(*name.split("."))
     own = [file for file in (path.with_suffix(".py"), path / "__init__.py") if file.is_file()]
-    return _module_files(name.rpartition(".")[0], root) + own
+    return find_module(name.rpartition(".")[0], root) + own

@@ -4,7 +4,6 @@ The constants were measured on a real video with frames of 1000 x 1000 px, on a 
 tests/workflow/test_cost.py compares them with real files.
 """
 
-import json
 import math
 import shutil
 import sys
@@ -15,24 +14,24 @@ from dataclasses import dataclass
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out, select_pairs
 from flowpose.flow.schedule import choose_schedule
 from flowpose.settings import FinetuningMode, FlowSettings, Settings
-from flowpose.storage.provenance import JobRecord, read_records
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
+from planning.job import Job
 from planning.memory import TYPICAL_UPDATES
 from planning.options import Capacity
-from planning.sequence import FRAME_KEYS, Sequence
+from planning.reruns import count
+from planning.sequence import Sequence
 
 # Bytes for each pixel of a frame, or of a pair of frames.
 _FRAME_BYTES = 1.3
 _JPEG_BYTES = 0.08
 _FLOW_BYTES = {"raft": 1.0, "dis": 1.6, "paper": 0.9, "float32": 6.3, "uncompressed": 8.0}
-# A finetuning keeps its first flows in a temporary file.
+# The paper's finetuning keeps its first flows in a temporary file.
 _SCRATCH_BYTES = 8.0
 # The finetuned weights, and their last checkpoint.
 _WEIGHTS_BYTES = 2 * 21e6
@@ -52,10 +51,7 @@ _CORES_PER_GPU = 165
 _MAX_CPU_S = 24 * 3600
 # The threads of the rules with a network.
 _THREADS = 4
-_IMAGES = ("frames", "crops")
-
-# A sequence, and the name of one of its results or of an export of its flow.
-Item = tuple[Sequence, str]
+_IMAGES = ("extract_frames", "extract_crops")
 
 
 @dataclass(frozen=True)
@@ -97,10 +93,9 @@ class Cost:
 
     Args:
         dataset: The data set of the run.
-        wanted: The results that lead to its targets, be they finished or not.
+        jobs: The jobs that it has to run.
         capacity: How many jobs can run at the same time.
         has_gpu: Whether the networks run on a GPU.
-        is_forced: Whether finished results are made again, too.
 
     Attributes:
         pairs: The number of pairs of frames in each sequence that has such results.
@@ -109,42 +104,36 @@ class Cost:
     """
 
     def __init__(
-        self,
-        dataset: Dataset,
-        wanted: Iterable[Item],
-        capacity: Capacity,
-        has_gpu: bool,
-        *,
-        is_forced: bool = False,
+        self, dataset: Dataset, jobs: Iterable[Job], capacity: Capacity, has_gpu: bool
     ) -> None:
         self._dataset, self._capacity, self._has_gpu = dataset, capacity, has_gpu
         self.pairs: dict[str, int] = {}
-        self.work: dict[Item, Work] = {}
+        self.work: dict[Job, Work] = {}
         # What the finetunings would cost in each mode.
-        self._finetunings: dict[FinetuningMode, dict[Item, Work]] = {"exact": {}, "fast": {}}
+        self._finetunings: dict[FinetuningMode, dict[Job, Work]] = {"exact": {}, "fast": {}}
         self._chosen_modes: set[FinetuningMode] = set()
-        self._on_gpu: set[Item] = set()
-        pending = [item for item in wanted if is_forced or not _is_finished(*item)]
-        self.is_unknown = bool(pending) and find_spec("av") is None
-        for sequence, result in pending:
-            video = dataset.entry(sequence.name).get("video")
-            if video and (extent := measure_frames(video, sequence.settings)):
-                self.pairs[sequence.name] = extent.n_pairs
-                self._add(sequence, result, extent)
+        self._on_gpu: set[Job] = set()
+        # The job that joins windows stands for them.
+        jobs = (job.same_as if job.script == "join_flow" else job for job in jobs)
+        large = [job for job in jobs if _is_large(job) and "window" not in job.options]
+        self.is_unknown = bool(large) and find_spec("av") is None
+        for job in large:
+            if extent := measure_frames(job.sequence.entry["video"], job.sequence.settings):
+                self.pairs[job.sequence.name] = extent.n_pairs
+                self._add(job, extent)
 
-    def _add(self, sequence: Sequence, result: str, extent: Extent) -> None:
-        """Estimate the cost of a result."""
-        item = sequence, result
-        if self._has_gpu and result in sequence.plan.steps and sequence.step(result).runs_network:
-            self._on_gpu.add(item)
-        if not result.startswith("raft_"):
-            self.work[item] = _estimate_work(sequence, result, extent)
+    def _add(self, job: Job, extent: Extent) -> None:
+        """Estimate the cost of a job."""
+        if self._has_gpu and job.runs_network:
+            self._on_gpu.add(job)
+        if not job.is_finetuning:
+            self.work[job] = _estimate_work(job, extent)
             return
         for mode, work in self._finetunings.items():
-            offered = mode if sequence.settings.flow.kind == "raft" else "exact"
-            work[item] = _estimate_finetuning(sequence, extent, offered)
-        self._chosen_modes.add(sequence.settings.finetuning.mode)
-        self.work[item] = self._finetunings[sequence.settings.finetuning.mode][item]
+            offered = mode if job.flow.kind == "raft" else "exact"
+            work[job] = _estimate_finetuning(job.sequence, extent, offered)
+        self._chosen_modes.add(job.sequence.settings.finetuning.mode)
+        self.work[job] = self._finetunings[job.sequence.settings.finetuning.mode][job]
 
     @property
     def steps(self) -> int:
@@ -157,14 +146,14 @@ class Cost:
         lasting = 0.0
         # Both by sequence: only some sequences have such files at the same time.
         temporary, scratch = defaultdict[str, float](float), defaultdict[str, float](float)
-        for (sequence, result), work in self.work.items():
+        for job, work in self.work.items():
+            sequence, output = job.sequence, Path(job.outputs[0])
             # While the networks wait for the GPU, the frames of all videos are extracted.
-            runs_ahead = result in _IMAGES and self._on_gpu and not self._is_cluster
-            if not self._dataset.keeps(result) and not runs_ahead:
+            runs_ahead = job.script in _IMAGES and self._on_gpu and not self._is_cluster
+            if not self._dataset.keeps(output.stem) and not runs_ahead:
                 # The variants of an ablation work on a sequence together.
                 temporary[sequence.name] += work.output_bytes
             else:
-                output = Path(sequence.file(result))
                 lasting += work.output_bytes - (output.stat().st_size if output.is_file() else 0)
             # On a cluster, this file is on the disk of the node.
             if work.scratch_bytes and not self._is_cluster:
@@ -185,12 +174,12 @@ class Cost:
             {item: self.work[item] for item in self.work.keys() - self._on_gpu}
         )
 
-    def _time_on_cpus(self, work: Mapping[Item, Work]) -> float:
+    def _time_on_cpus(self, work: Mapping[Job, Work]) -> float:
         """Estimate the time for some results on the cores of this run, s."""
         by_sequence = defaultdict[str, float](float)
-        for (sequence, result), item in work.items():
-            windows = 1 if result.startswith("raft_") else self._dataset.config["windows"]
-            by_sequence[sequence.folder] += item.core_s / windows
+        for job, item in work.items():
+            windows = 1 if job.is_finetuning else self._dataset.config["windows"]
+            by_sequence[job.sequence.folder] += item.core_s / windows
         cores = self._capacity.cores * (self._capacity.cluster_jobs or 1)
         # The jobs of a sequence mostly wait for each other. Only its windows do not.
         longest_s = max(by_sequence.values(), default=0) / self._threads
@@ -198,12 +187,12 @@ class Cost:
 
     def describe(self) -> str:
         """Say what the run costs, and what its finetunings cost in both modes."""
-        cores = "the cluster's CPUs" if self._is_cluster else _count(self._capacity.cores, "core")
+        cores = "the cluster's CPUs" if self._is_cluster else count(self._capacity.cores, "core")
         time = f"about {_format_time(self.cpu_s)} for flows and finetunings, on {cores}"
         if self._on_gpu:
             time = "it depends on the GPU, and the progress bar of the first job will tell"
         lines = [
-            f"Work: {_count(len(self.pairs), 'sequence')}, {sum(self.pairs.values()):,} pairs of "
+            f"Work: {count(len(self.pairs), 'sequence')}, {sum(self.pairs.values()):,} pairs of "
             f"frames, {self.steps:,} training steps",
             f"Disk: about {_format_gb(self.disk_bytes)} at the peak, "
             f"and {_format_gb(self.free_bytes)} are free",
@@ -224,8 +213,7 @@ class Cost:
                 f"{_format_time(gpu_s)} on a GPU, "
                 f"with {_format_gb(scratch_bytes)} of temporary disk"
             )
-        outputs = (Path(sequence.file(result)) for sequence, result in self._finetunings["exact"])
-        if any(output.with_suffix(".checkpoint").exists() for output in outputs):
+        if any(map(has_checkpoint, self._finetunings["exact"])):
             lines.append("  Steps of earlier runs are not repeated if their inputs are the same.")
         return "\n".join(lines)
 
@@ -338,63 +326,34 @@ def _read_header(video: str) -> tuple[int, float, tuple[int, int]]:
         raise InputError(video) from error
 
 
-@cache
-def _is_finished(sequence: Sequence, result: str) -> bool:
-    """Whether earlier jobs have made a result, and all before it, with today's settings and code.
-
-    This is a guess at Snakemake's decision. It does not notice changed or deleted files.
-    """
-    sequence = sequence.maker(result)
-    records = _find_records(sequence.folder, result)
-    if not records:
-        # The logs may have been deleted. An export is a folder, and the others are files.
-        return Path(sequence.folder, result).exists() or Path(sequence.file(result)).exists()
-    if result == "frames":
-        return _count_made_with(records, settings=sequence.select(*FRAME_KEYS)) > 0
-    if result not in sequence.plan.steps:
-        return _is_finished(sequence, "frames")
-    step = sequence.step(result)
-    records = [record for record in records if record.code == step.code]
-    is_flow = step.stage.endswith("_flow")
-    n_jobs = sequence.dataset.config["windows"] if is_flow else 1
-    inputs = [name for name in step.inputs.values() if name in sequence.plan.steps]
-    return _count_made_with(records, settings=step.settings) >= n_jobs and all(
-        _is_finished(sequence, name) for name in ["frames", *inputs]
-    )
+def has_checkpoint(job: Job) -> bool:
+    """Tell whether a job is a finetuning that has left the checkpoint of its last epoch."""
+    return job.is_finetuning and Path(job.outputs[0].replace(".new.pt", ".checkpoint")).exists()
 
 
-def _find_records(folder: str, result: str) -> list[JobRecord]:
-    """Find the records of the jobs that have made a result of a sequence, or its windows."""
-    return [
-        record
-        for record in read_records(folder)
-        if any(Path(path).name.partition(".")[0] == result for path in record.outputs)
-    ]
+def _is_large(job: Job) -> bool:
+    """Whether a job makes frames, crops, a flow, an export of it, or weights."""
+    is_export = job.script in ("export_flow", "export_whole_flow")
+    return job.script in _IMAGES or is_export or bool(job.flow and job.script != "compile_raft")
 
 
-def _count_made_with(records: Iterable[JobRecord], settings: Any) -> int:
-    """Count the records of jobs with these settings."""
-    as_recorded = json.loads(json.dumps(settings))
-    return sum(record.parameters.get("settings") == as_recorded for record in records)
-
-
-def _estimate_work(sequence: Sequence, result: str, extent: Extent) -> Work:
+def _estimate_work(job: Job, extent: Extent) -> Work:
     """Estimate the cost of frames, crops, a flow or its export."""
-    step = sequence.step(result) if result in sequence.plan.steps else None
-    n_pairs = len(select_pairs(extent.n_pairs, held_out=result.startswith("network_")))
+    sequence, name = job.sequence, Path(job.outputs[0]).name
+    n_pairs = len(select_pairs(extent.n_pairs, held_out=name.startswith("network_")))
     total_px = n_pairs * extent.frame_px
     input_px: float = extent.frame_px
-    if result == "crops" or (step and step.stage == "adapt_flow"):
+    if job.script in ("extract_crops", "adapt_flow"):
         input_px = min(extent.frame_px, _CROP_FRACTION * extent.video_px)
-    if result in _IMAGES:
+    if job.script in _IMAGES:
         is_jpeg = sequence.is_paper and not Path(sequence.entry["video"]).is_dir()
         bytes_per_px = _JPEG_BYTES if is_jpeg else _FRAME_BYTES
         return Work(output_bytes=(n_pairs + 1) * input_px * bytes_per_px)
-    if step is None:
-        kind = "uncompressed" if result.endswith("flo") else "dis"
+    if job.flow is None:
+        kind = "uncompressed" if name == "flo" else "dis"
         return Work(output_bytes=total_px * _FLOW_BYTES[kind])
 
-    core_s = n_pairs * _estimate_pair_s(step.flow, input_px / 1e6, sequence.is_paper)
+    core_s = n_pairs * _estimate_pair_s(job.flow, input_px / 1e6, sequence.is_paper)
     kind = "dis" if sequence.settings.flow.model == "dis" else "raft"
     if sequence.is_paper:
         kind = "float32" if sequence.has_true_flow else "paper"
@@ -402,12 +361,12 @@ def _estimate_work(sequence: Sequence, result: str, extent: Extent) -> Work:
 
 
 def _estimate_finetuning(sequence: Sequence, extent: Extent, mode: FinetuningMode) -> Work:
-    """Estimate the cost of a finetuning. It first estimates the flow of each of its pairs."""
+    """Estimate the cost of a finetuning. The paper's first estimates the flow of each pair."""
     n_pairs = extent.n_pairs - (0 if sequence.is_paper else len(select_held_out(extent.n_pairs)))
     epochs, _ = choose_schedule(sequence.settings.finetuning.model_copy(update={"mode": mode}))
     pair_s = _estimate_pair_s(sequence.settings.flow, extent.frame_px / 1e6, is_paper=True)
-    core_s = n_pairs * pair_s * (1 + epochs * _ESTIMATES_PER_STEP[mode])
-    scratch_bytes = n_pairs * extent.frame_px * _SCRATCH_BYTES
+    core_s = n_pairs * pair_s * (sequence.is_paper + epochs * _ESTIMATES_PER_STEP[mode])
+    scratch_bytes = n_pairs * extent.frame_px * _SCRATCH_BYTES * sequence.is_paper
     return Work(epochs * n_pairs, core_s, _WEIGHTS_BYTES, scratch_bytes)
 
 
@@ -434,8 +393,3 @@ def _format_time(seconds: float) -> str:
 def _format_gb(n_bytes: float) -> str:
     """Write a size in MB or GB."""
     return f"{n_bytes / 1e6:.0f} MB" if n_bytes < 1e9 else f"{n_bytes / 1e9:,.1f} GB"
-
-
-def _count(number: int, noun: str) -> str:
-    """Write a number with its noun."""
-    return f"{number} {noun}{'s' * (number != 1)}"

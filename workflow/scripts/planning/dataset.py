@@ -1,5 +1,6 @@
 """The data set of a config: its sequences, and the files that it names."""
 
+import os
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
@@ -10,22 +11,28 @@ from typing import Any
 from snakemake.io import ancient, local
 
 from flowpose.errors import InputError, check
+from flowpose.exports.writers import POSE_WRITERS
 from flowpose.formats import Source, find_formats
 from flowpose.pipeline import name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, EstimateSettings, FlowSettings, Settings
 from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.ablation import PAPER, expand_variants
 from planning.configuration import Config
+from planning.dataset_jobs import DATASET_JOBS
 from planning.failures import recall_failures
-from planning.given_files import digest_files, suggest_path, was_read
+from planning.given_files import suggest_path, was_read
 from planning.human36m import (
     choose_downloads,
     find_missing_videos,
     find_unknown_actions,
     human36m_sequences,
 )
+from planning.job import Job
+from planning.keys import Keys, flatten
+from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import fill_placeholders, is_named_by
 from planning.sequence import Sequence
+from planning.sequence_jobs import SEQUENCE_JOBS
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 # The inputs of a sequence that have a format.
@@ -39,8 +46,12 @@ class Dataset:
         values: The config as the user wrote it.
         is_module: Whether another workflow uses this one. Its rules may make the config's files.
         has_storage: Whether a default storage provider may have the config's files.
+        uses_conda: Whether jobs get their packages from conda, and not from this Python.
 
     Attributes:
+        keys: The key of each of its jobs.
+        windows: What the parts of a flow have in their names, as in flow_0.2_of_9.h5.
+        writers: The formats of a pose. An application may add some.
         variants: The config of each variant by its folder; "" is the config itself.
         methods: The variants that the table has: the config itself, and before it the paper's
             method of `mode: both`.
@@ -55,16 +66,24 @@ class Dataset:
     config_class = Config
 
     def __init__(
-        self, values: Mapping[str, Any], is_module: bool = False, has_storage: bool = False
+        self,
+        values: Mapping[str, Any],
+        is_module: bool = False,
+        has_storage: bool = False,
+        uses_conda: bool = False,
     ) -> None:
-        self.is_module, self.has_storage = is_module, has_storage
+        self.is_module, self.has_storage, self.uses_conda = is_module, has_storage, uses_conda
         self.variants, self.ablation_rows = expand_variants(values, self.config_class)
         base = self.variants[""]
         self.methods = {name: self.variants[name] for name in (PAPER, "") if name in self.variants}
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
         config["with_paper"] = PAPER in self.methods
         config["has_network"] = base.flow.network is not None
-        self.folder = f"{base.results}/{base.dataset}"
+        self.folder = os.path.normpath(f"{base.results}/{base.dataset}")
+        self.keys, self.writers = Keys(self), dict(POSE_WRITERS)
+        self.windows = [
+            f".{n + 1}_of_{base.windows}" for n in range(base.windows) if base.windows > 1
+        ]
         self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
         config["sequences"] = {
@@ -74,7 +93,8 @@ class Dataset:
         self.left_out: dict[str, str] = {}
         self.missing: dict[str, str] = {}
         self._settings: dict[tuple[str, str], Settings] = {}
-        self._inputs: dict[tuple[str, str], str] = {}
+        self._jobs: dict[str, Job | None] = {}
+        self._inputs: dict[str, str] = {}
         self._by_wildcard: dict[str, Sequence] = {}
         self._downloaded: dict[str, str] = {}
         if base.human36m:
@@ -114,6 +134,34 @@ class Dataset:
         if wildcard not in self._by_wildcard:
             self._by_wildcard[wildcard] = self._make_sequence(wildcard)
         return self._by_wildcard[wildcard]
+
+    def job(self, path: str) -> Job | None:
+        """Get the job that makes a file. It is None for a user's file, and for a download."""
+        if path not in self._jobs:
+            path = os.path.normpath(path)
+        if path not in self._jobs:
+            if job := self._find_job(path):
+                self._jobs |= {path: job for path in job.outputs if path not in self._jobs}
+            self._jobs.setdefault(path, None)
+        return self._jobs[path]
+
+    def _find_job(self, path: str) -> Job | None:
+        folder, name = os.path.split(path)
+        if (folder or ".") == self.config["results"]:
+            return DATASET_JOBS.find(self, f"../{name}")
+        if not path.startswith(f"{self.folder}/"):
+            return None
+        path = path.removeprefix(f"{self.folder}/")
+        for prefix in (f"{variant}/".lstrip("/") for variant in reversed(self.variants)):
+            name, _, file = path.removeprefix(prefix).partition("/")
+            if path.startswith(prefix) and file and self.entry(name):
+                sequence = self.sequence(prefix + name)
+                if job := SEQUENCE_JOBS.find(
+                    sequence, f"/{file}".removeprefix(f"{self.cache}/").lstrip("/")
+                ):
+                    job.sequence = sequence
+                return job
+        return DATASET_JOBS.find(self, path)
 
     def settings(self, name: str, variant: str = "") -> Settings:
         """Get the settings of a sequence. Their `estimates` have the paths of this sequence.
@@ -159,35 +207,25 @@ class Dataset:
                     paths[f"{kind}_{key}"] = path
         return paths
 
-    def as_input(self, path: str, results: str) -> str:
-        """Turn a path of the config into the input of a rule. End the run if it is missing.
+    def as_input(self, path: str) -> str:
+        """Turn a path into the input of a rule."""
+        if path not in self._inputs:
+            file = path
+            # Downloads, and the user's files that are here, are not in a default storage.
+            if path.startswith(f"{DOWNLOADS}/"):
+                file = local(path)
+            elif not self.job(path) and Path(path).exists():
+                # Its content counts, and not its date. But in a module, a rule may make it again.
+                file = local(path) if self.is_module else ancient(local(path))
+            self._inputs[path] = file
+        return self._inputs[path]
 
-        `results` is the folder of the results that are made from it.
-        """
-        # Snakemake asks several times for each file, and there may be thousands.
-        if (path, results) not in self._inputs:
-            self._inputs[path, results] = self._make_input(path, results)
-        return self._inputs[path, results]
-
-    def _make_input(self, path: str, results: str) -> str:
-        """Make the result of `as_input`."""
-        if not self.is_module and self._is_missing(path, results):
-            where = f"{self._find_key(path)}: {path}"
-            sys.exit(f"{where}: no such file or folder ({suggest_path(path)})")
-        # Downloads, and the user's files that are here, are not in a default storage.
-        is_here = Path(path).exists() and not self._is_generated(path)
-        file = local(path) if is_here or Path(path).is_relative_to(DOWNLOADS) else path
-        # Snakemake compares folders only by date; `content_digest` notices changes.
-        return ancient(file) if Path(path).is_dir() else file
-
-    def content_digest(self, paths: Iterable[str]) -> str:
-        """Hash the user's own files, because their dates do not show every change.
-
-        Files that the workflow makes or downloads are ignored.
-        """
-        return digest_files(
-            path for path in paths if not self.is_module and not self._is_generated(path)
-        )
+    def require_file(self, path: str) -> None:
+        """End the run if a user's file is missing."""
+        if not (self.job(path) or Path(path).exists() or self._may_appear(path)):
+            sys.exit(
+                f"{self._find_key(path)}: {path}: no such file or folder ({suggest_path(path)})"
+            )
 
     def flow_folder(self, name: str, variant: str) -> str:
         """Locate the flows of a sequence. The result is empty unless `flow.model` is a folder.
@@ -204,7 +242,7 @@ class Dataset:
 
     def weight_files(self) -> list[str]:
         """List the files with the weights of these networks."""
-        return [network.weights_file for network in self.networks() if network.weights_file]
+        return list(filter(None, map(locate_weights, self.networks())))
 
     def downloads(self) -> list[str]:
         """List the downloaded files that the config uses."""
@@ -220,21 +258,6 @@ class Dataset:
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
         names = [name for name, config in self.variants.items() if config.mode in modes]
         return f"(?:{any_of(f'{name}/' if name else '' for name in names)})[^/]+"
-
-    def score_files(self) -> dict[str, list[str]]:
-        """List the scores that the table reads.
-
-        Returns:
-            `poses` has a file for each sequence of the first method, then for those of the second.
-            `flows` has the same order, with all cycles of a sequence in a row.
-        """
-        poses, flows = [], []
-        for variant, config in self.methods.items():
-            for name in self.reported:
-                cache = Path(self.folder, variant, name + self.cache).as_posix()
-                poses.append(f"{cache}/pose_scores.h5")
-                flows += [f"{cache}/flow_scores_{k}.h5" for k in range(config.cycles + 1)]
-        return {"poses": poses, "flows": flows}
 
     def describe_tables(self) -> dict[str, Any]:
         """List what the tables show apart from the scores: the fields of `TableContents`."""
@@ -331,8 +354,6 @@ class Dataset:
 
     def _check_estimates(self) -> None:
         """Refuse unknown placeholders, and one file of estimates for different recordings."""
-        # Two of `sequences` may be copies of one video. But a row cannot tell them apart.
-        are_different = any(self.config[key] for key in ("videos", "human36m", "threedpw"))
         for variant, kind in product(self.variants, ("pose", "keypoints")):
             owners: dict[str, str] = {}
             for name in self.sequences:
@@ -341,11 +362,13 @@ class Dataset:
                 if owner == name or source == {"format": "none"}:
                     continue
                 is_same_video = self.sequences[owner]["video"] == self.sequences[name]["video"]
-                if are_different:
+                if any(self.config[key] for key in ("videos", "human36m", "threedpw")):
                     # The keypoints of a video may show all its people.
                     is_wrong = kind == "pose" or not is_same_video
                 else:
-                    is_wrong = source != self.source(name, kind) and not is_same_video
+                    # Two sequences may be copies of one video, if each names the file itself.
+                    is_own = all("estimates" in self.sequences[item] for item in (owner, name))
+                    is_wrong = not (is_same_video or (is_own and source == self.source(name, kind)))
                 where = self._name_key(variant, f"estimates.{kind}")
                 problem = f"{owner} and {name} would have the same file"
                 check(not is_wrong, where, problem, "put {sequence} into its path")
@@ -391,20 +414,14 @@ class Dataset:
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
-        may_exist = self.has_storage or self._is_generated(path)
-        return not (may_exist or Path(path).exists() or was_read(path, results))
+        return not (self._may_appear(path) or Path(path).exists() or was_read(path, results))
 
-    def _is_generated(self, path: str) -> bool:
-        """Whether the workflow makes or downloads a file."""
-        variants = (f"{self.folder}/{name}" for name in self.variants if name)
-        if any(map(Path(path).is_relative_to, variants)):
-            return True
-        for folder, names in ((self.folder, self.sequences), (DOWNLOADS, self.config["downloads"])):
-            if Path(path).is_relative_to(folder):
-                # A user's own files may be beside these.
-                name = "".join(Path(path).relative_to(folder).parts[:1])
-                return name in names or Path(path).is_relative_to(self.labels)
-        return False
+    def _may_appear(self, path: str) -> bool:
+        """Whether the workflow makes or downloads a file, or may find it in a storage."""
+        downloads = [f"{DOWNLOADS}/{name}" for name in self.config["downloads"]]
+        if Path(path).is_relative_to(DOWNLOADS):
+            return any(map(Path(path).is_relative_to, [*downloads, CHECKPOINTS]))
+        return self.has_storage or self.job(path) is not None
 
     def _find_key(self, path: str) -> str:
         """The key that names a path or its folder, such as `sequences.walk.video`."""
@@ -420,15 +437,11 @@ class Dataset:
         )
 
 
-def _iter_texts(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, str]]:
+def _iter_texts(section: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield the key and the value of each text in a section of the config."""
-    for name, value in section.items():
-        if isinstance(value, Mapping):
-            yield from _iter_texts(value, f"{prefix}{name}.")
-        elif isinstance(value, str):
-            yield prefix + name, value
-        elif isinstance(value, list):
-            yield from ((prefix + name, item) for item in value if isinstance(item, str))
+    for name, value in flatten(section):
+        items = value if isinstance(value, list) else [value]
+        yield from ((name, item) for item in items if isinstance(item, str))
 
 
 def any_of(names: Iterable[str]) -> str:

@@ -1,13 +1,17 @@
 """The last lines of a run: where the results are, or why jobs failed."""
 
 import shlex
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
 from flowpose.errors import FlowposeError
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
-from planning.failures import delete_outdated, read_errors, recall_failures, record_failures
+from planning.failures import read_errors, recall_failures, record_failures
+from planning.job import Job
+
+_SILENT = "has not finished, and has logged no error"
 
 
 def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
@@ -39,13 +43,14 @@ def describe_results(dataset: Dataset, since: float) -> str:
     return "\n".join(lines)
 
 
-def report_failures(dataset: Dataset, since: float) -> str:
-    """Say why the jobs of a run have failed, and clear up after them.
+def report_failures(dataset: Dataset, unfinished: Iterable[Job], since: float) -> str:
+    """Say why the jobs of a run have failed.
 
     Their sequences are noted for `skip_failed`.
 
     Args:
         dataset: The data set of the run.
+        unfinished: The jobs that had all their inputs, but have no results.
         since: The start of the run, as `time.time()`.
 
     Returns:
@@ -54,21 +59,24 @@ def report_failures(dataset: Dataset, since: float) -> str:
     config = dataset.config
     logs = [
         *Path(dataset.folder).glob("**/logs/**/*.log"),
-        *Path(config["results"], "logs").glob("*.log"),
+        Path(config["results"], "logs", "all_runs.log"),
         *Path(config["results"], "logs", config["dataset"]).rglob("*.log"),
         *Path(DOWNLOADS, "logs").rglob("*.log"),
     ]
     errors = read_errors(logs, since)
     lines = sorted(f"{log}: {error}" for log, error in errors.items())
-    # A download that has failed says nothing about the results.
-    of_results = [log for log in errors if log.is_relative_to(config["results"])]
-    if n_deleted := delete_outdated(of_results, config["results"]):
-        lines.append(f"{n_deleted} later results were out of date, and have been deleted.")
     reasons = {}
     for log, error in errors.items():
         name = Path(log.as_posix().rpartition(f"{dataset.cache}/logs/")[0]).name
         if log.is_relative_to(dataset.folder) and dataset.entry(name):
             reasons[name] = error
+    silent = [job for job in unfinished if job.sequence and job.sequence.name not in reasons]
+    if silent:
+        example = f"{silent[0].outputs[0]}: {silent[0].script} {_SILENT}"
+        lines.append(example + (f"; the same for {len(silent) - 1} more" if silent[1:] else ""))
+    # They may only have been interrupted. So they are skipped only if the user asks for that anew.
+    if not config["skip_failed"]:
+        reasons |= {job.sequence.name: f"{job.script} {_SILENT}" for job in silent}
     if reasons and set(dataset.reported) - dataset.find_affected(reasons).keys():
         # A full disk must not hide the errors of the jobs.
         with suppress(FlowposeError):

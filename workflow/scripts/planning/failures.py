@@ -2,12 +2,10 @@
 
 import json
 import re
-import shutil
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from flowpose.storage.atomic import write_text
-from flowpose.storage.provenance import read_record, read_records
 
 # The last lines of the log of a job that was not killed; see `jobs.job`.
 _LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
@@ -33,42 +31,6 @@ def read_errors(logs: Iterable[Path], since: float) -> dict[Path, str]:
         if text and (end is None or end[2]):
             errors[log] = end[2].strip() if end else _KILLED
     return errors
-
-
-def delete_outdated(logs: Iterable[Path], results: str) -> int:
-    """Delete the results that were made from the earlier outputs of failed jobs.
-
-    Snakemake deletes the outputs of a failed job, but records its new settings and inputs. If the
-    later results stayed, the next run would take them for current, and not try that job again.
-
-    Args:
-        logs: Those of the failed jobs.
-        results: The folder of all results. Nothing outside it is deleted.
-
-    Returns:
-        The number of deleted files and folders.
-    """
-    earlier = filter(None, (read_record(log.with_suffix(".json")) for log in logs))
-    outdated = {path for record in earlier for path in record.outputs}
-    records, n_deleted = list(read_records(results)) if outdated else [], 0
-    while later := [record for record in records if outdated & record.inputs.keys()]:
-        records = [record for record in records if not outdated & record.inputs.keys()]
-        for record in later:
-            outdated |= record.outputs.keys()
-            n_deleted += sum(_delete(Path(path), results) for path in record.outputs)
-            _delete(Path(record.record), results)
-    return n_deleted
-
-
-def _delete(path: Path, results: str) -> bool:
-    """Delete a file or a folder among the results. Return whether there was one."""
-    if not (path.exists() and path.resolve().is_relative_to(Path(results).resolve())):
-        return False
-    if path.is_dir():
-        shutil.rmtree(path)
-    else:
-        path.unlink()
-    return True
 
 
 def record_failures(folder: str, reasons: Mapping[str, str]) -> None:

@@ -2,11 +2,14 @@
 
 import hashlib
 import os
+import stat
 import sys
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from difflib import get_close_matches
 from functools import cache
+from operator import attrgetter
 from pathlib import Path
 
 from flowpose.errors import InputError, check
@@ -28,9 +31,10 @@ VIDEO_SUFFIXES = (
     ".webm",
     ".wmv",
 )
-# Only this much of a video is hashed, at its beginning and at its end, where its index is. Other
-# files are hashed in full: they are smaller, and may be corrected anywhere.
-_END_BYTES = 2**17
+# What the planning keeps between runs. It can be deleted at any time.
+STATE_FOLDER = ".snakemake/flowpose"
+# A file that was changed more recently could be changed again without a new date.
+_SETTLED_NS = 10**8
 
 
 @contextmanager
@@ -44,10 +48,16 @@ def exit_on_input_error() -> Iterator[None]:
 
 
 @cache
+def recall_files(results: str) -> dict[str, str]:
+    """List the SHA-256 of the user's files that the results in a folder were last made from."""
+    records = sorted((record for _, record in read_records(results)), key=attrgetter("finished"))
+    recipes = filter(None, (record.recipe for record in records))
+    return {path: item["inputs"][role] for item in recipes for role, path in item["files"].items()}
+
+
 def was_read(path: str, results: str) -> bool:
     """Tell whether a result in a folder was made from a path, which may have been deleted since."""
-    sources = {source for record in read_records(results) for source in record.inputs}
-    return any(Path(source).is_relative_to(path) for source in sources)
+    return any(Path(file).is_relative_to(path) for file in recall_files(results))
 
 
 def suggest_path(path: str) -> str:
@@ -61,30 +71,48 @@ def suggest_path(path: str) -> str:
     return f"did you mean {folder / similar[0]}?" if similar else f"not in {folder.absolute()}"
 
 
-def digest_files(paths: Iterable[str]) -> str:
-    """Hash the names and contents of files, also of those in folders."""
-    files = [
-        str(file)
-        for path in paths
-        for file in (sorted(Path(path).rglob("[!.]*")) if Path(path).is_dir() else [path])
-    ]
-    lines = [f"{file} {_content_digest(file)}" for file in files]
-    return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:12]
+def describe_state(path: Path | str) -> str:
+    """Describe a file, or the files in a folder, by what every change of them alters.
 
-
-@cache
-def _content_digest(path: str) -> str:
-    """A digest of a file, or of a video's size and ends; empty if there is no file to read."""
+    That includes the time of the last change of the inode, which no program can set. The text
+    begins with the latest such time, and is empty if there is no file.
+    """
     try:
-        if Path(path).suffix.lower() not in VIDEO_SUFFIXES:
-            return sha256(path)
-        with Path(path).open("rb") as stream:
-            start = stream.read(_END_BYTES)
-            size = stream.seek(0, os.SEEK_END)
-            stream.seek(max(len(start), size - _END_BYTES))
-            return hashlib.sha256(b"%d " % size + start + stream.read()).hexdigest()
+        states = [
+            (name, item.st_ino, item.st_size, item.st_mtime_ns, item.st_ctime_ns)
+            for name, item in _stat(Path(path))
+        ]
     except OSError:
         return ""
+    latest = max(state[-1] for state in states)
+    return f"{latest}-{hashlib.sha256(repr(states).encode()).hexdigest()[:32]}"
+
+
+def _stat(path: Path, name: str = "") -> Iterator[tuple[str, os.stat_result]]:
+    """Yield the relative name and the status of a path, and of all that `sha256` reads in it."""
+    yield name, (status := path.stat())
+    for entry in sorted(path.glob("[!.]*")) if stat.S_ISDIR(status.st_mode) else ():
+        yield from _stat(entry, f"{name}/{entry.name}")
+
+
+def digest_file(path: Path | str) -> str | None:
+    """Get the SHA-256 of a file or a folder, or None if it cannot be read.
+
+    It is read again only when it has changed, as videos and flows may have many gigabytes.
+    """
+    if not (state := describe_state(path)):
+        return None
+    cached = Path(STATE_FOLDER, "sha256", state)
+    with suppress(OSError):
+        if len(digest := cached.read_text()) == 64:
+            return digest
+    is_settled, digest = time.time_ns() - int(state.partition("-")[0]) > _SETTLED_NS, None
+    with suppress(OSError):
+        digest = sha256(path)
+        if is_settled:
+            cached.parent.mkdir(parents=True, exist_ok=True)
+            cached.write_text(digest)
+    return digest
 
 
 @cache
@@ -94,13 +122,13 @@ def check_same_video(video: str, results: str) -> None:
     Raises:
         InputError: The results of another video would be replaced.
     """
-    for record in read_records(results):
-        earlier_video = record.parameters.get("video", video)
-        if earlier_video != video and Path(video).exists():
+    for _, record in read_records(results):
+        earlier = record.recipe["files"].get("video", video)
+        if not earlier.startswith(video) and Path(video).exists():
             check(
-                record.inputs.get(str(earlier_video)) == sha256(video),
+                record.recipe["inputs"]["video"] == digest_file(video),
                 video,
-                f"its results would replace those of {earlier_video} in {results}: "
+                f"its results would replace those of {earlier} in {results}: "
                 "both videos have the same name",
                 "rename the file, add dataset=NAME to --config, or delete the folder",
             )

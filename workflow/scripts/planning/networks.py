@@ -1,17 +1,35 @@
-"""The flow networks of a config: whether they can run, and which weights are compiled."""
+"""The flow networks of a config: whether they can run, and what a job needs for each kind."""
 
+import ast
+import re
 from collections.abc import Iterable
+from functools import cache
+from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
-
-from snakemake.exceptions import WorkflowError
 
 from flowpose.errors import InputError, check
-from flowpose.settings import FlowSettings
-from planning.code_digest import digest_source
-from planning.dataset import Dataset
+from flowpose.settings import DOWNLOADS, FlowSettings
+from planning.code_digest import OWN_MATHEMATICS, SCRIPTS, digest_code
 from planning.given_files import suggest_path
+
+# The downloads of ptlflow's named checkpoints. No download of a config can have this name.
+CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
+# What `flowpose.flow.opening` imports on demand, for each kind of `flow.model`.
+_IMPORTED = {
+    "dis": ("dis",),
+    "raft": ("raft.network", "raft.openvino_estimator"),
+    "function": ("dis", "plain_network"),
+    "ptlflow": ("dis", "plain_network", "ptlflow_network"),
+}
+# The mathematics of each kind of network, for the scripts of OWN_MATHEMATICS. It has no messages.
+_SHARED = ("network", "forward_pass", "padding", "tensors")
+_ADAPTERS = {
+    "raft": (*_SHARED, "raft.network", "raft.training", "raft.correlation"),
+    "function": (*_SHARED, "plain_network"),
+    "ptlflow": (*_SHARED, "plain_network", "ptlflow_network"),
+}
+_RAFT_INFERENCE = ("raft.estimator", "raft.parts", "raft.torch_estimator")
 
 
 def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
@@ -35,31 +53,48 @@ def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
             if not Path(file).is_file():
                 raise InputError(f"{where}: no such file ({suggest_path(file)})")
             try:
-                digest_source(Path(file))
+                ast.parse(Path(file).read_bytes(), file)
             except SyntaxError as error:
                 place = f"{error.filename}, line {error.lineno}"
                 raise InputError(f"{where}: {place}: {error.msg}") from error
 
 
-def find_checkpoint(dataset: Dataset, folder: str, name: str) -> tuple[Any, str]:
-    """Find what a job of `compile_raft` compiles.
+def locate_weights(flow: FlowSettings) -> str | None:
+    """Locate `flow.weights`, also if it names a checkpoint of ptlflow. None if there is no file."""
+    if flow.weights_file or not (flow.network and flow.weights):
+        return flow.weights_file
+    return f"{CHECKPOINTS}/{flow.network.model.removeprefix('ptlflow:')}/{flow.weights}.ckpt"
 
-    Args:
-        dataset: The data set of the run.
-        folder: The folder of its output within that of the data set; empty for `flow.weights`.
-        name: The name of that file, without `.int8.h5`.
 
-    Returns:
-        The file of the weights, and the name of the model.
-    """
-    if folder:
-        sequence = dataset.sequence(folder.removesuffix(dataset.cache))
-        return sequence.file(name), sequence.settings.flow.network.model
-    first = next(iter(dataset.sequences))
-    for variant in dataset.variants:
-        sequence = dataset.sequence(f"{variant}/{first}")
-        flow = sequence.settings.flow
-        is_compiled = flow.weights_file and flow.precision != "exact"
-        if is_compiled and sequence.int8_file("raft_0") == f"{dataset.folder}/{name}.int8.h5":
-            return sequence.file("raft_0"), flow.network.model
-    raise WorkflowError(f"With this config, there is no {name}.int8.h5: see flow.")
+def choose_environment(flow: FlowSettings | None, is_paper: bool) -> str:
+    """Name the conda environment of a step. `flow` is None if it refines a pose."""
+    if flow and flow.is_network:
+        return "ptlflow" if flow.kind == "ptlflow" else "raft"
+    return "raft" if is_paper and not flow else "base"
+
+
+def digest_step_code(stage: str, flow: FlowSettings | None, uses_conda: bool) -> dict[str, str]:
+    """Hash the modules that a step runs with its estimator, and add the version of ptlflow."""
+    script, kind = f"{stage}.py", flow.kind if flow else None
+    if script in OWN_MATHEMATICS:
+        names = _ADAPTERS.get(kind, ())
+        if stage == "paper_estimate_flow":
+            names += ("estimator", *(_RAFT_INFERENCE if kind == "raft" else ()))
+        code = digest_code(script, *(f"flowpose.flow.{name}" for name in names))
+    else:
+        # The adaptation always needs dense inverse search, for the backward flow.
+        needed = {*_IMPORTED.get(kind, ()), *(["dis"] if stage == "adapt_flow" else [])}
+        unused = sorted(set().union(*_IMPORTED.values()) - needed)
+        code = digest_code(script, without=tuple(f"flowpose.flow.{name}" for name in unused))
+    if kind == "ptlflow":
+        return code | {"the version of ptlflow": _find_ptlflow_version(uses_conda)}
+    return code
+
+
+@cache
+def _find_ptlflow_version(uses_conda: bool) -> str:
+    """Look up the version that is installed, or else the one that conda installs."""
+    if not uses_conda and find_spec("ptlflow"):
+        return version("ptlflow")
+    script = (SCRIPTS.parents[1] / "envs" / "ptlflow.post-deploy.sh").read_text()
+    return re.search(r"ptlflow==(\S+)", script)[1]

@@ -8,6 +8,7 @@ import zipfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -48,38 +49,67 @@ class Checkpoint:
 class CheckpointFile:
     """The latest checkpoint of a finetuning.
 
-    It lies beside the job's output. It is not an output itself, which Snakemake would delete.
+    It lies beside the job's output. It is not an output itself, which Snakemake would delete. That
+    of a finished finetuning stays until another one is finished.
 
     Args:
         output: The file that the finetuning will write.
-        fingerprint: See `compute_fingerprint`. A checkpoint with another one is ignored.
+        fingerprints: See `compute_fingerprints`. A checkpoint needs to have one of them.
+        hardware: See `Network.hardware`.
+
+    Attributes:
+        finished: The file for the checkpoint after the last epoch.
+        unfinished: The file for those before it.
+        hardware: Where the checkpoint that was last read or written was made.
     """
 
-    def __init__(self, output: File, fingerprint: str) -> None:
-        self.path = Path(output).with_suffix(".checkpoint")
-        self._fingerprint = fingerprint
+    def __init__(self, output: File, fingerprints: list[str], hardware: Mapping[str, str]) -> None:
+        self.output, name = Path(output), Path(output).name.partition(".")[0]
+        self.finished = self.output.with_name(f"{name}.checkpoint")
+        self.unfinished = self.output.with_name(f"{name}.unfinished.checkpoint")
+        self._fingerprints = fingerprints
+        self.hardware = self._own_hardware = dict(hardware)
 
     def read(self) -> Checkpoint | None:
         """Return the checkpoint, if there is a valid one. The log says why a file is ignored."""
-        if not self.path.is_file():
-            return None
-        try:
-            check(zipfile.is_zipfile(self.path), self.path, "not a zip archive")
-            content = load_tensors(self.path)
-            if content.pop("fingerprint") == self._fingerprint:
-                return Checkpoint(**content)
-            logging.info("%s was made with other inputs, settings or code", self.path)
-        except Exception as error:  # torch raises many types for damaged files
-            logging.warning("starts from the beginning: %s is damaged: %s", self.path, error)
+        for path in filter(Path.is_file, (self.finished, self.unfinished)):
+            try:
+                check(zipfile.is_zipfile(path), path, "not a zip archive")
+                content = load_tensors(path)
+                fingerprints = content.pop("fingerprints", [])
+                if set(fingerprints) & set(self._fingerprints):
+                    hardware = content.pop("hardware")
+                    checkpoint, self.hardware = Checkpoint(**content), hardware
+                    # With the same arrays, it now also stands for this job's key.
+                    if (
+                        fingerprints[0] == self._fingerprints[0]
+                        and fingerprints != self._fingerprints
+                    ):
+                        self._save(checkpoint, path)
+                    return checkpoint
+                logging.info("%s was made with other inputs, settings or code", path)
+            except Exception as error:  # torch raises many types for damaged files
+                logging.warning("does not use %s, which is damaged: %s", path, error)
         return None
 
     def write(self, checkpoint: Checkpoint) -> None:
         """Replace the checkpoint. A failure is logged, and does not stop the finetuning."""
+        self.hardware = self._own_hardware
+        if checkpoint.optimizer:
+            self._save(checkpoint, self.unfinished)
+        elif self._save(checkpoint, self.finished):
+            self.unfinished.unlink(missing_ok=True)
+
+    def _save(self, checkpoint: Checkpoint, path: Path) -> bool:
+        """Write a file, and return whether that has worked."""
+        content = vars(checkpoint) | {"fingerprints": self._fingerprints, "hardware": self.hardware}
         try:
-            with atomic_write(self.path) as temporary:
-                torch.save({**vars(checkpoint), "fingerprint": self._fingerprint}, temporary)
+            with atomic_write(path) as temporary:
+                torch.save(content, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
             logging.warning("an interruption would lose the steps so far: %s", error)
+            return False
+        return True
 
 
 @dataclass(frozen=True)
@@ -103,52 +133,58 @@ class TrainingOptions:
     output: File | None = None
     memory_mb: float | None = None
 
+    @property
+    def is_finished(self) -> bool:
+        """Whether an earlier run has taken all steps."""
+        return self.resume_from is not None and not self.resume_from.optimizer
 
-def compute_fingerprint(
-    parameters: Mapping[str, Any], model: nn.Module, *inputs: Iterable[np.ndarray]
-) -> str:
-    """Compute the SHA-256 of what decides the result of a finetuning.
 
-    Of its inputs only the arrays count, and not the names, dates or provenance of their files.
-    Neither do the threads, the model of the GPU and the versions of packages.
+def compute_fingerprints(
+    recipe: Mapping[str, Any], model: nn.Module, *inputs: Iterable[np.ndarray]
+) -> list[str]:
+    """Compute the hashes by which a finetuning is recognised. Neither depends on its hardware.
 
     Args:
-        parameters: Those of its rule: `settings`, `device` and `code`.
+        recipe: The parameter of its rule that describes its key.
         model: The network before the finetuning.
         *inputs: The frames, and the arrays from which the targets are made.
+
+    Returns:
+        The SHA-256 of its settings, its code and these arrays. It stays the same if an earlier step
+        has other code, but gives the same arrays. Then that of its key, if this covers all inputs.
+        It stays the same if another machine makes the arrays again, and rounds them differently.
     """
-    settings = parameters["settings"]
-    settings = settings | {"flow": settings["flow"] | {"weights": None}}
-    text = json.dumps([settings, parameters["device"], parameters["code"]], sort_keys=True)
-    digest = hashlib.sha256(text.encode())
-    weights = (value.cpu().numpy() for value in model.state_dict().values())
-    for arrays in (weights, *inputs):
-        for array in arrays:
+
+    def compute(description: Any, *inputs: Iterable[np.ndarray]) -> str:
+        digest = hashlib.sha256(json.dumps(description, sort_keys=True).encode())
+        weights = (value.cpu().numpy() for value in model.state_dict().values())
+        for array in chain(weights, *inputs):
             digest.update(f"{array.dtype}{array.shape}".encode() + array.tobytes())
-    return digest.hexdigest()
+        return digest.hexdigest()
+
+    of_arrays = compute([recipe["settings"], recipe["code_digest"]], *inputs)
+    return [of_arrays, compute(recipe["key"])] if recipe["covers_inputs"] else [of_arrays]
 
 
 @contextmanager
-def resumable_training(output: File, fingerprint: str, **options: Any) -> Iterator[TrainingOptions]:
+def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[TrainingOptions]:
     """Yield options that make a finetuning save checkpoints, and continue from an earlier run.
 
     The last checkpoint stays. So if Snakemake repeats the job with the same arrays, no step is left
-    to take. If the training diverges, its checkpoint is deleted.
+    to take. If the training diverges, its unfinished checkpoint is deleted.
 
     Args:
-        output: The file that the finetuning will write.
         **options: `progress`, `loss_csv` and `memory_mb` of `TrainingOptions`.
     """
-    file = CheckpointFile(output, fingerprint)
     checkpoint = file.read()
     if checkpoint and checkpoint.optimizer:
         logging.warning("continues after step %d, where it was interrupted", len(checkpoint.losses))
     elif checkpoint:
-        logging.warning("is not trained again, as its inputs are the same as in %s", file.path)
+        logging.warning("is not trained again, as its inputs are the same as in %s", file.finished)
     # On a cluster, many jobs run at once, and each node has a disk of its own for such files.
-    beside = None if "SLURM_JOB_ID" in os.environ else output
+    beside = None if "SLURM_JOB_ID" in os.environ else file.output
     try:
         yield TrainingOptions(checkpoint, file.write, output=beside, **options)
     except DivergenceError:
-        file.path.unlink(missing_ok=True)
+        file.unfinished.unlink(missing_ok=True)
         raise

@@ -10,7 +10,6 @@ from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Losses
 from flowpose.flow.checkpoints import Checkpoint, TrainingOptions
-from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.loss_log import LossLog, check_gradients, check_trainable
 from flowpose.flow.schedule import choose_schedule
@@ -23,18 +22,16 @@ _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
 def finetune(
     forward: ForwardPass,
     pairs: Sequence[int],
-    make_target: Callable[[int, Flow], Flow],
+    make_target: Callable[[int], Flow],
     settings: FinetuningSettings,
     options: TrainingOptions,
 ) -> Losses:
     """Train a network with Adam. Each epoch takes one step for each pair, in order.
 
     Args:
-        forward: The network, which is changed in place and ends in evaluation mode. It must have
-            the weights from before the first step, even if the run is resumed.
+        forward: The network, which is changed in place and ends in evaluation mode.
         pairs: The numbers of the pairs of frames to train on.
-        make_target: Takes the number of a pair, and the network's own flow of it before the
-            training. Returns the flow to learn, px.
+        make_target: Takes the number of a pair, and returns the flow to learn, px.
 
     Returns:
         The loss before each step, by epoch and pair.
@@ -55,31 +52,26 @@ def finetune(
 
     def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
         t = pairs[step % len(pairs)]
-        target = make_target(t, cache[t]).astype(forward.dtype, copy=False)
+        target = make_target(t).astype(forward.dtype, copy=False)
         return t, forward.load(t), upload(target, device).permute(2, 0, 1)[None]
 
-    with DiskCache(options.output) as cache:
-        if steps:
-            flows = forward.prepare(pairs)
-            for t, flow in zip(options.progress(pairs), flows, strict=True):
-                cache[t] = flow
-        if checkpoint:
-            checkpoint.restore(model, adam)
+    if checkpoint:
+        checkpoint.restore(model, adam)
 
-        examples = prefetch_map(load_example, steps, threads=1)
-        for step, (t, inputs, target) in zip(log.show(steps), examples, strict=True):
-            adam.zero_grad()
-            loss = _LOSSES[settings.loss](forward.predict(t, inputs).to(target.dtype), target)
-            if loss.requires_grad:
-                loss.backward()
-            adam.step()
-            log.add(loss.detach())
-            if (step + 1) % len(pairs) == 0:
-                log.check_weights(model)
-                if step < len(pairs) and any(log.losses):
-                    check_gradients(model, adam)
-                # After the last step, only the weights are needed.
-                optimizer = adam.state_dict() if step != steps[-1] else {}
-                options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
+    examples = prefetch_map(load_example, steps, threads=1)
+    for step, (t, inputs, target) in zip(log.show(steps), examples, strict=True):
+        adam.zero_grad()
+        loss = _LOSSES[settings.loss](forward.predict(t, inputs).to(target.dtype), target)
+        if loss.requires_grad:
+            loss.backward()
+        adam.step()
+        log.add(loss.detach())
+        if (step + 1) % len(pairs) == 0:
+            log.check_weights(model)
+            if step < len(pairs) and any(log.losses):
+                check_gradients(model, adam)
+            # After the last step, only the weights are needed.
+            optimizer = adam.state_dict() if step != steps[-1] else {}
+            options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
     model.eval()
     return np.reshape(log.losses, (epochs, len(pairs)))

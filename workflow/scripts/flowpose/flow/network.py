@@ -106,6 +106,11 @@ class Network(ABC):
                 model = move_model(model, torch_device, precision=precision).eval()
                 yield cls(model, settings.updates, precision, device_name, settings.model)
 
+    @property
+    def hardware(self) -> dict[str, str]:
+        """The device and the precision that were chosen, for the attributes of a result."""
+        return {"device": self.device, "precision": self.precision}
+
     def train_batch_norm(self) -> None:
         """Let BatchNorm use the statistics of each image, and adapt its own to them."""
         # Not `train()`: in that mode, many networks need a true flow, or drop features at random.

@@ -1,13 +1,12 @@
-"""Any module that maps two images to a flow (docs/own-network.md)."""
+"""Any module that maps two images to a flow (docs/own-network.md).
 
-import importlib
+An edit here repeats the finetunings of such networks. So their messages are in `user_module`.
+"""
+
 import inspect
-import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
-from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import numpy as np
@@ -16,13 +15,13 @@ from jaxtyping import Float, UInt8
 from torch import Tensor, nn
 
 from flowpose.arrays import File, Flow, Frame, Frames
-from flowpose.errors import check
 from flowpose.flow.dis import search_flow
 from flowpose.flow.estimator import BACKWARD_UPDATES, Estimator, count_updates_from_start
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
 from flowpose.flow.padding import locate_image, pad
 from flowpose.flow.tensors import as_array, upload
+from flowpose.flow.user_module import build_module, check_finite, check_shape, check_updates
 from flowpose.flow.weight_files import read_checkpoint, set_weights
 from flowpose.settings import FinetuningMode
 
@@ -44,21 +43,13 @@ class PlainNetwork(Network):
     @classmethod
     def load(cls, name: str, weights: File | None) -> nn.Module:
         """Call the function that a name such as `my_network.py:build` stands for."""
-        file, _, function_name = name.rpartition(":")
-        where = f"flow.model: {name}"
-        check(Path(file).is_file(), where, "no such file")
-        function = getattr(_import_file(Path(file).resolve()), function_name, None)
-        check(callable(function), where, f"{file} has no function {function_name}")
-        model = function()  # type: ignore[misc]
-        problem = f"expected that it returns a torch.nn.Module, found {type(model).__name__}"
-        check(isinstance(model, nn.Module), where, problem)
+        model = build_module(name)
         if weights:
             set_weights(model, read_checkpoint(weights, name)[0], weights, name)
         return model
 
     def __post_init__(self) -> None:
-        problem = f"no effect, as {self.name} has no number of updates"
-        check(self.updates is None or self.takes("updates"), "flow.updates", problem, "remove it")
+        check_updates(self.name, self.updates, self.takes("updates"))
 
     def make_estimator(self, threads: int = 1) -> Estimator:
         """Prepare the network for estimating flows, with this number of CPU threads."""
@@ -107,19 +98,8 @@ class PlainNetwork(Network):
         flow = self._call(*(image.contiguous() / 255 for image in images), **options)
         # Recurrent networks return the flow of each update, and the last one is the best.
         flow = flow[-1] if isinstance(flow, list | tuple) and flow else flow
-        expected = (1, 2, *images[0].shape[2:])
-        found = tuple(flow.shape) if isinstance(flow, Tensor) else type(flow).__name__
-        problem = f"expected a flow of the shape {expected}, found {found}"
-        remedy = "return a tensor with x and y in px, at the size of the images"
-        check(found == expected, f"flow.model: {self.name}", problem, remedy)
+        check_shape(self.name, flow, (1, 2, *images[0].shape[2:]))
         return flow[..., *locate_image(shape, self._stride_px)].float()
-
-    def check_finite(self, flow: Flow) -> Flow:
-        """Return a result of the network, or raise an InputError if it has NaN or infinity."""
-        problem = "its flow of {1} x {0} px is not finite".format(*flow.shape)
-        remedy = "check its weights, and whether it needs larger images"
-        check(np.isfinite(flow).all(), f"flow.model: {self.name}", problem, remedy)
-        return flow
 
     @property
     def _stride_px(self) -> int:
@@ -167,7 +147,7 @@ class PlainEstimator(Estimator):
         network = self._network
         images = network.upload(image), network.upload(next_image)
         flow = as_array(network.predict(images, image.shape[:2], initial_flow, updates))
-        return network.check_finite(np.ascontiguousarray(flow))
+        return check_finite(network.name, np.ascontiguousarray(flow))
 
     def _count_parallel_pairs(self, area_px: int) -> int:
         """A module may have a state, so all threads work on one pair."""
@@ -190,7 +170,7 @@ class PlainPass(ForwardPass):
 
     def prepare(self, pairs: Sequence[int]) -> Iterator[Flow]:
         """Yield the flow of each pair, px, after checking it."""
-        return map(self._network.check_finite, super().prepare(pairs))
+        return (check_finite(self._network.name, flow) for flow in super().prepare(pairs))
 
     def load(self, t: int) -> tuple[Tensor, ...]:
         """Load the two frames of pair t."""
@@ -199,22 +179,3 @@ class PlainPass(ForwardPass):
     def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
         """Run the whole network."""
         return self._network.predict(inputs, self._shape)
-
-
-def _import_file(file: Path) -> ModuleType:
-    """Import a user's file, which may import those beside it by absolute or by relative names."""
-    package = ModuleType("_user_network")
-    package.__path__ = [str(file.parent)]
-    own_names = {package.__name__, *(path.stem for path in file.parent.iterdir())}
-    earlier = set(sys.modules)
-    sys.modules[package.__name__] = package
-    # The folder stays in the path, as `forward` may import more.
-    sys.path[:] = [*package.__path__, *(item for item in sys.path if item not in package.__path__)]
-    try:
-        return importlib.import_module(f"{package.__name__}.{file.stem}")
-    finally:
-        # Another network may have modules of the same names, such as `model`.
-        for name in sys.modules.keys() - earlier:
-            origin = getattr(sys.modules[name], "__file__", None) or file
-            if name.partition(".")[0] in own_names and Path(origin).is_relative_to(file.parent):
-                del sys.modules[name]

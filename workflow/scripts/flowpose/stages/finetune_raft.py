@@ -23,8 +23,7 @@ def finetune_raft(
     Args:
         frames: The T frames of the sequence, RGB.
         teacher: The T-1 adapted flows, px.
-        network: It has the weights from before the first step, even in a resumed run. It is
-            changed.
+        network: It is changed.
 
     Returns:
         The loss before each step, by epoch and pair.
@@ -36,4 +35,4 @@ def finetune_raft(
     pairs = [t for t in range(len(teacher)) if t not in held_out]
     network.model.eval()
     forward = network.make_forward_pass(frames, settings.mode, options.memory_mb)
-    return finetune(forward, pairs, lambda t, _: teacher[t], settings, options)
+    return finetune(forward, pairs, lambda t: teacher[t], settings, options)

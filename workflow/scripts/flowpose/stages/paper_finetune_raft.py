@@ -2,6 +2,7 @@
 
 from flowpose.arrays import Flow, Frames, Losses
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.finetuning import finetune
 from flowpose.flow.network import Network
 from flowpose.paper.targets import draw_target
@@ -31,10 +32,15 @@ def paper_finetune_raft(
     Raises:
         FlowposeError: The network cannot be trained or has diverged, or the disk is full.
     """
-
-    def make_target(t: int, own_flow: Flow) -> Flow:
-        return draw_target(own_flow, pose, t, settings.limb_width)
-
     network.train_batch_norm()
     forward = network.make_forward_pass(frames, settings.mode, options.memory_mb)
-    return finetune(forward, range(len(frames) - 1), make_target, settings, options)
+    pairs = range(len(frames) - 1)
+    with DiskCache(options.output) as own_flows:
+        if not options.is_finished:
+            for t, flow in zip(options.progress(pairs), forward.prepare(pairs), strict=True):
+                own_flows[t] = flow
+
+        def make_target(t: int) -> Flow:
+            return draw_target(own_flows[t], pose, t, settings.limb_width)
+
+        return finetune(forward, pairs, make_target, settings, options)

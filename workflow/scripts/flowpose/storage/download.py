@@ -40,7 +40,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str], record: Path) ->
         FlowposeError: The download failed, or has another SHA-256.
     """
     earlier = read_record(record)
-    if earlier and earlier.parameters["download"] != download:
+    if earlier and earlier.parameters["settings"] != download:
         # Delete the files of the old address. Newer files stay: the user may have put them here,
         # because the new address cannot be reached.
         for file in manifest.parent.iterdir():
@@ -52,7 +52,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str], record: Path) ->
                 file.unlink()
         earlier = None
     write_manifest(manifest, fetch(manifest.parent, **download))
-    if earlier and atomic.sha256(manifest) not in earlier.outputs.values():
+    if earlier and atomic.sha256(manifest) != earlier.sha256:
         logging.warning("its files are not those of the first download: they have changed since")
 
 

@@ -1,17 +1,21 @@
-"""How results were made, and whether they or their inputs have changed since."""
+"""How results were made: the record of each result, and what is checked against it."""
 
 import json
 import platform
 import re
-from collections.abc import Iterable, Iterator, Mapping
+import time
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass, field
-from functools import cache
+from dataclasses import dataclass, field
 from importlib.metadata import PackageNotFoundError, distribution
 from pathlib import Path
+from typing import Any
 
+from flowpose.settings.downloads import DOWNLOADS
 from flowpose.storage.atomic import sha256, write_text
 
+# The folder beside results that has their records.
+_RECORDS = ".records"
 # The packages whose versions can change results.
 _PACKAGES = (
     "torch",
@@ -37,6 +41,7 @@ class Provenance:
         code: A digest of the code.
         inputs: The SHA-256 of each input file, by path.
         software: The versions of Python and of the packages.
+        key: The hash of its settings, its code and the keys of its inputs.
     """
 
     stage: str
@@ -45,104 +50,79 @@ class Provenance:
     code: str
     inputs: Mapping[str, str]
     software: Mapping[str, str] = field(default_factory=dict)
+    key: str = ""
 
 
 @dataclass(frozen=True)
-class JobRecord(Provenance):
-    """The provenance of a finished job, with its outputs.
+class Record(Provenance):
+    """The provenance of a finished result.
 
     Attributes:
-        outputs: The SHA-256 of each output file, by path.
-        record: The path at which this record was written. It shows whether the results were moved.
+        recipe: What its key was computed from. A later run uses it to say what has changed.
+        sha256: That of the result.
+        finished: When it was written, as `time.time()`.
     """
 
-    outputs: Mapping[str, str] = field(default_factory=dict)
-    record: str = ""
+    recipe: Mapping[str, Any] = field(default_factory=dict)
+    sha256: str = ""
+    finished: float = 0.0
 
 
-def write_record(path: Path | str, provenance: Provenance, outputs: Iterable[Path | str]) -> None:
-    """Write the record of a finished job as JSON. Its outputs may be files or folders."""
-    digests = {str(output): sha256(output) for output in outputs}
-    record = JobRecord(**vars(provenance), outputs=digests, record=str(path))
-    write_text(path, json.dumps(asdict(record), indent=1))
+def locate_record(result: Path | str) -> Path:
+    """Return the path of a result's record. It is relative to the result, so both can be moved."""
+    if str(result).startswith(f"{DOWNLOADS}/"):
+        # A downloaded folder must have only its own files.
+        return Path(DOWNLOADS, _RECORDS, f"{Path(result).relative_to(DOWNLOADS)}.json")
+    folder, _, name = str(result).rpartition("/")
+    return Path(folder, _RECORDS, f"{name}.json")
 
 
-def read_records(folder: Path | str) -> Iterator[JobRecord]:
-    """Read the job records in all `logs` folders below a folder. Damaged ones are skipped.
-
-    If the results were moved or renamed, their paths are updated.
-    """
-    yield from filter(None, map(read_record, sorted(Path(folder).glob("**/logs/**/*.json"))))
+def write_record(result: Path | str, provenance: Provenance, recipe: Mapping[str, Any]) -> None:
+    """Write the record of a finished file or folder as JSON."""
+    record = Record(**vars(provenance), recipe=recipe, sha256=sha256(result), finished=time.time())
+    write_text(locate_record(result), json.dumps(vars(record), indent=1))
 
 
-def read_record(path: Path) -> JobRecord | None:
-    """Read the record of one job, or None if it is missing or damaged."""
-    with suppress(OSError, ValueError, KeyError, TypeError):
-        text = path.read_text()
-        original_path = Path(json.loads(text)["record"])
-        if original_path != path:
-            text = text.replace(*_find_moved_prefixes(original_path, path))
-        return JobRecord(**json.loads(text))
+def read_record(path: Path) -> Record | None:
+    """Read a record, or return None if it is missing or damaged."""
+    with suppress(OSError, ValueError, TypeError):
+        return Record(**json.loads(path.read_bytes()))
     return None
 
 
-def _find_moved_prefixes(old_path: Path, new_path: Path) -> tuple[str, str]:
-    """Return the old and the new prefix of the paths in a moved record, as JSON text."""
-    # Strip the folders that both paths end with. Keep at least one, so that no prefix is empty.
-    old, new = old_path.parent, new_path.parent
-    while old.name == new.name and old.parent.name and new.parent.name:
-        old, new = old.parent, new.parent
-    # The opening quote stays, so that a prefix matches only at the start of a path.
-    old_prefix, new_prefix = (json.dumps(str(folder))[:-1] + "/" for folder in (old, new))
-    return old_prefix, new_prefix
+def read_records(folder: Path | str) -> Iterator[tuple[Path, Record]]:
+    """Yield each result below a folder that has a record, with it. The result may be deleted."""
+    for path in sorted(Path(folder).glob(f"**/{_RECORDS}/*.json")):
+        if record := read_record(path):
+            yield path.parent.with_name(path.stem), record
 
 
-def find_problems(records: Iterable[JobRecord]) -> dict[str, str]:
-    """Find results that are damaged or out of date.
+def verify(folder: Path | str, outdated: Mapping[str, str]) -> tuple[str, bool]:
+    """Check that the results in a folder are as they were written, and report those that are not.
 
-    A deleted input is no problem, unless it was a result whose own inputs have changed.
+    Args:
+        outdated: For each result of the config, why it does not have its key, or "" if it has.
 
     Returns:
-        For the path of each existing result, a description of its problem, or "" if it has none.
+        A report with a line for each file, and whether none is damaged or out of date.
     """
-    producers = {path: record for record in records for path in record.outputs}
-    cached_sha256 = cache(sha256)
-
-    @cache
-    def describe_changed_input(path: str) -> str:
-        if path not in producers:
-            return ""
-        for source, recorded_sha256 in producers[path].inputs.items():
-            if Path(source).exists() and cached_sha256(source) != recorded_sha256:
-                return f"{source} has changed"
-            if problem := describe_changed_input(source):
-                return problem
-        return ""
-
-    problems = {}
-    for path, record in producers.items():
-        if not Path(path).exists():
-            continue
-        if cached_sha256(path) != record.outputs[path]:
-            problems[path] = "damaged: its content is not what was written"
-        else:
-            problems[path] = describe_changed_input(path)
-    return problems
-
-
-def verify(folder: Path | str) -> tuple[str, bool]:
-    """Check that results and their inputs have not changed since the results were written.
-
-    Returns:
-        A report with a line for each file, and whether all files are current.
-    """
-    problems = find_problems(read_records(folder))
-    n_problems = len([problem for problem in problems.values() if problem])
-    lines = [f"{path}: {problem or 'current'}" for path, problem in sorted(problems.items())]
-    lines.append(f"{len(problems)} files, {n_problems} damaged or out of date")
-    if n_problems:
-        lines.append("Delete these, and run the workflow to make them again.")
-    return "\n".join(lines) + "\n", not n_problems
+    verdicts = {path: f"out of date: {why}" if why else "current" for path, why in outdated.items()}
+    for result, record in read_records(folder):
+        if result.exists() and sha256(result) != record.sha256:
+            verdicts[str(result)] = "damaged: its content is not what was written"
+        elif result.exists():
+            verdicts.setdefault(str(result), "intact, but not a result of this config")
+    n_damaged, n_outdated = (
+        sum(verdict.startswith(kind) for verdict in verdicts.values())
+        for kind in ("damaged", "out of date")
+    )
+    lines = [f"{path}: {verdict}" for path, verdict in sorted(verdicts.items())]
+    lines.append(f"{len(verdicts)} files, {n_damaged} damaged, {n_outdated} out of date")
+    if n_damaged:
+        lines.append("Delete the damaged files, and run the workflow to make them again.")
+    elif n_outdated:
+        lines.append("Ask the workflow to make them again, or delete those that you do not need.")
+    return "\n".join(lines) + "\n", not (n_damaged or n_outdated)
 
 
 def get_software_versions() -> dict[str, str]:

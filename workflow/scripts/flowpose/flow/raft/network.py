@@ -5,12 +5,11 @@ from dataclasses import dataclass
 from torchvision.models.optical_flow import RAFT
 
 from flowpose.arrays import File, Frames
-from flowpose.errors import check
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.training import ExactPass, FastPass
-from flowpose.flow.raft.weights import load_raft
+from flowpose.flow.raft.weights import check_is_raft, load_raft
 from flowpose.settings import FinetuningMode
 
 
@@ -25,8 +24,7 @@ class RaftNetwork(Network):
         return load_raft(weights, name)
 
     def __post_init__(self) -> None:
-        problem = f"it is {self.name}, but a {type(self.model).__name__} was given"
-        check(isinstance(self.model, RAFT), "flow.model", problem, "set it to that network")
+        check_is_raft(self.model, self.name)
 
     def make_estimator(self, threads: int = 1) -> TorchEstimator:
         """Prepare RAFT for estimating flows, with this number of CPU threads."""

@@ -18,7 +18,9 @@ from flowpose.views.workflow.configuration import Config
 from flowpose.views.workflow.sequences import Entries, expand_views, join_cameras
 from planning import dataset
 from planning.given_files import exit_on_input_error
-from planning.sequence import Sequence
+from planning.job import Job
+from planning.sequence import ASSEMBLY_KEYS, Sequence
+from planning.sequence_jobs import SEQUENCE_JOBS
 
 # The result of the stage `fuse_views`, which reads the last pose of each view.
 FUSED_POSE = "fused_pose"
@@ -111,30 +113,21 @@ class FusedSequence(Sequence):
         plan = self.recordings[0].plan
         return replace(plan, poses=[*plan.poses[:-1], FUSED_POSE])
 
-    def maker(self, result: str) -> Sequence:
-        """Find the sequence that makes a result."""
-        return self if result == FUSED_POSE else self.recordings[0].maker(result)
+    def maker(self, name: str) -> Sequence:
+        """Find the sequence that makes a file."""
+        return self if name == f"{FUSED_POSE}.h5" else self.recordings[0].maker(name)
 
     def video(self) -> str:
         """Locate the video of its first view."""
         return self.recordings[0].video()
-
-    def people(self) -> dict[str, str]:
-        """Locate the people.h5 of view n as `people<n>`, unless its estimates are given."""
-        return {
-            f"people{n}": view.file("people")
-            for n, view in enumerate(self.recordings)
-            if not (view.settings.estimates.pose or view.settings.estimates.keypoints)
-        }
 
     def calibration(self) -> Any:
         """Locate its calibration, if one is given. A bad one ends the run before its first job."""
         path = self.entry["calibration"]
         if not path:
             return []
-        file = self.as_input(path)
-        if Path(file).resolve() == Path(self.folder, "calibration.toml").resolve():
-            sys.exit(f"calibration: {file}: this run would replace it (give a copy of it)")
+        if Path(path).resolve() == Path(self.folder, "calibration.toml").resolve():
+            sys.exit(f"calibration: {path}: this run would replace it (give a copy of it)")
         # With --sdm conda, Snakemake's own environment may lack NumPy and OpenCV.
         with exit_on_input_error(), suppress(ModuleNotFoundError):
             from flowpose.views.calibration_formats import read_calibration
@@ -142,4 +135,30 @@ class FusedSequence(Sequence):
             # If a rule has yet to make or fetch the file, only the job checks it.
             if Path(path).exists():
                 read_calibration(path, self.entry["names"])
-        return file
+        return path
+
+
+@SEQUENCE_JOBS.makes(r"(?:fused_pose\.h5|views\.csv|calibration\.toml)")
+def fuse_views(sequence: Sequence) -> Job | None:
+    """It reads the people.h5 of view n as `people<n>`, unless its estimates are given."""
+    if not isinstance(sequence, FusedSequence):
+        return None
+    views, entry = sequence.recordings, sequence.entry
+    inputs = {
+        "videos": [view.video() for view in views],
+        "estimates": [view.file("pose_0") for view in views],
+        "keypoints": [view.file("keypoints") for view in views],
+        "poses": [view.poses[-1] for view in views],
+        "calibration": sequence.calibration(),
+        "network": sequence.depth_network(),
+    }
+    for n, view in enumerate(views):
+        if not (view.settings.estimates.pose or view.settings.estimates.keypoints):
+            inputs[f"people{n}"] = view.file("people")
+    outputs = [f"{sequence.cache}/{FUSED_POSE}.h5"]
+    outputs += [f"{sequence.folder}/views.csv", f"{sequence.folder}/calibration.toml"]
+    settings = sequence.select("pose", "height") | {"offset": entry["offset"]}
+    of_views = [view.select(*ASSEMBLY_KEYS, "height") for view in views]
+    return Job(
+        "fuse_views", outputs, inputs, settings, {"names": entry["names"], "views": of_views}
+    )

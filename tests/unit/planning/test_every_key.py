@@ -1,5 +1,7 @@
-"""No key is ignored: with any data set and either method, it changes the plan or is refused."""
+"""With any data set and either method, a key of the config changes the keys of the results that
+depend on it, and of no others. If it would change nothing, it is refused."""
 
+import re
 from collections import defaultdict
 from functools import cache, reduce
 from itertools import product
@@ -16,8 +18,6 @@ from flowpose.views.workflow.configuration import Config, SequenceEntry
 from flowpose.views.workflow.dataset import Dataset
 from planning import threedpw
 from planning.configuration import Variant
-from planning.dataset import KINDS
-from planning.sequence import ASSEMBLY_KEYS
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
 CAMERAS = ["60457274", "54138969"]
@@ -90,18 +90,36 @@ VALUES = {
     "videos": "other",
     "views": ["c.mp4", "d.mp4"],
 }
-# The rules and the cost read these in the config itself, for any data set.
-READ_AS_THEY_ARE = (
+# These decide what runs, and where. They must not change the key of any result.
+WITHOUT_EFFECT = (
     "allow_full_disk",
     "allow_long_run",
-    "allow_missing",
+    "cache_folder",
     "device",
     "downloads",
     "exports",
     "keep",
+    "results",
     "skip_failed",
     "windows",
 )
+# The results of a sequence that a section may change. Other sections may change all of them.
+SCORES = r"|.*scores.*|figure|flo"
+AFTER = {
+    "published": "",
+    "subject": "",
+    "action": "",
+    "dataset": "",
+    "compared_with": "",
+    "truth": r"truth" + SCORES,
+    "flow": r"(network_)?flow_\d|raft_.*|pose_[1-9]|fused_pose" + SCORES,
+    "finetuning": r"flow_\d|raft_[1-9]|pose_[1-9]" + SCORES,
+    "pose": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
+    "height": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
+    "paper": r"flow_2|raft_2|pose_1" + SCORES,
+    "offset": r"fused_pose|flow_scores_1|pose_scores|figure",
+    "calibration": r"fused_pose|flow_scores_1|pose_scores|figure",
+}
 
 
 @pytest.fixture
@@ -113,12 +131,13 @@ def files(tmp_path, monkeypatch):
         videos += [f"data/h36m/{recording}.{camera}.mp4" for camera in CAMERAS]
     for video in map(Path, videos):
         video.parent.mkdir(parents=True, exist_ok=True)
-        video.touch()
+        video.write_text(str(video))
     for folder in ("data/3dpw/sequenceFiles/test", "other/sequenceFiles/test"):
         for name in ("walk", "run"):
-            labels = mini_3dpw.make_labels(name, [mini_3dpw.make_joints(60, 12)])
+            labels = mini_3dpw.make_labels(folder + name, [mini_3dpw.make_joints(60, 12)])
             mini_3dpw.write_pickle(Path(folder, f"{name}.pkl"), labels)
     mini_3dpw.write_pickle(Path("data/3dpw/sequenceFiles/train/walk.pkl"), labels)
+    monkeypatch.setattr(Dataset, "check_human36m", lambda _: None)
     monkeypatch.setattr(threedpw, "_read_outline", cache(threedpw._read_outline))
 
 
@@ -165,67 +184,54 @@ def nest(key, value):
     return reduce(lambda inner, name: {name: inner}, reversed(key.split(".")), value)
 
 
-def describe_sequence(dataset, name, variant):
-    """List what the rules ask about a sequence, as far as its jobs use it."""
-    sequence = dataset.sequence(f"{variant}/{name}")
-    entry, plan, settings = sequence.entry, sequence.plan, sequence.settings
-    if name in dataset.fused:
-        own = {key: entry[key] for key in ("views", "offset", "calibration")}
-        return own | sequence.select("pose", "height")
-    sources = {kind: dataset.source(name, kind, variant) for kind in KINDS}
-    formats = {source["format"] for source in sources.values() if source}
-    keys = set(ASSEMBLY_KEYS)
-    if settings.intrinsics:
-        keys.remove("focal_length")
-    if "people" not in formats:
-        keys.remove("person")
-    if formats & {"people", "people_3dpw"}:
-        keys.add("mediapipe_model")
-    return sequence.select(*keys) | {"video": entry["video"], "sources": sources, "plan": plan}
-
-
-def describe_plan(dataset):
-    """List all that decides the jobs of a run."""
-    config, tables = dataset.config, dataset.describe_tables()
-    if config["mode"] != "paper":
-        tables["published"] = None
-    human36m = config["human36m"] or {}
-    return {
-        "sequences": {
-            (name, variant): describe_sequence(dataset, name, variant)
-            for name, variant in product(dataset.sequences | dataset.fused, dataset.variants)
-        },
-        "tables": tables,
-        "scores": dataset.score_files(),
-        "rows": dataset.ablation_rows,
-        "labels": human36m.get("raw") and (human36m["raw"], human36m["joints_2d"]),
-        **{key: config[key] for key in READ_AS_THEY_ARE},
-    }
+def list_keys_of_results(values):
+    """Compute the key of each result that leads to a table, a figure or an export of the flow."""
+    dataset, keys = Dataset(values), {}
+    paths = [f"{dataset.folder}/{name}.csv" for name in ("table", "ablation")]
+    for name in dataset.reported:
+        paths += [f"{dataset.folder}/{name}/{file}" for file in ("figure.png", "whole_flow/flo")]
+    while paths:
+        if job := dataset.job(paths.pop()):
+            job = job.same_as or job
+            name = Path(job.outputs[0]).name.partition(".")[0]
+            if (place := (job.sequence and job.sequence.title, name)) not in keys:
+                keys[place] = dataset.keys.key(job)
+                paths += job.files.values()
+    return keys
 
 
 def try_keys(values):
-    """Yield each key, and whether it changes the plan; None if it is refused."""
+    """Yield each key, with the keys of the results before and after; None if it is refused."""
     for prefix, before, fields in list_places(values):
-        dataset = Dataset(before)
-        plan = describe_plan(dataset)
+        dataset, keys = Dataset(before), list_keys_of_results(before)
         for key, field in fields.items():
             after = merge(before, nest(prefix + key, choose_value(key, field, dataset)))
             try:
-                yield prefix + key, describe_plan(Dataset(after)) != plan
+                yield prefix, key, keys, list_keys_of_results(after)
             except InputError:
-                yield prefix + key, None
+                yield prefix, key, keys, None
 
 
-def test_every_key_changes_the_plan_or_is_refused(files):
-    ignored, has_effect = defaultdict(list), defaultdict(bool)
+def test_a_key_changes_the_results_that_depend_on_it_or_is_refused(files):
+    wrong, is_accepted = defaultdict(list), defaultdict(bool)
     for (name, data_set), mode in product(DATA_SETS.items(), ("default", "paper")):
         # The paper's method has only one view.
         if mode == "paper" and "views" in name:
             continue
-        for key, is_changed in try_keys({"dataset": "mine", "mode": mode} | data_set):
-            has_effect[key] |= bool(is_changed)
-            if is_changed is False:
-                ignored[key].append(f"{name}, {mode}")
-    assert not ignored, "\n".join(f"{key}: {cases}" for key, cases in ignored.items())
+        for prefix, key, old, new in try_keys({"dataset": "mine", "mode": mode} | data_set):
+            is_accepted[prefix + key] |= new is not None
+            # What `allow_missing` changes depends on the files.
+            if new is None or key == "allow_missing":
+                continue
+            section = key.partition(".")[0]
+            changed = {place for place in old.keys() & new.keys() if old[place] != new[place]}
+            if (old == new) != (section in WITHOUT_EFFECT):
+                wrong[prefix + key].append(f"{name}, {mode}: changes {changed}")
+            allowed = AFTER.get(section, ".*")
+            if others := [
+                item for title, item in changed if title and not re.fullmatch(allowed, item)
+            ]:
+                wrong[prefix + key].append(f"{name}, {mode}: also changes {others}")
+    assert not wrong, "\n".join(f"{key}: {cases}" for key, cases in wrong.items())
     # Otherwise, a wrong value would pass as a refused key.
-    assert not [key for key in has_effect if not has_effect[key]]
+    assert not [key for key in is_accepted if not is_accepted[key]]

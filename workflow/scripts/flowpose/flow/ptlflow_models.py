@@ -1,0 +1,66 @@
+"""Finding the models and the checkpoints of ptlflow by their names."""
+
+import io
+import re
+import warnings
+from contextlib import redirect_stdout
+from difflib import get_close_matches
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import torch
+
+from flowpose._utils.stderr import silence_stderr
+from flowpose.errors import InputError, check
+
+
+def build_model(model: str) -> Any:
+    """Build a model such as `sea_raft_m`, with random weights.
+
+    Raises:
+        InputError: ptlflow is not installed, or has no such model.
+    """
+    return _import_ptlflow(model).get_model(model)
+
+
+def download_checkpoint(model: str, checkpoint: str, path: Path | None = None) -> Path:
+    """Fetch a checkpoint such as `things`, unless it is there already, and return its path.
+
+    Args:
+        path: The file to write. None is the one in which ptlflow keeps it.
+
+    Raises:
+        InputError: There is no such model or checkpoint, or the download has failed.
+    """
+    reference = _import_ptlflow(model).get_model_reference(model)
+    urls = getattr(reference, "pretrained_checkpoints", {})
+    where, remedy = f"flow.weights: {checkpoint}", f"set it to a file, or one of: {', '.join(urls)}"
+    check(checkpoint in urls, where, f"ptlflow:{model} has no checkpoint of this name", remedy)
+    url = urls[checkpoint]
+    name = url.rpartition("/")[2]
+    path = path or Path(torch.hub.get_dir(), "checkpoints", name)
+    if not path.exists():
+        # The name of the file ends in the first digits of its SHA-256.
+        digits = re.search(r"-([0-9a-f]{8,})\.", name)
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            torch.hub.download_url_to_file(url, str(path), digits and digits[1], progress=False)
+        except (OSError, RuntimeError) as error:
+            remedy = f"download it by hand to {path}"
+            raise InputError(f"{where}: cannot download {url}: {error} ({remedy})") from error
+    return path
+
+
+def _import_ptlflow(model: str) -> ModuleType:
+    """Import ptlflow, without its remarks on optional packages, and check that it has a model."""
+    try:
+        with silence_stderr(), redirect_stdout(io.StringIO()), warnings.catch_warnings():
+            import ptlflow
+    except ModuleNotFoundError as error:
+        problem = f"needs the package {error.name} (type make ptlflow)"
+        raise InputError(f"flow.model: {problem}") from error
+    names = ptlflow.get_model_names()
+    similar = ", ".join(get_close_matches(model, names, n=4) or names)
+    check(model in names, f"flow.model: ptlflow:{model}", "no such model", f"ptlflow has {similar}")
+    return ptlflow

@@ -1,0 +1,71 @@
+"""Importing a user's network, and checking what it returns (docs/own-network.md)."""
+
+import importlib
+import sys
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import numpy as np
+from torch import Tensor, nn
+
+from flowpose.arrays import Flow
+from flowpose.errors import check
+
+
+def build_module(name: str) -> nn.Module:
+    """Call the function that a `flow.model` such as `my_network.py:build` stands for.
+
+    Raises:
+        InputError: There is no such function, or it returns no module.
+    """
+    file, _, function_name = name.rpartition(":")
+    where = f"flow.model: {name}"
+    check(Path(file).is_file(), where, "no such file")
+    function = getattr(_import_file(Path(file).resolve()), function_name, None)
+    check(callable(function), where, f"{file} has no function {function_name}")
+    model = function()  # type: ignore[misc]
+    problem = f"expected that it returns a torch.nn.Module, found {type(model).__name__}"
+    check(isinstance(model, nn.Module), where, problem)
+    return model
+
+
+def check_updates(name: str, updates: int | None, takes_updates: bool) -> None:
+    """Raise an InputError if `flow.updates` is set for a network that has no such number."""
+    problem = f"no effect, as {name} has no number of updates"
+    check(updates is None or takes_updates, "flow.updates", problem, "remove it")
+
+
+def check_shape(name: str, flow: Any, expected: tuple[int, ...]) -> None:
+    """Raise an InputError unless a network has returned a tensor of this shape."""
+    found = tuple(flow.shape) if isinstance(flow, Tensor) else type(flow).__name__
+    problem = f"expected a flow of the shape {expected}, found {found}"
+    remedy = "return a tensor with x and y in px, at the size of the images"
+    check(found == expected, f"flow.model: {name}", problem, remedy)
+
+
+def check_finite(name: str, flow: Flow) -> Flow:
+    """Return a network's flow, or raise an InputError if it has NaN or infinity."""
+    problem = "its flow of {1} x {0} px is not finite".format(*flow.shape)
+    remedy = "check its weights, and whether it needs larger images"
+    check(np.isfinite(flow).all(), f"flow.model: {name}", problem, remedy)
+    return flow
+
+
+def _import_file(file: Path) -> ModuleType:
+    """Import a user's file, which may import those beside it by absolute or by relative names."""
+    package = ModuleType("_user_network")
+    package.__path__ = [str(file.parent)]
+    own_names = {package.__name__, *(path.stem for path in file.parent.iterdir())}
+    earlier = set(sys.modules)
+    sys.modules[package.__name__] = package
+    # The folder stays in the path, as `forward` may import more.
+    sys.path[:] = [*package.__path__, *(item for item in sys.path if item not in package.__path__)]
+    try:
+        return importlib.import_module(f"{package.__name__}.{file.stem}")
+    finally:
+        # Another network may have modules of the same names, such as `model`.
+        for name in sys.modules.keys() - earlier:
+            origin = getattr(sys.modules[name], "__file__", None) or file
+            if name.partition(".")[0] in own_names and Path(origin).is_relative_to(file.parent):
+                del sys.modules[name]

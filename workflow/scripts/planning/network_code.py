@@ -1,0 +1,64 @@
+"""The Python files of a user's network.
+
+The plan cannot run the network: that would need PyTorch, and take seconds. So it follows the
+`import` statements. A job notes any other file that the network runs; see `flowpose.storage.notes`.
+"""
+
+import ast
+import hashlib
+import os
+from pathlib import Path
+
+from flowpose.storage.notes import read_notes
+from planning.code_digest import digest_tree, find_module
+
+
+def digest_network(file: str, notes: str) -> dict[str, str]:
+    """Hash each Python file of a network, by its path. Comments and docstrings do not count.
+
+    Args:
+        file: The file of `flow.model`.
+        notes: The folder in which jobs note further files. The digest of such a file is empty as
+            long as it is as it was noted, so that noting it changes no key.
+    """
+    digests = _follow_imports(Path(file).resolve())
+    for path, noted in read_notes(notes, file).items():
+        if path not in digests and path.is_file():
+            digest = _parse(path.read_bytes())[0]
+            digests[path] = "" if digest == _parse(noted)[0] else digest
+    return {os.path.relpath(path): digests[path][:12] for path in sorted(digests)}
+
+
+def _follow_imports(file: Path) -> dict[Path, str]:
+    """Hash a file, and all that it imports from its folder or from one that it adds to sys.path."""
+    digests, imports, roots, frontier = {}, set(), {file.parent}, {file}
+    while frontier:
+        found = set()
+        for path in frontier:
+            digests[path], names, added = _parse(path.read_bytes())
+            folders = (base / name for base in (Path.cwd(), path.parent) for name in added)
+            roots.update(filter(os.path.isdir, folders))
+            for name in names:
+                # A relative import begins with a dot for each level.
+                if level := len(name) - len(name.lstrip(".")):
+                    found.update(
+                        find_module(name[level:], path.joinpath(*[".."] * level).resolve())
+                    )
+                else:
+                    imports.add(name)
+        found.update(*(find_module(name, root) for name in imports for root in roots))
+        frontier = set(map(Path.resolve, found)) - digests.keys()
+    return digests
+
+
+def _parse(source: bytes) -> tuple[str, list[str], list[str]]:
+    """Return the digest of code, what it imports, and the texts in its calls of `sys.path`."""
+    try:
+        tree = ast.parse(source)
+    except (SyntaxError, ValueError):
+        return hashlib.sha256(source).hexdigest(), [], []
+    calls = (node for node in ast.walk(tree) if isinstance(node, ast.Call))
+    parts = [ast.walk(call) for call in calls if ast.unparse(call.func).startswith("sys.path.")]
+    values = (node.value for nodes in parts for node in nodes if isinstance(node, ast.Constant))
+    texts = [value for value in values if isinstance(value, str)]
+    return *digest_tree(tree), texts

@@ -1,0 +1,286 @@
+"""What each job of a sequence reads and writes. A function has the name of its rule.
+
+`sequence.file(name)` locates an earlier result, which variants of an ablation may share.
+`sequence.cache` and `sequence.folder` are where its own results go.
+"""
+
+from dataclasses import replace
+
+from flowpose.settings import DETECTOR
+from planning.code_digest import digest_code
+from planning.job import Job, JobTable
+from planning.networks import choose_environment, digest_step_code
+from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS, Sequence
+
+SEQUENCE_JOBS = JobTable()
+makes = SEQUENCE_JOBS.makes
+
+
+# --- inputs.smk ---
+
+
+@makes(r"people\.(?:h5|tsv|png)")
+def find_people(sequence: Sequence) -> Job:
+    """The people are found before the frames are cut and scaled."""
+    settings = sequence.select("fps", "crop", "frames")
+    settings["frames"] |= dict.fromkeys(["count", "width", "max_side"])
+    if sequence.crops_to_person:
+        settings["crop"] = None
+    people, video = f"{sequence.cache}/people.h5", sequence.video()
+    return Job(
+        "find_people",
+        [people, f"{sequence.folder}/people.tsv", f"{sequence.folder}/people.png"],
+        {"video": video, "detector": DETECTOR, "landmarks": sequence.settings.mediapipe_model},
+        settings,
+        {"allow_nobody": sequence.allows_nobody},
+        # people.tsv names these two as a config does.
+        paths={"video": video, "file": people},
+        # A new look of people.png is not worth repeating all that follows.
+        code=digest_code("find_people.py", without=("flowpose.pose.estimation.overview",)),
+    )
+
+
+@makes(r"frames\.h5")
+def extract_frames(sequence: Sequence) -> Job:
+    """The frames depend on the estimates only if these select or crop them."""
+    job = Job("extract_frames", [f"{sequence.cache}/frames.h5"], {"video": sequence.video()})
+    job.settings = sequence.select(*FRAME_KEYS)
+    job.options = {
+        "only_with_person": sequence.settings.estimates.are_tracked,
+        "fixed_crop": sequence.has_fixed_crop,
+        "as_paper": sequence.is_paper,
+    }
+    return _with_sources(job, sequence, *sequence.sources_of_frames)
+
+
+@makes(r"(?:pose_0|keypoints)\.h5")
+def assemble_estimates(sequence: Sequence) -> Job:
+    """A sequence's own people.h5 has all that this job needs of the video."""
+    estimates, images = sequence.settings.estimates, {}
+    if not estimates.are_tracked:
+        images = {"frames": sequence.file("frames"), "video": sequence.video()}
+    elif estimates.keypoints:
+        images = {"video": sequence.video()}
+    outputs = [f"{sequence.cache}/pose_0.h5", f"{sequence.cache}/keypoints.h5"]
+    job = Job("assemble_estimates", outputs, images, sequence.select(*ASSEMBLY_KEYS))
+    job.options = {
+        "fixed_crop": sequence.has_fixed_crop,
+        "as_paper": sequence.is_paper,
+        # Only known for Human3.6M, whose videos some users have scaled.
+        "calibrated_size": sequence.entry.get("calibrated_size"),
+    }
+    return _with_sources(job, sequence, "pose", "keypoints")
+
+
+@makes(r"(truth|true_flow)\.h5")
+def assemble_truth(sequence: Sequence, kind: str) -> Job | None:
+    """A true flow without masks needs to know where the person is."""
+    if kind == "true_flow" and not sequence.has_true_flow:
+        return None
+    inputs = {"frames": sequence.file("frames")} if kind == "truth" else _first_estimate(sequence)
+    job = Job(f"assemble_{kind}", [f"{sequence.cache}/{kind}.h5"], inputs)
+    return _with_sources(job, sequence, kind)
+
+
+def _with_sources(job: Job, sequence: Sequence, *kinds: str) -> Job:
+    """Add the files, the formats and the readers of some kinds of input to a job."""
+    formats = sequence.formats(*kinds)
+    readers = (item.module for item in formats)
+    job.inputs |= sequence.source_files(*kinds)
+    job.options["sources"] = sequence.sources(*kinds)
+    job.code = digest_code(f"{job.script}.py", *readers, without=sequence.unused_modules)
+    job.environment = "raft" if any(item.needs_torch for item in formats) else "base"
+    return job
+
+
+# --- paper.smk and method.smk ---
+
+
+def _plan_step(sequence: Sequence, result: str, outputs: list[str]) -> Job:
+    """Describe a step of `flowpose.pipeline`, with the flows, poses and weights that it reads."""
+    step = sequence.plan.steps[result]
+    inputs = {role: sequence.file(name) for role, name in step.inputs.items()}
+    job = Job(step.stage, outputs, inputs, step.settings, sequence=sequence)
+    job.code = digest_step_code(step.stage, job.flow, sequence.dataset.uses_conda)
+    job.environment = choose_environment(job.flow, sequence.is_paper)
+    return job
+
+
+def _plan_flow(sequence: Sequence, result: str) -> Job:
+    """Describe `estimate_flow` or `adapt_flow` for all pairs of frames."""
+    job = _plan_step(sequence, result, [f"{sequence.cache}/{result}.h5"])
+    weights = sequence.plan.steps[result].inputs.get("weights")
+    # A GPU does not use them. They are an input anyway, so that the key is the same everywhere.
+    is_compiled = weights and job.flow.precision != "exact" and not sequence.is_paper
+    job.inputs["int8"] = sequence.int8_file(weights) if is_compiled else []
+    if job.script == "adapt_flow":
+        job.inputs |= {"estimate": sequence.file("pose_0"), "crops": sequence.file("crops")}
+        return job
+    job.inputs["frames"] = sequence.file("frames")
+    if job.script == "import_flow":
+        job.inputs |= {"estimate": sequence.file("pose_0"), "folder": sequence.flow_folder()}
+    elif job.script == "paper_estimate_flow":
+        job.inputs |= _first_estimate(sequence)
+        job.options["has_true_flow"] = sequence.has_true_flow
+    return job
+
+
+@makes(r"((?:network_)?flow_\d+)(\.\d+_of_\d+)?\.h5")
+def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | None:
+    """Also `adapt_flow` and `join_flow`. A flow has the same key with any number of windows."""
+    windows = sequence.dataset.windows
+    if result not in sequence.plan.steps or (window and window not in windows):
+        return None
+    whole = _plan_flow(sequence, result)
+    if window:
+        outputs = [f"{sequence.cache}/{result}{window}.h5"]
+        return replace(whole, outputs=outputs, options=whole.options | {"window": window})
+    if windows:
+        parts = [f"{sequence.cache}/{result}{window}.h5" for window in windows]
+        return Job("join_flow", whole.outputs, {"windows": parts}, same_as=whole)
+    return whole
+
+
+@makes(r"(raft_\d+)\.new\.(?:pt|h5)")
+def finetune_raft(sequence: Sequence, result: str) -> Job | None:
+    """It reads the frames, the weights of the cycle before, and a pose or an adapted flow."""
+    if result not in sequence.plan.steps:
+        return None
+    outputs = [f"{sequence.cache}/{result}.new.pt", f"{sequence.cache}/{result}.new.h5"]
+    job = _plan_step(sequence, result, outputs)
+    job.inputs["frames"] = sequence.file("frames")
+    return job
+
+
+@makes(r"(raft_\d+)\.(?:pt|h5)")
+def replace_weights(sequence: Sequence, result: str) -> Job | None:
+    """Its results are copies, so they have the key of the finetuning."""
+    if not (finetuning := sequence.job(f"{result}.new.pt")):
+        return None
+    inputs = dict(zip(("weights", "loss"), finetuning.outputs, strict=True))
+    outputs = [f"{sequence.cache}/{result}.pt", f"{sequence.cache}/{result}.h5"]
+    return Job("replace_weights", outputs, inputs, same_as=finetuning)
+
+
+@makes(r"(pose_[1-9]\d*)\.h5")
+def refine_pose(sequence: Sequence, result: str) -> Job | None:
+    """Each cycle starts from the first estimate."""
+    if result not in sequence.plan.steps:
+        return None
+    job = _plan_step(sequence, result, [f"{sequence.cache}/{result}.h5"])
+    job.inputs |= _first_estimate(sequence) | {"network": sequence.depth_network()}
+    return job
+
+
+@makes(r"crops\.h5")
+def extract_crops(sequence: Sequence) -> Job:
+    """The crops follow the first estimate, so all cycles have the same ones."""
+    inputs = {"video": sequence.video(), "estimate": sequence.file("pose_0")}
+    return Job("extract_crops", [f"{sequence.cache}/crops.h5"], inputs, sequence.select("fps"))
+
+
+@makes(r"(raft_[1-9]\d*)\.int8\.h5")
+def compile_raft(sequence: Sequence, result: str) -> Job | None:
+    """For finetuned weights. `flow.weights` is compiled once for the whole data set."""
+    if result not in sequence.plan.steps:
+        return None
+    return plan_compilation(sequence, result, f"{sequence.cache}/{result}.int8.h5")
+
+
+def plan_compilation(sequence: Sequence, weights: str, output: str) -> Job:
+    """Describe `compile_raft` for weights of a sequence, such as `raft_0`."""
+    settings = {"flow": {"model": sequence.settings.flow.network.model}}
+    inputs = {"weights": sequence.file(weights)}
+    return Job("compile_raft", [output], inputs, settings, environment="raft")
+
+
+# --- tables.smk and figures.smk ---
+
+
+@makes(r"pose_scores\.h5")
+def score_poses(sequence: Sequence) -> Job:
+    """A new metric of poses needs no flows, which may be deleted."""
+    inputs = {name: sequence.file(name) for name in ("truth", "keypoints")}
+    inputs["poses"] = sequence.poses
+    return Job("score_poses", [sequence.pose_scores], inputs)
+
+
+@makes(r"flow_scores_(\d+)\.h5")
+def score_flow(sequence: Sequence, cycle: str) -> Job | None:
+    """The frames and the first estimate give the same pixels for the photometric error."""
+    plan, k = sequence.plan, int(cycle)
+    if k > sequence.settings.cycles:
+        return None
+    inputs = _first_estimate(sequence) | {
+        "pose": sequence.file(plan.poses[k]),
+        "flow": sequence.file(plan.flows[k]),
+        # If our method finetunes the network, its own flow is scored, too.
+        "network_flow": sequence.file(plan.network_flows[k]) if plan.network_flows else [],
+        "truth": sequence.file("truth"),
+        "true_flow": sequence.true_flow,
+        "frames": sequence.file("frames"),
+    }
+    options = {"as_paper": sequence.is_paper}
+    return Job("score_flow", [sequence.flow_scores[k]], inputs, options=options)
+
+
+@makes(r"(?:figure|angles)\.(?:png|pdf)")
+def draw_figures(sequence: Sequence) -> Job:
+    """The figures show the first and the last cycle, and the scores of all."""
+    names = ("figure.png", "angles.png", "figure.pdf", "angles.pdf")
+    inputs = {
+        "truth": sequence.file("truth"),
+        "poses": first_and_last(sequence.poses),
+        "frames": sequence.file("frames"),
+        "true_flow": sequence.true_flow,
+        "flows": first_and_last(sequence.flows),
+        "pose_scores": sequence.pose_scores,
+        "flow_scores": sequence.flow_scores,
+        "losses": sequence.loss_files(),
+    }
+    outputs = [f"{sequence.folder}/{name}" for name in names]
+    return Job("draw_figures", outputs, inputs, options={"title": sequence.title})
+
+
+# --- exports.smk ---
+
+
+@makes(r"(pose\.[\w.]+)")
+def export_pose(sequence: Sequence, name: str) -> Job | None:
+    """Some formats need another file beside them."""
+    if not (writer := sequence.dataset.writers.get(name)):
+        return None
+    inputs = before_and_after(sequence)
+    inputs["companion"] = f"{sequence.folder}/{writer.companion}" if writer.companion else []
+    job = Job("export_pose", [f"{sequence.folder}/{name}"], inputs, package=writer.package)
+    job.options = {"writer": writer.function}
+    job.code = digest_code("export_pose.py", writer.module)
+    job.environment = writer.package or "base"
+    return job
+
+
+@makes(r"(openpose|(?:whole_)?flow/(?:flo|kitti))")
+def export_folder(sequence: Sequence, name: str) -> Job:
+    """The first pose has the numbers of the frames, as frames.h5 may be deleted."""
+    kind, _, file_format = name.partition("/")
+    job = Job(f"export_{kind}", [f"{sequence.folder}/{name}"], before_and_after(sequence))
+    if kind != "openpose":
+        job.inputs = {"before": sequence.file("pose_0"), "flow": sequence.flows[-1]}
+        job.options = {"format": file_format}
+    if kind == "whole_flow":
+        job.inputs["video"], job.settings = sequence.video(), sequence.select("fps")
+    return job
+
+
+def before_and_after(sequence: Sequence) -> dict[str, str | list[str]]:
+    """Locate the first and the last pose."""
+    return {"before": sequence.poses[0], "after": sequence.poses[-1]}
+
+
+def first_and_last(files: list[str]) -> list[str]:
+    """Select the files of the first and of the last cycle, or the only one."""
+    return files if len(files) == 1 else [files[0], files[-1]]
+
+
+def _first_estimate(sequence: Sequence) -> dict[str, str | list[str]]:
+    return {"estimate": sequence.file("pose_0"), "keypoints": sequence.file("keypoints")}
