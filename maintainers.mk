@@ -5,7 +5,7 @@ PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadsco
 # The renderers start one process per core.
 RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
 
-.PHONY: test test-slow test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes takes docs api-docs lock
 .PHONY: results-demo results-paper results-clips results-scenes results-views
 
@@ -14,7 +14,13 @@ test: .venv/dev
 
 # The large RAFT, ptlflow, the oldest Snakemake, random kills, a training of our network, and other long runs.
 test-slow: .venv/dev .venv/ptlflow
-	$(BIN)/python -m pytest $(PARALLEL) -m slow
+	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not histories"
+
+# Random histories of changes and failures. Each must end with the table of a clean run.
+HISTORIES ?= 200
+test-histories: .venv/dev
+	HISTORIES=$(HISTORIES) $(BIN)/python -m pytest --numprocesses 2 -m histories -rP \
+	  tests/workflow/test_histories.py
 
 # Tests of profiles/slurm. Run them as root on Debian: they install SLURM and start it on this machine.
 test-slurm: .venv/dev
