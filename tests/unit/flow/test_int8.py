@@ -48,7 +48,9 @@ def estimate(frames, weights, int8, settings=SMALL, threads=1):
 @pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
 def test_int8_is_near_float32_for_frames_of_any_size(model, int8, shape):
     frames = make_scene(2, shape).frames
-    (fast_name, fast), (exact_name, exact) = (estimate(frames, model, x) for x in (int8, None))
+    fast_name, fast = estimate(frames, model, int8)
+    float32 = SMALL.model_copy(update={"precision": "exact"})
+    exact_name, exact = estimate(frames, model, None, float32)
     assert (fast_name, exact_name, fast.shape) == ("fast", "exact", (1, *shape, 2))
     assert 0 < np.abs(fast - exact).mean() < 0.1 * np.abs(exact).mean()
 
@@ -124,7 +126,9 @@ def test_the_trained_raft_is_as_accurate_in_int8(downloads):
     weights, scene = downloads(FlowSettings().weights), make_scene(3, (256, 320), (5, -3))
     errors = {}
     for int8 in (stage.compile_raft(weights, "raft_large"), None):
-        precision, flows = estimate(scene.frames, weights, int8, FlowSettings())
+        # Without int8, `auto` would be bfloat16 on a processor that has it.
+        settings = FlowSettings(precision="auto" if int8 else "exact")
+        precision, flows = estimate(scene.frames, weights, int8, settings)
         errors[precision] = np.linalg.norm(flows - scene.true_flows, axis=-1).mean()
     assert errors["fast"] < 1.1 * errors["exact"] < 0.3
 
