@@ -23,10 +23,12 @@ from hypothesis.stateful import (
 )
 from toy import TABLE
 
-N_WORKERS, N_EVENTS = 2, 8
+N_WORKERS, N_STEPS = 2, 6
 FAULTS = st.builds(
-    Fault, st.sampled_from(["refused", "error", "job", "run"]), st.integers(0, 5), st.integers(0, 2)
+    Fault, st.sampled_from(["refused", "error", "job", "run"]), st.integers(0, 4), st.integers(0, 1)
 )
+# Hypothesis leaves most rules out of a history, so a rule of their own would make faults rare.
+MAYBE_FAULTS = st.none() | FAULTS
 
 
 @pytest.fixture(scope="session")
@@ -46,51 +48,48 @@ class RandomHistory(RuleBasedStateMachine):
     def __init__(self, store: Path, counts: Counter) -> None:
         super().__init__()
         self.store, self.counts, self.history = store, counts, None
-        self.earlier, self.events, self.has_work, self.uses_b = [], [], False, False
+        self.earlier, self.events, self.uses_b = [], [], False
 
     @initialize(is_module=st.sampled_from([False, False, True]))
     def finish(self, is_module):
         folder = Path(tempfile.mkdtemp(dir=self.store), "project")
         self.history = History.finished(folder, self.store, is_module)
 
-    def change(self, event, switches):
+    def change(self, event, switches, fault):
         self.events.append(event)
         self.earlier.append(self.history.switches)
         self.history.set(switches)
-        self.has_work = True
+        self.run_with(fault)
 
-    @rule(name=st.sampled_from([*SETTINGS, *WITHOUT_EFFECT]))
-    def change_setting(self, name):
-        self.change("setting", self.history.switches ^ {name})
+    def run_with(self, fault):
+        if fault:
+            run = self.history.fail(fault)
+            self.events.append("success" if run.ok else f"fault: {fault.kind}")
 
-    @rule(name=st.sampled_from([*INPUTS, *NETWORK_CODE]))
-    def edit_file(self, name):
-        self.change("input" if name in INPUTS else "network", self.history.switches ^ {name})
+    @rule(name=st.sampled_from([*SETTINGS, *WITHOUT_EFFECT]), fault=MAYBE_FAULTS)
+    def change_setting(self, name, fault):
+        self.change("setting", self.history.switches ^ {name}, fault)
+
+    @rule(name=st.sampled_from([*INPUTS, *NETWORK_CODE]), fault=MAYBE_FAULTS)
+    def edit_file(self, name, fault):
+        self.change("input" if name in INPUTS else "network", self.history.switches ^ {name}, fault)
 
     @precondition(lambda self: self.earlier)
-    @rule()
-    def revert(self):
-        self.change("revert", self.earlier[-1])
+    @rule(fault=MAYBE_FAULTS)
+    def revert(self, fault):
+        self.change("revert", self.earlier[-1], fault)
 
-    @rule(number=st.integers(0, 99))
-    def delete_result(self, number):
+    @rule(number=st.integers(0, 99), fault=MAYBE_FAULTS)
+    def delete_result(self, number, fault):
         self.events.append("deletion")
         paths = list(self.history.read_results())
         (self.history.folder / paths[number % len(paths)]).unlink()
+        self.run_with(fault)
 
     @rule(number=st.integers(0, 9))
     def copy_elsewhere(self, number):
         self.events.append("copy")
         self.history.copy_elsewhere(number)
-
-    @rule(fault=FAULTS, name=st.sampled_from([*SETTINGS, *INPUTS, *NETWORK_CODE]))
-    def fail(self, fault, name):
-        """Without a change before it, no job would start."""
-        if not self.has_work:
-            self.change("setting" if name in SETTINGS else "input", self.history.switches ^ {name})
-        run = self.history.fail(fault)
-        self.events.append("success" if run.ok else f"fault: {fault.kind}")
-        self.has_work = not run.ok
 
     @precondition(lambda self: (self.history.folder / WEIGHTS).exists())
     @rule()
@@ -110,9 +109,7 @@ class RandomHistory(RuleBasedStateMachine):
         # To follow the progress.
         with (self.store / "passed.txt").open("a") as file:
             print(*self.events, sep=", ", file=file)
-        self.counts.update(
-            [*self.events, f"histories of 6 events or more: {len(self.events) >= 6}"]
-        )
+        self.counts.update([*self.events, f"histories of {len(self.events):2} events"])
 
 
 @pytest.mark.slow
@@ -122,7 +119,7 @@ def test_random_histories(store, worker):
     counts = Counter()
     options = settings(
         max_examples=int(os.environ.get("HISTORIES", N_WORKERS)) // N_WORKERS,
-        stateful_step_count=N_EVENTS + 1,
+        stateful_step_count=N_STEPS + 1,
         # Shrinking a history would take hours.
         phases=[Phase.generate],
         suppress_health_check=list(HealthCheck),
@@ -130,7 +127,7 @@ def test_random_histories(store, worker):
         database=None,
     )
     machine = seed(worker)(lambda: RandomHistory(store, counts))
-    run_state_machine_as_test(machine, settings=options)
+    run_state_machine_as_test(machine, settings=options, _min_steps=N_STEPS + 1)
     print(*(f"{n:5} {name}" for name, n in sorted(counts.items())), sep="\n")
 
 
