@@ -8,12 +8,12 @@ working tree includes uncommitted changes, but not untracked files. They compute
   Two more rows are for planning a run on 1,000 links to the video, or to the folder's largest file.
 * With SCENES="walk run", the flow on the person in these scenes of `make scenes`.
 
-BASELINE_PRECISION=exact keeps the baseline's RAFT in float32. Before int8, RAFT ran in bfloat16 on
-the CPUs that have it, and on some of them that is slower.
+PRECISION=exact keeps RAFT in float32 in both, as on a laptop without bfloat16.
 """
 
 import argparse
 import compileall
+import csv
 import io
 import os
 import re
@@ -42,6 +42,9 @@ UNITS = {
     "each further minute until pose.csv": "s",
     "CPU time of all processes": "s",
     "CPU time for each further pair": "s",
+    "jobs of the paper's first cycle": "s",
+    "EPE of the first flow": "px",
+    "EPE after the paper's method": "px",
     "EPE on the person": "px",
     "EPE off the person": "px",
     "disk": "MB",
@@ -96,27 +99,41 @@ def compare_dry_runs(folders: list[Path], video: Path) -> Iterator[Row]:
     yield from compare_in_turns(folders, measure)
 
 
-def compare_on_demo(folders: list[Path], flow_keys: dict[Path, dict]) -> Iterator[Row]:
-    """Yield the rows for `make table`. `flow_keys` has the keys of `flow` for each folder."""
+def compare_on_demo(folders: list[Path], precision: str) -> Iterator[Row]:
+    """Yield the rows for `make table`, and for the paper's method in it."""
+    arguments = ["results/table.csv", "results/demo/figure.png"]
+    arguments += ["--set-threads", "finetune_raft=1", "estimate_flow=1"]
+    arguments += ["--config", f"flow={{precision: {precision}}}"]
 
     def measure(folder: Path) -> Measurement:
-        return measure_run(folder, ["results/table.csv", "--config", f"flow={flow_keys[folder]}"])
+        run, paper = measure_run(folder, arguments), folder / "results/demo/paper"
+        # They finetune the network and estimate the flow, each with one thread.
+        jobs = [path for name in ("*raft?1*", "*flow_1") for path in paper.rglob(f"{name}.*.tsv")]
+        cycle_s = sum(float(read_rows(path, "\t")[0]["s"]) for path in jobs)
+        rows = read_rows(folder / "results/table.csv", ",")
+        epe = [row["epe_px"] for row in rows if is_mean_of_paper(row)]
+        return run | {
+            "jobs of the paper's first cycle": cycle_s,
+            "EPE of the first flow": float(epe[0]),
+            "EPE after the paper's method": float(epe[-1]),
+        }
+
+    def is_mean_of_paper(row: dict[str, str]) -> bool:
+        return (row["method"], row["sequence"]) == ("paper (fast)", "mean")
 
     for folder in folders:
         measure_run(folder, ["fetch"])
     yield from compare_in_turns(folders, measure)
 
 
-def compare_on_scenes(
-    folders: list[Path], flow_keys: dict[Path, dict], scenes: list[str]
-) -> Iterator[Row]:
+def compare_on_scenes(folders: list[Path], precision: str, scenes: list[str]) -> Iterator[Row]:
     """Yield the rows for the first flow, the pose and the adapted flow, without a finetuning."""
 
     def list_files(*names: str) -> list[str]:
         return [f"results/scenes/{scene}/{name}.h5" for scene in scenes for name in names]
 
     def measure(folder: Path) -> Measurement:
-        flow = flow_keys[folder] | {"adaptation": "fuse"}
+        flow = {"precision": precision, "adaptation": "fuse"}
         # A version that can, runs RAFT only on the person.
         if "crop_model" in (folder / "config" / "README.md").read_text():
             flow |= {"model": "dis", "crop_model": "raft_large"}
@@ -139,6 +156,11 @@ def compare_on_scenes(
     for folder in folders:
         (folder / "data").symlink_to(ROOT / "data")
     yield from compare_in_turns(folders, measure)
+
+
+def read_rows(path: Path, delimiter: str) -> list[dict[str, str]]:
+    """Read a table without pandas, whose memory would count as that of the runs."""
+    return list(csv.DictReader(path.read_text().splitlines(), delimiter=delimiter))
 
 
 def read_mean(paths: list[Path], metric: str) -> float:
@@ -233,27 +255,21 @@ def main() -> None:
     parser.add_argument("baseline", help="the commit to compare with")
     parser.add_argument("--video", default="", help="an own video, or a folder of videos")
     parser.add_argument("--scenes", nargs="*", help="rendered scenes, instead of the demo")
-    parser.add_argument("--baseline-precision", default="auto", help="its flow.precision")
+    parser.add_argument("--precision", default="auto", help="the flow.precision of both")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
         folders = [Path(name, "baseline"), Path(name, "current")]
         unpack(arguments.baseline, folders[0])
         unpack(git("stash", "create").decode().strip() or "HEAD", folders[1])
-        flow_keys = {
-            folder: {"precision": precision}
-            for folder, precision in zip(
-                folders, (arguments.baseline_precision, "auto"), strict=True
-            )
-        }
         if arguments.video:
             path = Path(arguments.video).resolve()
             compare = compare_on_folder if path.is_dir() else compare_on_video
             video = max(path.iterdir(), key=os.path.getsize) if path.is_dir() else path
             write_rows([*compare(folders, path), *compare_dry_runs(folders, video)])
         elif arguments.scenes:
-            write_rows(compare_on_scenes(folders, flow_keys, arguments.scenes))
+            write_rows(compare_on_scenes(folders, arguments.precision, arguments.scenes))
         else:
-            write_rows(compare_on_demo(folders, flow_keys))
+            write_rows(compare_on_demo(folders, arguments.precision))
 
 
 if __name__ == "__main__":

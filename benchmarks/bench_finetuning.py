@@ -1,8 +1,13 @@
 """The fast finetuning against the exact one: processor time, memory, and waits for a GPU."""
 
+import multiprocessing
+import re
 import time
 from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
 
+import numpy as np
 import torch
 from guided_scene import make_scene
 from measure import make_row
@@ -10,15 +15,19 @@ from meta_device import audit_finetuning
 from torchvision.models.optical_flow import raft_large
 
 from flowpose._utils.devices import resolve_precision
+from flowpose._utils.streams import LazyStream
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings, FlowSettings
+from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
-# The shape of the frames of `make paper`, and that of Human3.6M, px.
-SHAPE, PAPER_SHAPE = (512, 288), (1002, 1000)
+# The shape of the demo's frames, and that of Human3.6M, px.
+SHAPE, PAPER_SHAPE = (320, 320), (1002, 1000)
 N_PAIRS, UPDATES = 2, 20
+# The pairs of a long and of a short video.
+LENGTHS = 200, 10
 
 
 def finetuning_rows() -> Iterator[dict[str, object]]:
@@ -30,6 +39,10 @@ def finetuning_rows() -> Iterator[dict[str, object]]:
         yield make_row(name, time_cycle("fast", precision), "processor s", exact_s)
     fast, exact = (audit_finetuning(mode, PAPER_SHAPE, UPDATES) for mode in ("fast", "exact"))
     yield make_row("its tensors at 1000 px", fast[0].peak_mb / 1e3, "GB", exact[0].peak_mb / 1e3)
+    # A new process for each, as the peak never falls.
+    with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
+        long_mb, short_mb = pool.map(measure_peak_mb, LENGTHS, chunksize=1)
+    yield make_row("its memory, {} pairs against {}".format(*LENGTHS), long_mb / short_mb, "times")
     yield make_row("waits for a GPU in a fast step", fast[1], "waits")
     yield make_row("waits for a GPU in an exact step", exact[1], "waits")
 
@@ -40,8 +53,31 @@ def time_cycle(mode: str, precision: str) -> float:
     # The speed does not depend on the weights.
     flow = FlowSettings(updates=UPDATES, precision=precision)
     with RaftNetwork.open(flow, raft_large(), "cpu", threads=1) as raft:
+        settings, flows = FinetuningSettings(mode=mode), scene.true_flows
         start = time.process_time()
-        settings = FinetuningSettings(mode=mode)
-        paper_finetune_raft(scene.frames, scene.pose, raft, settings, TrainingOptions())
-        list(paper_estimate_flow(scene.frames, raft, mode))
+        paper_finetune_raft(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
+        if mode == "exact":
+            list(paper_estimate_flow(scene.frames, raft))
+        else:
+            list(estimate_flow(scene.frames, raft.make_estimator(), range(N_PAIRS)))
         return time.process_time() - start
+
+
+def measure_peak_mb(n_pairs: int) -> float:
+    """Measure the peak memory of this process in an epoch of the fast finetuning, MB."""
+    scene = make_scene(2, (256, 256))
+    frames = LazyStream(lambda t: scene.frames[t % 2].copy(), range(n_pairs + 1))
+    flows = LazyStream(lambda _: scene.true_flows[0].copy(), range(n_pairs))
+    pose = replace(
+        scene.pose,
+        **{
+            name: np.resize(values, (n_pairs + 1, *values.shape[1:]))
+            for name, values in vars(scene.pose).items()
+            if isinstance(values, np.ndarray)
+        },
+    )
+    with RaftNetwork.open(FlowSettings(updates=UPDATES), raft_large(), "cpu", threads=1) as raft:
+        settings = FinetuningSettings(epochs=1)
+        paper_finetune_raft(frames, pose, raft, settings, TrainingOptions(), flows)
+    # `getrusage` would count the peak of the parent, too. Linux counts in KiB.
+    return int(re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text())[0]) * 1024 / 1e6

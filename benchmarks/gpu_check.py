@@ -67,7 +67,7 @@ def golden(device: torch.device) -> Iterator[Check]:
 
 
 def finetune(precision: str, side: int, device: torch.device) -> np.ndarray:
-    """RAFT's flow after two epochs of the fast finetuning."""
+    """RAFT's flow after the fast finetuning."""
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     raft, settings = RaftNetwork(model, 6, precision), FinetuningSettings()
     with configure_torch(torch.get_num_threads(), fast=precision == "fast"):

@@ -3,7 +3,7 @@
 # Each row costs up to as much as the experiment itself, so delete those that you do not need.
 mode: paper
 ablation:
-  # RAFT is finetuned once, and the pose is not refined. This row costs nothing.
+  # RAFT is finetuned only once. This row costs nothing.
   one cycle: {cycles: 1}
 
   # These share the first finetuning and its flow. Each refines its own pose, and repeats the second finetuning.
@@ -14,6 +14,10 @@ ablation:
   no prior: {paper: {weights: {prior: 0}}}
 
   # These repeat both finetunings.
-  five times the learning rate: {finetuning: {learning_rate: 5.0e-5}}
+  learning rate 5e-5: {finetuning: {learning_rate: 5.0e-5}}
   L1 loss: {finetuning: {loss: l1}}
   narrow limbs: {finetuning: {limb_width: 1 %}}
+
+  # The exact mode trains BatchNorm, and the fast one freezes it. So one of these two rows costs nothing.
+  BatchNorm trained: {finetuning: {batch_norm: train}}
+  BatchNorm frozen: {finetuning: {batch_norm: frozen}, compared_with: BatchNorm trained}

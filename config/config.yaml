@@ -2,6 +2,8 @@
 dataset: demo
 # The paper's method with its fast finetuning, and ours. MediaPipe takes the place of METRO and DCPose.
 mode: both
+# Each method also refines the pose without the flow. That shows what the flow contributes.
+control: true
 
 sequences:
   cam01:

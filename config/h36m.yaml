@@ -7,6 +7,8 @@ dataset: h36m
 mode: paper
 # As in the authors' code. `mode: fast` takes a small part of the time: see docs/paper.md.
 finetuning: {mode: exact, limb_width: 30 px}
+# Their code saves the frames as JPEG.
+frames: {jpeg: true}
 
 human36m:
   folder: data/h36m
@@ -16,6 +18,9 @@ human36m:
 # folders does not exist, its download takes its place. To start from your own poses, write for example
 # estimates:
 #   pose: {format: npz, file: "my_poses/{subject}/{action}.{camera}.npz"}
+
+# The columns of the tables for a paper. The last is the EPE of the authors' code.
+metrics: [mpjpe_mm, pa_mpjpe_mm, epe_px, epe_reference]
 
 # The paper's results are not at hand. If you enter them here, the table shows them beside yours.
 published:

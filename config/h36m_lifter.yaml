@@ -6,6 +6,7 @@
 dataset: h36m-lifter
 mode: default
 finetuning: null
+frames: {jpeg: false}
 published: {mpjpe_mm: null, epe_px: null}
 estimates: {pose: {format: none}}
 pose: {network: data/h36m/lifter.npz}

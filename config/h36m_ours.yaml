@@ -4,4 +4,5 @@
 dataset: h36m-ours
 mode: default
 finetuning: null
+frames: {jpeg: false}
 published: {mpjpe_mm: null, epe_px: null}

@@ -30,7 +30,7 @@ def read_table(dataset: str) -> pd.DataFrame:
 
 def format_metrics(row: pd.Series, names: Sequence[str]) -> list[str]:
     """Write some metrics of a row with their usual digits."""
-    return [f"{row[name]:.{METRICS_BY_NAME[name].digits}f}" for name in names]
+    return [f"{row[name]:.{METRICS_BY_NAME[name].digits}f}".replace("nan", "") for name in names]
 
 
 def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
@@ -44,19 +44,25 @@ def tabulate_metrics(rows: dict[str, pd.Series], names: Sequence[str]) -> str:
 def describe_demo() -> Iterator[Part]:
     """Both methods on the demo."""
     means = read_table("demo").loc["mean"]
-    paper, ours = (means[means["method"] == name] for name in ("paper (fast)", "ours"))
-    rows = {"first estimate": paper.loc[0]}
-    rows |= {f"the paper's method (fast), cycle {k}": paper.loc[k] for k in (1, 2)}
-    rows |= {"our first estimate": ours.loc[0], "our method": ours.loc[1]}
+    by_method = dict(list(means.groupby("method")))
+    rows = {"first estimate": by_method["ours"].loc[0]}
+    for method, title in ("paper (fast)", "the paper's method (fast)"), ("ours", "our method"):
+        rows[title] = by_method[method].iloc[-1]
+        rows[f"{title}, without flow"] = by_method[f"{method}, without flow"].iloc[-1]
     yield "README.md", "errors", tabulate_metrics(rows, _MAIN_METRICS)
 
 
 def describe_paper() -> Iterator[Part]:
-    """The fast and the exact finetuning on four views."""
-    ablation = pd.read_csv(ROOT / "results/demo-paper/ablation.csv")
-    titles = "first estimate", "fast finetuning", "exact finetuning"
-    rows = {title: row for title, (_, row) in zip(titles, ablation.iterrows(), strict=True)}
-    names = "mpjpe_mm", "pa_mpjpe_mm", "accel_mm", "epe_px", "epe_reference", "photometric_error"
+    """The fast and the exact finetuning on the demo."""
+    ablation = pd.read_csv(ROOT / "results/demo-paper/ablation.csv", index_col="variant")
+    titles = {
+        "as estimated": "first estimate",
+        "as configured": "fast",
+        "BatchNorm trained": "fast, with `batch_norm: train`",
+        "exact": "exact",
+    }
+    rows = {title: ablation.loc[variant] for variant, title in titles.items()}
+    names = "mpjpe_mm", "epe_px", "epe_reference", "photometric_error"
     yield "docs/paper.md", "errors", tabulate_metrics(rows, names)
 
 

@@ -9,7 +9,7 @@ from flowpose.settings import FinetuningSettings
 
 def estimate_flow(model, frames, *, updates):
     """Yield the flow of each pair, px, with BatchNorm in the mode of the model."""
-    return ExactPass(RaftNetwork(model, updates), frames).prepare(range(len(frames) - 1))
+    return ExactPass(RaftNetwork(model, updates), frames).estimate(range(len(frames) - 1))
 
 
 def finetune_toward(model, frames, targets, *, epochs, updates, memory_mb=None):

@@ -96,7 +96,7 @@ class History:
         }
         if on("mode"):
             config["flow"]["adaptation"] = "finetune"
-        elif on("cycles"):
+        else:
             config["paper"] = {"steps": 5}
         second = {name: config[name] for name in ("frames", "sequences")}
         second |= {"dataset": "b", "mode": "paper", "cycles": 0, "device": "cpu"}

@@ -77,5 +77,5 @@ def audit_finetuning(mode, shape, updates, memory_mb=None) -> tuple[Audit, int]:
     # An audit sees only its own thread, so the examples are not loaded in the background.
     in_this_thread = patch("flowpose.flow.finetuning.prefetch_map", lambda f, x, threads: map(f, x))
     with in_this_thread, Audit() as audit:
-        paper_finetune_raft(scene.frames, scene.pose, raft, settings, options)
+        paper_finetune_raft(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
     return audit, waits_before[-1] - waits_before[-2]

@@ -28,13 +28,19 @@ def test_the_next_cycle_takes_the_adapted_flow_and_the_finetuned_network():
 def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
     assert inputs(mode="paper") == {
         "flow_0": ["raft_0"],
-        "raft_1": ["raft_0", "pose_0"],
+        "raft_1": ["raft_0", "pose_0", "flow_0"],
         "flow_1": ["raft_1"],
         "pose_1": ["flow_1"],
-        "raft_2": ["raft_1", "pose_1"],
+        "raft_2": ["raft_1", "pose_1", "flow_1"],
         "flow_2": ["raft_2"],
     }
     assert plan(mode="paper").poses == ["pose_0", "pose_1", "pose_1"]
+    # With BatchNorm in training mode, the finetuning estimates its own flow.
+    assert inputs(mode="paper", finetuning={"mode": "exact"})["raft_1"] == ["raft_0", "pose_0"]
+
+
+def test_a_single_cycle_of_the_paper_refines_the_pose():
+    assert plan(mode="paper", cycles=1).poses == ["pose_0", "pose_1"]
 
 
 def test_a_sparse_first_cycle_needs_no_dense_flow_and_dis_no_weights():

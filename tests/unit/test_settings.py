@@ -63,7 +63,6 @@ def test_the_preset_gives_defaults_that_any_key_replaces():
             "finetuning.limb_width: no effect without mode: paper",
         ),
         ({"mode": "paper"}, "flow.model", "dis", "flow.model: the finetuning of mode: paper needs"),
-        ({"mode": "paper", "cycles": 1}, "paper.steps", 9, "paper.steps: no effect with cycles: 1"),
         (
             {"mode": "paper", "estimates": {"pose": {"format": "none"}}},
             "paper.weights.bones",
@@ -189,7 +188,8 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
     assert problems(cycles="-1", finetuning={"stpes": 1}) == [
         "cycles: expected a whole number from 0, found -1",
-        "finetuning.stpes: unknown key; allowed: mode, epochs, learning_rate, loss, limb_width",
+        "finetuning.stpes: unknown key; allowed: mode, epochs, learning_rate, batch_norm, loss, "
+        "limb_width",
     ]
 
 

@@ -28,9 +28,8 @@ def test_the_rows_that_come_with_the_workflow(project):
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
     project.edit("config/ablation.yaml", "model: raft_large, adaptation", "adaptation")
     planned = project.planned(target="ablation")
-    # Only the variant in `mode: paper` needs its own frames, estimates and first flow.
-    own = {"extract_frames": 2, "assemble_truth": 2, "assemble_estimates": 2}
-    assert {rule: planned[rule] for rule in own} == own
+    # Only the variant in `mode: paper` needs its own estimates. All rows have the same frames.
+    assert planned["assemble_estimates"] == 2 and "extract_frames" not in planned
     # It has another network, so its flow before the finetuning is scored, too.
     assert (planned["finetune_raft"], planned["estimate_flow"]) == (4, 6)
     assert planned["score_poses"] == 18
@@ -46,7 +45,7 @@ def test_variants_are_compared(project):
         "adapt_flow": 1,
         "refine_pose": 1,
         "score_poses": 3,
-        "score_flow": 3,
+        "score_flow": 4,
         "ablation": 1,
     }
     folder = project.folder / "results" / "toy"
@@ -54,6 +53,8 @@ def test_variants_are_compared(project):
     # The variant uses the file of the config itself.
     assert sorted(path.name for path in fused.glob("*.h5")) == [
         "flow_2.h5",
+        # The config's own also has the scores of the network's flow.
+        "flow_scores_0.h5",
         "flow_scores_2.h5",
         "pose_scores.h5",
     ]

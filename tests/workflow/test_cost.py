@@ -81,15 +81,15 @@ def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
 
 
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
-    """Five rows repeat the second finetuning, and three both. That with one cycle needs none."""
+    """Five rows repeat the second finetuning, and four both. Two more rows need none."""
     project = Project(h36m.folder, [*PAPER, "config/ablation_paper.yaml"])
     planned = project.planned(
         "--config", "human36m={actions: [Sitting, Photo 1]}", target="ablation"
     )
     n = 6
     assert planned["extract_frames"] == planned["assemble_estimates"] == n
-    assert planned["finetune_raft"] == n * (2 + 5 + 2 * 3)
-    assert planned["estimate_flow"] == n * (3 + 5 + 2 * 3) and planned["check_data"] == 1
+    assert planned["finetune_raft"] == n * (2 + 5 + 2 * 4)
+    assert planned["estimate_flow"] == n * (3 + 5 + 2 * 4) and planned["check_data"] == 1
 
 
 def test_an_action_without_a_video_is_named(h36m):

@@ -5,11 +5,14 @@ import pandas as pd
 import pytest
 import yaml
 from refining import refine_pose
-from toy import ONE_THREAD, Project, copy_sources
+from toy import ONE_THREAD, ROOT, Project, copy_sources
 
+import flowpose
+from flowpose.datasets.joint_labels import read_multiview
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.sampling import sample_flow_at_joints
-from flowpose.settings import DEFAULT_DOWNLOADS
+from flowpose.metrics.flow import end_point_errors
+from flowpose.settings import DEFAULT_DOWNLOADS, FlowSettings
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_keypoints, read_pose
@@ -52,10 +55,34 @@ def test_demo_gets_better(tmp_path):
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text
     table = pd.read_csv(demo.folder / "results" / "table.csv")
-    errors = table.set_index(["sequence", "cycle"])[IMPROVED]
+    errors = table.query("method == 'ours'").set_index(["sequence", "cycle"])[IMPROVED]
     assert set(table["sequence"]) == {"cam04", "mean"}
     better = errors.loc["cam04", 1] < errors.loc["cam04", 0]
     assert better.all(), errors.loc["cam04"]
     with_flow, without = distances_from_flow(demo.folder / "results" / "demo" / "cam04")
     assert with_flow < 0.9 * without
     assert "Nothing to be done" in demo.snakemake(*ONE_THREAD).text
+
+
+@pytest.mark.slow
+def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
+    """One view of the demo at 192 px. With BatchNorm in training mode, this view got worse."""
+    demo = yaml.safe_load((ROOT / "config" / "config.yaml").read_text())
+    view = demo["sequences"]["cam04"]
+    clip = flowpose.estimate_pose(
+        downloads(view["video"]),
+        preset="none",
+        mode="paper",
+        crop=view["crop"],
+        frames=demo["frames"] | {"width": 192},
+        estimates={"file": ROOT / view["estimates"]["file"], "camera": "cam04"},
+        flow={"weights": downloads(FlowSettings().weights)},
+    )
+    joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]
+    first = flowpose.estimate_flow(clip)
+    finetuned = flowpose.estimate_flow(clip, flowpose.finetune_raft(clip, clip.pose, flows=first))
+    before, after = (
+        end_point_errors([pair.flow for pair in flows], clip.header.crop.to_frame(joints)).mean()
+        for flows in (first, finetuned)
+    )
+    assert after < 0.95 * before

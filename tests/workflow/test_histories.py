@@ -170,8 +170,8 @@ def test_results_that_are_copied_to_another_machine_are_current_until_something_
     assert history.run("--dry-run").jobs() == {}
     history.switch("epochs")
     for run in (history.run("--dry-run"), history.run()):
-        assert "finetuning.epochs changed from 2 to 3: 1 finetuning and 5 later jobs\n" in run.text
-        assert sum(run.jobs().values()) == 6
+        assert "finetuning.epochs changed from 2 to 3: 1 finetuning and 7 later jobs\n" in run.text
+        assert sum(run.jobs().values()) == 8
     history.check_table()
 
 

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from itertools import product
 
 import cv2
 import numpy as np
@@ -38,12 +39,12 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     arguments.append("paper={steps: 20}")
     run = demo.snakemake(*arguments, target=target)
     assert run.ok and "if your network is as fast as RAFT" in run.text, run.text
-    assert set(pd.read_csv(demo.folder / TABLE)["method"]) == {"paper (exact)"}
+    assert set(pd.read_csv(demo.folder / TABLE)["method"]) == {"paper (fast)"}
     results = demo.folder / "results/mine/right"
     flow = read_pairs(results / "flow_0.h5", [0])[0]
     np.testing.assert_allclose(np.median(flow, (0, 1)), MOTION, atol=1)
     loss = pd.read_csv(results / "raft_1.loss.csv").groupby("epoch")["loss"].mean()
-    assert loss[8] < loss[1]
+    assert loss[3] < loss[1]
     exec(NETWORK, module := {})
     module["build"]().load_state_dict(torch.load(results / "raft_2.pt"))
 
@@ -79,21 +80,28 @@ def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, 
 
 def test_the_page_compares_two_networks_by_two_estimators(demo):
     raft = {name: value for name, value in CONFIG["flow"].items() if name != "adaptation"}
-    (demo.folder / "compare.yaml").write_text(COMPARISON + yaml.safe_dump({"flow": raft}))
+    # The toy has no person for the tracker, but it has METRO's poses.
+    comparison = COMPARISON.replace("null", "{format: metro, file: inputs/metro.npz}")
+    shorter = {"flow": raft, "cycles": 1, "finetuning": {"epochs": 1}, "paper": {"steps": 20}}
+    (demo.folder / "compare.yaml").write_text(comparison + yaml.safe_dump(shorter))
     target, *arguments = shlex.split(COMMANDS[1])
     run = demo.snakemake(*arguments, target=target)
-    assert run.ok and run.jobs()["estimate_flow"] == 2, run.text
+    assert run.ok and run.jobs()["finetune_raft"] == 4, run.text
+    assert run.jobs()["estimate_flow"] == 2 + 4
     table = pd.read_csv(demo.folder / "results/compare/ablation.csv", index_col="variant")
+    control, table = table.loc["without flow"], table.drop("without flow")
     before, after = table.iloc[::2], table.iloc[1::2]
     assert after["compared_with"].tolist() == before.index.tolist()
     # Before, the pose depends only on the estimator, and the flow only on the network.
     assert pd.factorize(before["mpjpe_mm"])[0].tolist() == [0, 0, 1, 1]
     assert pd.factorize(before["epe_px"])[0].tolist() == [0, 1, 0, 1]
+    assert after["epe_px_before"].tolist() == before["epe_px"].tolist()
     assert after["mpjpe_mm"].nunique() == after["epe_px"].nunique() == 4
-    assert (
-        "my network, lifted, as estimated"
-        in (demo.folder / "results/compare/ablation.tex").read_text()
-    )
+    assert np.isnan(control["epe_px"]) and control["mpjpe_mm"] not in table["mpjpe_mm"].tolist()
+    tex = (demo.folder / "results/compare/ablation.tex").read_text()
+    for network, estimator in product(("RAFT-small", "Matcher"), ("MediaPipe", "our tracker")):
+        assert f"paper (fast) &  & {network} & {estimator} & " in tex
+    assert "Trajectory error" in tex and "PA-MPJPE" not in tex
 
 
 def test_a_folder_of_flows_is_the_first_flow_of_both_methods(demo):

@@ -130,6 +130,8 @@ def test_a_finetuning_that_diverges_keeps_the_earlier_weights(paper, tmp_path):
 def lean(tmp_path_factory):
     """Both sequences with `keep` off, and with made-up published numbers. One has fewer frames."""
     config = PAPER_CONFIG | {"published": {"mpjpe_mm": [11, 22], "epe_px": [3.3, 4.4, 5.5]}}
+    # Such frames are kept in any case.
+    config["frames"] = config["frames"] | {"jpeg": True}
     project = new_project(tmp_path_factory.mktemp("lean") / "project", config)
     write_inputs(project.folder / "inputs")
     config = project.config

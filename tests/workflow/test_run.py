@@ -115,7 +115,7 @@ def test_figures_and_report(project):
     log = picture.parent / "logs" / "draw_figures.log"
     assert len(log.read_text().splitlines()) == 2
     tex = (project.folder / "results" / "toy" / "summary.tex").read_text()
-    assert rf"\caption{{toy, flowpose {__version__}, 2 sequences" in tex
+    assert r"\caption{Means on toy (2 sequences" in tex
 
 
 def test_finetuned_weights_can_be_used_again(project):

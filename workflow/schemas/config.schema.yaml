@@ -541,30 +541,39 @@ $defs:
       type: object
   FinetuningSettings:
     additionalProperties: false
-    description: How the network is finetuned. The defaults of the fields are those of the paper's method.
+    description: How the network is finetuned. The defaults of the fields are those of the fast mode.
     properties:
       mode:
         default: fast
-        description: '`exact` trains the whole network, as the paper''s authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
-          approximates that in a small part of the time. Only RAFT offers it'
+        description: '`exact` trains as the paper''s authors do. [`fast`](../docs/paper.md#the-fast-finetuning)
+          freezes BatchNorm and RAFT''s encoders, and takes fewer steps'
         enum:
         - fast
         - exact
         title: Mode
         type: string
       epochs:
-        default: 8
-        description: passes over the pairs of frames, with one step for each. `fast` takes a quarter of
-          them, and raises the learning rate to match
+        default: 3
+        description: passes over the pairs of frames, with one step for each; 8 in the exact mode
         minimum: 1
         title: Epochs
         type: integer
       learning_rate:
-        default: 1.0e-05
-        description: Adam's learning rate; `2.5e-5` in [our method](../docs/method.md#finetuning)
+        default: 6.0e-05
+        description: Adam's learning rate. In the exact mode, it is `1e-5`, or `2.5e-5` in our method
         exclusiveMinimum: 0
         title: Learning Rate
         type: number
+      batch_norm:
+        default: frozen
+        description: 'with `train`, BatchNorm uses the statistics of each single image, which [can raise
+          the error](../docs/paper.md#the-fast-finetuning). That is the default in the exact mode. Only
+          for `mode: paper`'
+        enum:
+        - frozen
+        - train
+        title: Batch Norm
+        type: string
       loss:
         default: smooth_l1
         description: '`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method'
@@ -619,8 +628,8 @@ $defs:
           type: integer
         - type: 'null'
         default: 6
-        description: 'RAFT''s updates for each pair of frames; 20 with `mode: paper`. Other networks keep
-          their own number, unless this is set'
+        description: 'RAFT''s updates for each pair of frames; 20 with `mode: paper` or `both`. Other
+          networks keep their own number, unless this is set'
         title: Updates
       precision:
         default: auto
@@ -712,6 +721,12 @@ $defs:
         default: null
         description: instead of `width`, scale it down until no side is longer
         title: Max Side
+      jpeg:
+        default: false
+        description: '`true` compresses the frames of a video file after scaling, as the paper''s authors
+          do. That is the default with `mode: paper` and `finetuning.mode: exact`'
+        title: Jpeg
+        type: boolean
     title: FrameSettings
     type: object
   Human36m:
@@ -819,8 +834,8 @@ $defs:
         type: boolean
       flows:
         default: true
-        description: 'the same for flows. Finetuned weights are always kept, and so are the frames of
-          `mode: paper`, which are small'
+        description: the same for flows. Finetuned weights are always kept, and so are frames with `frames.jpeg`,
+          which are small
         title: Flows
         type: boolean
     title: Keep
@@ -1431,7 +1446,7 @@ properties:
   mode:
     default: default
     description: '`default` is our method, and `paper` that of [the authors'' code](../docs/paper.md).
-      [`both`](#both-methods) runs them on the same frames, into one table'
+      [`both`](#both-methods) starts them from the same frames and flow, for one table'
     enum:
     - default
     - paper
@@ -1440,8 +1455,8 @@ properties:
     type: string
   cycles:
     default: 1
-    description: 'how often the pose is refined and the flow adapted; 2 with `mode: paper`. 0 only scores
-      the first pose and the first flow'
+    description: 'how often the flow is adapted and the pose refined; 0 only scores the first ones. With
+      `mode: paper` it is 2, and the last of several cycles keeps the pose, as in the paper'
     minimum: 0
     title: Cycles
     type: integer
@@ -1559,6 +1574,24 @@ properties:
     description: '[variants to compare](#ablation)'
     title: Ablation
     type: object
+  control:
+    default: false
+    description: '`true` adds [a row "without flow"](../docs/results.md#tables) to the tables. It shows
+      what the flow does for the pose'
+    title: Control
+    type: boolean
+  metrics:
+    anyOf:
+    - items:
+        pattern: ^(mpjpe_mm|pa_mpjpe_mm|n_mpjpe_mm|accel_mm|accel_m_s2|path_mm|pck_150_percent|auc_150_percent|flexion_deg|motion_px|error_2d_px|pck_2d_percent|pose_detections_px|bone_sd_mm|pose_accel_m_s2|pose_jerk_m_s3|epe_px|epe_height_percent|epe_person_px|epe_border_px|epe_background_px|epe_everywhere_px|epe_matched_px|epe_unmatched_px|epe_below_1_percent|epe_below_3_percent|epe_below_5_percent|fl_percent|photometric_error|network_epe_px|network_epe_person_px|network_epe_background_px|network_photometric_error|epe_reference|pose_flow_px|pose_flow_height_percent)$
+        type: string
+      minItems: 1
+      type: array
+    - type: 'null'
+    default: null
+    description: the [metrics](../docs/results.md#metrics) of the [tables for papers](../docs/results.md#tables-for-a-paper),
+      such as `[mpjpe_mm, epe_px]`
+    title: Metrics
   downloads:
     default: {}
     description: '[files to download](#downloads)'

@@ -23,8 +23,8 @@ with (
     ) as estimator,
     open_frames(inputs.frames) as frames,
 ):
-    window = snakemake.wildcards.get("window")
-    pairs = select_pairs(len(frames) - 1, window, held_out=snakemake.wildcards.flow != "flow_0")
+    window, held_out = snakemake.wildcards.get("window"), "network" in snakemake.wildcards.flow
+    pairs = select_pairs(len(frames) - 1, window, held_out=held_out)
     flows = estimate_flow(frames, estimator, pairs)
     write_flows(
         snakemake.output[0],

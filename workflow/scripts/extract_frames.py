@@ -15,7 +15,6 @@ with job(snakemake) as provenance:
         VideoSettings(**snakemake.params.settings),
         only_with_person=options["only_with_person"],
         fixed_crop=options["fixed_crop"],
-        as_paper=options["as_paper"],
         threads=snakemake.threads,
         progress=progress(snakemake, "frame"),
     )

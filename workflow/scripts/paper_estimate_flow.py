@@ -18,9 +18,9 @@ with (
     open_frames(inputs.frames) as frames,
 ):
     first = read_first_estimate(inputs.estimate, inputs.keypoints)
-    mode, has_true_flow = settings["finetuning"]["mode"], snakemake.params.options["has_true_flow"]
+    has_true_flow = snakemake.params.options["has_true_flow"]
     pairs = select_pairs(len(frames) - 1, snakemake.wildcards.get("window"))
-    flows = paper_estimate_flow(frames, network, mode, None if has_true_flow else first, pairs)
+    flows = paper_estimate_flow(frames, network, None if has_true_flow else first, pairs)
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(pairs))(flows),

@@ -1,11 +1,14 @@
 """Finetune the network toward the motion of a pose, as the paper's authors do."""
 
+from contextlib import nullcontext
+
 from jobs import get_device, job, progress
 from flowpose.flow.checkpoints import CheckpointFile, compute_fingerprints, resumable_training
 from flowpose.flow.opening import open_network
 from flowpose.paper.targets import select_joints
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.loss_file import write_loss
 from flowpose.storage.pose_file import read_pose
@@ -18,9 +21,11 @@ with (
     job(snakemake) as provenance,
     open_network(flow, inputs.weights or None, device, snakemake.threads) as network,
     open_frames(inputs.frames) as frames,
+    open_flows(inputs.flow) if inputs.get("flow") else nullcontext() as flows,
 ):
     pose = read_pose(inputs.pose)
-    fingerprints = compute_fingerprints(params.recipe, network.model, frames, select_joints(pose))
+    arrays = frames, select_joints(pose), flows or ()
+    fingerprints = compute_fingerprints(params.recipe, network.model, *arrays)
     file = CheckpointFile(output.weights, fingerprints, network.hardware)
     with resumable_training(
         file,
@@ -28,6 +33,6 @@ with (
         loss_csv=snakemake.log.loss,
         memory_mb=snakemake.resources.mem_mb,
     ) as options:
-        loss = paper_finetune_raft(frames, pose, network, settings, options)
+        loss = paper_finetune_raft(frames, pose, network, settings, options, flows)
     network.save(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

@@ -30,4 +30,4 @@ with (
         network_flows=read_pairs(inputs.network_flow, held_out) if inputs.network_flow else None,
         as_paper=snakemake.params.options["as_paper"],
     )
-    write_flow_scores(snakemake.output[0], scores, truth, provenance)
+    write_flow_scores(snakemake.output[0], scores, truth, provenance, frames[0].shape[1])

@@ -35,10 +35,11 @@ class InterruptionError(Exception):
     """Stands for a job that is killed."""
 
 
-def finetune(mode, model, options):
+def finetune(mode, model, options, **keys):
     """Take six steps, with a checkpoint after every second one. Returns the losses."""
-    settings = FinetuningSettings(mode=mode, epochs=3 if mode == "exact" else 12)
-    return paper_finetune_raft(SCENE.frames, SCENE.pose, RaftNetwork(model, 1), settings, options)
+    settings = FinetuningSettings(mode=mode, epochs=3, **keys)
+    raft = RaftNetwork(model, 1)
+    return paper_finetune_raft(SCENE.frames, SCENE.pose, raft, settings, options, SCENE.true_flows)
 
 
 class Steps:
@@ -57,10 +58,18 @@ class Steps:
             yield n
 
 
-@pytest.mark.parametrize("mode", ["fast", "exact"])
-# Only the large RAFT has BatchNorm, whose statistics the paper's method changes.
-@pytest.mark.parametrize("build", [raft_small, pytest.param(raft_large, marks=pytest.mark.slow)])
-def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build):
+@pytest.mark.parametrize(
+    ("mode", "build", "batch_norm"),
+    [
+        ("fast", raft_small, "frozen"),
+        ("exact", raft_small, "train"),
+        # Only the large RAFT has BatchNorm.
+        pytest.param("fast", raft_large, "frozen", marks=pytest.mark.slow),
+        pytest.param("fast", raft_large, "train", marks=pytest.mark.slow),
+        pytest.param("exact", raft_large, "train", marks=pytest.mark.slow),
+    ],
+)
+def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build, batch_norm):
     """Interrupted between the first checkpoint and the second."""
     # On a GPU, the gradients of RAFT's lookups are summed in any order.
     tolerance = 0.02 if device.type == "cuda" else 0
@@ -68,7 +77,8 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
     def run(steps, **options):
         torch.manual_seed(0)
         model = build().eval().to(device)
-        losses = finetune(mode, model, TrainingOptions(progress=steps, **options))
+        options = TrainingOptions(progress=steps, **options)
+        losses = finetune(mode, model, options, batch_norm=batch_norm)
         return model.state_dict(), losses
 
     whole = run(Steps())

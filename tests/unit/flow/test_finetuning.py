@@ -3,6 +3,7 @@
 import copy
 import io
 import time
+import tracemalloc
 
 import numpy as np
 import pandas as pd
@@ -16,6 +17,7 @@ from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.plain_network import PlainNetwork
 from flowpose.flow.raft import training
 from flowpose.flow.raft.network import RaftNetwork
@@ -58,22 +60,16 @@ def test_the_network_starts_from_the_motion_of_the_pose(model):
 
 
 @pytest.mark.slow
-def test_both_modes_learn_nearly_the_same_also_for_the_pair_that_is_held_out(downloads, device):
-    start = load_raft(downloads(FlowSettings().weights)).to(device)
-    teacher, flows = SCENE.true_flows + np.float32([0.5, -0.5]), {}
-    for mode, n_steps in ("exact", 16), ("fast", 4):
-        model = copy.deepcopy(start)
-        losses = finetune(model, 16, teacher=teacher, updates=6, mode=mode, learning_rate=2e-5)
-        assert losses.shape == (n_steps, 1) and losses[-1] < losses[0]
-        flows[mode] = estimate(model, range(1, 2))
-
-    def distance(flow, other):
-        return np.linalg.norm(flow - other, axis=-1).mean()
-
-    before = estimate(start, range(1, 2))
-    for flow in flows.values():
-        assert distance(flow, teacher[1]) < 0.75 * distance(before, teacher[1])
-    assert distance(*flows.values()) < 0.3 * distance(flows["exact"], before)
+@pytest.mark.parametrize(("mode", "learning_rate"), [("exact", 2e-5), ("fast", 6e-5)])
+def test_both_modes_learn_also_for_the_pair_that_is_held_out(
+    downloads, device, mode, learning_rate
+):
+    model = load_raft(downloads(FlowSettings().weights)).to(device)
+    teacher, before = SCENE.true_flows + np.float32([0.5, -0.5]), estimate(model, range(1, 2))
+    losses = finetune(model, 16, teacher=teacher, updates=6, mode=mode, learning_rate=learning_rate)
+    assert losses.shape == (16, 1) and losses[-1] < losses[0]
+    errors = [np.linalg.norm(flow - teacher[1], axis=-1) for flow in (before, estimate(model)[1])]
+    assert errors[1].mean() < 0.75 * errors[0].mean()
 
 
 def test_the_held_out_pairs_are_never_read(model):
@@ -83,18 +79,30 @@ def test_the_held_out_pairs_are_never_read(model):
     assert read == {0, 2, 3, 4}
 
 
-def test_the_fast_mode_changes_all_weights_but_not_the_statistics_of_batch_norm(device):
+def test_the_fast_mode_changes_neither_the_encoders_nor_batch_norm(device):
     """The large RAFT's context encoder has BatchNorm."""
     torch.manual_seed(0)
     model = raft_large().to(device)
     before = copy.deepcopy(model.state_dict())
-    # The layer that reads the flow gets a gradient only from the second update on.
     finetune(model.train(), 1, updates=2)
-    for name, value in model.named_parameters():
-        if name.endswith("weight"):
-            assert not torch.equal(value, before[name]), name
-    for name, value in model.named_buffers():
-        assert torch.equal(value, before[name]), name
+    for name, value in model.state_dict().items():
+        assert torch.equal(value, before[name]) == ("encoder" in name), name
+
+
+def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(model):
+    """`tracemalloc` sees the encodings, as they are arrays. Those of a frame have 0.15 MB."""
+    calls, peaks = [], []
+    model.feature_encoder.register_forward_hook(lambda *_: calls.append(1))
+    for n_frames in (5, 5, 25):
+        scene = make_scene(n_frames)
+        teacher = scene.true_flows
+        calls.clear()
+        tracemalloc.start()
+        finetune(model, 2, scene=scene, teacher=teacher)
+        peaks.append(tracemalloc.get_traced_memory()[1])
+        tracemalloc.stop()
+        assert len(calls) == n_frames
+    assert peaks[2] - peaks[1] < 1e6
 
 
 def test_the_result_is_an_ordinary_checkpoint(model, device, tmp_path):
@@ -110,56 +118,47 @@ def test_frames_may_be_smaller_than_raft_accepts(model):
     assert np.isfinite(finetune(model, 1, scene=make_scene(3, (70, 150)))).all()
 
 
-def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_updates(model):
+def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_two_updates(model):
     frames, has_gradient = make_scene(3, (122, 134)).frames[[0, 2, 1]], []
     _, expected = estimate_exactly(model, frames, updates=6)
     forward = training.FastPass(RaftNetwork(model, 6), frames)
-    model.update_block.register_forward_hook(
-        lambda _, __, outputs: has_gradient.append(outputs[1].requires_grad)
+    model.update_block.flow_head.register_forward_hook(
+        lambda _, __, change: has_gradient.append(change.requires_grad)
     )
-    flow = forward.predict(1, forward.load(1))[0].permute(1, 2, 0).detach().cpu()
+    with DiskCache() as cache:
+        forward.prepare(range(2), cache)
+        flow = forward.predict(1, forward.load(1))[0].permute(1, 2, 0).detach().cpu()
     np.testing.assert_allclose(flow, expected, atol=0.005)
-    assert has_gradient == [False] * 2 + [True] * 4
+    assert has_gradient == [False] * 4 + [True] * 2
 
 
-def test_saving_memory_on_large_frames_changes_neither_gradients_nor_batch_norm(monkeypatch):
-    results = []
-    for max_area_px in (10**6, 0):
-        monkeypatch.setattr(training, "_MAX_STORED_AREA_PX", max_area_px)
-        torch.manual_seed(0)
-        model = raft_large().train()
-        forward = training.FastPass(RaftNetwork(model, 2), SCENE.frames)
-        forward.predict(0, forward.load(0)).abs().mean().backward()
-        results.append([*(weights.grad for weights in model.parameters()), *model.buffers()])
-    torch.testing.assert_close(*results, rtol=1e-3, atol=1e-5)
-
-
-@pytest.mark.parametrize(("epochs", "fast_epochs"), [(1, 1), (5, 2), (8, 2)])
-def test_both_modes_move_a_weight_equally_far(epochs, fast_epochs):
+@pytest.mark.parametrize(("mode", "epochs", "rate"), [("exact", 8, 1e-5), ("fast", 3, 6e-5)])
+def test_each_mode_has_its_own_epochs_and_learning_rate(mode, epochs, rate):
     """The gradient of the L1 loss is constant, so each step of Adam is its learning rate."""
-    for mode, n_epochs in ("exact", epochs), ("fast", fast_epochs):
-        layer = torch.nn.Conv2d(3, 2, 1)
-        start, far = layer.bias.detach().clone(), np.full_like(SCENE.true_flows, 100)
-        module = type("Flow", (torch.nn.Sequential,), {"forward": lambda _, x, __, f=layer: f(x)})
-        settings = FinetuningSettings(mode=mode, epochs=epochs, learning_rate=0.01, loss="l1")
-        network = PlainNetwork(module(layer))
-        losses = finetune_raft(SCENE.frames, far, network, settings, TrainingOptions())
-        assert len(losses) == n_epochs
-        torch.testing.assert_close(layer.bias, start + 0.01 * epochs)
+    layer = torch.nn.Conv2d(3, 2, 1)
+    layer.bias.data.zero_()
+    module = type("Flow", (torch.nn.Sequential,), {"forward": lambda _, x, __: layer(x)})
+    far, settings = np.full_like(SCENE.true_flows, 100), FinetuningSettings(mode=mode, loss="l1")
+    network = PlainNetwork(module(layer))
+    assert len(finetune_raft(SCENE.frames, far, network, settings, TrainingOptions())) == epochs
+    assert layer.bias.tolist() == pytest.approx([rate * epochs] * 2, rel=1e-3)
 
 
 def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
     types, raft = set(), RaftNetwork(model, 5, "fast")
-    model.update_block.register_forward_hook(
-        lambda _, inputs, outputs: types.add((inputs[2].dtype, inputs[3].dtype, outputs[1].dtype))
+    model.update_block.motion_encoder.register_forward_hook(
+        lambda _, inputs, __: types.add(tuple(tensor.dtype for tensor in inputs))
+    )
+    model.update_block.flow_head.register_forward_hook(
+        lambda _, __, change: types.add(change.dtype)
     )
     exact = finetune(copy.deepcopy(model), 1, updates=5)
     types.clear()
     settings = FinetuningSettings(epochs=1)
     losses = finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, TrainingOptions())
-    assert types == {(torch.float32, torch.float32, torch.bfloat16)}
+    assert types == {(torch.float32, torch.float32), torch.bfloat16}
     np.testing.assert_allclose(losses, exact, rtol=0.05)
-    assert all(weights.grad is not None for weights in model.update_block.parameters())
+    assert all(weights.grad is not None for weights in model.update_block.flow_head.parameters())
 
     estimator = TorchEstimator(raft)
     image = estimator.encode(SCENE.frames[0])
@@ -175,7 +174,7 @@ def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(model, tmp_path):
         progress=lambda steps: tqdm(steps, file=screen),
         loss_csv=csv,
     )
-    losses = finetune(model, 8, scene=make_scene(4), options=options).ravel()
+    losses = finetune(model, 2, scene=make_scene(4), options=options).ravel()
     table = pd.read_csv(csv)
     assert n_lines == [2, 4] and f"loss={losses[2:].mean():.4g}" in screen.getvalue()
     assert table.iloc[:, :3].to_numpy().tolist() == [[1, 1, 0], [2, 1, 2], [3, 2, 0], [4, 2, 2]]
@@ -196,5 +195,5 @@ def test_only_one_thread_reads_ahead(model, two_threads):
         time.sleep(0.2)
         counted.clear()
         before = process.num_threads()
-        finetune(model, 12, options=TrainingOptions(progress=count))
+        finetune(model, 3, options=TrainingOptions(progress=count))
     assert max(counted) <= before + 1

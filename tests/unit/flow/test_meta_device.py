@@ -61,9 +61,9 @@ def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(
     assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, updates=updates, recompute=True)
 
 
-def test_the_fast_finetuning_needs_a_third_of_the_memory_and_never_waits():
+def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
     audit, n_waits = audit_finetuning("fast", PAPER_SHAPE, updates=20)
-    assert 1000 < audit.peak_mb < min(13_600 / 3, estimate_inference_mb(*PAPER_SHAPE))
+    assert 1000 < audit.peak_mb < min(3000, estimate_inference_mb(*PAPER_SHAPE))
     assert not audit.mixed and n_waits == 0
 
 
@@ -81,7 +81,7 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
     scene, saved = make_scene(2), []
 
     def finetune(model, epochs, options):
-        settings = FinetuningSettings(mode=mode, epochs=epochs * (1 if mode == "exact" else 4))
+        settings = FinetuningSettings(mode=mode, epochs=epochs)
         paper_finetune_raft(scene.frames, scene.pose, RaftNetwork(model, 1), settings, options)
 
     finetune(raft_large(), 2, TrainingOptions(save=lambda item: saved.append(deepcopy(item))))

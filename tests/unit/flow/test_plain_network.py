@@ -62,7 +62,7 @@ def test_a_module_gets_padded_rgb_from_0_to_1_and_its_padding_is_removed(stride,
     module.stride = stride
     expected = np.dstack([SCENE.frames[0, ..., 0], SCENE.frames[1, ..., 2]]) / 255
     np.testing.assert_allclose(estimate(module), expected, atol=1e-6)
-    flow, _ = paper_estimate_flow(SCENE.frames, PlainNetwork(module), "exact")
+    flow, _ = paper_estimate_flow(SCENE.frames, PlainNetwork(module))
     np.testing.assert_allclose(flow, expected, atol=1e-6)
 
 
@@ -136,8 +136,18 @@ def test_a_module_without_weights_estimates_but_is_not_trained():
         train(module)
 
 
-@pytest.mark.parametrize("is_paper", [True, False])
-def test_the_loss_falls_and_only_the_paper_lets_batch_norm_adapt(is_paper):
+@pytest.mark.parametrize(
+    ("is_paper", "keys", "adapts"),
+    [
+        (True, {"mode": "exact"}, True),
+        (True, {"mode": "exact", "batch_norm": "frozen"}, False),
+        (True, {"mode": "fast"}, False),
+        (True, {"mode": "fast", "batch_norm": "train"}, True),
+        (False, {"mode": "exact"}, False),
+    ],
+)
+def test_the_loss_falls_and_batch_norm_adapts_only_where_asked(is_paper, keys, adapts):
+    settings = FinetuningSettings(epochs=3, learning_rate=1e-2, **keys)
     torch.manual_seed(0)
     module = Function(lambda layer, images, _: layer(images))
     norm, dropout = nn.BatchNorm2d(2), nn.Dropout()
@@ -145,11 +155,11 @@ def test_the_loss_falls_and_only_the_paper_lets_batch_norm_adapt(is_paper):
     dropout.register_forward_hook(lambda layer, *_: modes.add(layer.training))
     modes, network = set(), PlainNetwork(module.eval())
     if is_paper:
-        losses = train(module)
+        losses = train(module, settings)
     else:
-        losses = finetune_raft(SCENE.frames, SCENE.true_flows, network, EXACT, TrainingOptions())
+        losses = finetune_raft(SCENE.frames, SCENE.true_flows, network, settings, TrainingOptions())
     assert losses[-1].mean() < losses[0].mean() and modes == {False}
-    assert bool(norm.running_mean.any()) == is_paper and not norm.training
+    assert bool(norm.running_mean.any()) == adapts and not norm.training
 
 
 @pytest.fixture

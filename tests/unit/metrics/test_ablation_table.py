@@ -10,17 +10,28 @@ from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.metrics.summary_tables import (
     WITHOUT_TRUTH,
     Variant,
-    _format_latex_table,
     build_ablation_table,
     write_ablation_table,
 )
 
-SUFFIXES = ("_low", "_high", "_difference")
+SUFFIXES = ("_low", "_high", "_difference", "_before", "_width_px")
+
+
+def read_markdown(path):
+    """The cells of the two main tables, by variant and column."""
+    tables = []
+    for paragraph in path.read_text().partition("## Further")[0].split("\n\n"):
+        if paragraph.startswith("|"):
+            heading, _, *rows = (map(str.strip, line.split("|")) for line in paragraph.split("\n"))
+            heading = list(heading)
+            rows = (dict(zip(heading, row, strict=True)) for row in rows)
+            tables.append({row["variant"]: row for row in rows})
+    return tables
 
 
 def select_cycle(files, cycle):
-    """The flow of one cycle, as a rule gives it."""
-    return type(files)(files.poses, [files.flows[cycle]])
+    """The flows before and after, as a rule gives them."""
+    return type(files)(files.poses, [files.flows[0], files.flows[cycle]])
 
 
 @pytest.fixture
@@ -52,7 +63,8 @@ def variants(metric_files, rng):
         }
         cycle = min(k, 1)
         files = {sequence: select_cycle(files[sequence], cycle) for sequence in files}
-        variant_list.append(Variant(name, "ours", None if k == 0 else names[k - 1], cycle, files))
+        baseline, label = (names[k - 1], name) if k else (None, None)
+        variant_list.append(Variant(name, "ours", baseline, cycle, files, label, "RAFT", "METRO"))
     means = [
         np.mean([(values + offset).mean() for values, offset in zip(baselines, c, strict=True)])
         for c in changes
@@ -67,6 +79,7 @@ def test_means_are_over_sequences_and_differences_on_the_same_frames(variants):
     assert list(table["n_sequences"]) == [3] * 3 and list(table["n_frames"]) == [80] * 3
     for name in METRICS_BY_NAME:
         np.testing.assert_allclose(table[name], means, rtol=1e-12)
+        np.testing.assert_allclose(table[f"{name}_before"], means[0], rtol=1e-12)
         assert (table[f"{name}_low"] < table[name]).all()
         assert (table[f"{name}_high"] > table[name]).all()
         difference, low, high = (
@@ -120,8 +133,8 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
         return {"walk": metric_files(name, poses=[means], flows=[means], n_frames=12, n_scored=12)}
 
     variant_list = [
-        Variant("a", "ours", None, 0, files("a", 0)),
-        Variant("b", "ours", "a", 0, files("b", -2)),
+        Variant("a", "ours", None, 0, files("a", 0), "a"),
+        Variant("b", "ours", "a", 0, files("b", -2), "b"),
     ]
     table = build_ablation_table(variant_list)
     assert {
@@ -135,13 +148,11 @@ def test_without_ground_truth_the_table_has_the_metrics_that_need_none(metric_fi
     assert table.loc[1, "pose_flow_px_difference"] == pytest.approx(-2)
     paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
     write_ablation_table(table, "mine", paths)
-    lines = paths[1].read_text().partition("## Further")[0].splitlines()
-    rows = [[cell.strip() for cell in line.split("|")[1:]] for line in lines if "|" in line]
-    bones = rows[0].index("Bone length SD (mm)")
-    mean_row, difference_row = (row for row in rows if row[1] == "b")
-    assert mean_row[bones] == "**3.0**"
+    means, differences = read_markdown(paths[1])
+    assert means["b"]["Bone length SD (mm)"] == "**3.0**"
     # Not bold, because it has no interval.
-    assert difference_row[bones + 1] == "−2.0"
+    assert differences["b"]["Bone length SD (mm)"] == "−2.0"
+    assert "interval" not in paths[1].read_text()
     assert "only how plausible" in paths[1].read_text()
     again = pd.read_csv(paths[0])
     assert np.isnan(again.loc[1, "bone_sd_mm_low"])
@@ -159,51 +170,52 @@ def written(variants, tmp_path):
     variant_list, means = variants
     paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
     table = build_ablation_table(variant_list)
-    write_ablation_table(table, "my_data", paths)
+    write_ablation_table(table, "my_data", paths, metrics=["mpjpe_mm", "pck_150_percent"])
     return *paths, table, means
 
 
 def test_files_have_rounded_numbers_and_the_best_in_bold(written):
     csv, markdown, latex, table, means = written
-    pd.testing.assert_frame_equal(
-        pd.read_csv(csv), table, check_dtype=False, check_exact=False, rtol=1e-5
-    )
-    rows = [
-        [cell.strip() for cell in line.split("|")[2:-1]]
-        for line in markdown.read_text().partition("## Further")[0].splitlines()
-        if line.startswith("| ")
-    ]
-    heads = [row for row in rows if row[0] == "variant"]
-    by_name = {row[0]: row for row in rows[1:4]}
+    stored = pd.read_csv(csv)
+    pd.testing.assert_frame_equal(stored, table[stored.columns], check_dtype=False, rtol=1e-5)
+    rows, differences = read_markdown(markdown)
+    assert list(rows) == list(differences) == ["with flow_1", "worse"]
     halves = ((table["mpjpe_mm_high"] - table["mpjpe_mm_low"]) / 2).tolist()
-    assert by_name["with flow_1"][1] == f"**{means[1]:.1f}** ± {halves[1]:.1f}"
-    assert by_name["worse"][1] == f"{means[2]:.1f} ± {halves[2]:.1f}"
+    assert rows["worse"]["MPJPE (mm) before"] == f"{means[0]:.1f}"
+    assert rows["with flow_1"]["MPJPE (mm) after"] == f"**{means[1]:.1f}** ± {halves[1]:.1f}"
+    assert rows["worse"]["MPJPE (mm) after"] == f"{means[2]:.1f} ± {halves[2]:.1f}"
     # A higher PCK is better.
-    pck = heads[0].index("PCK at 150 mm (%)")
-    assert by_name["worse"][pck].startswith(f"**{means[2]:.1f}** ± ")
-    differences = {row[0]: row for row in rows[5:]}
-    assert set(differences) == {"with flow_1", "worse"}
-    assert differences["with flow_1"][1] == "as estimated"
+    assert rows["worse"]["PCK at 150 mm (%) after"].startswith(f"**{means[2]:.1f}** ± ")
+    assert differences["with flow_1"]["compared with"] == "first estimate"
     significant = f"**−{means[0] - means[1]:.1f}** [−"
-    assert differences["with flow_1"][2].startswith(significant)
+    assert differences["with flow_1"]["MPJPE (mm)"].startswith(significant)
     assert all(metric.heading in markdown.read_text() for metric in METRICS_BY_NAME.values())
     tex = latex.read_text()
-    assert METRICS_BY_NAME["epe_reference"].heading in tex and "Jerk" not in tex
+    assert "PCK at 150 mm" in tex and "EPE" not in tex
     assert tex.count(r"\toprule") == tex.count(r"\bottomrule") == 2
-    cell = rf"\textbf{{{means[1]:.1f}}} {{\scriptsize $\pm$ {halves[1]:.1f}}}"
-    assert rf"with flow\_1 & {cell} &" in tex
+    cells = rf"{means[0]:.1f} & \textbf{{{means[1]:.1f}}} $\pm$ {halves[1]:.1f}"
+    assert rf"ours & with flow\_1 & RAFT & METRO & {cells} &" in tex
 
 
-def test_the_headings_of_all_metrics_differ_and_are_plain_latex():
-    headings = [metric.heading for metric in METRICS_BY_NAME.values()]
-    assert len(set(headings)) == len(headings)
-    cells = pd.DataFrame([["a", *["1.0"] * len(headings)]], columns=["variant", *headings])
-    tex = _format_latex_table(cells, ["variant"], "caption", "tab:a")
-    assert tex.isascii() and "Flow--pose consistency (px)" in tex
-
-
-def test_special_characters_are_escaped_for_latex():
-    cells = pd.DataFrame({"variant": ["a_b"], "EPE (px)": [r"\textbf{1.0}"]})
-    tex = _format_latex_table(cells, ["variant"], r"a_b{1}$~^ & 5 % \x ± #2", "tab:a")
-    escaped = r"a\_b\{1\}\$\textasciitilde{}\^{} \& 5 \% \textbackslash{}x $\pm$ \#2"
-    assert rf"\caption{{{escaped}}}" in tex and r"a\_b & \textbf{1.0} \\" in tex
+@pytest.mark.parametrize(
+    ("changes", "cell"),
+    [
+        ([0, 0, 0], "0"),
+        ([-0.4, -0.2, -0.3], "**−0.3** [−0.5, −0.1]"),
+        ([-0.02] * 3, "+0.0 [+0.0, +0.0]"),
+    ],
+)
+def test_a_difference_is_bold_only_if_its_printed_interval_excludes_0(
+    metric_files, tmp_path, changes, cell
+):
+    before, after = (
+        {str(k): metric_files(f"{name}{k}", poses=[x], flows=[1.0]) for k, x in enumerate(values)}
+        for name, values in (("a", [0, 0, 0]), ("b", changes))
+    )
+    variants = [
+        Variant("a", "ours", None, 0, before, "a"),
+        Variant("b", "ours", "a", 0, after, "b"),
+    ]
+    paths = [tmp_path / f"ablation.{kind}" for kind in ("csv", "md", "tex")]
+    write_ablation_table(build_ablation_table(variants), "mine", paths)
+    assert read_markdown(paths[1])[1]["b"]["MPJPE (mm)"] == cell

@@ -68,4 +68,4 @@ def test_files_have_headings_and_digits_of_the_metrics(table, tmp_path):
     assert ["ours", "EPE (px)", "after", *names] in rows
     tex = latex.read_text()
     assert r"EPE (px) & after & \textbf{2.000} & \textbf{0.500}" in tex
-    assert rf"\textbf{{2.000}} {{\scriptsize $\pm$ {after:.3f}}} \\" in tex
+    assert rf"\textbf{{2.000}} $\pm$ {after:.3f} \\" in tex

@@ -173,19 +173,34 @@ def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 
-def test_batch_norm_ends_with_the_statistics_of_the_video_in_both_modes(frames, device):
-    """In the exact mode, it learns in a pass for the targets, and in one for each epoch."""
+def test_a_fast_step_starts_from_the_given_flow_of_its_pair_and_draws_the_target_over_it(rng):
+    """With a tiny flow head, the prediction is the start. RAFT upsamples a constant exactly."""
+    model = raft_small()
+    for weights in model.update_block.flow_head.conv2.parameters():
+        weights.data *= 1e-6
+    frames = rng.integers(0, 255, (4, SIDE, SIDE, 3), np.uint8)
+    flows = np.ones((3, SIDE, SIDE, 2), np.float32) * np.float32([1, -2, 5])[:, None, None, None]
+    joints = rng.uniform(40, 90, (14, 2)) + np.array([[0, 0], [2, 1], [-3, 6], [9, -4]])[:, None]
+    pose = Pose(np.zeros((4, 14, 3)), np.zeros((4, 3)), joints)
+    expected = [
+        np.abs(draw_skeleton_target(flow, *joints[t : t + 2], 4) - flow).mean()
+        for t, flow in enumerate(flows)
+    ]
+    settings = FinetuningSettings(epochs=1, learning_rate=1e-12, loss="l1", limb_width="8 px")
+    raft = RaftNetwork(model, 20)
+    losses = paper_finetune_raft(frames, pose, raft, settings, TrainingOptions(), flows)
+    np.testing.assert_allclose(losses, [expected], rtol=1e-3)
+
+
+@pytest.mark.parametrize(("mode", "n_batches"), [("exact", 2 + 2), ("fast", 0)])
+def test_batch_norm_learns_only_in_the_exact_mode(frames, device, mode, n_batches):
+    """There, it learns in a pass for the targets, and in one for each epoch."""
     pose = Pose(np.zeros((3, 14, 3)), np.zeros((3, 3)), np.full((3, 14, 2), 50.0))
-    norms = {}
-    for mode in ("exact", "fast"):
-        torch.manual_seed(0)
-        raft, settings = (
-            RaftNetwork(raft_large().to(device), 1),
-            FinetuningSettings(mode=mode, epochs=1),
-        )
-        paper_finetune_raft(frames, pose, raft, settings, TrainingOptions())
-        norms[mode] = raft.model.context_encoder.convnormrelu[1]
-    assert norms["exact"].num_batches_tracked == 2 + 2 and norms["fast"].momentum == 0.1
-    # After four passes, the exact mode has come this part of the way from its initial mean of 0.
-    expected = norms["exact"].running_mean / (1 - 0.9**4)
-    torch.testing.assert_close(norms["fast"].running_mean, expected, atol=0.005, rtol=0)
+    raft, settings = (
+        RaftNetwork(raft_large().to(device), 1),
+        FinetuningSettings(mode=mode, epochs=1),
+    )
+    flows = np.zeros((2, *frames[0].shape[:2], 2), np.float32)
+    paper_finetune_raft(frames, pose, raft, settings, TrainingOptions(), flows)
+    norm = raft.model.context_encoder.convnormrelu[1]
+    assert norm.num_batches_tracked == n_batches and norm.running_mean.any() == bool(n_batches)

@@ -7,8 +7,10 @@ import pytest
 import yaml
 
 from flowpose.errors import InputError
+from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.settings import FlowSettings, PoseSettings
 from planning.ablation import CONFIGURED, ESTIMATED, expand_variants
+from planning.dataset import Dataset
 
 RECORDING = {"file": "recording.npz", "camera": "cam01"}
 SEQUENCE = {"video": "video.mp4", "estimates": RECORDING, "truth": RECORDING}
@@ -76,10 +78,60 @@ def test_of_both_methods_each_takes_its_own_keys(raw_config):
     raw_config |= {"mode": "both", "height": 1.7, "finetuning": {"epochs": 3}}
     configs, _ = expand_variants(raw_config)
     ours, paper = configs[""], configs["paper"]
-    assert (ours.mode, ours.height, ours.cycles, ours.flow.updates) == ("default", 1.7, 1, 6)
+    assert (ours.mode, ours.height, ours.cycles, ours.flow.updates) == ("default", 1.7, 1, 20)
     assert (paper.mode, paper.finetuning.epochs, paper.cycles) == ("paper", 3, 2)
-    with pytest.raises(InputError, match=r"paper.steps: no effect with cycles: 1"):
-        expand_variants(raw_config | {"cycles": 1, "paper": {"steps": 9}})
+    with pytest.raises(InputError, match=r"flow.precision: my.py:build offers only exact"):
+        expand_variants(raw_config | {"flow": {"model": "my.py:build", "precision": "fast"}})
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {},
+        {"preset": "video"},
+        {"flow": {"model": "ptlflow:gma", "weights": "things"}},
+        {"frames": {"jpeg": True}},
+    ],
+)
+def test_both_methods_have_the_same_frames_and_first_flow(raw_config, keys):
+    dataset = Dataset(raw_config | {"mode": "both"} | keys)
+    for result in ("frames", "flow_0"):
+        assert dataset.sequence("paper/walk").file(result) == dataset.sequence("walk").file(result)
+
+
+def test_only_the_exact_mode_has_the_authors_frames_and_rows_keep_the_frames(raw_config):
+    exact, fast = ({"finetuning": {"mode": mode}} for mode in ("exact", "fast"))
+    for keys, row, jpeg in (
+        ({"mode": "paper"}, exact, False),
+        ({"mode": "paper"} | exact, fast, True),
+        ({"mode": "both"} | exact, {"cycles": 3}, True),
+    ):
+        configs, _ = expand_variants(raw_config | keys | {"ablation": {"row": row}})
+        assert {config.frames.jpeg for config in configs.values()} == {jpeg}
+
+
+def test_a_row_that_changes_only_the_network_or_the_estimator_names_it(raw_config):
+    network = {"flow": {"model": "ptlflow:gmflow", "weights": "things"}}
+    poses = {"estimates": {"pose": {"format": "npz", "file": "poses/{sequence}.npz"}}}
+    other = {"flow": {"model": "nets/mine.py:build"}}
+    ablation = {"GMFlow": network, "WHAM": poses, "both": network | poses}
+    ablation |= {"longer": network | {"cycles": 2}, "mine": other | poses}
+    rows = [row for row, _ in expand_rows(raw_config | {"control": True}, ablation).values()]
+    assert [(row.label, row.network, row.estimator) for row in rows if row.label is not None] == [
+        ("", "RAFT", "MediaPipe"),
+        ("without flow", "", "MediaPipe"),
+        ("", "GMFlow", "MediaPipe"),
+        ("", "RAFT", "WHAM"),
+        ("", "GMFlow", "WHAM"),
+        ("longer", "GMFlow", "MediaPipe"),
+        ("mine", "mine", "WHAM"),
+    ]
+
+
+def test_every_metric_can_be_chosen_and_no_other_name(raw_config):
+    expand_variants(raw_config | {"metrics": list(METRICS_BY_NAME)})
+    with pytest.raises(InputError, match=r"^metrics.*expected the name of a metric"):
+        expand_variants(raw_config | {"metrics": ["mpjpe"]})
 
 
 def test_the_rows_that_come_with_the_workflow_are_valid_and_differ(raw_config):

@@ -30,11 +30,10 @@ INFERENCE = f"""{RAFT} flow.estimator flow.raft.correlation flow.raft.estimator 
 FLOW = f"{FLOW_FILE} {INFERENCE} flow.opening flow.pairs geometry.warping"
 ADAPTER = "flow.network flow.forward_pass flow.padding flow.tensors"
 RAFT_ADAPTER = f"{ADAPTER} flow.raft.network flow.raft.training flow.raft.correlation"
-TRAINING = f"flow.finetuning flow.schedule {RAFT_ADAPTER}"
+TRAINING = f"flow.finetuning {RAFT_ADAPTER}"
 MODULES = {
     "paper_finetune_raft": f"{TRAINING} paper.targets",
-    "paper_estimate_flow": f"""{RAFT_ADAPTER} paper.compact_flow flow.estimator flow.raft.estimator
-        flow.raft.parts flow.raft.torch_estimator""",
+    "paper_estimate_flow": f"{RAFT_ADAPTER} paper.compact_flow",
     "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
         storage.hdf5""",
     "estimate_flow": f"{FLOW} flow.consistency",
@@ -57,7 +56,7 @@ RESULTS = {
 def list_modules(script, **config):
     """The modules of the library in the key of a script's job, without their packages."""
     if script.startswith("paper_"):
-        config["mode"] = "paper"
+        config |= {"mode": "paper", "finetuning": {"mode": "exact"}}
     elif script.endswith("_raft"):
         config["flow"] = {"adaptation": "finetune"} | config.get("flow", {})
     job = Dataset(CONFIG | config).sequence("walk").job(RESULTS[script.removeprefix("paper_")])
@@ -68,7 +67,9 @@ def list_modules(script, **config):
 
 @pytest.mark.parametrize("rule", MODULES)
 def test_the_modules_of_a_stage_with_raft(rule):
-    assert list_modules(rule) == {f"stages.{rule}", *MODULES[rule].split()}
+    loaders = {"_utils.devices", "flow.raft.weights", "flow.weight_files"}
+    expected = set(MODULES[rule].split()) - (loaders if rule == "estimate_flow" else set())
+    assert list_modules(rule) == {f"stages.{rule}", *expected}
 
 
 @pytest.mark.parametrize(

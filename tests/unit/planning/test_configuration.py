@@ -20,6 +20,7 @@ ROOT = Path(__file__).parents[3]
 ADDED_TO = {
     "ablation.yaml": "config.yaml",
     "ablation_paper.yaml": "h36m.yaml",
+    "demo_paper.yaml": "config.yaml",
     "h36m_lifter.yaml": "h36m.yaml",
     "h36m_ours.yaml": "h36m.yaml",
     "sintel_paper.yaml": "sintel.yaml",

@@ -146,8 +146,7 @@ def list_shared(config, estimates, name):
 
 @pytest.mark.parametrize("mode", ["default", "paper"])
 def test_a_row_with_other_estimates_shares_the_first_flow_if_the_frames_are_the_same(mode):
-    """The paper's first flow is stored with all digits only where the estimates have the person."""
-    of_frames = {"frames", "truth"} | ({"flow_0"} if mode == "default" else set())
+    of_frames = {"frames", "truth", "flow_0"}
     assert list_shared(H36M | {"mode": mode}, {"pose": MINE, "keypoints": COCO}, PHOTO) == of_frames
     # The crop follows the keypoints.
     cropped = H36M | {"mode": mode, "crop": "person"}

@@ -74,6 +74,7 @@ VALUES = {
     "human36m.subjects": ["S11"],
     "intrinsics": [500, 500, 100, 100],
     "mediapipe_model": "other.tflite",
+    "metrics": ["epe_px"],
     "offset": 1.5,
     "person": 2,
     "pose.smooth": "gaussian",
@@ -107,13 +108,17 @@ WITHOUT_EFFECT = (
 SCORES = r"|.*scores.*|figure|flo"
 AFTER = {
     "published": "",
+    "metrics": "",
+    "control": "",
     "subject": "",
     "action": "",
     "dataset": "",
     "compared_with": "",
     "truth": r"truth" + SCORES,
     "flow": r"(network_)?flow_\d|raft_.*|pose_[1-9]|fused_pose" + SCORES,
-    "finetuning": r"flow_\d|raft_[1-9]|pose_[1-9]" + SCORES,
+    # It decides the default of `frames.jpeg`.
+    "finetuning.mode": ".*",
+    "finetuning": r"flow_[1-9]|raft_[1-9]|pose_[1-9]" + SCORES,
     "pose": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
     "height": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
     "paper": r"flow_2|raft_2|pose_1" + SCORES,
@@ -227,7 +232,7 @@ def test_a_key_changes_the_results_that_depend_on_it_or_is_refused(files):
             changed = {place for place in old.keys() & new.keys() if old[place] != new[place]}
             if (old == new) != (section in WITHOUT_EFFECT):
                 wrong[prefix + key].append(f"{name}, {mode}: changes {changed}")
-            allowed = AFTER.get(section, ".*")
+            allowed = AFTER.get(key, AFTER.get(section, ".*"))
             if others := [
                 item for title, item in changed if title and not re.fullmatch(allowed, item)
             ]:

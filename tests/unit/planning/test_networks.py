@@ -23,7 +23,7 @@ def parse(flow, **others):
 def test_only_raft_gets_the_defaults_of_raft():
     own = parse({"model": MODULE}, mode="paper")
     assert (own.flow.weights, own.flow.updates) == (None, None)
-    assert own.flow.precision == own.finetuning.mode == "exact"
+    assert own.flow.precision == "exact" and own.finetuning == parse({}, mode="paper").finetuning
     assert parse({"model": "ptlflow:raft", "weights": "things"}, mode="paper").flow.updates == 20
     assert parse({"model": "dis", "crop_model": MODULE}).flow.weights is None
     assert parse({"model": FOLDER}).flow.adaptation == "none"
@@ -55,7 +55,6 @@ def test_a_variant_with_another_function_keeps_the_weights():
     [
         ({"model": "ptlflow:gma"}, {}, "flow.weights: must be set .* the name of a checkpoint"),
         ({"model": MODULE, "precision": "fast"}, {}, "flow.precision: my.py:build offers only"),
-        ({"model": MODULE}, {"mode": "paper", "finetuning": {"mode": "fast"}}, "finetuning.mode"),
         ({"model": MODULE, "crop_model": "raft_large"}, {}, "flow.crop_model: must be dis or"),
         ({"crop_model": FOLDER}, {}, "flow.crop_model: cannot be a folder"),
         ({"model": FOLDER}, {"mode": "paper"}, "flow.model: the finetuning of mode: paper needs a"),

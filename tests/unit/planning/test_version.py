@@ -27,9 +27,9 @@ from planning.code_digest import VERSION
 
 # By version: the paper's losses, its flow's mean, its pose's last loss, and our losses.
 RECORDED = {
-    2: {
+    3: {
         "exact": [0.096860, 0.094876, 0.139056, 0.109052, 11.6906, 0.148661],
-        "fast": [0.103483, 0.391038, 0.197382, 0.160119, 11.6475, 0.141971],
+        "fast": [0.186709, 0.120227, 0.591898, 0.090482, 11.6082, 0.206201],
     }
 }
 # The frames need padding.
@@ -49,16 +49,15 @@ def test_results_change_only_with_the_version(mode, tmp_path, provenance):
     write_random_raft(weights)
     write_first_estimate(pose, keypoints, make_first_estimate(), provenance)
     first = read_first_estimate(pose, keypoints)
-    # With fewer updates and epochs, the fast mode would be the exact one.
-    updates, epochs = (2, 1) if mode == "exact" else (5, 4)
+    updates = 2 if mode == "exact" else 5
     network = FlowSettings(updates=updates, precision="exact")
-    settings, options = FinetuningSettings(mode=mode, epochs=epochs), TrainingOptions()
+    settings, options = FinetuningSettings(mode=mode, epochs=1), TrainingOptions()
 
     with RaftNetwork.open(network, weights, "cpu", threads=1) as raft:
         results = [*paper_finetune_raft(SCENE.frames, first.pose, raft, settings, options)[0]]
         raft.save(weights)
     with RaftNetwork.open(network, weights, "cpu", threads=1) as raft:
-        flows = paper_estimate_flow(SCENE.frames, raft, mode, first)
+        flows = paper_estimate_flow(SCENE.frames, raft, first)
         write_flows(flow, flows, provenance, lossless=True)
         with open_flows(flow) as flows:
             results += np.abs(list(flows)).mean((0, 1, 2)).tolist()

@@ -69,7 +69,8 @@ def _plan_default(settings: Settings) -> Plan:
     """Our method. A cycle begins with the pose, because the refined pose is the better guide."""
     estimator, crop_estimator = map(_select_estimator, (settings.flow, settings.flow.for_crops))
     refinement = settings.model_dump(include={"pose", "height"})
-    finetuning = estimator | {"finetuning": settings.finetuning.model_dump(exclude={"limb_width"})}
+    of_paper = {"limb_width", "batch_norm"}
+    finetuning = estimator | {"finetuning": settings.finetuning.model_dump(exclude=of_paper)}
     if settings.finetuning.mode == "exact":
         finetuning["flow"] = finetuning["flow"] | {"precision": "exact"}
     weights = {"weights": "raft_0"}
@@ -97,20 +98,23 @@ def _plan_default(settings: Settings) -> Plan:
 
 
 def _plan_paper(settings: Settings) -> Plan:
-    """The paper's method. A cycle begins with the finetuning, and the last one refines no pose."""
-    estimator = _select_estimator(settings.flow) | {
-        "finetuning": {"mode": settings.finetuning.mode}
-    }
+    """The paper's method. A cycle begins with the finetuning."""
+    estimator = _select_estimator(settings.flow)
     finetuning = estimator | settings.model_dump(include={"finetuning"})
     refinement = settings.model_dump(include={"paper"})
-    plan = Plan({"flow_0": _plan_first_flow(settings.flow, "paper_estimate_flow", estimator)})
+    # In the fast mode, both methods can have the same first flow.
+    stage = "paper_estimate_flow" if settings.finetuning.mode == "exact" else "estimate_flow"
+    plan = Plan({"flow_0": _plan_first_flow(settings.flow, stage, estimator)})
 
     for k in range(1, settings.cycles + 1):
         pose, flow, raft = plan.poses[-1], f"flow_{k}", f"raft_{k}"
         inputs = {"weights": f"raft_{k - 1}", "pose": pose}
+        if settings.finetuning.batch_norm == "frozen":
+            inputs["flow"] = plan.flows[-1]
         plan.steps[raft] = Step("paper_finetune_raft", inputs, finetuning)
-        plan.steps[flow] = Step("paper_estimate_flow", {"weights": raft}, estimator)
-        if k < settings.cycles:
+        plan.steps[flow] = Step(stage, {"weights": raft}, estimator)
+        # The paper ends with a finetuning, but a single cycle should improve the pose, too.
+        if k < settings.cycles or k == 1:
             pose = f"pose_{k}"
             plan.steps[pose] = Step("paper_refine_pose", {"flow": flow}, refinement)
         plan.poses.append(pose)

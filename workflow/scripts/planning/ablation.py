@@ -2,12 +2,13 @@
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from flowpose.errors import InputError, check
-from flowpose.settings import without
-from planning.configuration import Config
+from flowpose.settings import merge, without
+from planning.configuration import Config, Variant
+from planning.names import name_estimator, name_network
 
 # The names of the first two rows: before the method, and after it with the config itself.
 ESTIMATED = "as estimated"
@@ -16,6 +17,13 @@ CONFIGURED = "as configured"
 _SCHEDULE_KEYS = ("cycles", "flow.updates", "flow.precision", "finetuning")
 # With `mode: both`, the config itself is our method, and the paper's is the variant in this folder.
 PAPER = "paper"
+# The row for a method that ignores the flow; its folder; and its keys in each mode.
+WITHOUT_FLOW = "without flow"
+CONTROL = "without-flow"
+_CONTROL_KEYS = {
+    "paper": {"cycles": 1, "paper": {"weights": {"flow": 0}}},
+    "default": {"cycles": 1, "pose": {"repair": False, "follow_flow": False}},
+}
 
 
 @dataclass(frozen=True)
@@ -27,18 +35,24 @@ class Row:
         variant: The folder of its results within that of the data set; empty for the config itself.
         cycle: The cycle that is evaluated.
         compared_with: The name of the row that is its baseline, or None.
+        label: See `flowpose.metrics.summary_tables.Variant`.
+        network: The name of its flow network.
+        estimator: The name of its pose estimator.
     """
 
     name: str
     variant: str
     cycle: int
     compared_with: str | None
+    label: str | None = None
+    network: str = ""
+    estimator: str = ""
 
 
 def expand_variants(
     values: Mapping[str, Any], model: type[Config] = Config
 ) -> tuple[dict[str, Config], list[Row]]:
-    """Make a config for each variant, from the keys `mode` and `ablation`.
+    """Make a config for each variant, from the keys `mode`, `control` and `ablation`.
 
     Args:
         values: The config without defaults, because these depend on the `mode` of a variant.
@@ -56,10 +70,17 @@ def expand_variants(
         paper_values = model.spell_out(_select_keys(values, model, "paper", other="default"))
         configs[PAPER] = model.parse(paper_values)
         values = _select_keys(values, model, "default", other="paper")
+        values = merge(values, _select_first_estimate(configs[PAPER]))
     configs = {"": model.read(values)} | configs
     base = configs[""]
     rows = {ESTIMATED: Row(ESTIMATED, "", 0, None)}
-    rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED)
+    rows[CONFIGURED] = Row(CONFIGURED, "", base.cycles, ESTIMATED, "")
+    for method, keys in (("", model.spell_out(values)), (PAPER, paper_values)):
+        config = configs.get(method)
+        if config and config.control and config.cycles and not config.pose.smooth:
+            configs[locate_control(method)] = model.parse_changed(keys, _CONTROL_KEYS[config.mode])
+    if CONTROL in configs and WITHOUT_FLOW not in base.ablation:
+        rows[WITHOUT_FLOW] = Row(WITHOUT_FLOW, CONTROL, 1, CONFIGURED, WITHOUT_FLOW)
     for name, variant in base.ablation.items():
         where = f"ablation.{name}"
         folder = "ablation/" + re.sub(r"[^\w.-]+", "-", name).strip("-.")
@@ -72,6 +93,8 @@ def expand_variants(
         inherited = model.spell_out(values)
         if changes.get("mode", base.mode) != base.mode:
             inherited = paper_values or without(inherited, _SCHEDULE_KEYS)
+        # All rows have the same frames.
+        inherited = merge(inherited, {"frames": {"jpeg": base.frames.jpeg}})
         try:
             configs[folder] = model.parse_changed(without(inherited, ["ablation"]), changes)
         except InputError as error:
@@ -85,8 +108,58 @@ def expand_variants(
             rows[baseline] = Row(baseline, folder, 0, ESTIMATED)
         baseline = variant.compared_with or baseline
         check(baseline in rows, f"{where}.compared_with", f"no row above has the name {baseline!r}")
-        rows[name] = Row(name, folder, configs[folder].cycles, baseline)
-    return configs, list(rows.values())
+        rows[name] = Row(name, folder, configs[folder].cycles, baseline, name)
+    return configs, _name_rows(list(rows.values()), configs)
+
+
+def locate_control(method: str) -> str:
+    """Get the variant that is the control of a method: of the config itself, or of PAPER."""
+    return f"{method}-{CONTROL}".lstrip("-")
+
+
+def _name_rows(rows: list[Row], configs: Mapping[str, Config]) -> list[Row]:
+    """Fill in the network and the estimator of each row.
+
+    A row that changes nothing but one of these gives it its name, also in the other rows. A row
+    whose changes all have such names needs no label.
+    """
+    base, given = configs[""], {}
+    parts = {}
+    for row in rows:
+        own = _identify_parts(configs[row.variant]) - _identify_parts(base)
+        parts[row.name] = own if _changes_only_parts(base.ablation.get(row.name)) else set()
+        if len(parts[row.name]) == 1:
+            given.setdefault(*own, row.name)
+    named = []
+    for row in rows:
+        config = configs[row.variant]
+        names = {"network": name_network(config), "estimator": name_estimator(config)}
+        names |= {part[0]: given[part] for part in _identify_parts(config) & given.keys()}
+        if row.variant == CONTROL:
+            names["network"] = ""
+        if parts[row.name] and parts[row.name] <= given.keys():
+            names["label"] = ""
+        named.append(replace(row, **names))
+    return named
+
+
+def _identify_parts(config: Config) -> set[tuple[str, str]]:
+    """Describe the network and the estimator of a config, so that they can be compared."""
+    return {("network", str(_get_network(config))), ("estimator", str(config.list_estimates()))}
+
+
+def _changes_only_parts(variant: Variant | None) -> bool:
+    """Tell whether a row of an ablation changes nothing but the network and the estimates."""
+    changes = variant.model_dump(exclude_unset=True) if variant else {}
+    others = without(changes, ["compared_with", "estimates", "flow.model", "flow.weights"])
+    return variant is not None and others in ({}, {"flow": {}})
+
+
+def _select_first_estimate(paper: Config) -> dict[str, Any]:
+    """Select the keys that give our method the frames and the first flow of the paper's."""
+    keys = {"model", "weights", "updates", "precision"} if paper.flow.is_network else {"model"}
+    frames = {"jpeg": True} if paper.frames.jpeg else {}
+    return {"frames": frames, "flow": paper.flow.model_dump(include=keys)}
 
 
 def _get_network(config: Config) -> dict[str, Any]:

@@ -14,12 +14,12 @@ from pathlib import Path
 SCRIPTS = Path(__file__).parents[1]
 # Raise this if an edit outside OWN_MATHEMATICS changes the results of those rules. That repeats all
 # finetunings. tests/unit/planning/test_version.py fails if the results change and this does not.
-VERSION = 2
-_TRAINING = ("flow/finetuning.py", "flow/schedule.py")
+VERSION = 3
+VERSION_DIGEST = {"flowpose's VERSION": str(VERSION)}
 # The modules of the library that count for a script, beside its stage and its network.
 OWN_MATHEMATICS = {
-    "finetune_raft.py": _TRAINING,
-    "paper_finetune_raft.py": (*_TRAINING, "paper/targets.py"),
+    "finetune_raft.py": ("flow/finetuning.py",),
+    "paper_finetune_raft.py": ("flow/finetuning.py", "paper/targets.py"),
     "paper_estimate_flow.py": ("paper/compact_flow.py",),
     "paper_refine_pose.py": ("paper/energy.py", "paper/refine.py", "paper/sampling.py"),
 }
@@ -35,6 +35,7 @@ _IGNORED_FILES = (
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
     # Only the scripts of OWN_MATHEMATICS run these.
+    "flowpose/flow/disk_cache.py",
     "flowpose/flow/forward_pass.py",
     "flowpose/flow/raft/training.py",
 )
@@ -50,7 +51,7 @@ def digest_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> di
     """
     files = list_code(script, *modules, without=without)
     digests = {path.relative_to(SCRIPTS).as_posix(): _digest_module(path) for path in files}
-    return digests | ({"flowpose's VERSION": str(VERSION)} if script in OWN_MATHEMATICS else {})
+    return digests | (VERSION_DIGEST if script in OWN_MATHEMATICS else {})
 
 
 def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list[Path]:

@@ -1,6 +1,7 @@
 """The config of the workflow: the method's settings, and the keys that only the workflow has."""
 
 import os
+import re
 from collections.abc import Mapping
 from functools import cached_property
 from pathlib import Path
@@ -27,6 +28,7 @@ from flowpose.settings import (
     key,
     merge,
 )
+from planning.code_digest import SCRIPTS
 from planning.human36m import PAPER_ESTIMATES
 from planning.named_videos import (
     sequence_from_video,
@@ -47,6 +49,12 @@ def _matching(pattern: str, allowed: str, reserved: str | None = None) -> Any:
     return Annotated[str, Field(pattern=pattern), AfterValidator(refuse_reserved), expects(allowed)]
 
 
+def _list_metrics() -> list[str]:
+    """Read the names of all metrics from their code, as Snakemake may lack its packages."""
+    files = (SCRIPTS / "flowpose" / "metrics" / name for name in ("pose.py", "flow.py"))
+    return re.findall(r'METRICS\.define\(\s*"(\w+)"', "".join(map(Path.read_text, files)))
+
+
 DatasetName = _matching(r"^[A-Za-z0-9_][A-Za-z0-9_ -]*$", "letters, digits, dashes and spaces")
 # The table has a row `mean`.
 SequenceName = _matching(
@@ -63,6 +71,9 @@ Action = _matching(
     f"one of {', '.join(ACTIVITIES)}, with or without a number",
 )
 Camera = Literal["54138969", "55011271", "58860488", "60457274"]
+MetricName = _matching(
+    f"^({'|'.join(_list_metrics())})$", "the name of a metric in docs/results.md, such as mpjpe_mm"
+)
 
 
 class Download(Model):
@@ -93,8 +104,8 @@ class Keep(Model):
     frames: bool = key(True, "`false` deletes `frames.h5` and `crops.h5` after their last use")
     flows: bool = key(
         True,
-        "the same for flows. Finetuned weights are always kept, and so are the frames of "
-        "`mode: paper`, which are small",
+        "the same for flows. Finetuned weights are always kept, and so are frames with "
+        "`frames.jpeg`, which are small",
     )
 
 
@@ -195,7 +206,7 @@ class Config(Settings):
     mode: Literal["default", "paper", "both"] = key(
         "default",
         "`default` is our method, and `paper` that of [the authors' code](../docs/paper.md). "
-        "[`both`](#both-methods) runs them on the same frames, into one table",
+        "[`both`](#both-methods) starts them from the same frames and flow, for one table",
     )
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
     video: File | None = key(None, "one video, or a folder of images")
@@ -229,6 +240,16 @@ class Config(Settings):
     )
     allow_full_disk: bool = key(False, "`true` starts a run that would not fit on the disk")
     ablation: dict[str, Variant] = key({}, "[variants to compare](#ablation)")
+    control: bool = key(
+        False,
+        '`true` adds [a row "without flow"](../docs/results.md#tables) to the tables. It shows '
+        "what the flow does for the pose",
+    )
+    metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
+        None,
+        "the [metrics](../docs/results.md#metrics) of the [tables for papers]"
+        "(../docs/results.md#tables-for-a-paper), such as `[mpjpe_mm, epe_px]`",
+    )
     downloads: dict[DownloadName, Download] = key({}, "[files to download](#downloads)")
     keep: Keep = Field(default_factory=Keep)
     published: Published = Field(default_factory=Published)

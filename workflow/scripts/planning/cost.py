@@ -17,8 +17,7 @@ from pathlib import Path
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out, select_pairs
-from flowpose.flow.schedule import choose_schedule
-from flowpose.settings import FinetuningMode, FlowSettings, Settings
+from flowpose.settings import FinetuningMode, FinetuningSettings, FlowSettings, Settings
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
 from planning.job import Job
@@ -31,8 +30,9 @@ from planning.sequence import Sequence
 _FRAME_BYTES = 1.3
 _JPEG_BYTES = 0.08
 _FLOW_BYTES = {"raft": 1.0, "dis": 1.6, "paper": 0.9, "float32": 6.3, "uncompressed": 8.0}
-# The paper's finetuning keeps its first flows in a temporary file.
-_SCRATCH_BYTES = 8.0
+# A finetuning keeps these in a temporary file: RAFT's encoded frames, or the flows of BatchNorm's
+# training mode.
+_ENCODED_BYTES, _OWN_FLOW_BYTES = 16.0, 8.0
 # The finetuned weights, and their last checkpoint.
 _WEIGHTS_BYTES = 2 * 21e6
 # Seconds of one core for the flow of a pair. RAFT takes the first number for each update and
@@ -43,8 +43,8 @@ _ENCODER_UPDATES = 5
 _DIS_S_PER_MEGAPIXEL = 0.35
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
 _CROP_FRACTION = 1 / 3
-# A training step takes as long as this many estimates.
-_ESTIMATES_PER_STEP = {"exact": 3.5, "fast": 1.4}
+# A training step takes as long as this many estimates. RAFT's fast step takes less.
+_ESTIMATES_PER_STEP, _ESTIMATES_PER_FAST_STEP = 3.5, 0.4
 # A guess, which assumes 0.75 s for an exact step on a megapixel.
 _CORES_PER_GPU = 165
 
@@ -130,8 +130,7 @@ class Cost:
             self.work[job] = _estimate_work(job, extent)
             return
         for mode, work in self._finetunings.items():
-            offered = mode if job.flow.kind == "raft" else "exact"
-            work[job] = _estimate_finetuning(job.sequence, extent, offered)
+            work[job] = _estimate_finetuning(job.sequence, extent, mode)
         self._chosen_modes.add(job.sequence.settings.finetuning.mode)
         self.work[job] = self._finetunings[job.sequence.settings.finetuning.mode][job]
 
@@ -202,8 +201,6 @@ class Cost:
         if kinds - {"raft"} and not self._on_gpu:
             lines[-1] += ", if your network is as fast as RAFT"
         for mode, work in self._finetunings.items() if self._chosen_modes else ():
-            if mode == "fast" and "raft" not in kinds:
-                continue
             chosen = " (chosen)" if self._chosen_modes == {mode} else ""
             gpu_s = sum(item.core_s for item in work.values()) / _CORES_PER_GPU
             scratch_bytes = max(item.scratch_bytes for item in work.values())
@@ -346,28 +343,34 @@ def _estimate_work(job: Job, extent: Extent) -> Work:
     if job.script in ("extract_crops", "adapt_flow"):
         input_px = min(extent.frame_px, _CROP_FRACTION * extent.video_px)
     if job.script in _IMAGES:
-        is_jpeg = sequence.is_paper and not Path(sequence.entry["video"]).is_dir()
-        bytes_per_px = _JPEG_BYTES if is_jpeg else _FRAME_BYTES
+        is_jpeg = sequence.settings.frames.jpeg and not Path(sequence.entry["video"]).is_dir()
+        bytes_per_px = _JPEG_BYTES if is_jpeg and job.script == "extract_frames" else _FRAME_BYTES
         return Work(output_bytes=(n_pairs + 1) * input_px * bytes_per_px)
     if job.flow is None:
         kind = "uncompressed" if name == "flo" else "dis"
         return Work(output_bytes=total_px * _FLOW_BYTES[kind])
 
-    core_s = n_pairs * _estimate_pair_s(job.flow, input_px / 1e6, sequence.is_paper)
+    is_paper = sequence.is_paper or sequence.dataset.config["with_paper"]
+    core_s = n_pairs * _estimate_pair_s(job.flow, input_px / 1e6, is_paper)
     kind = "dis" if sequence.settings.flow.model == "dis" else "raft"
-    if sequence.is_paper:
+    if job.script == "paper_estimate_flow":
         kind = "float32" if sequence.has_true_flow else "paper"
     return Work(0, core_s, total_px * _FLOW_BYTES[kind])
 
 
 def _estimate_finetuning(sequence: Sequence, extent: Extent, mode: FinetuningMode) -> Work:
-    """Estimate the cost of a finetuning. The paper's first estimates the flow of each pair."""
+    """Estimate the cost of a finetuning. A mode that is not the chosen one has its defaults."""
+    flow, settings = sequence.settings.flow, sequence.settings.finetuning
+    settings = settings if settings.mode == mode else FinetuningSettings(mode=mode)
     n_pairs = extent.n_pairs - (0 if sequence.is_paper else len(select_held_out(extent.n_pairs)))
-    epochs, _ = choose_schedule(sequence.settings.finetuning.model_copy(update={"mode": mode}))
-    pair_s = _estimate_pair_s(sequence.settings.flow, extent.frame_px / 1e6, is_paper=True)
-    core_s = n_pairs * pair_s * (sequence.is_paper + epochs * _ESTIMATES_PER_STEP[mode])
-    scratch_bytes = n_pairs * extent.frame_px * _SCRATCH_BYTES * sequence.is_paper
-    return Work(epochs * n_pairs, core_s, _WEIGHTS_BYTES, scratch_bytes)
+    is_encoded = mode == "fast" and flow.kind == "raft"
+    has_own_flows = sequence.is_paper and settings.batch_norm == "train"
+    per_step = _ESTIMATES_PER_FAST_STEP if is_encoded else _ESTIMATES_PER_STEP
+    pair_s = _estimate_pair_s(flow, extent.frame_px / 1e6, is_paper=True)
+    core_s = n_pairs * pair_s * (has_own_flows + settings.epochs * per_step)
+    bytes_per_px = _ENCODED_BYTES * is_encoded + _OWN_FLOW_BYTES * has_own_flows
+    scratch_bytes = n_pairs * extent.frame_px * bytes_per_px
+    return Work(settings.epochs * n_pairs, core_s, _WEIGHTS_BYTES, scratch_bytes)
 
 
 def _estimate_pair_s(flow: FlowSettings, megapixels: float, is_paper: bool) -> float:

@@ -16,7 +16,7 @@ from flowpose.formats import Source, find_formats
 from flowpose.pipeline import name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, EstimateSettings, FlowSettings, Settings
 from flowpose.storage.manifest import FOLDER_MANIFEST
-from planning.ablation import PAPER, expand_variants
+from planning.ablation import PAPER, expand_variants, locate_control
 from planning.configuration import Config
 from planning.dataset_jobs import DATASET_JOBS
 from planning.failures import recall_failures
@@ -29,6 +29,7 @@ from planning.human36m import (
 )
 from planning.job import Job
 from planning.keys import Keys, flatten
+from planning.names import name_estimator, name_network
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import fill_placeholders, is_named_by
 from planning.sequence import Sequence
@@ -55,6 +56,7 @@ class Dataset:
         variants: The config of each variant by its folder; "" is the config itself.
         methods: The variants that the table has: the config itself, and before it the paper's
             method of `mode: both`.
+        controls: The variant that is the control of each of these, if it has one.
         config: The config itself as a dictionary, with all defaults.
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
@@ -76,6 +78,8 @@ class Dataset:
         self.variants, self.ablation_rows = expand_variants(values, self.config_class)
         base = self.variants[""]
         self.methods = {name: self.variants[name] for name in (PAPER, "") if name in self.variants}
+        controls = {name: locate_control(name) for name in self.methods}
+        self.controls = {name: item for name, item in controls.items() if item in self.variants}
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
         config["with_paper"] = PAPER in self.methods
         config["has_network"] = base.flow.network is not None
@@ -117,8 +121,8 @@ class Dataset:
 
     def keeps(self, result: str) -> bool:
         """Tell whether a result, such as `flow_0`, stays after its last use; see the key `keep`."""
-        # New frames would repeat all that follows. The paper's are small, as they are JPEGs.
-        if result == "frames" and any(method.mode == "paper" for method in self.methods.values()):
+        # New frames would repeat all that follows. JPEGs are small.
+        if result == "frames" and self.config["frames"]["jpeg"]:
             return True
         if result in ("frames", "crops"):
             return self.config["keep"]["frames"]
@@ -277,6 +281,15 @@ class Dataset:
             },
             "published": by_column,
             "note": ABOUT_JOINTS if config["threedpw"] else "",
+            "names": {
+                name_method(item): {
+                    "network": name_network(item),
+                    "estimator": name_estimator(item),
+                }
+                for item in self.methods.values()
+            },
+            "controls": [name_method(self.methods[name]) for name in self.controls],
+            "metrics": config["metrics"],
         }
 
     def find_affected(self, reasons: Mapping[str, str]) -> dict[str, str]:

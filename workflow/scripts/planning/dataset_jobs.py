@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from flowpose.pipeline import name_method
+from planning.ablation import CONTROL
 from planning.code_digest import digest_code
 from planning.given_files import digest_file, exit_on_input_error
 from planning.human36m import compare_with_test_set, locate_raw_positions
@@ -85,6 +86,11 @@ def make_tables(dataset: "Dataset") -> Job:
     names = ["table.csv", "table.md", *(stem + suffix for stem in stems for suffix in _FORMATS)]
     outputs = [f"{dataset.folder}/{name}" for name in names]
     inputs = _list_check(dataset) | _list_scores(dataset)
+    inputs["controls"] = [
+        dataset.sequence(f"{variant}/{name}").pose_scores
+        for variant in dataset.controls.values()
+        for name in dataset.reported
+    ]
     return Job("make_tables", outputs, inputs, options={"contents": dataset.describe_tables()})
 
 
@@ -98,9 +104,12 @@ def ablation(dataset: "Dataset") -> Job | None:
         for name in dataset.reported:
             sequence = dataset.sequence(f"{row.variant}/{name}")
             inputs["poses"].append(sequence.pose_scores)
-            inputs["flows"].append(sequence.flow_scores[row.cycle])
-        shown = {name: getattr(row, name) for name in ("name", "compared_with", "cycle")}
-        rows.append(shown | {"method": name_method(dataset.variants[row.variant])})
+            if row.variant != CONTROL:
+                first = sequence.file("flow_scores_0")
+                inputs["flows"] += [first, sequence.flow_scores[row.cycle] if row.cycle else first]
+        fields = {name: value for name, value in vars(row).items() if name != "variant"}
+        method = name_method(dataset.variants[row.variant])
+        rows.append(fields | {"method": method, "is_control": row.variant == CONTROL})
     outputs = [f"{dataset.folder}/ablation{suffix}" for suffix in _FORMATS]
     options = {"contents": dataset.describe_tables(), "rows": rows}
     return Job("ablation", outputs, inputs, options=options)

@@ -102,7 +102,7 @@ def compare_with_test_set(
         return f"that has S9 and S11, and camera {_TEST_CAMERA}"
     if n_sequences != _N_TEST_SEQUENCES:
         return f"that has {_N_TEST_SEQUENCES} sequences, and here are {n_sequences}"
-    if frames.model_dump(exclude_none=True, exclude={"width", "max_side"}) != _TEST_FRAMES:
+    if frames.model_dump(exclude_none=True, exclude={"width", "max_side", "jpeg"}) != _TEST_FRAMES:
         return "that has every fifth frame of the whole videos"
     return ""
 

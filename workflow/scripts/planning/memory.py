@@ -12,9 +12,6 @@ TYPICAL_UPDATES = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
-# A fast step has gradients in this many updates. It stays below this memory, up to frames for which
-# the estimate of a flow needs more.
-_FAST_UPDATES, _MAX_FAST_MB = 4, 4500
 # A job without a network.
 _SMALL_JOB_MB = 1000
 # A guess for jobs whose tensors are on a GPU.
@@ -51,12 +48,12 @@ def flow_job_mb(frames: str, finetuning: Settings | None = None, *, gpu: bool) -
 
 
 def _estimate_step_mb(shape: tuple[int, int], settings: Settings) -> float:
-    """Estimate the memory of the tensors in a training step."""
-    is_fast = settings.finetuning.mode == "fast"
-    updates = _FAST_UPDATES if is_fast else settings.flow.updates or TYPICAL_UPDATES
+    """Estimate the memory of the tensors in a training step, if it exceeds that of an estimate."""
+    # A fast step of RAFT needs less than its encoders do for an estimate.
+    if settings.flow.kind == "raft" and settings.finetuning.mode == "fast":
+        return 0
+    updates = settings.flow.updates or TYPICAL_UPDATES
     stored_mb = estimate_training_mb(*shape, updates=updates, recompute=False)
-    if is_fast:
-        return min(stored_mb, _MAX_FAST_MB)
     if settings.flow.kind == "raft" and stored_mb > _MAX_STORED_MB:
         return estimate_training_mb(*shape, updates=updates, recompute=True)
     return stored_mb

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from flowpose.errors import InputError, check
 from flowpose.settings import DOWNLOADS, FlowSettings
-from planning.code_digest import OWN_MATHEMATICS, SCRIPTS, digest_code
+from planning.code_digest import OWN_MATHEMATICS, SCRIPTS, VERSION_DIGEST, digest_code
 from planning.given_files import suggest_path
 
 # The downloads of ptlflow's named checkpoints. No download of a config can have this name.
@@ -29,7 +29,15 @@ _ADAPTERS = {
     "function": (*_SHARED, "plain_network"),
     "ptlflow": (*_SHARED, "plain_network", "ptlflow_network"),
 }
-_RAFT_INFERENCE = ("raft.estimator", "raft.parts", "raft.torch_estimator")
+# These only load a network. Finetunings read the result of `estimate_flow`, so the version stands
+# for them in its key, too.
+_LOADERS = (
+    "flowpose._utils.devices",
+    "flowpose.flow.ptlflow_models",
+    "flowpose.flow.raft.weights",
+    "flowpose.flow.user_module",
+    "flowpose.flow.weight_files",
+)
 
 
 def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
@@ -77,15 +85,16 @@ def digest_step_code(stage: str, flow: FlowSettings | None, uses_conda: bool) ->
     """Hash the modules that a step runs with its estimator, and add the version of ptlflow."""
     script, kind = f"{stage}.py", flow.kind if flow else None
     if script in OWN_MATHEMATICS:
-        names = _ADAPTERS.get(kind, ())
-        if stage == "paper_estimate_flow":
-            names += ("estimator", *(_RAFT_INFERENCE if kind == "raft" else ()))
-        code = digest_code(script, *(f"flowpose.flow.{name}" for name in names))
+        code = digest_code(script, *(f"flowpose.flow.{name}" for name in _ADAPTERS.get(kind, ())))
     else:
         # The adaptation always needs dense inverse search, for the backward flow.
         needed = {*_IMPORTED.get(kind, ()), *(["dis"] if stage == "adapt_flow" else [])}
         unused = sorted(set().union(*_IMPORTED.values()) - needed)
-        code = digest_code(script, without=tuple(f"flowpose.flow.{name}" for name in unused))
+        without = tuple(f"flowpose.flow.{name}" for name in unused)
+        if stage == "estimate_flow":
+            code = digest_code(script, without=without + _LOADERS) | VERSION_DIGEST
+        else:
+            code = digest_code(script, without=without)
     if kind == "ptlflow":
         return code | {"the version of ptlflow": _find_ptlflow_version(uses_conda)}
     return code

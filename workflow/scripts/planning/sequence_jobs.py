@@ -23,7 +23,7 @@ makes = SEQUENCE_JOBS.makes
 def find_people(sequence: Sequence) -> Job:
     """The people are found before the frames are cut and scaled."""
     settings = sequence.select("fps", "crop", "frames")
-    settings["frames"] |= dict.fromkeys(["count", "width", "max_side"])
+    settings["frames"] |= {"count": None, "width": None, "max_side": None, "jpeg": False}
     if sequence.crops_to_person:
         settings["crop"] = None
     people, video = f"{sequence.cache}/people.h5", sequence.video()
@@ -48,7 +48,6 @@ def extract_frames(sequence: Sequence) -> Job:
     job.options = {
         "only_with_person": sequence.settings.estimates.are_tracked,
         "fixed_crop": sequence.has_fixed_crop,
-        "as_paper": sequence.is_paper,
     }
     return _with_sources(job, sequence, *sequence.sources_of_frames)
 
@@ -110,8 +109,10 @@ def _plan_flow(sequence: Sequence, result: str) -> Job:
     """Describe `estimate_flow` or `adapt_flow` for all pairs of frames."""
     job = _plan_step(sequence, result, [f"{sequence.cache}/{result}.h5"])
     weights = sequence.plan.steps[result].inputs.get("weights")
+    # The paper's method never uses int8, and with `mode: both`, ours has the same first flow.
+    may_be_int8 = not (sequence.is_paper or sequence.dataset.config["with_paper"])
     # A GPU does not use them. They are an input anyway, so that the key is the same everywhere.
-    is_compiled = weights and job.flow.precision != "exact" and not sequence.is_paper
+    is_compiled = weights and job.flow.precision != "exact" and may_be_int8
     job.inputs["int8"] = sequence.int8_file(weights) if is_compiled else []
     if job.script == "adapt_flow":
         job.inputs |= {"estimate": sequence.file("pose_0"), "crops": sequence.file("crops")}
@@ -143,7 +144,7 @@ def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | 
 
 @makes(r"(raft_\d+)\.new\.(?:pt|h5)")
 def finetune_raft(sequence: Sequence, result: str) -> Job | None:
-    """It reads the frames, the weights of the cycle before, and a pose or an adapted flow."""
+    """It reads the frames, the weights of the cycle before, and the flow and pose of its target."""
     if result not in sequence.plan.steps:
         return None
     outputs = [f"{sequence.cache}/{result}.new.pt", f"{sequence.cache}/{result}.new.h5"]

@@ -107,9 +107,7 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
 
     @cache
     def choose_frames() -> FrameExtraction:
-        return extract_frames(
-            video, sources, config, only_with_person=estimates.are_tracked, as_paper=as_paper
-        )
+        return extract_frames(video, sources, config, only_with_person=estimates.are_tracked)
 
     header = None
     if not estimates.are_tracked:

@@ -47,7 +47,7 @@ def load_estimator(
         remedy = f'first call clip.with_settings(flow={{"{name}": "raft_large"}})'
         check(raft is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy)
         check(flow.kind != "folder", "flow.crop_model", "must be set, as flow.model is a folder")
-    elif flow.precision != "exact" and not uses_gpu(device):
+    elif flow.precision != "exact" and settings.mode != "paper" and not uses_gpu(device):
         int8 = _compile_raft(weights, flow.model)
     return open_estimator(flow, weights, int8, device, count_threads())
 

@@ -5,6 +5,7 @@ from typing import Any
 
 from flowpose.api.clip import Clip, make_progress_bar
 from flowpose.api.networks import load_estimator, load_network
+from flowpose.arrays import Flow
 from flowpose.errors import check
 from flowpose.flow.opening import Module
 from flowpose.pipeline import make_plan
@@ -38,12 +39,11 @@ def estimate_flow(clip: Clip, raft: Module | None = None) -> list[FlowResult]:
     if folder := clip.settings.flow.folder:
         check(raft is None, "flow.model", "it is a folder, but a network was given")
         return [FlowResult(flow) for flow in import_flow(folder, clip.header)]
-    if clip.settings.mode == "paper":
+    if clip.settings.mode == "paper" and clip.settings.finetuning.mode == "exact":
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
         with load_network(clip.settings, "flow_0", raft) as loaded:
-            flows = paper_estimate_flow(clip.frames, loaded, clip.settings.finetuning.mode, clip)
-            return [FlowResult(flow) for flow in flows]
+            return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded, clip)]
     with load_estimator(clip.settings, clip.settings.flow, raft) as estimator:
         return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
 
@@ -107,7 +107,10 @@ def adapt_flow(
 
 
 def finetune_raft(
-    clip: Clip, teacher: Pose | Sequence[FlowResult], raft: Module | None = None
+    clip: Clip,
+    teacher: Pose | Sequence[FlowResult],
+    raft: Module | None = None,
+    flows: Sequence[FlowResult] | None = None,
 ) -> Module:
     """Finetune the network `flow.model` on a clip, as its settings `mode` and `finetuning` say.
 
@@ -116,6 +119,7 @@ def finetune_raft(
         teacher: With `mode: paper`, the pose whose motion RAFT learns (docs/paper.md), such as
             `clip.pose`. Otherwise, the result of `adapt_flow` (docs/method.md).
         raft: The network to start from, in place of `flow.weights`. It is not changed.
+        flows: With `mode: paper`, the result of `estimate_flow` for this network, if you have it.
 
     Returns:
         The finetuned network. `torch.save` of its `state_dict()` is a file for `flow.weights`.
@@ -142,15 +146,17 @@ def finetune_raft(
     from flowpose.stages.finetune_raft import finetune_raft as finetune_raft_stage
     from flowpose.stages.paper_finetune_raft import paper_finetune_raft
 
+    if flows is None and "flow" in make_plan(settings).steps["raft_1"].inputs:
+        flows = estimate_flow(clip, raft)
     options = TrainingOptions(progress=make_progress_bar("finetune_raft"))
     with load_network(settings, "raft_1", raft) as loaded:
         if isinstance(teacher, Pose):
             _check_pose(clip, teacher)
-            paper_finetune_raft(clip.frames, teacher, loaded, settings.finetuning, options)
+            own = None if flows is None else _list_fields(clip, flows)
+            paper_finetune_raft(clip.frames, teacher, loaded, settings.finetuning, options, own)
         else:
-            _check_flows(clip, teacher)
-            flows = [result.flow for result in teacher]
-            finetune_raft_stage(clip.frames, flows, loaded, settings.finetuning, options)
+            targets = _list_fields(clip, teacher)
+            finetune_raft_stage(clip.frames, targets, loaded, settings.finetuning, options)
         return loaded.model
 
 
@@ -165,7 +171,9 @@ def chain_stages(clip: Clip) -> Callable[[str], Any]:
         "finetune_raft": lambda weights, teacher: finetune_raft(clip, teacher, weights),
         "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
         "paper_refine_pose": lambda flow: refine_pose(clip, flow),
-        "paper_finetune_raft": lambda weights, pose: finetune_raft(clip, pose, weights),
+        "paper_finetune_raft": lambda weights, pose, flow=None: finetune_raft(
+            clip, pose, weights, flow
+        ),
     }
     # None stands for the weights of the settings.
     results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
@@ -184,8 +192,7 @@ def refine_with_repairs(clip: Clip, flows: Sequence[FlowResult] | None) -> Refin
     """Do what `refine_pose` does, and keep the repairs."""
     settings, fields, fb_errors = clip.settings, None, None
     if flows is not None:
-        _check_flows(clip, flows)
-        fields = [result.flow for result in flows]
+        fields = _list_fields(clip, flows)
         errors = [result.fb_error for result in flows if result.fb_error is not None]
         fb_errors = errors if len(errors) == len(flows) else None
     if settings.mode == "paper":
@@ -196,6 +203,12 @@ def refine_with_repairs(clip: Clip, flows: Sequence[FlowResult] | None) -> Refin
     return refine_pose_stage(
         clip, settings.pose, height=settings.height, flows=fields, fb_errors=fb_errors
     )
+
+
+def _list_fields(clip: Clip, flows: Sequence[FlowResult]) -> list[Flow]:
+    """Check that flows are of a clip, and leave out their forward-backward errors."""
+    _check_flows(clip, flows)
+    return [result.flow for result in flows]
 
 
 def _check_pose(clip: Clip, pose: Pose) -> None:

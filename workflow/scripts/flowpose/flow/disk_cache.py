@@ -35,6 +35,12 @@ class DiskCache:
             self._offsets[key] = self._file.seek(0, 2)
             np.save(self._file, array)
 
+    def __contains__(self, key: Hashable) -> bool:
+        return key in self._offsets
+
+    def __len__(self) -> int:
+        return len(self._offsets)
+
     def __getitem__(self, key: Hashable) -> np.ndarray:
         self._file.seek(self._offsets[key])
         return np.load(self._file)

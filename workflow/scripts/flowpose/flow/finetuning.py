@@ -1,6 +1,6 @@
 """The loss and the training loop of every finetuning. An edit here repeats all finetunings."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 import numpy as np
 import torch
@@ -10,9 +10,9 @@ from torch.nn.functional import l1_loss, mse_loss, smooth_l1_loss
 from flowpose._utils.streams import prefetch_map
 from flowpose.arrays import Flow, Losses
 from flowpose.flow.checkpoints import Checkpoint, TrainingOptions
+from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.loss_log import LossLog, check_gradients, check_trainable
-from flowpose.flow.schedule import choose_schedule
 from flowpose.flow.tensors import upload
 from flowpose.settings import FinetuningSettings
 
@@ -40,15 +40,33 @@ def finetune(
         FlowposeError: Hardly any weights get a gradient, a loss or a weight is not finite, or the
             disk is full.
     """
+    check_trainable(forward.model)
+    with DiskCache(options.output) as cache:
+        if not options.is_finished:
+            forward.prepare(_show(pairs, options), cache)
+        return _train(forward, pairs, make_target, settings, options)
+
+
+def _show(pairs: Sequence[int], options: TrainingOptions) -> Iterator[int]:
+    """Yield the pairs. Their progress bar appears only if somebody asks for them."""
+    yield from options.progress(pairs)
+
+
+def _train(
+    forward: ForwardPass,
+    pairs: Sequence[int],
+    make_target: Callable[[int], Flow],
+    settings: FinetuningSettings,
+    options: TrainingOptions,
+) -> Losses:
+    """Take the steps that the checkpoint lacks."""
     model, checkpoint = forward.model, options.resume_from
-    check_trainable(model)
     device = next(model.parameters()).device
     earlier_losses = checkpoint.losses if checkpoint else []
-    epochs, learning_rate = choose_schedule(settings)
-    steps = range(len(earlier_losses), epochs * len(pairs))
+    steps = range(len(earlier_losses), settings.epochs * len(pairs))
     log = LossLog(pairs, earlier_losses, options)
     # The fused version rounds differently from the authors' code.
-    adam = torch.optim.Adam(model.parameters(), learning_rate, fused=False)
+    adam = torch.optim.Adam(model.parameters(), settings.learning_rate, fused=False)
 
     def load_example(step: int) -> tuple[int, tuple[Tensor, ...], Tensor]:
         t = pairs[step % len(pairs)]
@@ -74,4 +92,4 @@ def finetune(
             optimizer = adam.state_dict() if step != steps[-1] else {}
             options.save(Checkpoint(model.state_dict(), log.losses, optimizer))
     model.eval()
-    return np.reshape(log.losses, (epochs, len(pairs)))
+    return np.reshape(log.losses, (settings.epochs, len(pairs)))

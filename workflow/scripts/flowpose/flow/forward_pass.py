@@ -1,7 +1,7 @@
 """What the training loop needs of a network."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 
 import numpy as np
 import torch
@@ -9,6 +9,7 @@ from jaxtyping import Float
 from torch import Tensor, nn
 
 from flowpose.arrays import Flow
+from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.tensors import as_array
 
 
@@ -23,8 +24,11 @@ class ForwardPass(ABC):
     model: nn.Module
     dtype: type[np.floating]
 
-    def prepare(self, pairs: Sequence[int]) -> Iterator[Flow]:
-        """Run the network once on each pair before the training, and yield its flow, px."""
+    def prepare(self, pairs: Iterable[int], cache: DiskCache) -> None:  # noqa: B027
+        """Compute what the steps on these pairs share, if anything, before `load` is called."""
+
+    def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
+        """Run the network on each pair without training it, and yield its flow, px."""
         for t in pairs:
             with torch.no_grad():
                 flow = self.predict(t, self.load(t))

@@ -21,10 +21,10 @@ from flowpose._utils.devices import (
     configure_torch,
     resolve_precision,
 )
-from flowpose.arrays import File, Frames
+from flowpose.arrays import File, Flows, Frames
 from flowpose.flow.estimator import Estimator
 from flowpose.flow.forward_pass import ForwardPass
-from flowpose.settings import FinetuningMode, FlowSettings
+from flowpose.settings import FlowSettings
 from flowpose.storage.atomic import atomic_write
 
 
@@ -64,16 +64,22 @@ class Network(ABC):
         """Prepare the network for estimating flows, with this number of CPU threads."""
 
     @abstractmethod
-    def make_forward_pass(
-        self, frames: Frames, mode: FinetuningMode, memory_mb: float | None = None
-    ) -> ForwardPass:
-        """Prepare the network for a finetuning.
+    def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
+        """Prepare the whole network for a finetuning.
 
         Args:
             frames: The T frames of the sequence, RGB.
-            mode: The key `finetuning.mode`. A network without a fast step gets only "exact".
             memory_mb: The memory that the process may use on a CPU. None is no limit.
         """
+
+    def make_fast_pass(self, frames: Frames, flows: Flows | None = None) -> ForwardPass:
+        """Prepare the network for a fast finetuning. By default, all of it runs in each step.
+
+        Args:
+            frames: The T frames of the sequence, RGB.
+            flows: The network's own T-1 flows, px. A recurrent network may start from them.
+        """
+        return self.make_exact_pass(frames)
 
     @classmethod
     @contextmanager

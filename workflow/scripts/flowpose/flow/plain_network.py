@@ -4,7 +4,7 @@ An edit here repeats the finetunings of such networks. So their messages are in 
 """
 
 import inspect
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from typing import Any
@@ -23,7 +23,6 @@ from flowpose.flow.padding import locate_image, pad
 from flowpose.flow.tensors import as_array, upload
 from flowpose.flow.user_module import build_module, check_finite, check_shape, check_updates
 from flowpose.flow.weight_files import read_checkpoint, set_weights
-from flowpose.settings import FinetuningMode
 
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1
 Flows = Float[Tensor, "1 2 h w"]  # x and y, px
@@ -55,9 +54,7 @@ class PlainNetwork(Network):
         """Prepare the network for estimating flows, with this number of CPU threads."""
         return PlainEstimator(self, threads)
 
-    def make_forward_pass(
-        self, frames: Frames, mode: FinetuningMode, memory_mb: float | None = None
-    ) -> ForwardPass:
+    def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
         """Prepare the whole network for a finetuning on these frames."""
         return PlainPass(self, frames)
 
@@ -168,9 +165,9 @@ class PlainPass(ForwardPass):
         self.model = network.model
         self._network, self._frames, self._shape = network, frames, frames[0].shape[:2]
 
-    def prepare(self, pairs: Sequence[int]) -> Iterator[Flow]:
+    def estimate(self, pairs: Iterable[int]) -> Iterator[Flow]:
         """Yield the flow of each pair, px, after checking it."""
-        return (check_finite(self._network.name, flow) for flow in super().prepare(pairs))
+        return (check_finite(self._network.name, flow) for flow in super().estimate(pairs))
 
     def load(self, t: int) -> tuple[Tensor, ...]:
         """Load the two frames of pair t."""

@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +12,16 @@ import pandas as pd
 from flowpose.arrays import File
 from flowpose.datasets.h36m_names import ACTIVITIES, get_activity
 from flowpose.errors import InputError
-from flowpose.metrics.sequence import group_metric_files
-from flowpose.metrics.sequence_table import build_table, join_methods, join_tables, write_table
+from flowpose.metrics.sequence import MetricFiles, group_metric_files
+from flowpose.metrics.sequence_table import (
+    WITHOUT_FLOW,
+    build_table,
+    join_methods,
+    join_tables,
+    write_table,
+)
 from flowpose.metrics.summary_tables import (
+    Variant,
     build_ablation_table,
     build_action_table,
     list_cycles,
@@ -39,6 +47,9 @@ class TableContents:
         recordings: The subject and the action of the sequences that have them.
         published: The paper's numbers, for its method; see `build_table`.
         note: What a reader has to know about the errors.
+        names: The names of each method's `network` and `estimator`.
+        controls: The methods that have a control without flow.
+        metrics: The main metrics of the tables for papers. None chooses them.
     """
 
     dataset: str
@@ -49,10 +60,17 @@ class TableContents:
     recordings: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     published: Mapping[str, Sequence[float] | None] = field(default_factory=dict)
     note: str = ""
+    names: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    controls: Sequence[str] = ()
+    metrics: Sequence[str] | None = None
 
 
 def make_tables(
-    contents: TableContents, poses: Sequence[str], flows: Sequence[str], paths: Sequence[File]
+    contents: TableContents,
+    poses: Sequence[str],
+    flows: Sequence[str],
+    paths: Sequence[File],
+    controls: Sequence[str] = (),
 ) -> None:
     """Write the means of each sequence and cycle, of each cycle, and perhaps of each action.
 
@@ -61,6 +79,7 @@ def make_tables(
         flows: Their flow_scores_k.h5.
         paths: table.csv and table.md; summary.csv, .md and .tex; and for Human3.6M by_action.csv,
             .md and .tex.
+        controls: The pose_scores.h5 of the controls, in the same order as `poses`.
 
     Raises:
         InputError: There are no sequences, or a file is missing or damaged.
@@ -71,27 +90,35 @@ def make_tables(
     )
     dataset = contents.dataset
     by_method = group_metric_files(contents.methods, contents.sequences, poses, flows)
-    tables = {
-        method: build_table(
-            dataset,
-            files,
-            left_out={**contents.left_out, **contents.missing},
-            recordings=contents.recordings,
-            published=contents.published if method.startswith("paper") else None,
-        )
-        for method, files in by_method.items()
-    }
-    write_table(join_methods(tables), csv, markdown, contents.note)
-    cycles = [build_ablation_table(list_cycles(*item)) for item in by_method.items()]
-    write_ablation_table(
-        pd.concat(cycles, ignore_index=True), dataset, summary, "Summary", contents.note
+    tabulate = partial(
+        build_table,
+        dataset,
+        left_out={**contents.left_out, **contents.missing},
+        recordings=contents.recordings,
     )
+    tables, summaries, control_files = {}, [], iter(controls)
+    for method, files in by_method.items():
+        is_paper, names = method.startswith("paper"), contents.names.get(method, {})
+        tables[method] = tabulate(files, published=contents.published if is_paper else None)
+        rows = list_cycles(method, files, **names)
+        if method in contents.controls:
+            files = {name: MetricFiles(next(control_files), []) for name in files}
+            tables[f"{method}, {WITHOUT_FLOW}"] = tabulate(files).query("cycle == 1")
+            estimator = names["estimator"]
+            rows.append(
+                Variant(WITHOUT_FLOW, method, "cycle 1", 1, files, WITHOUT_FLOW, "", estimator)
+            )
+        summaries.append(build_ablation_table(rows))
+    write_table(join_methods(tables), csv, markdown, contents.note)
+    cycles = pd.concat(summaries, ignore_index=True)
+    write_ablation_table(cycles, dataset, summary, "Summary", contents.note, contents.metrics)
     if by_action:
         activities = {
             name: get_activity(contents.recordings[name][1]) for name in contents.sequences
         }
         actions = [build_action_table(*item, activities, ACTIVITIES) for item in by_method.items()]
-        write_action_table(pd.concat(actions, ignore_index=True), dataset, by_action)
+        table = pd.concat(actions, ignore_index=True)
+        write_action_table(table, dataset, by_action, contents.metrics)
     mark_incomplete(paths, contents.missing)
 
 
@@ -110,7 +137,9 @@ def make_ablation_tables(
         InputError: A file is missing or damaged, or no metric has a value.
     """
     table = build_ablation_table(list_variants(rows, contents.sequences, poses, flows))
-    write_ablation_table(table, contents.dataset, paths, note=contents.note)
+    write_ablation_table(
+        table, contents.dataset, paths, "Ablation", contents.note, contents.metrics
+    )
     mark_incomplete(paths, contents.missing)
 
 

@@ -275,10 +275,18 @@ def score_flow(
 
 
 def write_flow_scores(
-    path: File, scores: Mapping[str, MetricValues], truth: GroundTruth, provenance: Provenance
+    path: File,
+    scores: Mapping[str, MetricValues],
+    truth: GroundTruth,
+    provenance: Provenance,
+    width_px: float = np.nan,
 ) -> None:
-    """Write the result of `score_flow` as flow_scores_k.h5. `truth` names the true joints."""
+    """Write the result of `score_flow` as flow_scores_k.h5.
+
+    `truth` names the true joints. Captions give the width of the frames, `width_px`.
+    """
     with hdf5.create(path, provenance) as h5:
+        h5.attrs["width_px"] = width_px
         for metric in FLOW_METRICS:
             joint_names = truth.names_2d if metric.at_true_joints else METRO_14.joints
             row_axis = "pair" if metric.span else "sequence"

@@ -4,6 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
+import numpy as np
+
 from flowpose.arrays import File, FrameMask
 from flowpose.metrics.flow import FLOW_METRICS
 from flowpose.metrics.metric import Metric, MetricValues, read_metrics
@@ -51,7 +53,7 @@ class MetricFiles:
 
     Attributes:
         poses: pose_scores.h5.
-        flows: flow_scores_k.h5 for each cycle k.
+        flows: flow_scores_k.h5 for each cycle k. A control without flow has none.
     """
 
     poses: File
@@ -91,6 +93,7 @@ class SequenceMetrics:
         poses: POSE_METRICS by name, for the first estimate and after each refinement.
         repair_flags: For each of these poses, the frames that have each of REPAIR_FLAGS.
         flows: FLOW_METRICS by name, for each cycle.
+        width_px: The width of the flows. It is NaN for a control without flow.
     """
 
     scored: FrameMask
@@ -98,6 +101,7 @@ class SequenceMetrics:
     repair_flags: Sequence[Mapping[str, FrameMask]]
     flows: Sequence[Mapping[str, MetricValues]]
     has_person: bool = True
+    width_px: float = np.nan
 
     def by_cycle(self) -> list[dict[str, MetricValues]]:
         """List the metrics of both pose and flow for each cycle, by name."""
@@ -130,8 +134,11 @@ def read_sequence_metrics(files: MetricFiles) -> SequenceMetrics:
         groups = [h5[f"pose_{k}"] for k in range(n_poses)]
         poses = [read_metrics(group, POSE_METRICS) for group in groups]
         repair_flags = [{flag: hdf5.read(group, flag) for flag in REPAIR_FLAGS} for group in groups]
-    flows = []
+    flows, width_px = [], np.nan
     for path in files.flows:
         with hdf5.open_file(path) as h5:
             flows.append(read_metrics(h5, FLOW_METRICS))
-    return SequenceMetrics(scored, poses, repair_flags, flows, has_person)
+            width_px = float(h5.attrs.get("width_px", np.nan))
+    unknown = {metric.name: MetricValues(np.full(1, np.nan)) for metric in FLOW_METRICS}
+    flows = flows or [unknown] * len(poses)
+    return SequenceMetrics(scored, poses, repair_flags, flows, has_person, width_px)

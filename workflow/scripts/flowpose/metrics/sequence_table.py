@@ -46,6 +46,11 @@ _ABOUT_POOLED = (
     "These are means over all frames, with the authors' protocol for the EPE (docs/paper.md, 9 "
     "and 10). The key `published` adds the paper's own numbers."
 )
+WITHOUT_FLOW = "without flow"
+_ABOUT_CONTROL = (
+    f'A row "{WITHOUT_FLOW}" is the same refinement of the pose, but it ignores the flow. Only its '
+    "difference from the method is what the flow has done for the pose."
+)
 _ABOUT_CYCLES = (
     "Cycle 0 is the first flow and the estimated pose. Cycle k is the flow after k adaptations,",
     "and the last pose that was refined by then. A method's finetuning is named in brackets.",
@@ -137,7 +142,13 @@ def write_table(table: pd.DataFrame, csv: File, markdown: File, note: str = "") 
     table = table[~is_lead]
     if main_columns := [name for name in _MAIN_COLUMNS if name in table]:
         means = table[table["sequence"] == "mean"].dropna(subset=main_columns, how="all")
+        # Both methods of a data set start from the same estimate.
+        is_first = means["cycle"] == 0
+        means = means.assign(method=means["method"].mask(is_first, "first estimate"))
+        means = means.drop_duplicates(["dataset", "method", "cycle"])
         summary = _format_rows(means[["dataset", "method", "cycle", *main_columns]])
+        if means["method"].str.endswith(WITHOUT_FLOW).any():
+            note = f"{_ABOUT_CONTROL} {note}"
         about = f"Means over the sequences; lower is better. {note}".strip()
         sections.append(f"# Main errors\n\n{about}\n\n{summary}\n")
     for dataset, rows in table.groupby("dataset", sort=False):

@@ -2,19 +2,18 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
-from itertools import chain, product
+from itertools import chain, islice, product
 from typing import Any
 
 import numpy as np
 import pandas as pd
 from jaxtyping import Float
 from scipy.special import stdtrit
-from tabulate import LATEX_ESCAPE_RULES
 
 from flowpose import __version__
 from flowpose.arrays import File
 from flowpose.errors import check
+from flowpose.metrics.latex import format_latex_table
 from flowpose.metrics.metric import Metric, pooled_mean
 from flowpose.metrics.sequence import (
     METRICS,
@@ -26,22 +25,17 @@ from flowpose.metrics.sequence import (
 from flowpose.storage.atomic import write_text
 from flowpose.storage.tables import format_markdown_table, write_csv
 
-# The main metrics in the table of variants, if there is ground truth.
+# The main metrics, unless the key `metrics` has others. Those without values are left out.
 _WITH_TRUTH = (
     "mpjpe_mm",
     "pa_mpjpe_mm",
-    "path_mm",
     "accel_mm",
-    "pck_150_percent",
-    "motion_px",
     "epe_px",
-    "epe_reference",
     "epe_person_px",
-    "epe_border_px",
     "epe_background_px",
     "network_epe_person_px",
 )
-# Its main metrics if none of those has a value.
+# The main metrics if none of those has a value.
 WITHOUT_TRUTH = (
     "pose_detections_px",
     "bone_sd_mm",
@@ -58,66 +52,8 @@ _OVER_ACTIONS = "mean over actions"
 _CONFIDENCE_LEVEL = 0.95
 # With two sequences, the interval would be 13 times as wide as the difference between them.
 _MIN_SEQUENCES = 3
-# LaTeX tables with more columns are scaled to the width of the page.
-_MAX_UNSCALED_COLUMNS = 5
-_LATEX_SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--"}
-_LATEX_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _LATEX_SYMBOLS)
-
-
-@dataclass(frozen=True)
-class _Markup:
-    """How Markdown or LaTeX writes the numbers in a cell.
-
-    Attributes:
-        half_width: The template for ± half the width of an interval.
-        bounds: The template for the two bounds of an interval.
-    """
-
-    half_width: str
-    bounds: str
-    bold: str
-    minus: str
-
-    def format_means(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
-        """Format rows of (mean, low, high) as cells, with the best mean in bold."""
-        rounded = pd.Series([mean for mean, _, _ in rows]).round(metric.digits)
-        best = rounded.min() if metric.better == "lower" else rounded.max()
-        cells = []
-        for (mean, low, high), is_best in zip(rows, rounded == best, strict=True):
-            text = self._format_number(mean, metric)
-            if is_best:
-                text = self.bold.format(text)
-            if not np.isnan(low):
-                text += self.half_width.format(self._format_number((high - low) / 2, metric))
-            cells.append(text)
-        return cells
-
-    def format_differences(self, rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
-        """Format rows of (difference, low, high) as cells, in bold if the interval excludes 0."""
-        cells = []
-        for difference, low, high in rows:
-            text = self._format_number(difference, metric, "+")
-            if low > 0 or high < 0:
-                text = self.bold.format(text)
-            if not np.isnan(low):
-                bounds = (self._format_number(bound, metric, "+") for bound in (low, high))
-                text += self.bounds.format(*bounds)
-            cells.append(text)
-        return cells
-
-    def _format_number(self, value: float, metric: Metric, sign: str = "") -> str:
-        """Round a value to the digits of its metric. NaN becomes an empty text."""
-        text = f"{value:{sign}z.{metric.digits}f}"
-        return "" if np.isnan(value) else text.replace("-", self.minus)
-
-
-_MARKDOWN = _Markup(half_width=" ± {}", bounds=" [{}, {}]", bold="**{}**", minus="−")
-_LATEX = _Markup(
-    half_width=r" {{\scriptsize $\pm$ {}}}",
-    bounds=r" {{\scriptsize [{}, {}]}}",
-    bold=r"\textbf{{{}}}",
-    minus="$-$",
-)
+# These columns of a table of variants are only for `write_ablation_table`.
+_FOR_DISPLAY = ["label", "baseline", "min_width_px", "max_width_px"]
 
 
 @dataclass(frozen=True)
@@ -127,7 +63,12 @@ class Variant:
     Attributes:
         compared_with: The name of the variant that is its baseline, or None.
         cycle: The number of the cycle whose pose and flow are evaluated.
-        files: The files of each sequence. Their `flows` have only the file of this cycle.
+        files: The files of each sequence. Their `flows` begin with cycle 0 and end with this cycle.
+            A control without flow has none.
+        label: What Markdown and LaTeX call it, beside its method, network and estimator. None marks
+            a first estimate, which they show in the columns "before" of other rows.
+        network: The name of its flow network.
+        estimator: The name of its pose estimator.
     """
 
     name: str
@@ -135,19 +76,31 @@ class Variant:
     compared_with: str | None
     cycle: int
     files: Mapping[str, MetricFiles]
+    label: str | None = ""
+    network: str = ""
+    estimator: str = ""
 
 
-def list_cycles(method: str, files: Mapping[str, MetricFiles]) -> list[Variant]:
-    """Make each cycle a row for `build_ablation_table`, to compare it with cycle 0."""
+def list_cycles(method: str, files: Mapping[str, MetricFiles], **names: str) -> list[Variant]:
+    """Make each cycle a row for `build_ablation_table`, to compare it with cycle 0.
+
+    `names` are the `network` and the `estimator`.
+    """
+    last = len(next(iter(files.values())).flows) - 1
+    labels = [None, *(f"cycle {k}" if last > 1 else "" for k in range(1, last + 1))]
     return [
         Variant(
             name=f"cycle {k}",
             method=method,
             compared_with="cycle 0" if k else None,
             cycle=k,
-            files={name: MetricFiles(item.poses, [item.flows[k]]) for name, item in files.items()},
+            files={
+                name: MetricFiles(item.poses, item.flows[: k + 1]) for name, item in files.items()
+            },
+            label=label,
+            **names,
         )
-        for k in range(len(next(iter(files.values())).flows))
+        for k, label in enumerate(labels if last else [""])
     ]
 
 
@@ -160,15 +113,22 @@ def list_variants(
     """Group the flat lists of a rule's input files by row and sequence.
 
     Args:
-        rows: The `name`, `method`, `compared_with` and `cycle` of each row.
+        rows: The fields of each `Variant`, with `is_control` in place of `files`.
         poses: The pose_scores.h5 of all sequences of a row, then those of the next one.
-        flows: The flow_scores_k.h5 in the same order.
+        flows: The flow_scores_k.h5 before and after, in the same order. A control has none.
 
     Returns:
         The rows for `build_ablation_table`.
     """
-    files = iter([MetricFiles(pose, [flow]) for pose, flow in zip(poses, flows, strict=True)])
-    return [Variant(**row, files={name: next(files) for name in sequences}) for row in rows]
+    pose_files, flow_files, variants = iter(poses), iter(flows), []
+    for row in map(dict, rows):
+        n_flows = 0 if row.pop("is_control") else 2
+        files = {
+            name: MetricFiles(next(pose_files), list(islice(flow_files, n_flows)))
+            for name in sequences
+        }
+        variants.append(Variant(**row, files=files))
+    return variants
 
 
 def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
@@ -180,6 +140,7 @@ def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
     Returns:
         A row for each variant. Each metric has the columns `<name>` and `<name>_difference`, and
         for both the bounds of the confidence interval over the sequences: `_low` and `_high`.
+        `<name>_before` is the mean of the variant's own first estimate.
 
     Raises:
         InputError: No metric has a value.
@@ -189,20 +150,29 @@ def build_ablation_table(variants: Sequence[Variant]) -> pd.DataFrame:
     shown = [metric.name for metric in METRICS if available[metric.name]]
     problem = f"no metric has a value for any variant of {', '.join(variants[0].files)}"
     check(shown, "scores", problem, "add 2D keypoints or ground truth for the frames that are used")
+    baselines = _name_baselines(variants)
     rows = []
     for variant in variants:
-        variant_means = means[variant.name]
+        own = means[variant.name]
         row: dict[str, object] = {
             "method": variant.method,
             "variant": variant.name,
+            "network": variant.network,
+            "estimator": variant.estimator,
             "compared_with": variant.compared_with,
-            "n_sequences": len(variant_means),
-            "n_frames": int(variant_means["n_frames"].sum()),
+            "cycle": variant.cycle,
+            "n_sequences": len(own),
+            "n_frames": int(own["n_frames"].sum()),
+            "label": variant.label,
+            "baseline": baselines.get(variant.compared_with or ""),
+            "min_width_px": own["width_px"].min(),
+            "max_width_px": own["width_px"].max(),
         }
-        samples = {_MEAN_SUFFIXES: variant_means}
+        samples = {_MEAN_SUFFIXES: own}
         if variant.compared_with:
-            samples[_DIFFERENCE_SUFFIXES] = variant_means - means[variant.compared_with]
+            samples[_DIFFERENCE_SUFFIXES] = own - means[variant.compared_with]
         for name, (suffixes, sample) in product(shown, samples.items()):
+            row[f"{name}_before"] = own[f"{name}_before"].mean()
             values = sample[name].dropna().to_numpy()
             if len(values):
                 for suffix, value in zip(suffixes, _mean_with_interval(values), strict=True):
@@ -217,51 +187,42 @@ def write_ablation_table(
     paths: Sequence[File],
     title: str = "Ablation",
     note: str = "",
+    metrics: Sequence[str] | None = None,
 ) -> None:
     """Write the table of variants. The CSV and the Markdown file have all metrics.
 
-    LaTeX gets the means of the main metrics and their differences, as two tables. The Markdown
-    begins with the same.
+    LaTeX gets two tables of the main metrics: their means before and after, and their differences.
+    The Markdown begins with the same.
 
     Args:
         table: The result of `build_ablation_table`.
         paths: The CSV, the Markdown and the LaTeX file to write.
         title: The first word of the heading and of the LaTeX labels.
         note: What a reader has to know about the means. It is added to their caption.
+        metrics: The names of the main metrics. None chooses them.
     """
     csv, markdown, latex = paths
-    write_csv(table, csv)
-    n_sequences, n_frames = table[["n_sequences", "n_frames"]].iloc[0]
-    noun = "sequences" if n_sequences > 1 else "sequence"
-    source = f"{dataset}, flowpose {__version__}, {n_sequences} {noun}, {n_frames} frames"
-    means_caption = (
-        f"{source}: mean over sequences ± half the width of its 95 % interval. "
-        f"The best value is bold. {note}"
-    ).strip()
-    main = [name for name in _WITH_TRUTH if name in table]
-    if not main:
-        main = [name for name in WITHOUT_TRUTH if name in table]
-        means_caption += " Without ground truth, the metrics say only how plausible the poses are."
-    others = [metric.name for metric in METRICS if metric.name not in main]
-    differences_caption = (
-        f"{source}: difference to the variant in the third column on the same sequences, and its "
-        "95 % interval. It is bold if the interval does not contain 0."
-    )
-    table = table.rename(columns={"compared_with": "compared with"})
-    paragraphs = [f"# {title} of {dataset}"]
-    further_tables, latex_tables = ["## Further metrics"], []
-    labels = ["method", "variant"]
-    for kind, suffixes, text_columns, caption in (
-        ("means", _MEAN_SUFFIXES, labels, means_caption),
-        ("differences", _DIFFERENCE_SUFFIXES, [*labels, "compared with"], differences_caption),
+    write_csv(table.drop(columns=_FOR_DISPLAY), csv)
+    main = _select_main(list(table), metrics)
+    others = [metric for metric in METRICS if metric.name in table and metric not in main]
+    table = table[table["label"].notna()]
+    captions = _write_captions(table, dataset, main, note)
+    paragraphs, further_tables = [f"# {title} of {dataset}"], ["## Further metrics"]
+    latex_tables = [f"% Written by flowpose {__version__}. It needs the package booktabs."]
+    for kind, rows, format_cells in (
+        ("means", table, _format_before_and_after),
+        ("differences", table[table["baseline"].notna()], _format_differences),
     ):
-        format_cells = partial(_format_variant_cells, table, text_columns, suffixes)
-        n_texts, label = len(text_columns), f"tab:{title.lower()}-{kind}"
-        paragraphs += [format_markdown_table(format_cells(main, _MARKDOWN), n_texts), caption]
-        further_tables.append(format_markdown_table(format_cells(others, _MARKDOWN), n_texts))
-        cells = format_cells(main, _LATEX)
-        latex_tables.append(_format_latex_table(cells, text_columns, caption, label))
-    write_text(markdown, "\n\n".join(paragraphs + further_tables) + "\n")
+        if rows.empty:
+            continue
+        texts, cells = _select_texts(rows, kind), format_cells(rows, main)
+        paragraphs += [_format_markdown(texts, cells), captions[kind]]
+        if others:
+            further_tables.append(_format_markdown(texts, format_cells(rows, others)))
+        label = f"tab:{title.lower()}-{kind}"
+        latex_tables.append(format_latex_table(texts, cells, captions[kind], label))
+    footer = [f"Written by flowpose {__version__}."]
+    write_text(markdown, "\n\n".join(paragraphs + further_tables + footer) + "\n")
     write_text(latex, "\n".join(latex_tables))
 
 
@@ -302,19 +263,27 @@ def build_action_table(
     return pd.DataFrame(rows)
 
 
-def write_action_table(table: pd.DataFrame, dataset: str, paths: Sequence[File]) -> None:
-    """Write the result of `build_action_table` as CSV, Markdown and LaTeX."""
+def write_action_table(
+    table: pd.DataFrame, dataset: str, paths: Sequence[File], metrics: Sequence[str] | None = None
+) -> None:
+    """Write the result of `build_action_table` as CSV and Markdown, and its main metrics as LaTeX.
+
+    `metrics` are the names of these. None chooses them.
+    """
     csv, markdown, latex = paths
     write_csv(table, csv)
     caption = (
-        f"{dataset}, flowpose {__version__}: means by action before and after the method. The mean "
-        "over actions has ± half the width of its 95 % interval. The better value is bold."
+        f"Means on {dataset} by action, before and after the method. The better value is bold."
     )
-    text_columns = ["method", "metric", "when"]
-    rows = format_markdown_table(_format_action_cells(table, _MARKDOWN), len(text_columns))
-    write_text(markdown, f"{rows}\n\n{caption}\n")
-    cells = _format_action_cells(table, _LATEX)
-    write_text(latex, _format_latex_table(cells, text_columns, caption, "tab:by-action"))
+    if table["low"].notna().any():
+        caption += " The mean over actions has ± half the width of its 95 % interval."
+    cells, labels = _format_action_cells(table), ["method", "metric", "when"]
+    write_text(markdown, f"{format_markdown_table(cells, len(labels))}\n\n{caption}\n")
+    main = [metric.name for metric in _select_main(list(table["metric"]), metrics)]
+    cells = cells[table["metric"].isin(main)]
+    numbers = cells.drop(columns=labels)
+    numbers.columns = pd.MultiIndex.from_arrays([numbers.columns])
+    write_text(latex, format_latex_table(cells[labels], numbers, caption, "tab:by-action"))
 
 
 def _mean_with_interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, float, float]:
@@ -330,34 +299,104 @@ def _mean_with_interval(means: Float[np.ndarray, "sequence"]) -> tuple[float, fl
 
 
 def _read_sequence_means(variant: Variant) -> pd.DataFrame:
-    """Read a row for each sequence, with `n_frames` and the mean of each metric."""
+    """Read a row for each sequence, with its size and the means before and after."""
     rows = []
     for files in variant.files.values():
         metrics = read_sequence_metrics(files)
-        cycle = {**metrics.poses[metrics.pose_index(variant.cycle)], **metrics.flows[0]}
-        means = {metric.name: cycle[metric.name].mean() for metric in METRICS}
-        rows.append({"n_frames": len(metrics.scored), **means})
+        row = {"n_frames": len(metrics.scored), "width_px": metrics.width_px}
+        before = {**metrics.poses[0], **metrics.flows[0]}
+        after = {**metrics.poses[metrics.pose_index(variant.cycle)], **metrics.flows[-1]}
+        for name in METRICS_BY_NAME:
+            row |= {f"{name}_before": before[name].mean(), name: after[name].mean()}
+        rows.append(row)
     return pd.DataFrame(rows, index=list(variant.files))
 
 
-def _format_variant_cells(
-    table: pd.DataFrame,
-    text_columns: list[str],
-    suffixes: tuple[str, ...],
-    names: Sequence[str],
-    markup: _Markup,
-) -> pd.DataFrame:
-    """Format the means or the differences of an ablation table, whichever `suffixes` selects."""
-    cells = table[text_columns].dropna()
-    format_rows = markup.format_means if suffixes == _MEAN_SUFFIXES else markup.format_differences
-    for metric in map(METRICS_BY_NAME.__getitem__, names):
-        columns = [metric.name + suffix for suffix in suffixes]
-        if columns[0] in table:
-            cells[metric.heading] = format_rows(table.loc[cells.index, columns].to_numpy(), metric)
-    return cells
+def _name_baselines(variants: Sequence[Variant]) -> dict[str, str]:
+    """Say what each variant is called in the column "compared with"."""
+    shown = [item for item in variants if item.label is not None]
+    names = {item.name: "first estimate" for item in variants}
+    names |= {item.name: item.label or item.name for item in shown}
+    return names | {item.name: item.label or item.method for item in shown[:1]}
 
 
-def _format_action_cells(table: pd.DataFrame, markup: _Markup) -> pd.DataFrame:
+def _select_main(available: Sequence[str], chosen: Sequence[str] | None) -> list[Metric]:
+    """Select the first of these that has any values: the user's metrics, or ours."""
+    for names in (chosen or (), _WITH_TRUTH, WITHOUT_TRUTH, METRICS_BY_NAME):
+        if main := [METRICS_BY_NAME[name] for name in names if name in available]:
+            break
+    return main
+
+
+def _write_captions(
+    table: pd.DataFrame, dataset: str, main: Sequence[Metric], note: str
+) -> dict[str, str]:
+    """Write the captions of the "means" and of the "differences"."""
+    n_sequences, n_frames = table[["n_sequences", "n_frames"]].iloc[0]
+    source = f"{dataset} ({n_sequences} sequence{'s' * int(n_sequences > 1)}, {n_frames} frames)"
+    when = ", before and after the method" if table["cycle"].any() else ""
+    means = [f"Means on {source}{when}."]
+    differences = [f"Mean differences on {source}."]
+    if n_sequences >= _MIN_SEQUENCES:
+        means.append("± is half the width of the 95 % interval over the sequences.")
+        differences.append("A difference is bold if its 95 % interval does not contain 0.")
+    if len(table) > 1:
+        means.append("The best result is bold.")
+    if any(metric.unit == "px" for metric in main):
+        widths = dict.fromkeys([table["min_width_px"].min(), table["max_width_px"].max()])
+        size = f"The frames are {' to '.join(f'{px:.0f}' for px in widths)} px wide."
+        means.append(size)
+        differences.append(size)
+    if all(metric.name in WITHOUT_TRUTH for metric in main):
+        means.append("Without ground truth, the metrics say only how plausible the poses are.")
+    return {"means": " ".join([*means, note]).strip(), "differences": " ".join(differences)}
+
+
+def _select_texts(table: pd.DataFrame, kind: str) -> pd.DataFrame:
+    """Select the columns that name each row, unless they are empty."""
+    names = ["method", "label", "network", "estimator"]
+    if kind == "differences":
+        # These cells are wide. The table of means has what is the same in all rows.
+        names = [name for name in names if len(set(table[name]) - {""}) > 1 or name == "label"]
+        names.append("baseline")
+    texts = table[[name for name in names if table[name].any()]]
+    return texts.rename(columns={"label": "variant", "baseline": "compared with"})
+
+
+def _format_before_and_after(table: pd.DataFrame, metrics: Sequence[Metric]) -> pd.DataFrame:
+    """Format the means. A row of cycle 0 has only the mean before."""
+    cells: dict[tuple[str, ...], list[str]] = {}
+    for metric in metrics:
+        heading = metric.title, f"({metric.unit})"
+        means = table[[metric.name + suffix for suffix in _MEAN_SUFFIXES]]
+        if table["cycle"].any():
+            before = table[f"{metric.name}_before"]
+            cells[*heading, "before"] = [_format_number(value, metric) for value in before]
+            means.loc[table["cycle"] == 0] = np.nan
+            heading += ("after",)
+        cells[heading] = _format_means(means.to_numpy(), metric)
+    return pd.DataFrame(cells, index=table.index)
+
+
+def _format_differences(table: pd.DataFrame, metrics: Sequence[Metric]) -> pd.DataFrame:
+    """Format the differences, in bold if their rounded interval excludes 0."""
+    cells = {}
+    for metric in metrics:
+        column = []
+        rows = table.reindex(columns=[metric.name + suffix for suffix in _DIFFERENCE_SUFFIXES])
+        for values in rows.to_numpy():
+            text, *bounds = (_format_number(value, metric, "+") for value in values)
+            _, low, high = values.round(metric.digits)
+            text = f"**{text}**" if low > 0 or high < 0 else text
+            text += "" if np.isnan(low) else " [{}, {}]".format(*bounds)
+            # Both rows have the same result, such as the flow if only the pose is changed.
+            is_same = values[0] == 0 and not np.nan_to_num(values).any()
+            column.append("0" if is_same else text)
+        cells[metric.title, f"({metric.unit})"] = column
+    return pd.DataFrame(cells, index=table.index)
+
+
+def _format_action_cells(table: pd.DataFrame) -> pd.DataFrame:
     """Format the table by action. Only the mean over actions gets its interval."""
     cells = table.drop(columns=["low", "high"]).astype(object)
     for name, rows in table.groupby("metric", sort=False):
@@ -367,29 +406,28 @@ def _format_action_cells(table: pd.DataFrame, markup: _Markup) -> pd.DataFrame:
             numbers = rows[[column, "low", "high"]]
             if column != _OVER_ACTIONS:
                 numbers = numbers.assign(low=np.nan, high=np.nan)
-            cells.loc[rows.index, column] = markup.format_means(numbers.to_numpy(), metric)
+            cells.loc[rows.index, column] = _format_means(numbers.to_numpy(), metric)
     return cells
 
 
-def _format_latex_table(
-    cells: pd.DataFrame, text_columns: Sequence[str], caption: str, label: str
-) -> str:
-    """Format a `table*` for booktabs and graphicx. Caption and text columns are escaped."""
-    cells = cells.assign(
-        **{name: [text.translate(_LATEX_ESCAPES) for text in cells[name]] for name in text_columns}
-    )
-    cells.columns = cells.columns.str.translate(_LATEX_ESCAPES)
-    alignment = "l" * len(text_columns) + "r" * (cells.shape[1] - len(text_columns))
-    tabular = cells.to_latex(index=False, column_format=alignment).strip()
-    if cells.shape[1] > _MAX_UNSCALED_COLUMNS:
-        tabular = r"\resizebox{\textwidth}{!}{%" + f"\n{tabular}}}"
-    lines = [
-        r"\begin{table*}[t]",
-        r"\centering",
-        rf"\caption{{{caption.translate(_LATEX_ESCAPES)}}}",
-        rf"\label{{{label}}}",
-        r"\footnotesize\setlength{\tabcolsep}{3pt}",
-        tabular,
-        r"\end{table*}",
-    ]
-    return "\n".join(lines) + "\n"
+def _format_means(rows: Float[np.ndarray, "n 3"], metric: Metric) -> list[str]:
+    """Format rows of (mean, low, high) as cells. Of several means, the best is bold."""
+    rounded = pd.Series(rows[:, 0]).round(metric.digits)
+    best = rounded.min() if metric.better == "lower" else rounded.max()
+    cells = []
+    for (mean, low, high), is_best in zip(rows, rounded == best, strict=True):
+        text = _format_number(mean, metric)
+        text = f"**{text}**" if is_best and len(rows) > 1 else text
+        cells.append(text + ("" if np.isnan(low) else f" ± {(high - low) / 2:.{metric.digits}f}"))
+    return cells
+
+
+def _format_number(value: float, metric: Metric, sign: str = "") -> str:
+    """Round a value to the digits of its metric. NaN becomes an empty text."""
+    return "" if np.isnan(value) else f"{value:{sign}z.{metric.digits}f}".replace("-", "−")
+
+
+def _format_markdown(texts: pd.DataFrame, numbers: pd.DataFrame) -> str:
+    """Join the columns, with each heading in one line."""
+    numbers = numbers.set_axis([" ".join(lines) for lines in numbers.columns], axis="columns")
+    return format_markdown_table(texts.join(numbers), texts.shape[1])

@@ -4,6 +4,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import (
     Field,
+    model_validator,
 )
 
 from flowpose._utils.validation import Model, expects
@@ -12,6 +13,7 @@ from flowpose.settings.fields import Count, File, Positive, Width, key
 
 RAFTS = ("raft_large", "raft_small")
 PTLFLOW_RAFTS = ("ptlflow:raft", "ptlflow:raft_small")
+_AUTHORS = {"epochs": 8, "learning_rate": 1e-5, "batch_norm": "train"}
 
 FlowModel = Annotated[
     str,
@@ -45,8 +47,8 @@ class FlowSettings(Model):
     )
     updates: Count | None = key(
         6,
-        "RAFT's updates for each pair of frames; 20 with `mode: paper`. Other networks keep their "
-        "own number, unless this is set",
+        "RAFT's updates for each pair of frames; 20 with `mode: paper` or `both`. Other networks "
+        "keep their own number, unless this is set",
     )
     precision: Literal["auto", "exact", "fast"] = key(
         "auto",
@@ -113,21 +115,24 @@ def is_checkpoint_name(weights: object) -> bool:
 
 
 class FinetuningSettings(Model):
-    """How the network is finetuned. The defaults of the fields are those of the paper's method."""
+    """How the network is finetuned. The defaults of the fields are those of the fast mode."""
 
     mode: FinetuningMode = key(
         "fast",
-        "`exact` trains the whole network, as the paper's authors do. [`fast`]"
-        "(../docs/paper.md#the-fast-finetuning) approximates that in a small part of the time. "
-        "Only RAFT offers it",
+        "`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning) "
+        "freezes BatchNorm and RAFT's encoders, and takes fewer steps",
     )
     epochs: Count = key(
-        8,
-        "passes over the pairs of frames, with one step for each. `fast` takes a quarter of them, "
-        "and raises the learning rate to match",
+        3, "passes over the pairs of frames, with one step for each; 8 in the exact mode"
     )
     learning_rate: Positive = key(
-        1e-5, "Adam's learning rate; `2.5e-5` in [our method](../docs/method.md#finetuning)"
+        6e-5, "Adam's learning rate. In the exact mode, it is `1e-5`, or `2.5e-5` in our method"
+    )
+    batch_norm: Literal["frozen", "train"] = key(
+        "frozen",
+        "with `train`, BatchNorm uses the statistics of each single image, which [can raise the "
+        "error](../docs/paper.md#the-fast-finetuning). That is the default in the exact mode. Only "
+        "for `mode: paper`",
     )
     loss: Literal["smooth_l1", "l1", "l2"] = key(
         "smooth_l1", "`smooth_l1`, `l1`, or `l2` for the squared distance; `l1` in our method"
@@ -137,3 +142,10 @@ class FinetuningSettings(Model):
         "how wide `mode: paper` draws the limbs into the target, in % of the frame's longer side "
         "or in px. The authors use `30 px` in frames of 1000 px",
     )
+
+    @model_validator(mode="after")
+    def _fill_in_exact_mode(self) -> Self:
+        """Give the exact mode the authors' values. They still count as not set."""
+        if self.mode == "exact":
+            vars(self).update({k: v for k, v in _AUTHORS.items() if k not in self.model_fields_set})
+        return self

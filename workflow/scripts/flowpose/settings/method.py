@@ -47,8 +47,8 @@ class Settings(VideoSettings):
     )
     cycles: Index = key(
         1,
-        "how often the pose is refined and the flow adapted; 2 with `mode: paper`. 0 only scores "
-        "the first pose and the first flow",
+        "how often the flow is adapted and the pose refined; 0 only scores the first ones. With "
+        "`mode: paper` it is 2, and the last of several cycles keeps the pose, as in the paper",
     )
     device: Literal["auto", "cpu", "cuda"] = key(
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
@@ -142,16 +142,17 @@ class Settings(VideoSettings):
         if is_video:
             # Steps and jumps are short, so they need a high rate.
             defaults = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
+        is_exact = get_value(values, "finetuning.mode") == "exact"
         if values.get("mode") == "paper":
-            is_exact = get_value(values, "finetuning.mode") == "exact"
             flow = {"updates": 20} | ({"precision": "exact"} if is_exact else {})
-            return merge(defaults | {"cycles": 2, "flow": flow}, _choose_network_defaults(values))
-        if is_video:
+            defaults = merge(defaults, {"cycles": 2, "flow": flow, "frames": {"jpeg": is_exact}})
+        elif is_video:
             # Fast, and without PyTorch.
             defaults |= {"flow": {"model": "dis"}, "pose": {"flow": "sparse"}}
         if get_value(values, "flow.adaptation") == "finetune":
             # Its target is more accurate than the paper's.
-            defaults |= {"finetuning": {"learning_rate": 2.5e-5, "loss": "l1"}}
+            learning_rate = {"learning_rate": 2.5e-5} if is_exact else {}
+            defaults |= {"finetuning": {"loss": "l1"} | learning_rate}
         return merge(defaults, _choose_network_defaults(values))
 
     def find_unused_keys(self) -> dict[str, str]:
@@ -181,10 +182,9 @@ class Settings(VideoSettings):
         if network is None:
             names = ["flow.weights", "flow.updates", "flow.precision"]
             return dict.fromkeys(names, f"no effect with flow.model: {self.flow.model}")
-        modes = {"flow.precision": self.flow.precision, "finetuning.mode": self.finetuning.mode}
-        reason = f"{network.model} offers only exact"
-        is_plain = network.kind != "raft"
-        return {name: reason for name, mode in modes.items() if is_plain and mode != "exact"}
+        if network.kind != "raft" and self.flow.precision != "exact":
+            return {"flow.precision": f"{network.model} offers only exact"}
+        return {}
 
     def _find_unused_in_paper(self) -> dict[str, str]:
         """List the keys that the paper's method does not use, with the reasons."""
@@ -193,10 +193,7 @@ class Settings(VideoSettings):
         if self.finetuning.mode == "exact" and self.flow.precision != "exact":
             unused["flow.precision"] = "no effect with finetuning.mode: exact"
         poses = [item.pose for item in self.list_estimates()]
-        if self.cycles == 1:
-            names = ["paper.steps", "paper.learning_rate", "paper.weights"]
-            unused |= dict.fromkeys(names, "no effect with cycles: 1, as no pose is refined")
-        elif poses and all(pose == {"format": "none"} for pose in poses):
+        if poses and all(pose == {"format": "none"} for pose in poses):
             names = [
                 f"paper.weights.{name}" for name in ("temporal", "bones", "camera", "keypoints")
             ]
@@ -205,7 +202,8 @@ class Settings(VideoSettings):
 
     def _find_unused_in_ours(self) -> dict[str, str]:
         """List the keys that our method does not use, with the reasons."""
-        unused = dict.fromkeys(["paper", "finetuning.limb_width"], "no effect without mode: paper")
+        names = ["paper", "finetuning.limb_width", "finetuning.batch_norm"]
+        unused = dict.fromkeys(names, "no effect without mode: paper")
         if self.flow.adaptation == "none":
             unused["flow.crop_model"] = "no effect with flow.adaptation: none"
         if self.flow.adaptation != "finetune":
@@ -266,8 +264,6 @@ def _choose_network_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
         defaults["flow"]["updates"] = None
     if network not in RAFTS:
         defaults["flow"]["precision"] = "exact"
-        if values.get("mode") == "paper" or get_value(values, "flow.adaptation") == "finetune":
-            defaults["finetuning"] = {"mode": "exact"}
     is_folder = classify_model(str(get_value(values, "flow.model"))) == "folder"
     if is_folder and not get_value(values, "flow.crop_model") and values.get("mode") != "paper":
         defaults["flow"]["adaptation"] = "none"

@@ -40,6 +40,11 @@ class FrameSettings(Model):
     end: NonNegative | None = key(None, "its end")
     width: Side | None = key(None, "scale the crop to this width in px")
     max_side: Side | None = key(None, "instead of `width`, scale it down until no side is longer")
+    jpeg: bool = key(
+        False,
+        "`true` compresses the frames of a video file after scaling, as the paper's authors do. "
+        "That is the default with `mode: paper` and `finetuning.mode: exact`",
+    )
 
     @model_validator(mode="after")
     def _check_alternatives(self) -> Self:

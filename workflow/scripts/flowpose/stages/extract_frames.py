@@ -15,7 +15,6 @@ def extract_frames(
     *,
     only_with_person: bool = False,
     fixed_crop: bool = False,
-    as_paper: bool = False,
     threads: int = 1,
     progress: Progress = iter,
 ) -> FrameExtraction:
@@ -27,7 +26,6 @@ def extract_frames(
         settings: Its keys `fps`, `frames`, `crop` and `person` are used.
         only_with_person: Whether to use only the part of the video that has the person.
         fixed_crop: Whether a crop around the person must not move.
-        as_paper: Whether to compress the frames as JPEG, as the authors' code does.
         threads: Number of decoder threads.
 
     Returns:
@@ -40,4 +38,4 @@ def extract_frames(
     header = choose_frames(
         video, whole, sources, settings, only_with_person=only_with_person, fixed_crop=fixed_crop
     )
-    return FrameExtraction(video, header, settings.fps, as_paper, threads, progress)
+    return FrameExtraction(video, header, settings.fps, settings.frames.jpeg, threads, progress)

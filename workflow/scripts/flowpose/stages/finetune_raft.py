@@ -34,5 +34,8 @@ def finetune_raft(
     held_out = select_held_out(len(teacher))
     pairs = [t for t in range(len(teacher)) if t not in held_out]
     network.model.eval()
-    forward = network.make_forward_pass(frames, settings.mode, options.memory_mb)
+    if settings.mode == "fast":
+        forward = network.make_fast_pass(frames)
+    else:
+        forward = network.make_exact_pass(frames, options.memory_mb)
     return finetune(forward, pairs, lambda t: teacher[t], settings, options)

@@ -1,6 +1,6 @@
 """The paper's stage that finetunes a network toward a pose's motion (docs/paper.md, 7 and 8)."""
 
-from flowpose.arrays import Flow, Frames, Losses
+from flowpose.arrays import Flow, Flows, Frames, Losses
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.finetuning import finetune
@@ -16,15 +16,16 @@ def paper_finetune_raft(
     network: Network,
     settings: FinetuningSettings,
     options: TrainingOptions,
+    flows: Flows | None = None,
 ) -> Losses:
     """Finetune a network toward its own flow with a skeleton's motion drawn over it.
-
-    BatchNorm is in training mode, also while that flow is estimated (docs/paper.md, B9).
 
     Args:
         frames: The T frames of the sequence, RGB.
         network: It has the weights from before the first step, even in a resumed run. It is
             changed.
+        flows: Its T-1 flows, px, if they exist already. They are not used if BatchNorm is trained,
+            because the network then gives other flows (docs/paper.md, B9).
 
     Returns:
         The loss before each step, by epoch and pair.
@@ -32,13 +33,18 @@ def paper_finetune_raft(
     Raises:
         FlowposeError: The network cannot be trained or has diverged, or the disk is full.
     """
-    network.train_batch_norm()
-    forward = network.make_forward_pass(frames, settings.mode, options.memory_mb)
-    pairs = range(len(frames) - 1)
-    with DiskCache(options.output) as own_flows:
-        if not options.is_finished:
-            for t, flow in zip(options.progress(pairs), forward.prepare(pairs), strict=True):
-                own_flows[t] = flow
+    network.model.eval()
+    if settings.batch_norm == "train":
+        network.train_batch_norm()
+        flows = None
+    forward, pairs = network.make_exact_pass(frames, options.memory_mb), range(len(frames) - 1)
+    with DiskCache(options.output) as cache:
+        if flows is None and not options.is_finished:
+            for t, flow in zip(options.progress(pairs), forward.estimate(pairs), strict=True):
+                cache[t] = flow
+        own_flows = cache if flows is None else flows
+        if settings.mode == "fast":
+            forward = network.make_fast_pass(frames, own_flows)
 
         def make_target(t: int) -> Flow:
             return draw_target(own_flows[t], pose, t, settings.limb_width)

@@ -4,13 +4,12 @@ from dataclasses import dataclass
 
 from torchvision.models.optical_flow import RAFT
 
-from flowpose.arrays import File, Frames
+from flowpose.arrays import File, Flows, Frames
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.training import ExactPass, FastPass
 from flowpose.flow.raft.weights import check_is_raft, load_raft
-from flowpose.settings import FinetuningMode
 
 
 @dataclass
@@ -30,8 +29,10 @@ class RaftNetwork(Network):
         """Prepare RAFT for estimating flows, with this number of CPU threads."""
         return TorchEstimator(self, threads)
 
-    def make_forward_pass(
-        self, frames: Frames, mode: FinetuningMode, memory_mb: float | None = None
-    ) -> ForwardPass:
-        """Choose the exact or the fast finetuning on these frames."""
-        return ExactPass(self, frames, memory_mb) if mode == "exact" else FastPass(self, frames)
+    def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
+        """Prepare all of RAFT for a finetuning on these frames."""
+        return ExactPass(self, frames, memory_mb)
+
+    def make_fast_pass(self, frames: Frames, flows: Flows | None = None) -> ForwardPass:
+        """Prepare RAFT for a finetuning with frozen encoders."""
+        return FastPass(self, frames, flows)

@@ -1,31 +1,32 @@
 """RAFT's exact and fast forward pass for training. An edit here repeats all finetunings."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from copy import copy
-from functools import partial
 from typing import Any
 
 import numpy as np
 import torch
 from jaxtyping import Float
-from torch import Tensor, nn
+from torch import Tensor
+from torch.nn.functional import avg_pool2d
 from torchvision.models.optical_flow import RAFT
 from torchvision.models.optical_flow._utils import grid_sample, make_coords_grid, upsample_flow
 
-from flowpose.arrays import Flow, Frames
+from flowpose.arrays import Flows, Frames
+from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
+from flowpose.flow.padding import CELL_PX
 from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.recomputation import call, should_recompute
-from flowpose.flow.tensors import as_images, pad_image, unpad
+from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
-# In the fast finetuning, only this many of the last updates have a gradient.
-_TRAINED_UPDATES = 4
-# With larger frames, it would need more than 4.5 GB. So it recomputes the encoders' activations in
-# the backward pass, and divides the correlation into strips.
-_MAX_STORED_AREA_PX = 600_000
-_N_STRIPS = 16
+# A fast step that starts from the network's own flow takes only this many updates. The first ones
+# fill the hidden state.
+_UPDATES_FROM_START = 4
+# In any fast step, only this many of the last updates have a gradient.
+_TRAINED_UPDATES = 2
 
 # These have a row and a column for each cell of 8 x 8 px.
 Features = Float[Tensor, "1 _ rows columns"]
@@ -65,57 +66,71 @@ class ExactPass(ForwardPass):
 
 
 class FastPass(ForwardPass):
-    """All of RAFT, with gradients in its last updates (docs/paper.md, "The fast finetuning").
+    """RAFT with frozen encoders, so each frame is encoded once (docs/paper.md).
+
+    Only the GRU, the flow head and the upsampling get gradients. A step leaves nothing behind but
+    the weights. So memory and checkpoints do not grow with the video.
 
     Args:
         raft: RAFT. With the precision "fast", its layers run in bfloat16.
         frames: The T frames of the sequence, RGB.
+        flows: Its own T-1 flows before the training, px, from which each step starts. Without them,
+            a step starts from zero and takes all updates.
     """
 
     dtype = np.float32
 
-    def __init__(self, raft: Network, frames: Frames) -> None:
+    def __init__(self, raft: Network, frames: Frames, flows: Flows | None = None) -> None:
         assert raft.updates is not None
         self.model: RAFT = raft.model
-        self._updates, self._frames = raft.updates, frames
+        self._frames, self._flows = frames, flows
+        self._updates = raft.updates if flows is None else min(raft.updates, _UPDATES_FROM_START)
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
-        self._is_large = self._shape[0] * self._shape[1] > _MAX_STORED_AREA_PX
         self._in_bfloat16 = raft.precision == "fast"
 
-    def prepare(self, pairs: Sequence[int]) -> Iterator[Flow]:
-        """Yield the flow of each pair, px. BatchNorm gets the mean statistics of these frames."""
-        # The exact finetuning has so many steps that BatchNorm forgets its old statistics.
-        norms = [layer for layer in self.model.modules() if isinstance(layer, nn.BatchNorm2d)]
-        momenta = [norm.momentum for norm in norms]
-        for n, t in enumerate(pairs):
-            for norm in norms:
-                norm.momentum = 1 / (n + 1)
-            yield from super().prepare([t])
-        for norm, momentum in zip(norms, momenta, strict=True):
-            norm.momentum = momentum
+    @torch.no_grad()
+    def prepare(self, pairs: Iterable[int], cache: DiskCache) -> None:
+        """Encode the frames of these pairs, and reduce their flows to RAFT's resolution."""
+        self._cache = cache
+        for t in pairs:
+            self._encode("context_encoder", t)
+            self._encode("feature_encoder", t)
+            self._encode("feature_encoder", t + 1)
+            zero = np.zeros((*self._shape, 2), np.float32)
+            flow = pad_image(zero if self._flows is None else self._flows[t], self._device)
+            cache["start", t] = (avg_pool2d(flow[None], CELL_PX) / CELL_PX).cpu().numpy()
 
     def load(self, t: int) -> tuple[Tensor, ...]:
-        """Load the two frames of pair t."""
-        return tuple(pad_image(self._frames[n], self._device) for n in (t, t + 1))
+        """Load the context of pair t, the features of its two frames, and its flow in cells."""
+        keys = ("context_encoder", t), ("feature_encoder", t), ("feature_encoder", t + 1)
+        return tuple(upload(self._cache[key], self._device) for key in (*keys, ("start", t)))
 
     def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Run the encoders and all updates. The correlation and the flow stay in float32."""
-        model, images = self.model, as_images(torch.stack(inputs))
-        # In float32, the backward pass would take twice as long with channels last.
-        layout = torch.channels_last if self._in_bfloat16 else torch.contiguous_format
-        images = images.contiguous(memory_format=layout)
-        encode = partial(call, recompute=self._is_large and torch.is_grad_enabled())
+        """Run the updates. The correlation and the flow stay in float32."""
+        model, block = self.model, self.model.update_block
+        encoded, features, next_features, flow = (tensor.float().contiguous() for tensor in inputs)
+        pyramid = build_pyramid(features, next_features)
+        grid = make_coords_grid(1, *flow.shape[-2:], flow.device)
+        hidden_state, context = _split_context(model, encoded)
         with self._autocast():
-            encoded = encode(model.context_encoder, images[:1])
-            first, second = (encode(model.feature_encoder, image) for image in images.split(1))
-        n_strips, radius = _N_STRIPS if self._is_large else 1, model.corr_block.radius
-        correlate = _correlate_in_strips(first.float(), second.float(), radius, n_strips)
-        with self._autocast():
-            hidden_state, context = _split_context(model, encoded)
-            flow = _run_updates(
-                model, correlate, context, hidden_state, self._updates, _TRAINED_UPDATES
-            )
-        return unpad(flow, self._shape)
+            for remaining in range(self._updates, 0, -1):
+                flow = flow.detach()
+                with torch.no_grad():
+                    correlation = look_up(pyramid, grid + flow, model.corr_block.radius)
+                    motion = block.motion_encoder(flow, correlation)
+                with torch.no_grad() if remaining > _TRAINED_UPDATES else nullcontext():
+                    gru_input = torch.cat([context, motion], 1)
+                    hidden_state = block.recurrent_block(hidden_state, gru_input)
+                    flow = flow + block.flow_head(hidden_state)
+            return unpad(_upsample(model, flow, hidden_state), self._shape)
+
+    def _encode(self, encoder: str, t: int) -> None:
+        """Put the result of an encoder for frame t into the cache, unless it is there."""
+        if (encoder, t) not in self._cache:
+            image = as_images(pad_image(self._frames[t], self._device)[None])
+            with self._autocast():
+                # float16 takes half of the disk.
+                self._cache[encoder, t] = getattr(self.model, encoder)(image).half().cpu().numpy()
 
     def _autocast(self) -> AbstractContextManager[Any]:
         """Let layers run in bfloat16, if the precision is "fast"."""
@@ -142,55 +157,33 @@ def predict_flow(
     # A copy, so that the model does not keep the correlation pyramid after the step.
     corr_block = copy(model.corr_block)
     corr_block.build_pyramid(features[:1], features[1:])
-    correlate = partial(_look_up_exactly, corr_block.corr_pyramid, radius=corr_block.radius)
     encoded = call(model.context_encoder, images[:1], recompute=recompute)
     hidden_state, context = _split_context(model, encoded)
-    return _run_updates(model, correlate, context, hidden_state, updates, updates, recompute)
-
-
-def _run_updates(
-    model: RAFT,
-    correlate: Callable[[Tensor], Tensor],
-    context: Features,
-    hidden_state: Features,
-    updates: int,
-    trained_updates: int,
-    recompute: bool = False,
-) -> Float[Tensor, "1 2 h w"]:
-    """Run RAFT's loop, with gradients in its last `trained_updates`. Return the flow, px."""
     positions = grid = make_coords_grid(1, *context.shape[-2:], context.device)
 
     def update(hidden_state: Tensor, positions: Tensor) -> tuple[Tensor, Tensor]:
-        return model.update_block(hidden_state, context, correlate(positions), positions - grid)
+        correlation = _look_up_exactly(corr_block.corr_pyramid, positions, corr_block.radius)
+        return model.update_block(hidden_state, context, correlation, positions - grid)
 
-    for remaining in range(updates, 0, -1):
-        with torch.no_grad() if remaining > trained_updates else nullcontext():
-            positions = positions.detach()
-            hidden_state, change = call(update, hidden_state, positions, recompute=recompute)
-            positions = positions + change
+    for _ in range(updates):
+        positions = positions.detach()
+        hidden_state, change = call(update, hidden_state, positions, recompute=recompute)
+        positions = positions + change
+    return _upsample(model, positions - grid, hidden_state)
+
+
+def _upsample(model: RAFT, flow: Features, hidden_state: Features) -> Float[Tensor, "1 2 h w"]:
+    """Turn the flow of each cell, in cells, into that of each pixel, in px."""
     mask = None
     if model.mask_predictor is not None:
-        mask = model.mask_predictor(hidden_state).to(positions.dtype)
-    return upsample_flow(positions - grid, up_mask=mask)
+        mask = model.mask_predictor(hidden_state).to(flow.dtype)
+    return upsample_flow(flow, up_mask=mask)
 
 
 def _split_context(model: RAFT, encoded: Features) -> tuple[Features, Features]:
     """Divide the result of the context encoder into the first hidden state and the context."""
     hidden_size = model.update_block.hidden_state_size
     return encoded[:, :hidden_size].tanh(), encoded[:, hidden_size:].relu()
-
-
-def _correlate_in_strips(
-    features: Features, next_features: Features, radius: int, n_strips: int
-) -> Callable[[Positions], Features]:
-    """Make the lookup. Its gradient needs temporary memory for only one strip of cells."""
-    pyramids = [build_pyramid(strip, next_features) for strip in features.tensor_split(n_strips, 2)]
-
-    def correlate(positions: Positions) -> Features:
-        strips = zip(pyramids, positions.tensor_split(n_strips, 2), strict=True)
-        return torch.cat([look_up(pyramid, strip, radius) for pyramid, strip in strips], 2)
-
-    return correlate
 
 
 def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> Features:

@@ -115,6 +115,8 @@ class FusedSequence(Sequence):
 
     def maker(self, name: str) -> Sequence:
         """Find the sequence that makes a file."""
+        if name.startswith("flow_scores"):
+            return super().maker(name)
         return self if name == f"{FUSED_POSE}.h5" else self.recordings[0].maker(name)
 
     def video(self) -> str:

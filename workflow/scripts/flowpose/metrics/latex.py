@@ -1,0 +1,103 @@
+"""LaTeX tables that fit a page of CVPR without being scaled. They need the package booktabs."""
+
+import re
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from string import ascii_uppercase
+
+import pandas as pd
+from tabulate import LATEX_ESCAPE_RULES
+
+# The width of CVPR's text, and the space between two columns.
+_PAGE_PT, _GAP_PT = 496, 6
+# The widths of characters in Times at 8 pt, rounded up. Digits and other letters have 4 pt.
+_WIDTHS_PT = dict.fromkeys(" .,()[]", 2.7) | dict.fromkeys(ascii_uppercase + "mw±+−%", 6.5)
+# A longer text is wrapped.
+_MAX_TEXT_PT = 100
+_SYMBOLS = {"±": r"$\pm$", "²": "$^2$", "³": "$^3$", "–": "--", "−": "$-$"}
+_ESCAPES = str.maketrans(LATEX_ESCAPE_RULES | _SYMBOLS)
+
+# The lines of a column's heading, such as ("MPJPE", "(mm)", "before").
+Heading = tuple[str, ...]
+
+
+def format_latex_table(texts: pd.DataFrame, numbers: pd.DataFrame, caption: str, label: str) -> str:
+    """Format a `table*` in 8 pt. Columns that do not fit the page continue in a block below.
+
+    Args:
+        texts: The columns that name each row. Every block repeats them.
+        numbers: The other columns, with `**` around what is bold. Each has a `Heading`. Neighbours
+            whose headings differ only in the last line share the other lines.
+        caption: Plain text.
+        label: The name for `\\ref`.
+    """
+    widths = [_measure([name, *column]) for name, column in texts.items()]
+    alignment = "".join("l" if pt <= _MAX_TEXT_PT else f"p{{{_MAX_TEXT_PT}pt}}" for pt in widths)
+    free_pt = _PAGE_PT - sum(min(pt, _MAX_TEXT_PT) + _GAP_PT for pt in widths)
+    blocks = (_format_block(texts, numbers[part], alignment) for part in _divide(numbers, free_pt))
+    lines = [
+        r"\begin{table*}[t]",
+        r"\centering",
+        rf"\caption{{{_escape(caption)}}}",
+        rf"\label{{{label}}}",
+        rf"\footnotesize\setlength{{\tabcolsep}}{{{_GAP_PT // 2}pt}}",
+        "\n\\par\\medskip\n".join(blocks),
+        r"\end{table*}",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _group(headings: Sequence[Heading]) -> list[list[Heading]]:
+    """Group the columns that share the upper lines of their headings."""
+    return [list(group) for _, group in groupby(headings, lambda lines: lines[:-1] or lines)]
+
+
+def _divide(numbers: pd.DataFrame, free_pt: float) -> Iterator[list[Heading]]:
+    """Yield the columns of each block."""
+    block: list[Heading] = []
+    used_pt = 0.0
+    for group in _group(list(numbers.columns)):
+        columns_pt = sum(_measure([lines[-1], *numbers[lines]]) + _GAP_PT for lines in group)
+        group_pt = max(columns_pt, _measure(group[0]) + _GAP_PT)
+        if block and used_pt + group_pt > free_pt:
+            yield block
+            block, used_pt = [], 0
+        block, used_pt = block + group, used_pt + group_pt
+    yield block
+
+
+def _format_block(texts: pd.DataFrame, numbers: pd.DataFrame, alignment: str) -> str:
+    """Format one `tabular`."""
+    groups, n_texts = _group(list(numbers.columns)), texts.shape[1]
+    lines = [rf"\begin{{tabular}}{{{alignment}{'r' * numbers.shape[1]}}}", r"\toprule"]
+    for n in range(numbers.columns.nlevels - 1):
+        cells = (_span(group[0][n], len(group)) for group in groups)
+        lines.append(" & ".join([*[""] * n_texts, *cells]) + r" \\")
+    first = n_texts + 1
+    for group in groups:
+        if len(group) > 1:
+            lines.append(rf"\cmidrule(lr){{{first}-{first + len(group) - 1}}}")
+        first += len(group)
+    lines += [_format_row([*texts.columns, *numbers.columns.get_level_values(-1)]), r"\midrule"]
+    lines += map(_format_row, texts.to_numpy().tolist(), numbers.to_numpy().tolist())
+    return "\n".join([*lines, r"\bottomrule", r"\end{tabular}"])
+
+
+def _span(text: str, n_columns: int) -> str:
+    """Format a heading above some columns."""
+    text = _escape(text)
+    return rf"\multicolumn{{{n_columns}}}{{c}}{{{text}}}" if n_columns > 1 else text
+
+
+def _format_row(texts: Sequence[str], numbers: Sequence[str] = ()) -> str:
+    cells = [re.sub(r"\*\*(.+)\*\*", r"\\textbf{\1}", _escape(cell)) for cell in numbers]
+    return " & ".join([*map(_escape, texts), *cells]) + r" \\"
+
+
+def _measure(cells: Sequence[str]) -> float:
+    """Estimate the width of the widest cell, pt."""
+    return max(sum(_WIDTHS_PT.get(c, 4) for c in cell.replace("**", "")) for cell in cells)
+
+
+def _escape(text: str) -> str:
+    return text.translate(_ESCAPES)
