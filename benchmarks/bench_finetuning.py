@@ -59,7 +59,7 @@ def time_cycle(mode: str, precision: str) -> float:
         if mode == "exact":
             list(paper_estimate_flow(scene.frames, raft))
         else:
-            list(estimate_flow(scene.frames, raft.make_estimator(), range(N_PAIRS)))
+            list(estimate_flow(scene.frames, raft.make_estimator(), range(N_PAIRS), backward=False))
         return time.process_time() - start
 
 

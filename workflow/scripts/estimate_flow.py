@@ -25,7 +25,7 @@ with (
 ):
     window, held_out = snakemake.wildcards.get("window"), "network" in snakemake.wildcards.flow
     pairs = select_pairs(len(frames) - 1, window, held_out=held_out)
-    flows = estimate_flow(frames, estimator, pairs)
+    flows = estimate_flow(frames, estimator, pairs, backward=snakemake.params.options["backward"])
     write_flows(
         snakemake.output[0],
         progress(snakemake, "pair", len(pairs))(flows),

@@ -118,7 +118,7 @@ def test_frames_may_be_smaller_than_raft_accepts(model):
     assert np.isfinite(finetune(model, 1, scene=make_scene(3, (70, 150)))).all()
 
 
-def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_two_updates(model):
+def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_updates(model):
     frames, has_gradient = make_scene(3, (122, 134)).frames[[0, 2, 1]], []
     _, expected = estimate_exactly(model, frames, updates=6)
     forward = training.FastPass(RaftNetwork(model, 6), frames)
@@ -129,7 +129,7 @@ def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_two_updates(model)
         forward.prepare(range(2), cache)
         flow = forward.predict(1, forward.load(1))[0].permute(1, 2, 0).detach().cpu()
     np.testing.assert_allclose(flow, expected, atol=0.005)
-    assert has_gradient == [False] * 4 + [True] * 2
+    assert has_gradient == [False] * 2 + [True] * 4
 
 
 @pytest.mark.parametrize(("mode", "epochs", "rate"), [("exact", 8, 1e-5), ("fast", 3, 6e-5)])

@@ -44,7 +44,7 @@ _DIS_S_PER_MEGAPIXEL = 0.35
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
 _CROP_FRACTION = 1 / 3
 # A training step takes as long as this many estimates. RAFT's fast step takes less.
-_ESTIMATES_PER_STEP, _ESTIMATES_PER_FAST_STEP = 3.5, 0.4
+_ESTIMATES_PER_STEP, _ESTIMATES_PER_FAST_STEP = 3.5, 0.3
 # A guess, which assumes 0.75 s for an exact step on a megapixel.
 _CORES_PER_GPU = 165
 

@@ -123,6 +123,9 @@ def _plan_flow(sequence: Sequence, result: str) -> Job:
     elif job.script == "paper_estimate_flow":
         job.inputs |= _first_estimate(sequence)
         job.options["has_true_flow"] = sequence.has_true_flow
+    else:
+        # The paper's method needs no backward flow, but ours may share its first flow.
+        job.options["backward"] = not sequence.is_paper or result == "flow_0"
     return job
 
 

@@ -9,22 +9,27 @@ from flowpose.flow.estimator import Encoded, Estimator
 from flowpose.types.flow import FlowResult
 
 
-def estimate_flow(frames: Frames, estimator: Estimator, pairs: range) -> Iterator[FlowResult]:
+def estimate_flow(
+    frames: Frames, estimator: Estimator, pairs: range, *, backward: bool = True
+) -> Iterator[FlowResult]:
     """Estimate the flow from a frame to the next, for some pairs of frames.
 
     Args:
         frames: The T frames of the sequence, RGB.
         pairs: The pairs to compute; see `select_pairs`.
+        backward: Whether to estimate the backward flow, too, for the forward-backward error.
 
     Yields:
         For each pair, the flow (H, W, 2) and its forward-backward error, in px.
     """
 
-    def estimate_pair(_: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, Flow]:
-        return estimator.estimate(frame, next_frame)
+    def estimate_pair(_: int, frame: Encoded, next_frame: Encoded) -> tuple[Flow, ...]:
+        if backward:
+            return estimator.estimate(frame, next_frame)
+        return (estimator.estimate_forward(frame, next_frame),)
 
-    def check_and_round(flows: tuple[Flow, Flow]) -> FlowResult:
-        return add_fb_error(*flows).round()
+    def check_and_round(flows: tuple[Flow, ...]) -> FlowResult:
+        return (add_fb_error(*flows) if backward else FlowResult(*flows)).round()
 
     # Consecutive pairs share a frame, which is encoded only once.
     runs = [pairs] if pairs.step == 1 else [range(t, t + 1) for t in pairs]

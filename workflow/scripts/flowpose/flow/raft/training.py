@@ -22,11 +22,11 @@ from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
-# A fast step that starts from the network's own flow takes only this many updates. The first ones
-# fill the hidden state.
-_UPDATES_FROM_START = 4
-# In any fast step, only this many of the last updates have a gradient.
-_TRAINED_UPDATES = 2
+# A fast step that starts from the network's own flow takes only this many updates. The last one has
+# a gradient, and those before it fill the hidden state.
+_UPDATES_FROM_START = 3
+# In a fast step that starts from zero, this many of the last updates have a gradient.
+_TRAINED_FROM_ZERO = 4
 
 # These have a row and a column for each cell of 8 x 8 px.
 Features = Float[Tensor, "1 _ rows columns"]
@@ -85,6 +85,7 @@ class FastPass(ForwardPass):
         self.model: RAFT = raft.model
         self._frames, self._flows = frames, flows
         self._updates = raft.updates if flows is None else min(raft.updates, _UPDATES_FROM_START)
+        self._trained_updates = _TRAINED_FROM_ZERO if flows is None else 1
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
         self._in_bfloat16 = raft.precision == "fast"
 
@@ -118,7 +119,7 @@ class FastPass(ForwardPass):
                 with torch.no_grad():
                     correlation = look_up(pyramid, grid + flow, model.corr_block.radius)
                     motion = block.motion_encoder(flow, correlation)
-                with torch.no_grad() if remaining > _TRAINED_UPDATES else nullcontext():
+                with torch.no_grad() if remaining > self._trained_updates else nullcontext():
                     gru_input = torch.cat([context, motion], 1)
                     hidden_state = block.recurrent_block(hidden_state, gru_input)
                     flow = flow + block.flow_head(hidden_state)
