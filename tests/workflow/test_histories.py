@@ -43,82 +43,91 @@ def history(tmp_path, store) -> History:
 
 
 class RandomHistory(RuleBasedStateMachine):
-    """It begins with a finished data set, and ends with a comparison to a clean run."""
+    """Its rules only note the steps. At the end, they are played on a finished data set.
 
-    def __init__(self, store: Path, counts: Counter) -> None:
+    Hypothesis likes to repeat a step, or most of a history. Playing those would waste minutes.
+    """
+
+    def __init__(self, store: Path, played: dict[tuple, list[str]], n_histories: int) -> None:
         super().__init__()
-        self.store, self.counts, self.history = store, counts, None
-        self.earlier, self.events, self.uses_b = [], [], False
+        self.store, self.played, self.n_histories = store, played, n_histories
+        self.steps, self.is_module = [], False
 
     @initialize(is_module=st.sampled_from([False, False, True]))
-    def finish(self, is_module):
-        folder = Path(tempfile.mkdtemp(dir=self.store), "project")
-        self.history = History.finished(folder, self.store, is_module)
-
-    def change(self, event, switches, fault):
-        self.events.append(event)
-        self.earlier.append(self.history.switches)
-        self.history.set(switches)
-        self.run_with(fault)
-
-    def run_with(self, fault):
-        if fault:
-            run = self.history.fail(fault)
-            self.events.append("success" if run.ok else f"fault: {fault.kind}")
+    def choose_workflow(self, is_module):
+        self.is_module = is_module
 
     @rule(name=st.sampled_from([*SETTINGS, *WITHOUT_EFFECT]), fault=MAYBE_FAULTS)
     def change_setting(self, name, fault):
-        self.change("setting", self.history.switches ^ {name}, fault)
+        self.steps.append(("setting", name, fault))
 
     @rule(name=st.sampled_from([*INPUTS, *NETWORK_CODE]), fault=MAYBE_FAULTS)
     def edit_file(self, name, fault):
-        self.change("input" if name in INPUTS else "network", self.history.switches ^ {name}, fault)
+        self.steps.append(("input" if name in INPUTS else "network", name, fault))
 
-    @precondition(lambda self: self.earlier)
+    @precondition(lambda self: any(isinstance(name, str) for _, name, _ in self.steps))
     @rule(fault=MAYBE_FAULTS)
     def revert(self, fault):
-        self.change("revert", self.earlier[-1], fault)
+        self.steps.append(("revert", None, fault))
 
     @rule(number=st.integers(0, 99), fault=MAYBE_FAULTS)
     def delete_result(self, number, fault):
-        self.events.append("deletion")
-        paths = list(self.history.read_results())
-        (self.history.folder / paths[number % len(paths)]).unlink()
-        self.run_with(fault)
+        self.steps.append(("deletion", number, fault))
 
     @rule(number=st.integers(0, 9))
     def copy_elsewhere(self, number):
-        self.events.append("copy")
-        self.history.copy_elsewhere(number)
+        self.steps.append(("copy", number, None))
 
-    @precondition(lambda self: (self.history.folder / WEIGHTS).exists())
     @rule()
     def run_second_data_set(self):
-        self.events.append("second data set")
-        run = self.history.run(dataset="b")
-        assert run.ok, run.text
-        self.uses_b = True
+        self.steps.append(("second data set", None, None))
 
     def teardown(self):
-        if self.history is None:
-            return
-        self.history.check_table()
-        if self.uses_b and (self.history.folder / WEIGHTS).exists():
-            self.history.check_table("b")
-        shutil.rmtree(self.history.folder)
-        # To follow the progress.
-        with (self.store / "passed.txt").open("a") as file:
-            print(*self.events, sep=", ", file=file)
-        self.counts.update([*self.events, f"histories of {len(self.events):2} events"])
+        kinds = tuple(kind for kind, _, _ in self.steps)
+        is_varied = len(kinds) == N_STEPS and max(map(kinds.count, kinds)) <= 2
+        if is_varied and kinds not in self.played and len(self.played) < self.n_histories:
+            folder = Path(tempfile.mkdtemp(dir=self.store), "project")
+            events = play(History.finished(folder, self.store, self.is_module), self.steps)
+            self.played[kinds] = events
+            shutil.rmtree(folder)
+            # To follow the progress.
+            with (self.store / "passed.txt").open("a") as file:
+                print(*events, sep=", ", file=file)
+
+
+def play(history: History, steps: list[tuple]) -> list[str]:
+    """Take the steps, and compare the result with a clean run. Return what has happened."""
+    events, earlier = [], frozenset()
+    for kind, value, fault in steps:
+        events.append(kind)
+        if kind == "deletion":
+            paths = list(history.read_results())
+            (history.folder / paths[value % len(paths)]).unlink()
+        elif kind == "copy":
+            history.copy_elsewhere(value)
+        elif kind == "second data set":
+            # It is refused if its weights have been deleted.
+            run = history.run(dataset="b")
+            assert run.ok or not (history.folder / WEIGHTS).exists(), run.text
+        else:
+            switches = earlier if kind == "revert" else history.switches ^ {value}
+            earlier = history.switches
+            history.set(switches)
+        if fault:
+            events.append("success" if history.fail(fault).ok else f"fault: {fault.kind}")
+    history.check_table()
+    if "second data set" in events and (history.folder / WEIGHTS).exists():
+        history.check_table("b")
+    return events
 
 
 @pytest.mark.slow
 @pytest.mark.histories
 @pytest.mark.parametrize("worker", range(N_WORKERS))
 def test_random_histories(store, worker):
-    counts = Counter()
+    played, n_histories = {}, int(os.environ.get("HISTORIES", N_WORKERS)) // N_WORKERS
     options = settings(
-        max_examples=int(os.environ.get("HISTORIES", N_WORKERS)) // N_WORKERS,
+        max_examples=200 + 20 * n_histories,
         stateful_step_count=N_STEPS + 1,
         # Shrinking a history would take hours.
         phases=[Phase.generate],
@@ -126,8 +135,10 @@ def test_random_histories(store, worker):
         derandomize=False,
         database=None,
     )
-    machine = seed(worker)(lambda: RandomHistory(store, counts))
-    run_state_machine_as_test(machine, settings=options, _min_steps=N_STEPS + 1)
+    machine = seed(worker)(lambda: RandomHistory(store, played, n_histories))
+    run_state_machine_as_test(machine, settings=options)
+    assert len(played) == n_histories
+    counts = Counter(event for events in played.values() for event in events)
     print(*(f"{n:5} {name}" for name, n in sorted(counts.items())), sep="\n")
 
 
