@@ -168,6 +168,13 @@ def test_a_failed_finetuning_leaves_the_earlier_weights_and_what_was_made_from_t
     assert history.read_results() == before
 
 
+def test_a_new_data_set_does_not_run_old_bytecode_of_a_file_that_its_plan_cannot_see(history):
+    history.switch("shift")
+    assert history.run("results/a/right/flow_0.h5").ok
+    history.switch("shift")
+    history.check_table("b")
+
+
 def test_a_killed_job_that_only_makes_a_deleted_flow_again_takes_nothing_with_it(history):
     flow = "results/a/right/flow_1.h5"
     (history.folder / flow).unlink()

@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Collection
 from contextlib import suppress
-from importlib.util import cache_from_source
+from importlib.util import source_from_cache
 from pathlib import Path
 
 # Python's own modules, and flowpose with its scripts.
@@ -24,10 +24,6 @@ def start_notes(folder: str, network: str, known: Collection[str]) -> None:
         known: The files of the network that the plan knows already.
     """
     base, skipped = Path(network).resolve().parent, set(map(os.path.realpath, known))
-    # Python would run its old bytecode after an edit that keeps a file's size and date.
-    for file in known:
-        with suppress(OSError):
-            Path(cache_from_source(file)).unlink()
 
     def note(event: str, arguments: tuple) -> None:
         if event == "exec":
@@ -35,6 +31,8 @@ def start_notes(folder: str, network: str, known: Collection[str]) -> None:
         else:
             # Such as exec(open("model.py").read()).
             name = str(arguments[0]) if event == "open" else ""
+        if name.endswith(".pyc"):
+            _refuse_bytecode(name)
         if not name.endswith(".py") or (name := os.path.realpath(name)) in skipped:
             return
         skipped.add(name)
@@ -57,6 +55,13 @@ def read_notes(folder: str, network: str) -> dict[Path, bytes]:
     base = Path(network).resolve().parent
     notes = (path.read_bytes().partition(b"\n") for path in Path(folder).glob("[!.]*"))
     return {(base / os.fsdecode(name)).resolve(): content for name, _, content in notes}
+
+
+def _refuse_bytecode(path: str) -> None:
+    """Make Python compile a user's file anew. It would miss an edit that keeps size and date."""
+    with suppress(ValueError):
+        if _is_users(Path(source_from_cache(path)).resolve()):
+            raise FileNotFoundError(path)
 
 
 def _is_users(file: Path) -> bool:
