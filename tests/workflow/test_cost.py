@@ -131,6 +131,7 @@ def test_real_files_are_as_large_as_announced(tmp_path, downloads):
     sequence = demo | {"video": str(downloads(demo["video"])), "crop": None}
     frames = {"first": 0, "step": 6, "count": 3, "width": 750}
     config = {"dataset": "real", "mode": "paper", "device": "cpu", "frames": frames}
+    config["finetuning"] = {"mode": "exact"}
     project.write_config(config | {"sequences": {"a": sequence}, "flow": {"weights": str(weights)}})
     run = project.snakemake(target="results/real/a/flow_0.h5")
     assert run.ok, run.text

@@ -56,7 +56,7 @@ def test_a_network_learns_in_both_methods_and_ptlflow_loads_the_result(
     common = {"preset": "none", "cycles": 1, "frames": {"first": 0, "count": 3, "step": 2}}
     common["estimates"] = {"file": inputs / "estimates.npz", "camera": "right"}
     # Random weights react more strongly to a step than trained ones.
-    common["finetuning"] = {"epochs": 3, "learning_rate": 1e-8}
+    common["finetuning"] = {"mode": "exact", "epochs": 3, "learning_rate": 1e-8}
     ours = {"flow": flow | {"adaptation": "finetune"}}
     for stage, settings in (
         ("paper_finetune_raft", {"mode": "paper", "flow": flow}),

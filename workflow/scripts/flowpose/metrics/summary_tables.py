@@ -367,7 +367,7 @@ def _format_before_and_after(table: pd.DataFrame, metrics: Sequence[Metric]) -> 
     """Format the means. A row of cycle 0 has only the mean before."""
     cells: dict[tuple[str, ...], list[str]] = {}
     for metric in metrics:
-        heading = metric.title, f"({metric.unit})"
+        heading: tuple[str, ...] = metric.title, f"({metric.unit})"
         means = table[[metric.name + suffix for suffix in _MEAN_SUFFIXES]]
         if table["cycle"].any():
             before = table[f"{metric.name}_before"]
