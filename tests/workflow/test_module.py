@@ -75,7 +75,7 @@ def test_results_are_current_in_a_module(finished, tmp_path):
     assert run.ok, run.text
     with zipfile.ZipFile(folder / "report.zip") as archive:
         page = archive.read("report/report.html").decode()
-    assert "Mean over the sequences" in page
+    assert "Means over the sequences before and after" in page
 
 
 def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):
