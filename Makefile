@@ -13,7 +13,7 @@ CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
 table: THREADS = $(shell echo $$((($(CORES) + 1) / 2)))
 table: .venv/workflow ## Install flowpose and compute the demo's table (default).
 	$(SNAKEMAKE) results/table.csv results/demo/figure.png $(CONFIG) \
-	  --set-threads finetune_raft=$(THREADS) estimate_flow=$(THREADS)
+	  --set-threads finetune=$(THREADS) estimate_flow=$(THREADS)
 
 paper: .venv/workflow ## Compare the paper's exact finetuning with the fast one.
 	$(SNAKEMAKE) ablation --configfile config/demo_paper.yaml $(CONFIG)

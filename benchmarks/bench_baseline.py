@@ -102,7 +102,7 @@ def compare_dry_runs(folders: list[Path], video: Path) -> Iterator[Row]:
 def compare_on_demo(folders: list[Path], precision: str) -> Iterator[Row]:
     """Yield the rows for `make table`, and for the paper's method in it."""
     arguments = ["results/table.csv", "results/demo/figure.png"]
-    arguments += ["--set-threads", "finetune_raft=1", "estimate_flow=1"]
+    arguments += ["--set-threads", "finetune=1", "estimate_flow=1"]
     arguments += ["--config", f"flow={{precision: {precision}}}"]
 
     def measure(folder: Path) -> Measurement:

@@ -21,11 +21,11 @@ from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 
 # The shape of the demo's frames, and that of Human3.6M, px.
 SHAPE, PAPER_SHAPE = (320, 320), (1002, 1000)
-N_PAIRS, UPDATES = 2, 20
+N_PAIRS, ITERATIONS = 2, 20
 # The pairs of a long and of a short video.
 LENGTHS = 200, 10
 
@@ -37,7 +37,7 @@ def finetuning_rows() -> Iterator[dict[str, object]]:
         number_type = "float32" if precision == "exact" else "bfloat16"
         name = f"a cycle of the fast finetuning, {SHAPE[1]}x{SHAPE[0]}, {number_type}"
         yield make_row(name, time_cycle("fast", precision), "processor s", exact_s)
-    fast, exact = (audit_finetuning(mode, PAPER_SHAPE, UPDATES) for mode in ("fast", "exact"))
+    fast, exact = (audit_finetuning(mode, PAPER_SHAPE, ITERATIONS) for mode in ("fast", "exact"))
     yield make_row("its tensors at 1000 px", fast[0].peak_mb / 1e3, "GB", exact[0].peak_mb / 1e3)
     # A new process for each, as the peak never falls.
     with multiprocessing.get_context("spawn").Pool(1, maxtasksperchild=1) as pool:
@@ -51,11 +51,11 @@ def time_cycle(mode: str, precision: str) -> float:
     """Measure the processor time of the targets, the training and the new flow, s."""
     scene = make_scene(N_PAIRS + 1, SHAPE)
     # The speed does not depend on the weights.
-    flow = FlowSettings(updates=UPDATES, precision=precision)
+    flow = FlowSettings(iterations=ITERATIONS, precision=precision)
     with RaftNetwork.open(flow, raft_large(), "cpu", threads=1) as raft:
         settings, flows = FinetuningSettings(mode=mode), scene.true_flows
         start = time.process_time()
-        paper_finetune_raft(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
+        paper_finetune(scene.frames, scene.pose, raft, settings, TrainingOptions(), flows)
         if mode == "exact":
             list(paper_estimate_flow(scene.frames, raft))
         else:
@@ -76,8 +76,10 @@ def measure_peak_mb(n_pairs: int) -> float:
             if isinstance(values, np.ndarray)
         },
     )
-    with RaftNetwork.open(FlowSettings(updates=UPDATES), raft_large(), "cpu", threads=1) as raft:
+    with RaftNetwork.open(
+        FlowSettings(iterations=ITERATIONS), raft_large(), "cpu", threads=1
+    ) as raft:
         settings = FinetuningSettings(epochs=1)
-        paper_finetune_raft(frames, pose, raft, settings, TrainingOptions(), flows)
+        paper_finetune(frames, pose, raft, settings, TrainingOptions(), flows)
     # `getrusage` would count the peak of the parent, too. Linux counts in KiB.
     return int(re.findall(r"VmHWM:\s+(\d+)", Path("/proc/self/status").read_text())[0]) * 1024 / 1e6

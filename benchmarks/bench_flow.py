@@ -9,7 +9,7 @@ import numpy as np
 import torch
 from exact_raft import finetune_toward
 from measure import make_row, time_alternately
-from reference_flow import UPDATES, estimate_pair_by_pair, finetune_step_by_step
+from reference_flow import ITERATIONS, estimate_pair_by_pair, finetune_step_by_step
 from torchvision.models.optical_flow import RAFT, raft_large
 
 from flowpose._utils.devices import configure_torch, resolve_precision
@@ -36,7 +36,7 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
             f"flow of a pair, {side}x{side}, {precision}", flow_s / N_PAIRS, "s", authors_flow_s
         )
     if device.type == "cpu" and (parts := compile_raft(authors_model, "raft_large").parts):
-        int8 = OpenVinoEstimator(parts, UPDATES, torch.get_num_threads())
+        int8 = OpenVinoEstimator(parts, ITERATIONS, torch.get_num_threads())
         flow_s, authors_flow_s = time_alternately(
             lambda: list(estimate_flow(frames, int8, range(N_PAIRS))),
             partial(estimate_pair_by_pair, authors_model, frames[:2]),
@@ -64,7 +64,9 @@ def flow_rows(side: int, device: torch.device) -> Iterator[dict[str, object]]:
 def run_inference(model: RAFT, frames: np.ndarray, precision: str) -> np.ndarray:
     """Estimate the flows as the default method does, px."""
     with configure_torch(torch.get_num_threads(), fast=precision == "fast"):
-        estimator = TorchEstimator(RaftNetwork(model, UPDATES, precision), torch.get_num_threads())
+        estimator = TorchEstimator(
+            RaftNetwork(model, ITERATIONS, precision), torch.get_num_threads()
+        )
         flows = estimate_flow(frames, estimator, range(len(frames) - 1))
         return np.stack([flow for flow, _ in flows])
 
@@ -76,7 +78,7 @@ def train_step(model: RAFT, frames: np.ndarray, *, recompute: bool) -> float:
         patch("flowpose.flow.raft.training.should_recompute", return_value=recompute),
     ):
         targets = zero_flows(frames)
-        return finetune_toward(model, frames[:2], targets, epochs=1, updates=UPDATES).item()
+        return finetune_toward(model, frames[:2], targets, epochs=1, iterations=ITERATIONS).item()
 
 
 def make_model(precision: str, device: torch.device) -> RAFT:

@@ -31,7 +31,7 @@ from flowpose._utils.devices import configure_torch  # noqa: E402
 from flowpose.flow.checkpoints import TrainingOptions  # noqa: E402
 from flowpose.flow.raft.network import RaftNetwork  # noqa: E402
 from flowpose.settings import FinetuningSettings  # noqa: E402
-from flowpose.stages.finetune_raft import finetune_raft  # noqa: E402
+from flowpose.stages.finetune import finetune  # noqa: E402
 
 REPORT = ROOT / "results" / "gpu-check.md"
 # The side of the paper's frames, and of those that are used without a GPU, px.
@@ -66,12 +66,12 @@ def golden(device: torch.device) -> Iterator[Check]:
         yield at_most(row.name, row.difference, row.tolerance)
 
 
-def finetune(precision: str, side: int, device: torch.device) -> np.ndarray:
+def run_finetuning(precision: str, side: int, device: torch.device) -> np.ndarray:
     """RAFT's flow after the fast finetuning."""
     model, scene = make_model(precision, device), make_scene(3, (side, side))
     raft, settings = RaftNetwork(model, 6, precision), FinetuningSettings()
     with configure_torch(torch.get_num_threads(), fast=precision == "fast"):
-        finetune_raft(scene.frames, scene.true_flows, raft, settings, TrainingOptions())
+        finetune(scene.frames, scene.true_flows, raft, settings, TrainingOptions())
     return run_inference(model, scene.frames, precision)
 
 
@@ -83,7 +83,7 @@ def repeats(device: torch.device) -> Iterator[Check]:
             run_inference(make_model(precision, device), frames, precision) for _ in range(2)
         )
         yield at_most(f"flow twice, {precision}, difference in px", np.abs(first - second).max(), 0)
-        first, second = (finetune(precision, 128, device) for _ in range(2))
+        first, second = (run_finetuning(precision, 128, device) for _ in range(2))
         description = f"finetuned twice, {precision}, mean difference in px"
         yield at_most(description, np.abs(first - second).mean(), 0.05)
     losses = [
@@ -129,7 +129,7 @@ def memory(device: torch.device) -> Iterator[Check]:
     frames = moving_frames((side, side), 3)
     runs = {
         "inference": lambda: run_inference(make_model("exact", device), frames, "exact"),
-        "the fast finetuning": lambda: finetune("exact", side, device),
+        "the fast finetuning": lambda: run_finetuning("exact", side, device),
         "the paper's step": lambda: train_step(make_model("exact", device), frames, recompute=True),
     }
     for name, run in runs.items():

@@ -1,6 +1,6 @@
 """Inference and finetuning of RAFT as in the authors' code, for comparison.
 
-It lacks the optimisations of flowpose: the flow of every update is upsampled, everything is in
+It lacks the optimisations of flowpose: the flow of every iteration is upsampled, everything is in
 float32, the gradient of every lookup is as large as the correlation volume, Adam is not fused, and
 features of a frame are computed again for each pair.
 """
@@ -11,7 +11,7 @@ from torch import Tensor
 from torch.nn.functional import smooth_l1_loss
 from torchvision.models.optical_flow import RAFT
 
-UPDATES = 20
+ITERATIONS = 20
 
 
 def finetune_step_by_step(model: RAFT, frames: np.ndarray, targets: np.ndarray) -> list[float]:
@@ -36,8 +36,8 @@ def estimate_pair_by_pair(model: RAFT, frames: np.ndarray) -> list[np.ndarray]:
 
 
 def _estimate_pair(model: RAFT, frames: np.ndarray, t: int) -> Tensor:
-    """The flow after the last update. The sides of the frames must be multiples of 8."""
+    """The flow after the last iteration. The sides of the frames must be multiples of 8."""
     device = next(model.parameters()).device
     pair = torch.tensor(frames[t : t + 2], device=device).permute(0, 3, 1, 2).float()
     images = 2 * (pair / 255) - 1
-    return model(images[:1], images[1:], num_flow_updates=UPDATES)[-1]
+    return model(images[:1], images[1:], num_flow_updates=ITERATIONS)[-1]

@@ -3,7 +3,7 @@
 # With the target `check`, it only scores the first estimates. config/README.md explains all keys.
 # For flowpose's own method, see h36m_ours.yaml.
 dataset: h36m
-# All of RAFT is finetuned, in 2 cycles of 8 epochs with 20 updates. The pose is refined with the paper's energy.
+# All of RAFT is finetuned, in 2 cycles of 8 epochs with 20 iterations. The pose is refined with the paper's energy.
 mode: paper
 # As in the authors' code. `mode: fast` takes a small part of the time: see docs/paper.md.
 finetuning: {mode: exact, limb_width: 30 px}

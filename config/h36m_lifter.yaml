@@ -4,7 +4,7 @@
 #     snakemake --cores 2 --configfile config/h36m.yaml config/h36m_lifter.yaml
 # Cycle 1 of the table is the result. Cycle 0 is the pose of the network that comes with flowpose.
 dataset: h36m-lifter
-mode: default
+mode: ours
 finetuning: null
 frames: {jpeg: false}
 published: {mpjpe_mm: null, epe_px: null}

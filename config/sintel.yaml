@@ -35,7 +35,7 @@ frames: {first: 0, step: 1}
 flow:
   # Not raft-sintel.pth, which was trained on these scenes.
   weights: resources/downloads/raft-things/raft-things.pth
-  updates: 20
+  iterations: 20
 
 downloads:
   raft-things:

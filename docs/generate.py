@@ -22,10 +22,10 @@ from flowpose.metrics.sequence import METRICS
 from flowpose.metrics.sequence_table import COUNTS
 from flowpose.pipeline import make_plan
 from flowpose.settings import Settings, VideoSettings
-from flowpose.views.workflow.configuration import Config, SequenceEntry
+from planning.views.configuration import Config, SequenceEntry
 
 # The picture of each mode.
-PICTURES = {"default": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
+PICTURES = {"ours": ROOT / "docs/rules.dot", "paper": ROOT / "docs/rules_paper.dot"}
 # These rules only fetch or copy files.
 _HIDDEN_RULES = ("fetch_download", "unpack_download", "all_runs")
 

@@ -1,4 +1,4 @@
-# For snakemake --sdm conda: raft.yaml with what ptlflow imports. ptlflow.post-deploy.sh adds ptlflow itself.
+# For snakemake --sdm conda: torch.yaml with what ptlflow imports. ptlflow.post-deploy.sh adds ptlflow itself.
 channels:
   - conda-forge
 dependencies:

@@ -58,7 +58,7 @@ def test_raft_step_without_rounding(weights, monkeypatch):
     pair = torch.tensor(np.stack([case["image1"], case["image2"]])).permute(0, 3, 1, 2)
     model = load_raft(weights, "raft_large").double().train()
     images = 2 * (pair.double() / 255) - 1
-    flow = training.predict_flow(model, images, updates=20)
+    flow = training.predict_flow(model, images, iterations=20)
     flow = flow[0].permute(1, 2, 0)
     smooth_l1_loss(flow, torch.tensor(case["target"])).backward()
     rows = [

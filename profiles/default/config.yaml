@@ -20,9 +20,9 @@ show-failed-logs: false
 scheduler: greedy
 # One flow job at a time on the GPU. Without a GPU, flow jobs run in parallel on the cores.
 # All jobs together use at most the memory of this machine.
-# The check of Human3.6M holds all `raft_slots`, so that no network runs before it.
+# The check of Human3.6M holds all `data_check_lock`, so that no network runs before it.
 resources:
   - gpu=1
-  - raft_slots=10000
+  - data_check_lock=10000
   - ?f"mem_mb={memory // 1_000_000}"
 set-resource-scopes: [gpu=local]

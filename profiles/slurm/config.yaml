@@ -21,7 +21,7 @@ set-resources:
     gpu: "1 if 'weights' in input.keys() else 0"
     runtime: 60 * attempt
   adapt_flow: *flow
-  finetune_raft:
+  finetune:
     slurm_partition: gpu
     gpu: 1
     runtime: 480 * attempt
@@ -45,4 +45,4 @@ rerun-triggers: [mtime, params]
 rerun-incomplete: true
 keep-going: true
 show-failed-logs: false
-resources: [raft_slots=10000]
+resources: [data_check_lock=10000]

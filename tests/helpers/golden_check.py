@@ -178,16 +178,16 @@ def check_raft_step(case: Case, weights: Path, device: torch.device = CPU) -> It
     """Compare RAFT's inference and one training step."""
     frames = [case["image1"], case["image2"]]
     model = load_raft(weights, "raft_large").to(device)
-    for updates in (n for n in (1, 5, 20) if f"eval_up_{n}" in case):
-        flow = next(estimate_flow(model, frames, updates=updates))
-        yield absolute(f"eval_up_{updates} (px)", flow, case[f"eval_up_{updates}"], RAFT_PX)
+    for iterations in (n for n in (1, 5, 20) if f"eval_up_{n}" in case):
+        flow = next(estimate_flow(model, frames, iterations=iterations))
+        yield absolute(f"eval_up_{iterations} (px)", flow, case[f"eval_up_{iterations}"], RAFT_PX)
     other = load_raft(weights, "raft_large").to(device)
-    trained = next(estimate_flow(other.train(), frames, updates=20))
+    trained = next(estimate_flow(other.train(), frames, iterations=20))
     yield absolute("train_up_20 (px)", trained, case["train_up_20"], RAFT_PX)
-    loss = finetune_toward(model, frames, [case["target"]], epochs=1, updates=20)
+    loss = finetune_toward(model, frames, [case["target"]], epochs=1, iterations=20)
     yield relative("loss", loss[0, 0], case["loss"], LOSS_EARLY)
     yield from compare_parameters(model, case)
-    stepped = next(estimate_flow(model, frames, updates=20))
+    stepped = next(estimate_flow(model, frames, iterations=20))
     yield absolute("eval_up_20_after_step (px)", stepped, case["eval_up_20_after_step"], FLOW_PX[1])
 
 

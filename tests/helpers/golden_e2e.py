@@ -38,7 +38,7 @@ from flowpose.readers.paper import read_dcpose, read_metro
 from flowpose.types.pose import Pose, RefinedPose
 from flowpose.video.frame_extraction import jpeg_round_trip
 
-UPDATES = 20
+ITERATIONS = 20
 # Human3.6M's camera 60457274 in VideoPose3D's order.
 CAMERA = 3
 # Names of the flows of each cycle: with BatchNorm in training mode, and after the finetuning.
@@ -118,7 +118,7 @@ class Run:
         yield from self._compare_flow(trained, base, FLOW_PX[1] if cycle else RAFT_PX)
         targets = draw_targets(base, pose.joints_2d)
         golden_loss = self._golden(f"flow{cycle}/loss")
-        schedule = {"epochs": len(golden_loss), "updates": UPDATES}
+        schedule = {"epochs": len(golden_loss), "iterations": ITERATIONS}
         loss = finetune_toward(model, self._frames, targets, **schedule)
         tolerance = FLOW_PX[cycle + 1]
         yield relative(f"{self._prefix}flow{cycle}/loss", loss, golden_loss, tolerance)
@@ -128,7 +128,7 @@ class Run:
 
     def _flows(self, model, training: bool = False) -> np.ndarray:
         model.train(training)
-        return np.stack(list(estimate_flow(model, self._frames, updates=UPDATES)))
+        return np.stack(list(estimate_flow(model, self._frames, iterations=ITERATIONS)))
 
     def _refine(self, flow: np.ndarray) -> RefinedPose:
         steps = int(self._case["pose_steps"])

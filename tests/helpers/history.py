@@ -47,7 +47,7 @@ SETTINGS = ("epochs", "cycles", "frames", "mode")
 INPUTS = ("video", "estimates")
 NETWORK_CODE = ("factor", "shift")
 WITHOUT_EFFECT = ("keep", "windows", "device")
-WEIGHTS = "results/a/right/raft_1.pt"
+WEIGHTS = "results/a/right/weights_1.pt"
 
 
 @dataclass
@@ -84,7 +84,7 @@ class History:
                 os.utime(path, (1e9, 1e9))
         config = {
             "dataset": "a",
-            "mode": "default" if on("mode") else "paper",
+            "mode": "ours" if on("mode") else "paper",
             "cycles": 1 + on("cycles"),
             "device": "auto" if on("device") else "cpu",
             "windows": 1 + on("windows"),
@@ -131,7 +131,7 @@ class History:
             is_temporary = "keep" in self.switches and "flow_" in path and "scores" not in path
             if path not in replaced and not is_temporary:
                 assert after.get(path) == content, f"{path} is lost\n{run.text}"
-            assert path in after or "/raft_" not in path, f"{path} is lost\n{run.text}"
+            assert path in after or "/weights_" not in path, f"{path} is lost\n{run.text}"
         return run
 
     def check_table(self, dataset: str = "a") -> None:

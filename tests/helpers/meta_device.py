@@ -13,7 +13,7 @@ from torchvision.models.optical_flow import raft_large
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 
 
 class Audit(TorchDispatchMode):
@@ -59,12 +59,12 @@ class Audit(TorchDispatchMode):
         self.peak_mb = max(self.peak_mb, self.live_mb)
 
 
-def audit_finetuning(mode, shape, updates, memory_mb=None) -> tuple[Audit, int]:
+def audit_finetuning(mode, shape, iterations, memory_mb=None) -> tuple[Audit, int]:
     """Run the paper's finetuning for an epoch of two pairs. Also count the waits in its first step.
 
     The last step of an epoch does wait, as it reads the losses and writes a checkpoint.
     """
-    scene, raft = make_scene(3, shape), RaftNetwork(raft_large().to("meta"), updates)
+    scene, raft = make_scene(3, shape), RaftNetwork(raft_large().to("meta"), iterations)
     waits_before = []
 
     def record_waits(items) -> Iterator[int]:
@@ -77,5 +77,5 @@ def audit_finetuning(mode, shape, updates, memory_mb=None) -> tuple[Audit, int]:
     # An audit sees only its own thread, so the examples are not loaded in the background.
     in_this_thread = patch("flowpose.flow.finetuning.prefetch_map", lambda f, x, threads: map(f, x))
     with in_this_thread, Audit() as audit:
-        paper_finetune_raft(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
+        paper_finetune(scene.frames, scene.pose, raft, settings, options, scene.true_flows)
     return audit, waits_before[-1] - waits_before[-2]

@@ -51,7 +51,7 @@ CONFIG = {
     "flow": {
         "model": "raft_small",
         "weights": "inputs/raft.pth",
-        "updates": 2,
+        "iterations": 2,
         "precision": "exact",
         "adaptation": "finetune",
     },
@@ -66,12 +66,12 @@ PAPER_CONFIG = CONFIG | {
 }
 
 # Two sequences at the same time, with one thread each, are faster than one with two threads.
-RAFT_RULES = (
+NETWORK_RULES = (
     "estimate_flow",
     "adapt_flow",
-    "finetune_raft",
+    "finetune",
 )
-ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in RAFT_RULES)]
+ONE_THREAD = ["--set-threads", *(f"{rule}=1" for rule in NETWORK_RULES)]
 
 
 @dataclass

@@ -18,25 +18,28 @@ def inputs(**values):
 
 def test_the_next_cycle_takes_the_adapted_flow_and_the_finetuned_network():
     found = inputs(cycles=2, **FINETUNED)
-    assert found["pose_2"] == ["flow_1"] and found["flow_2"] == ["flow_1", "pose_2", "raft_1"]
+    assert found["pose_2"] == ["flow_1"] and found["flow_2"] == ["flow_1", "pose_2", "weights_1"]
     # The adapted flow does not wait for the finetuning of its own cycle.
-    assert found["flow_1"] == ["flow_0", "pose_1", "raft_0"]
+    assert found["flow_1"] == ["flow_0", "pose_1", "weights_0"]
     assert plan(**FINETUNED).network_flows == ["flow_0", "network_flow_1"]
     assert set(plan().steps) == {"flow_0", "pose_1", "flow_1"}
 
 
 def test_the_paper_begins_with_the_finetuning_and_refines_no_last_pose():
     assert inputs(mode="paper") == {
-        "flow_0": ["raft_0"],
-        "raft_1": ["raft_0", "pose_0", "flow_0"],
-        "flow_1": ["raft_1"],
+        "flow_0": ["weights_0"],
+        "weights_1": ["weights_0", "pose_0", "flow_0"],
+        "flow_1": ["weights_1"],
         "pose_1": ["flow_1"],
-        "raft_2": ["raft_1", "pose_1", "flow_1"],
-        "flow_2": ["raft_2"],
+        "weights_2": ["weights_1", "pose_1", "flow_1"],
+        "flow_2": ["weights_2"],
     }
     assert plan(mode="paper").poses == ["pose_0", "pose_1", "pose_1"]
     # With BatchNorm in training mode, the finetuning estimates its own flow.
-    assert inputs(mode="paper", finetuning={"mode": "exact"})["raft_1"] == ["raft_0", "pose_0"]
+    assert inputs(mode="paper", finetuning={"mode": "exact"})["weights_1"] == [
+        "weights_0",
+        "pose_0",
+    ]
 
 
 def test_a_single_cycle_of_the_paper_refines_the_pose():
@@ -57,11 +60,11 @@ def test_without_adaptation_all_cycles_have_the_first_flow():
     ("method", "change", "steps"),
     [
         ({}, {"pose": {"energy": {"sigma_bone_m": 1}}}, {"pose_1"}),
-        (FINETUNED, {"finetuning": {"epochs": 9}}, {"raft_1"}),
-        ({}, {"flow": {"updates": 9}}, {"flow_0", "flow_1"}),
+        (FINETUNED, {"finetuning": {"epochs": 9}}, {"weights_1"}),
+        ({}, {"flow": {"iterations": 9}}, {"flow_0", "flow_1"}),
         ({}, {"flow": {"adaptation": "fuse"}, "device": "cpu"}, set()),
         ({"mode": "paper"}, {"paper": {"weights": {"flow": 1}}}, {"pose_1"}),
-        ({"mode": "paper"}, {"finetuning": {"epochs": 1}}, {"raft_1", "raft_2"}),
+        ({"mode": "paper"}, {"finetuning": {"epochs": 1}}, {"weights_1", "weights_2"}),
     ],
 )
 def test_a_key_belongs_only_to_the_steps_that_use_it(method, change, steps):

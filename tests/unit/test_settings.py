@@ -33,7 +33,7 @@ def test_paper_mode_has_the_papers_settings():
     settings = Settings.parse(EXACT | {"paper": {"weights": {"flow": 3}}})
     weights = {"prior": 400, "temporal": 300, "bones": 10000, "camera": 0.1, "keypoints": 0.01}
     assert settings.paper.weights.model_dump() == weights | {"flow": 3}
-    assert (settings.cycles, settings.finetuning.epochs, settings.flow.updates) == (2, 8, 20)
+    assert (settings.cycles, settings.finetuning.epochs, settings.flow.iterations) == (2, 8, 20)
     assert (settings.frames.first, settings.frames.step, settings.flow.precision) == (1, 5, "exact")
 
 
@@ -113,18 +113,18 @@ def test_keys_that_are_true_of_the_papers_method_are_accepted():
 def test_one_key_gives_raft_on_the_person_of_an_own_video_and_keeps_the_first_flow():
     plain, mixed = (
         make_plan(Settings.parse({"preset": "video", "flow": flow})).steps
-        for flow in ({}, {"crop_model": "raft_large", "updates": 3})
+        for flow in ({}, {"crop_model": "raft_large", "iterations": 3})
     )
     assert [name for name in mixed if mixed[name] != plain.get(name)] == ["flow_1"]
-    assert mixed["flow_1"].inputs["weights"] == "raft_0"
+    assert mixed["flow_1"].inputs["weights"] == "weights_0"
     assert mixed["flow_1"].settings["flow"]["model"] == "raft_large"
 
 
 def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
-    raft = {"flow": {"weights": "raft.pth", "updates": 3}}
+    raft = {"flow": {"weights": "raft.pth", "iterations": 3}}
     assert Settings.parse_changed(raft, {"flow": {"model": "dis"}}).flow.adaptation == "fuse"
-    with pytest.raises(InputError, match=r"^flow.updates: no effect with flow.model: dis$"):
-        Settings.parse_changed(raft, {"flow": {"model": "dis", "updates": 4}})
+    with pytest.raises(InputError, match=r"^flow.iterations: no effect with flow.model: dis$"):
+        Settings.parse_changed(raft, {"flow": {"model": "dis", "iterations": 4}})
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from flowpose.errors import InputError
-from flowpose.views.workflow.dataset import Dataset
+from planning.views.dataset import Dataset
 
 TRUTH = {"file": "truth.npz", "camera": "a"}
 ESTIMATES = {"format": "npz", "file": "{sequence}.npz"}

@@ -31,7 +31,7 @@ def test_the_rows_that_come_with_the_workflow(project):
     # Only the variant in `mode: paper` needs its own estimates. All rows have the same frames.
     assert planned["assemble_estimates"] == 2 and "extract_frames" not in planned
     # It has another network, so its flow before the finetuning is scored, too.
-    assert (planned["finetune_raft"], planned["estimate_flow"]) == (4, 6)
+    assert (planned["finetune"], planned["estimate_flow"]) == (4, 6)
     assert planned["score_poses"] == 18
 
 
@@ -94,14 +94,14 @@ def test_variants_are_compared(project):
 def test_a_variant_goes_back_to_a_shared_file(project):
     """A variant uses the files of the config again if its settings no longer differ."""
     project.keep_only("right")
-    variant = {"cycles": 1, "flow": {"adaptation": "none", "updates": 1}}
+    variant = {"cycles": 1, "flow": {"adaptation": "none", "iterations": 1}}
     config = project.config | {"ablation": {"other": variant}}
     project.write_config(config)
     folder = "results/toy/ablation/other/right"
     pose = f"{folder}/pose_1.h5"
     run = project.snakemake(target=pose)
     assert run.ok and run.jobs() == {"estimate_flow": 1, "refine_pose": 1}, run.text
-    variant["flow"]["updates"] = 2
+    variant["flow"]["iterations"] = 2
     project.write_config(config)
     run = project.snakemake(target=pose)
     assert run.ok and run.jobs() == {"refine_pose": 1}, run.text

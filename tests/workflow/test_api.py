@@ -94,13 +94,13 @@ def test_the_workflow_finds_the_same_with_own_estimates_images_a_crop_and_raft(
     settings["estimates"] = settings.pop("sequences")["right"]["estimates"]
     project.write_config(settings | {"video": "images"})
     folder = Path("results", settings.pop("dataset"), "images")
-    run = project.snakemake(target=f"{folder}/raft_2.pt")
+    run = project.snakemake(target=f"{folder}/weights_2.pt")
     assert run.ok, run.text
 
     result = flowpose.process_video("images", **settings)
     assert result.clip.frames[0].shape == (120, 112, 3)
     assert_same(result, folder, 2)
-    torch.testing.assert_close(result.raft.state_dict(), torch.load(folder / "raft_2.pt"))
+    torch.testing.assert_close(result.network.state_dict(), torch.load(folder / "weights_2.pt"))
 
 
 def test_the_adapted_flow_explains_the_images_better(demo):
@@ -115,21 +115,21 @@ def test_the_adapted_flow_explains_the_images_better(demo):
 
 @pytest.mark.slow
 def test_a_finetuned_raft_is_nearer_to_its_teacher_and_the_given_one_stays(demo):
-    flow = {"model": "raft_small", "weights": demo["weights"], "updates": 4}
+    flow = {"model": "raft_small", "weights": demo["weights"], "iterations": 4}
     clip = demo["clip"].with_settings(
         flow=flow | {"adaptation": "finetune"},
         finetuning={"epochs": 20, "learning_rate": 1.25e-5},
     )
-    raft = flowpose.load_raft(demo["weights"], "raft_small")
-    first = flowpose.estimate_flow(clip, raft)
+    network = flowpose.load_raft(demo["weights"], "raft_small")
+    first = flowpose.estimate_flow(clip, network)
     teacher = [flowpose.FlowResult(result.flow + np.float32([2, -1])) for result in first]
-    finetuned = flowpose.finetune_raft(clip, teacher, raft)
+    finetuned = flowpose.finetune(clip, teacher, network)
 
     def distance(network):
         pairs = zip(flowpose.estimate_flow(clip, network), teacher, strict=True)
         return np.mean([np.abs(own.flow - target.flow).mean() for own, target in pairs])
 
-    assert distance(raft) == pytest.approx(1.5, abs=0.01)
+    assert distance(network) == pytest.approx(1.5, abs=0.01)
     assert distance(finetuned) < 0.75
 
 
@@ -160,7 +160,7 @@ def test_the_steps_work_without_the_applications(demo):
 import sys
 # An import of a module that is None fails.
 sys.modules |= dict.fromkeys(["flowpose.motion", "flowpose.views"])
-from flowpose import adapt_flow, estimate_flow, estimate_pose, finetune_raft, refine_pose
+from flowpose import adapt_flow, estimate_flow, estimate_pose, finetune, refine_pose
 clip = estimate_pose({str(demo["video"])!r}, frames={FRAMES})
 flows = estimate_flow(clip)
 assert len(adapt_flow(clip, flows, refine_pose(clip, flows))) == 4
@@ -174,11 +174,14 @@ assert len(adapt_flow(clip, flows, refine_pose(clip, flows))) == 4
     [
         (lambda demo: flowpose.process_video("none.mp4", height=170), "height"),
         (lambda demo: flowpose.process_video("none.mp4", rate=10), "rate: unknown key"),
-        (lambda demo: demo["clip"].with_settings(flow={"updates": 3}), "flow.updates: no effect"),
+        (
+            lambda demo: demo["clip"].with_settings(flow={"iterations": 3}),
+            "flow.iterations: no effect",
+        ),
         (lambda demo: demo["clip"].with_settings(crop=None), "crop: it decides the first estimate"),
         (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),
         (
-            lambda demo: flowpose.finetune_raft(demo["clip"], demo["flows"]),
+            lambda demo: flowpose.finetune(demo["clip"], demo["flows"]),
             "its settings have no finetuning",
         ),
     ],

@@ -107,7 +107,7 @@ def test_a_job_that_failed_with_new_settings_is_tried_again(project):
     planned = project.planned(*new)
     assert (planned["refine_pose"], planned["make_tables"]) == (2, 1)
     # Neither earlier nor later results are lost, nor those of other sequences.
-    for kept in ("right/flow_0.h5", "right/raft_1.pt", "table.csv", "Walking 1/flow_2.h5"):
+    for kept in ("right/flow_0.h5", "right/weights_1.pt", "table.csv", "Walking 1/flow_2.h5"):
         assert (folder / kept).exists()
 
 

@@ -13,7 +13,7 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
     ours = pd.read_csv(project.folder / TABLE).query("sequence == 'right'")
     project.write_config(project.config | {"mode": "both", "control": True, "paper": {"steps": 20}})
     run = project.snakemake(target=[TABLE, "results/toy/figure.png"])
-    assert run.ok and run.jobs()["finetune_raft"] == 2, run.text
+    assert run.ok and run.jobs()["finetune"] == 2, run.text
     # The paper's method takes our frames and our first flow.
     assert not run.jobs().keys() & {"adapt_flow", "extract_frames"}
     assert run.jobs()["estimate_flow"] == 2
@@ -62,7 +62,7 @@ def test_the_profile_for_slurm_keeps_its_partition_and_time_limit(tmp_path, opti
 
 def test_weights_among_the_results_are_refused(project):
     """Snakemake would find a cycle, and silently leave out the finetuning that makes them."""
-    run = project.snakemake("-n", "--config", "flow={weights: ./results/toy/right/raft_1.pt}")
+    run = project.snakemake("-n", "--config", "flow={weights: ./results/toy/right/weights_1.pt}")
     assert not run.ok and "is among the results of this data set" in run.text
-    shutil.copy(project.folder / "results/toy/right/raft_1.pt", project.folder / "mine.pt")
-    assert project.planned("--config", "flow={weights: mine.pt}")["finetune_raft"] == 4
+    shutil.copy(project.folder / "results/toy/right/weights_1.pt", project.folder / "mine.pt")
+    assert project.planned("--config", "flow={weights: mine.pt}")["finetune"] == 4

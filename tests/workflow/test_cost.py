@@ -58,7 +58,7 @@ def read_cost(text: str) -> tuple[int, float]:
 
 
 def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m):
-    both_cores = ["--set-threads", "finetune_raft=2"]
+    both_cores = ["--set-threads", "finetune=2"]
     run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
     steps, n_bytes = read_cost(run.text)
     assert "Work: 59 sequences, 27,100 pairs of frames" in run.text
@@ -88,7 +88,7 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     )
     n = 6
     assert planned["extract_frames"] == planned["assemble_estimates"] == n
-    assert planned["finetune_raft"] == n * (2 + 5 + 2 * 4)
+    assert planned["finetune"] == n * (2 + 5 + 2 * 4)
     assert planned["estimate_flow"] == n * (3 + 5 + 2 * 4) and planned["check_data"] == 1
 
 

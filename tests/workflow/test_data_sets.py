@@ -106,7 +106,7 @@ def test_a_sequence_outside_the_config_is_not_a_target(project):
 def test_a_result_of_a_sequence_outside_the_config_can_be_an_input(project):
     config = project.config
     del config["sequences"]["Walking 1"]
-    config["flow"]["weights"] = "results/toy/Walking 1/raft_2.pt"
+    config["flow"]["weights"] = "results/toy/Walking 1/weights_2.pt"
     project.write_config(config)
     planned = project.planned("--forceall", target="results/toy/right/flow_1.h5")
     assert planned["estimate_flow"] == planned["adapt_flow"] == planned["extract_frames"] == 1

@@ -50,7 +50,7 @@ def test_demo_gets_better(tmp_path):
     # Smaller frames take a third of the time.
     config["frames"] |= {"first": 30, "count": None, "width": 224}
     # test_both_methods.py runs the paper's method, too.
-    config["mode"] = "default"
+    config["mode"] = "ours"
     path.write_text(yaml.safe_dump(config))
     run = demo.snakemake(*ONE_THREAD)
     assert run.ok, run.text
@@ -80,7 +80,7 @@ def test_the_fast_finetuning_lowers_the_error_of_rafts_flow(downloads):
     )
     joints = read_multiview(ROOT / view["truth"]["file"], "cam04").joints_2d[clip.header.index]
     first = flowpose.estimate_flow(clip)
-    finetuned = flowpose.estimate_flow(clip, flowpose.finetune_raft(clip, clip.pose, flows=first))
+    finetuned = flowpose.estimate_flow(clip, flowpose.finetune(clip, clip.pose, flows=first))
     before, after = (
         end_point_errors([pair.flow for pair in flows], clip.header.crop.to_frame(joints)).mean()
         for flows in (first, finetuned)

@@ -20,7 +20,7 @@ from toy import ONE_THREAD, TABLE
 # The script of each stage, and an output. Tests delete the output, so that the stage runs again.
 STAGES = {
     "adapt_flow": "flow_2.h5",
-    "finetune_raft": "raft_2.pt",
+    "finetune": "weights_2.pt",
     "refine_pose": "pose_1.h5",
     "score_poses": "pose_scores.h5",
     "score_flow": "flow_scores_1.h5",
@@ -31,7 +31,7 @@ STAGES = {
     "make_tables": "../table.csv",
 }
 MADE_WITH = {
-    "finetune_raft": ["raft_2.h5", "raft_2.loss.csv"],
+    "finetune": ["weights_2.h5", "weights_2.loss.csv"],
     "assemble_estimates": ["keypoints.h5"],
 }
 ROUNDS = int(os.environ.get("FAULTS", "2"))
@@ -121,24 +121,24 @@ def test_kill(broken, number):
 def test_an_interrupted_finetuning_continues(project, tmp_path):
     """After a kill halfway, its files are identical to those of a run without a kill."""
     project.write_config(project.config | {"finetuning": {"epochs": 24}})
-    made = ("raft_1.h5", "raft_1.pt")
-    target = "results/toy/right/raft_1.pt"
+    made = ("weights_1.h5", "weights_1.pt")
+    target = "results/toy/right/weights_1.pt"
     folder = (project.folder / target).parent
     earlier = [(folder / name).read_bytes() for name in made]
     whole = project.copy(tmp_path / "whole")
     run = whole.snakemake(target=target)
     assert run.ok, run.text
     with started(project, target) as run:
-        wait_for((folder / "raft_1.unfinished.checkpoint").exists, run)
-        kill(*jobs("finetune_raft", project.folder))
+        wait_for((folder / "weights_1.unfinished.checkpoint").exists, run)
+        kill(*jobs("finetune", project.folder))
         run.wait(timeout=120)
     assert [(folder / name).read_bytes() for name in made] == earlier
     again = project.snakemake(target=target)
     assert again.ok, again.text
     message = r"continues after step \d+, where it was interrupted"
-    assert re.search(f"finetune_raft right 1: {message}", again.text)
-    assert re.search(message, (folder / "logs" / "finetune_raft.1.log").read_text())
-    for name in (*made, "raft_1.loss.csv"):
+    assert re.search(f"finetune right 1: {message}", again.text)
+    assert re.search(message, (folder / "logs" / "finetune.1.log").read_text())
+    for name in (*made, "weights_1.loss.csv"):
         expected = whole.folder / "results" / "toy" / "right" / name
         assert (folder / name).read_bytes() == expected.read_bytes()
 

@@ -38,8 +38,8 @@ def project(tmp_path_factory) -> Project:
     copy_sources(folder)
     config = yaml.safe_load((ROOT / "config" / "h36m.yaml").read_text())
     config["human36m"]["raw"] = {subject: f"data/h36m/{subject}" for subject in ("S9", "S11")}
-    config |= {"mode": "default", "device": "cpu", "cycles": 1, "frames": {"width": 128}}
-    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "updates": 2}
+    config |= {"mode": "ours", "device": "cpu", "cycles": 1, "frames": {"width": 128}}
+    config["flow"] = {"model": "raft_small", "weights": "raft.pth", "iterations": 2}
     del config["finetuning"]
     torch.manual_seed(0)
     torch.save(raft_small().state_dict(), folder / "raft.pth")

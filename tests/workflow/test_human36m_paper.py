@@ -136,7 +136,7 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     checked = run(folder, CHECK)
     assert checked.ok and f"{sum(errors) / 2:.2f}" in checked.text, checked.text
     assert not (folder / "resources/downloads/raft-things").exists()
-    assert run(folder, TRIAL, "-n").jobs()["finetune_raft"] == 2
+    assert run(folder, TRIAL, "-n").jobs()["finetune"] == 2
     refused = run(folder, PAPER)
     assert not refused.ok, refused.text
     assert "no raft-things.pth with the SHA-256 fcfa4125d6418f4de95d84" in refused.text
@@ -145,8 +145,8 @@ def test_the_paper_and_our_method_run_and_come_into_one_table(folder, server):
     small = [*ONE_THREAD, "--config", "frames={width: 128}", "device=cpu"]
     small += [f"downloads={{raft-things: {{sha256: '{sha256}'}}}}"]
     paper = run(folder, PAPER, *small, "finetuning={epochs: 1}")
-    assert paper.ok and paper.jobs()["finetune_raft"] == 4, paper.text
-    trained = torch.load(folder / "results/h36m/S9 Walking 1/raft_2.pt")
+    assert paper.ok and paper.jobs()["finetune"] == 4, paper.text
+    trained = torch.load(folder / "results/h36m/S9 Walking 1/weights_2.pt")
     initial = torch.load(folder / "resources/downloads/raft-things/raft-things.pth")
     first_layer = "feature_encoder.convnormrelu.0.weight"
     assert not torch.equal(trained[first_layer], initial[first_layer])

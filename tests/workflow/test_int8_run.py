@@ -9,7 +9,7 @@ import pandas as pd
 import flowpose
 from flowpose.storage.flow_file import open_flows
 
-WEIGHTS = {"weights": "inputs/raft.pth", "updates": 2}
+WEIGHTS = {"weights": "inputs/raft.pth", "iterations": 2}
 
 
 def test_each_checkpoint_is_compiled_once(project):
@@ -17,7 +17,7 @@ def test_each_checkpoint_is_compiled_once(project):
     config = project.config | {"flow": {"model": "raft_small", "adaptation": "finetune", **WEIGHTS}}
     project.write_config(config)
     assert project.planned()["compile_raft"] == 5
-    for variant, n_jobs in (({"updates": 1}, 1), ({"weights": "inputs/other.pth"}, 2)):
+    for variant, n_jobs in (({"iterations": 1}, 1), ({"weights": "inputs/other.pth"}, 2)):
         (project.folder / "inputs/other.pth").touch()
         config["flow"]["adaptation"], config["finetuning"] = "fuse", {}
         project.write_config(config | {"ablation": {"other": {"flow": variant}}})
@@ -60,7 +60,7 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     # A GPU would compute in another precision, but that is no reason to compute it again.
     project.write_config(config | {"device": "cuda"})
     assert project.planned(target=target) == {}
-    project.write_config(config | {"flow": config["flow"] | {"updates": 3}})
+    project.write_config(config | {"flow": config["flow"] | {"iterations": 3}})
     assert project.planned(target=target) == {"adapt_flow": 1, "export_folder": 1}
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")

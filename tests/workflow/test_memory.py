@@ -49,7 +49,7 @@ def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project)
 def test_jobs_ask_for_what_they_may_hold(project):
     expected = {
         "pose_1.h5": {"refine_pose": 1000},
-        "raft_2.pt": {"finetune_raft": asked(project, Settings.parse({}))},
+        "weights_2.pt": {"finetune": asked(project, Settings.parse({}))},
         "flow_2.h5": {"adapt_flow": asked(project)},
         "flow_0.h5": {"estimate_flow": asked(project)},
     }

@@ -43,16 +43,16 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     results = demo.folder / "results/mine/right"
     flow = read_pairs(results / "flow_0.h5", [0])[0]
     np.testing.assert_allclose(np.median(flow, (0, 1)), MOTION, atol=1)
-    loss = pd.read_csv(results / "raft_1.loss.csv").groupby("epoch")["loss"].mean()
+    loss = pd.read_csv(results / "weights_1.loss.csv").groupby("epoch")["loss"].mean()
     assert loss[3] < loss[1]
     exec(NETWORK, module := {})
-    module["build"]().load_state_dict(torch.load(results / "raft_2.pt"))
+    module["build"]().load_state_dict(torch.load(results / "weights_2.pt"))
 
     demo.edit("my_network.py", "def build():", "# A remark.\ndef build():")
     assert demo.planned(*arguments) == {}
     demo.edit("my_network.py", "200 *", "100 *")
     jobs = demo.planned(*arguments)
-    assert (jobs["estimate_flow"], jobs["finetune_raft"]) == (3, 2)
+    assert (jobs["estimate_flow"], jobs["finetune"]) == (3, 2)
     assert "extract_frames" not in jobs
 
 
@@ -86,7 +86,7 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
     (demo.folder / "compare.yaml").write_text(comparison + yaml.safe_dump(shorter))
     target, *arguments = shlex.split(COMMANDS[1])
     run = demo.snakemake(*arguments, target=target)
-    assert run.ok and run.jobs()["finetune_raft"] == 4, run.text
+    assert run.ok and run.jobs()["finetune"] == 4, run.text
     assert run.jobs()["estimate_flow"] == 2 + 4
     table = pd.read_csv(demo.folder / "results/compare/ablation.csv", index_col="variant")
     control, table = table.loc["without flow"], table.drop("without flow")
@@ -133,7 +133,7 @@ def test_a_model_of_ptlflow_goes_through_the_workflow(demo):
     flow = "flow={model: 'ptlflow:pwcnet', weights: pwc.pt}"
     run = demo.snakemake("--config", flow, "mode=paper", "cycles=1", "finetuning={epochs: 1}")
     assert run.ok and "xFormers" not in run.text and "Warning" not in run.text, run.text
-    ptlflow.get_model("pwcnet", ckpt_path=str(demo.folder / "results/toy/right/raft_1.pt"))
+    ptlflow.get_model("pwcnet", ckpt_path=str(demo.folder / "results/toy/right/weights_1.pt"))
     named = "flow={model: 'ptlflow:pwcnet', weights: things}"
     assert "compile_raft" not in demo.planned("--config", named)
     assert demo.planned("--config", named, target="fetch") == {"fetch_checkpoint": 1, "fetch": 1}

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 import torch
 from test_cost import KEEP_NOTHING, read_cost
-from toy import PAPER_CONFIG, RAFT_RULES, TABLE, new_project, write_inputs
+from toy import NETWORK_RULES, PAPER_CONFIG, TABLE, new_project, write_inputs
 
 import flowpose
 from flowpose.storage.flow_file import open_flows
@@ -32,7 +32,7 @@ def paper(tmp_path_factory):
 
 
 def test_each_cycle_trains_raft_and_only_the_first_refines_the_pose(paper):
-    files = ("inputs/raft.pth", f"{RESULTS}/raft_1.pt", f"{RESULTS}/raft_2.pt")
+    files = ("inputs/raft.pth", f"{RESULTS}/weights_1.pt", f"{RESULTS}/weights_2.pt")
     layers = [
         torch.load(paper.folder / file)["update_block.flow_head.conv2.bias"] for file in files
     ]
@@ -50,12 +50,12 @@ def test_the_api_finds_the_same_pose_and_flow(paper, monkeypatch):
         sequence["video"], estimates=sequence["estimates"], preset="none", **config
     )
     pose = read_pose(f"{RESULTS}/pose_1.h5")
-    raft = flowpose.finetune_raft(result.clip, result.clip.pose)
+    network = flowpose.finetune(result.clip, result.clip.pose)
     torch.testing.assert_close(
-        raft.state_dict(), torch.load(f"{RESULTS}/raft_1.pt"), check_stride=False
+        network.state_dict(), torch.load(f"{RESULTS}/weights_1.pt"), check_stride=False
     )
     with pytest.raises(flowpose.InputError, match="teacher: expected a pose with mode: paper"):
-        flowpose.finetune_raft(result.clip, result.flows)
+        flowpose.finetune(result.clip, result.flows)
     np.testing.assert_allclose(result.pose.joints_3d, pose.joints_3d, atol=1e-6)
     with open_flows(f"{RESULTS}/flow_2.h5") as flows:
         np.testing.assert_allclose([item.flow for item in result.flows], list(flows), atol=1e-4)
@@ -91,13 +91,13 @@ def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
             with file.open("ab") as stream:
                 stream.write(b"\nEDITED = True\n")
     planned = project.planned()
-    assert "score_poses" in planned and not planned.keys() & {*RAFT_RULES, "refine_pose"}
+    assert "score_poses" in planned and not planned.keys() & {*NETWORK_RULES, "refine_pose"}
     for file, old, new in (
         ("paper/targets.py", "_POINTS_PER_BONE = 22", "_POINTS_PER_BONE = 23"),
         ("../planning/code_digest.py", "\nVERSION = ", "\nVERSION = 1"),
     ):
         project.edit(f"{LIBRARY}/{file}", old, new)
-        assert project.planned()["finetune_raft"] == 2
+        assert project.planned()["finetune"] == 2
         project.edit(f"{LIBRARY}/{file}", new, old)
 
 
@@ -110,8 +110,8 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
     assert run.text.count("is not trained again") == 2
     assert (project.folder / TABLE).read_text() == table
     # Another pose is the input of the second finetuning only.
-    run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/raft_2.pt")
-    assert run.jobs()["finetune_raft"] == 1 and "is not trained again" not in run.text
+    run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/weights_2.pt")
+    assert run.jobs()["finetune"] == 1 and "is not trained again" not in run.text
 
 
 @pytest.mark.slow
@@ -144,7 +144,7 @@ def lean(tmp_path_factory):
 
 def test_the_announced_steps_are_taken(lean):
     project, run = lean
-    losses = [h5py.File(path)["loss"] for path in project.folder.glob("results/toy/*/raft_?.h5")]
+    losses = [h5py.File(path)["loss"] for path in project.folder.glob("results/toy/*/weights_?.h5")]
     assert read_cost(run.text)[0] == sum(loss.size for loss in losses) == 2 * (2 + 4)
 
 
@@ -157,7 +157,7 @@ def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean)
     assert {name for name in made if "scores" not in name} == {
         "flow_1",
         "pose_1",
-        "raft_2",
+        "weights_2",
         "flow_2",
     }
 
@@ -183,7 +183,7 @@ def test_without_cycles_nothing_is_finetuned(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     before = pd.read_csv(project.folder / TABLE).query("cycle == 0").reset_index(drop=True)
     run = project.snakemake("--config", "cycles=0", target="all")
-    assert run.ok and not run.jobs().keys() & {*RAFT_RULES, "refine_pose"}, run.text
+    assert run.ok and not run.jobs().keys() & {*NETWORK_RULES, "refine_pose"}, run.text
     pd.testing.assert_frame_equal(pd.read_csv(project.folder / TABLE), before)
 
 

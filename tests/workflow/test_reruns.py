@@ -9,7 +9,7 @@ import pytest
 
 TABLES = {"make_tables": 1, "all_runs": 1}
 # The jobs of one cycle for each of the two sequences. The flow is that of the finetuned RAFT.
-FINETUNING = ("finetune_raft", "replace_weights", "estimate_flow")
+FINETUNING = ("finetune", "replace_weights", "estimate_flow")
 LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", *FINETUNING), 2)
 CYCLES = dict.fromkeys(LAST_CYCLE, 4)
 # Jobs that depend on the estimates of one sequence.
@@ -54,7 +54,7 @@ def set_key(project, path: str, value) -> None:
             3,
             dict.fromkeys(FINETUNING, 4) | {"adapt_flow": 2, "score_flow": 4, **TABLES},
         ),
-        ("flow.updates", 3, ALL_FLOWS),
+        ("flow.iterations", 3, ALL_FLOWS),
         ("cycles", 3, LAST_CYCLE | {"score_poses": 2, "score_flow": 2, **TABLES}),
     ],
 )
@@ -244,7 +244,7 @@ def test_touched_but_unchanged_files(project):
     ("key", "path", "deleted"),
     [
         ("sequences.right.video", "inputs/rihgt.avi", True),
-        ("flow.weights", "inputs/raft_2.pth", False),
+        ("flow.weights", "inputs/weights_2.pth", False),
     ],
 )
 def test_a_mistyped_path_is_an_error_also_if_there_are_results(project, key, path, deleted):
@@ -273,8 +273,8 @@ def test_results_outlive_the_video_they_came_from(project):
 def test_removed_files(project):
     """If the table exists, deleted files are made again only if they are targets."""
     folder = "results/toy/right"
-    (project.folder / folder / "raft_1.pt").unlink()
-    assert project.planned(target=f"{folder}/raft_1.pt") == dict.fromkeys(FINETUNING[:2], 1)
+    (project.folder / folder / "weights_1.pt").unlink()
+    assert project.planned(target=f"{folder}/weights_1.pt") == dict.fromkeys(FINETUNING[:2], 1)
     for file in ("frames.h5", "pose_1.h5", "pose_scores.h5", "flow_scores_0.h5"):
         (project.folder / folder / file).unlink()
     assert project.planned() == {}

@@ -27,7 +27,7 @@ STAGES = [
     "flow_0",
     "crops",
     "flow_1",
-    "raft_1",
+    "weights_1",
     "network_flow_1",
     "pose_1",
     "flow_2",
@@ -65,7 +65,7 @@ def test_table(finished):
 
 def test_snakemake_measures_the_long_jobs(finished):
     logs = finished.folder / "results" / "toy" / "right" / "logs"
-    for job in ("frames", "flow_0", "pose_1", "raft_1.new"):
+    for job in ("frames", "flow_0", "pose_1", "weights_1.new"):
         assert "max_rss" in pd.read_csv(logs / f"{job}.benchmark.tsv", sep="\t")
 
 
@@ -88,13 +88,13 @@ def test_every_stage_explains_itself(finished):
                 assert len(read_text_attribute(item, "axes").split()) == item.ndim, item.name
                 assert item.fletcher32 and item.shuffle and item.compression == "gzip", item.name
                 assert item.name not in ("/frames", "/flow") or item.chunks[0] == 1, item.name
-    with h5py.File(folder / "raft_1.h5") as h5:
+    with h5py.File(folder / "weights_1.h5") as h5:
         settings = json.loads(read_text_attribute(h5, "parameters"))["settings"]
         assert [read_text_attribute(h5, name) for name in ("device", "precision")] == [
             "cpu",
             "exact",
         ]
-    assert (settings["flow"]["updates"], settings["finetuning"]["epochs"]) == (2, 1)
+    assert (settings["flow"]["iterations"], settings["finetuning"]["epochs"]) == (2, 1)
 
 
 def test_figures_and_report(project):
@@ -122,8 +122,10 @@ def test_finetuned_weights_can_be_used_again(project):
     project.keep_only("right")
     folder, target = "results/toy/right", "results/again/right/flow_0.h5"
     # The second cycle continues from the checkpoint of the first.
-    assert "raft_1.pt" in (project.folder / folder / ".records/raft_2.new.pt.json").read_text()
-    reuse = ["--config", "dataset=again", f"flow={{weights: {folder}/raft_1.pt}}"]
+    assert (
+        "weights_1.pt" in (project.folder / folder / ".records/weights_2.new.pt.json").read_text()
+    )
+    reuse = ["--config", "dataset=again", f"flow={{weights: {folder}/weights_1.pt}}"]
     run = project.snakemake(*reuse, target=target)
     assert run.ok, run.text
     with (

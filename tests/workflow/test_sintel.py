@@ -39,7 +39,7 @@ def project(tmp_path_factory) -> Project:
     config["flow"] = {
         "model": "raft_small",
         "weights": "raft.pth",
-        "updates": 2,
+        "iterations": 2,
         "precision": "exact",
         "adaptation": "finetune",
     }

@@ -12,7 +12,17 @@ from pathlib import Path
 
 import pytest
 import yaml
-from toy import CONFIG, ONE_THREAD, RAFT_RULES, ROOT, TABLE, Project, Run, new_project, write_inputs
+from toy import (
+    CONFIG,
+    NETWORK_RULES,
+    ONE_THREAD,
+    ROOT,
+    TABLE,
+    Project,
+    Run,
+    new_project,
+    write_inputs,
+)
 
 SLURM = ROOT / "tests" / "slurm"
 PROFILE = ROOT / "profiles" / "slurm"
@@ -123,11 +133,11 @@ def pipeline(hungry, local, tmp_path_factory) -> tuple[Project, Run, Run]:
     shutil.rmtree(project.folder / ".snakemake")
     with Submitted(project.folder, *TOY) as run:
         wait((hungry.folder / "other_gpu").exists, "two jobs on GPUs")
-        (job,) = jobs("rule_finetune_raft")
+        (job,) = jobs("rule_finetune")
         end_now = ["scontrol", "update", f"JobId={job}", "EndTime=now"]
         subprocess.run(end_now, check=True, timeout=10)
-        wait(lambda: jobs("rule_finetune_raft_.*"), "a finetuning to cancel")
-        subprocess.run(["scancel", *jobs("rule_finetune_raft_.*")[:1]], check=True, timeout=10)
+        wait(lambda: jobs("rule_finetune_.*"), "a finetuning to cancel")
+        subprocess.run(["scancel", *jobs("rule_finetune_.*")[:1]], check=True, timeout=10)
         wait(lambda: "Trying to restart job" in run.text, "another try at it")
         run.process.send_signal(signal.SIGINT)
         cancelled = run.end()
@@ -160,7 +170,7 @@ def test_gpu_jobs_of_one_time_hold_different_gpus(hungry, pipeline):
 def test_log_names_the_gpu(pipeline):
     project, _, _ = pipeline
     folder = project.folder / "results/toy/right/logs"
-    logs = [path.read_text() for rule in RAFT_RULES for path in folder.glob(f"{rule}.*.log")]
+    logs = [path.read_text() for rule in NETWORK_RULES for path in folder.glob(f"{rule}.*.log")]
     assert len(logs) == 4
     assert all(re.search(r"has reserved GPU [0-3]$", log, re.MULTILINE) for log in logs)
 
@@ -171,7 +181,7 @@ def test_second_attempt_has_more_memory_and_time(hungry, pipeline):
     assert run.text.count("Trying to restart job") == 2
     assert "SLURM status is: 'TIMEOUT'" in run.text
     profile = profile_for_clusters()
-    default, flow = profile["default-resources"], profile["set-resources"]["finetune_raft"]
+    default, flow = profile["default-resources"], profile["set-resources"]["finetune"]
     # The rule with this name in tests/slurm/Snakefile sets no memory.
     for file, resources in (("memory", default), ("time", default | flow)):
         asked = [eval(resources[key], {"attempt": 2}) for key in ("mem_mb", "runtime")]

@@ -53,7 +53,7 @@ def test_changed_inputs_are_found_without_snakemakes_records(project):
     shutil.copy(inputs / "right.avi", inputs / "Walking 1.60457274.avi")
     found = verdicts(project)
     changed = "out of date: inputs/Walking 1.60457274.avi changed"
-    for file in ("Walking 1/frames.h5", "Walking 1/raft_2.pt", "table.csv"):
+    for file in ("Walking 1/frames.h5", "Walking 1/weights_2.pt", "table.csv"):
         assert found[f"toy/{file}"] == changed
     assert found["toy/right/figure.png"] == ""
 

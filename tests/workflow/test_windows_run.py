@@ -10,7 +10,7 @@ def test_windows_change_no_result(project):
     project.keep_only("right")
     run = project.snakemake()
     assert run.ok, run.text
-    jobs = {"estimate_flow": 4, "adapt_flow": 2, "finetune_raft": 1, "join_flow": 3}
+    jobs = {"estimate_flow": 4, "adapt_flow": 2, "finetune": 1, "join_flow": 3}
     assert jobs.items() <= run.jobs().items()
     table = pd.read_csv(project.folder / TABLE).query("sequence == 'right'")
     tables = (rows.drop(columns="dataset").reset_index(drop=True) for rows in (table, expected))

@@ -24,7 +24,7 @@ rule check_data:
         TORCH_ENVIRONMENT
     threads: 4
     resources:
-        raft_slots=ALL_SLOTS,
+        data_check_lock=ALL_SLOTS,
         mem_mb=2000,
     params:
         **key_and_settings(f"{TABLES}/check.csv"),

@@ -9,10 +9,10 @@ from planning.reruns import Reruns
 
 STARTED = time.time()
 ENVIRONMENT = "../../envs/base.yaml"
-TORCH_ENVIRONMENT = "../../envs/raft.yaml"
+TORCH_ENVIRONMENT = "../../envs/torch.yaml"
 # Many users only need the pose, so its jobs run first.
 POSE_PRIORITY = 10
-# Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all `raft_slots`
+# Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all `data_check_lock`
 # of the profile, of which a job with a network needs one. If the check were an input of these jobs,
 # each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
@@ -36,7 +36,7 @@ ANNOUNCEMENTS = []
 
 
 wildcard_constraints:
-    sequence=dataset.sequence_pattern("default", "paper"),
+    sequence=dataset.sequence_pattern("ours", "paper"),
     cycle=r"[1-9]\d*",
     window=r"\.\d+_of_\d+",
 

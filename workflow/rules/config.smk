@@ -24,7 +24,7 @@ APPLICATIONS = [
     if (HOME / f"workflow/rules/{name}.smk").exists()
 ]
 if "views" in APPLICATIONS:
-    from flowpose.views.workflow.dataset import Dataset
+    from planning.views.dataset import Dataset
 else:
     from planning.dataset import Dataset
 

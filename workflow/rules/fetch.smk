@@ -29,7 +29,7 @@ rule fetch_download:
     conda:
         ENVIRONMENT
     resources:
-        raft_slots=ALL_SLOTS,
+        data_check_lock=ALL_SLOTS,
     params:
         key=download_key,
         settings=lambda w: config["downloads"][w.package],
@@ -53,7 +53,7 @@ rule unpack_download:
     conda:
         ENVIRONMENT
     resources:
-        raft_slots=ALL_SLOTS,
+        data_check_lock=ALL_SLOTS,
     params:
         key=download_key,
     script:

@@ -97,7 +97,7 @@ rule make_labels:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        raft_slots=ALL_SLOTS,
+        data_check_lock=ALL_SLOTS,
     params:
         **key_and_settings(f"{dataset.labels}/data_3d_h36m.npz"),
     script:

@@ -35,13 +35,13 @@ rule adapt_flow:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.sequence_pattern("default"),
+        sequence=dataset.sequence_pattern("ours"),
     priority: in_order
     conda:
         environment_of(ADAPTED_FLOW)
     threads: 4
     resources:
-        raft_slots=1,
+        data_check_lock=1,
         gpu=gpus_of(ADAPTED_FLOW),
         mem_mb=memory_of(ADAPTED_FLOW, "crops"),
     params:
@@ -63,7 +63,7 @@ rule compile_raft:
         f"{FOLDER}/logs/{DATASET}{{folder}}/compile_raft.{{checkpoint}}.log",
     wildcard_constraints:
         folder="(/.+)?",
-        checkpoint=r"raft_\d+(\.[0-9a-f]+)?",
+        checkpoint=r"weights_\d+(\.[0-9a-f]+)?",
     conda:
         TORCH_ENVIRONMENT
     resources:

@@ -2,7 +2,7 @@
 # Our method takes the same steps with stages of its own; method.smk has what it adds.
 # flowpose/pipeline.py says which stage makes each result, and which flow, pose and weights it reads.
 FLOW = f"{CACHE}/{{flow}}{WINDOW}.h5"
-NEW_WEIGHTS = f"{CACHE}/raft_{{cycle}}.new.pt"
+NEW_WEIGHTS = f"{CACHE}/weights_{{cycle}}.new.pt"
 POSE = f"{CACHE}/pose_{{cycle}}.h5"
 # Snakemake leaves such an output in place while its job runs. It cannot do that in a storage.
 replaced = str if dataset.has_storage else update
@@ -25,7 +25,7 @@ rule estimate_flow:
         environment_of(FLOW)
     threads: 4
     resources:
-        raft_slots=1,
+        data_check_lock=1,
         gpu=gpus_of(FLOW),
         mem_mb=memory_of(FLOW, "frames"),
     params:
@@ -34,24 +34,24 @@ rule estimate_flow:
         "../scripts/{params.script}.py"
 
 
-rule finetune_raft:
+rule finetune:
     """A checkpoint of the network that has learned the motion of the pose, or our adapted flow."""
     input:
         inputs_of(NEW_WEIGHTS),
     output:
         weights=temp(NEW_WEIGHTS),
-        loss=temp(f"{CACHE}/raft_{{cycle}}.new.h5"),
+        loss=temp(f"{CACHE}/weights_{{cycle}}.new.h5"),
     log:
-        f"{LOGS}/finetune_raft.{{cycle}}.log",
-        loss=f"{CACHE}/raft_{{cycle}}.loss.csv",
+        f"{LOGS}/finetune.{{cycle}}.log",
+        loss=f"{CACHE}/weights_{{cycle}}.loss.csv",
     benchmark:
-        f"{LOGS}/raft_{{cycle}}.new.benchmark.tsv"
+        f"{LOGS}/weights_{{cycle}}.new.benchmark.tsv"
     priority: in_order
     conda:
         environment_of(NEW_WEIGHTS)
     threads: 4
     resources:
-        raft_slots=1,
+        data_check_lock=1,
         gpu=GPUS,
         mem_mb=memory_of(NEW_WEIGHTS, "frames"),
     params:
@@ -64,11 +64,11 @@ rule finetune_raft:
 rule replace_weights:
     """The earlier weights stay until the new ones are complete."""
     input:
-        inputs_of(f"{CACHE}/raft_{{cycle}}.pt"),
+        inputs_of(f"{CACHE}/weights_{{cycle}}.pt"),
     output:
         # With these 21 MB, a deleted flow is estimated again without a finetuning.
-        weights=replaced(f"{CACHE}/raft_{{cycle}}.pt"),
-        loss=replaced(f"{CACHE}/raft_{{cycle}}.h5"),
+        weights=replaced(f"{CACHE}/weights_{{cycle}}.pt"),
+        loss=replaced(f"{CACHE}/weights_{{cycle}}.h5"),
     log:
         f"{LOGS}/replace_weights.{{cycle}}.log",
     priority: POSE_PRIORITY
@@ -76,7 +76,7 @@ rule replace_weights:
     conda:
         ENVIRONMENT
     params:
-        **key_and_settings(f"{CACHE}/raft_{{cycle}}.pt"),
+        **key_and_settings(f"{CACHE}/weights_{{cycle}}.pt"),
     script:
         "../scripts/replace_weights.py"
 

@@ -1,4 +1,4 @@
-# An application: one pose from several cameras. See docs/views.md, and flowpose/views/workflow.
+# An application: one pose from several cameras. See docs/views.md, and planning/views.
 # All later rules read the fused pose, and the frames, the flow and the truth of the first view.
 # Each view also gets its own pose, which is of use if the views do not fit.
 FURTHER_TARGETS += [

@@ -622,13 +622,13 @@ $defs:
         description: a checkpoint of the network, such as that of a finetuning. The default is only for
           `raft_large`. A model of ptlflow also takes the name of a checkpoint, such as `things`
         title: Weights
-      updates:
+      iterations:
         anyOf:
         - minimum: 1
           type: integer
         - type: 'null'
         default: 6
-        description: 'RAFT''s updates for each pair of frames; 20 with `mode: paper` or `both`. Other
+        description: 'RAFT''s iterations for each pair of frames; 20 with `mode: paper` or `both`. Other
           networks keep their own number, unless this is set'
         title: Updates
       precision:
@@ -1445,7 +1445,7 @@ properties:
     type: string
   mode:
     default: default
-    description: '`default` is our method, and `paper` that of [the authors'' code](../docs/paper.md).
+    description: '`ours` is our method, and `paper` that of [the authors'' code](../docs/paper.md).
       [`both`](#both-methods) starts them from the same frames and flow, for one table'
     enum:
     - default

@@ -4,7 +4,7 @@ from jobs import get_device, job, progress
 from flowpose.flow.checkpoints import CheckpointFile, compute_fingerprints, resumable_training
 from flowpose.flow.opening import open_network
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.stages.finetune import finetune
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.loss_file import write_loss
@@ -27,6 +27,6 @@ with (
         loss_csv=snakemake.log.loss,
         memory_mb=snakemake.resources.mem_mb,
     ) as options:
-        loss = finetune_raft(frames, teacher, network, settings, options)
+        loss = finetune(frames, teacher, network, settings, options)
     network.save(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

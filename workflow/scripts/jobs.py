@@ -66,7 +66,7 @@ def job(snakemake) -> Iterator[Provenance]:
     lock = _wait_for_same_job(log)
     _start_log(snakemake, log)
     try:
-        if snakemake.resources.get("raft_slots") == 1:
+        if snakemake.resources.get("data_check_lock") == 1:
             _stop_if_failed(snakemake.config["check_logs"])
         # Downloads and `check` have no recipe, as they are not part of the plan.
         recipe = snakemake.params.get("recipe", {})

@@ -7,7 +7,7 @@ from flowpose.flow.checkpoints import CheckpointFile, compute_fingerprints, resu
 from flowpose.flow.opening import open_network
 from flowpose.paper.targets import select_joints
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.loss_file import write_loss
@@ -33,6 +33,6 @@ with (
         loss_csv=snakemake.log.loss,
         memory_mb=snakemake.resources.mem_mb,
     ) as options:
-        loss = paper_finetune_raft(frames, pose, network, settings, options, flows)
+        loss = paper_finetune(frames, pose, network, settings, options, flows)
     network.save(output.weights)
     write_loss(output.loss, loss, provenance, file.hardware)

@@ -20,26 +20,26 @@ from flowpose.flow.checkpoints import (
 )
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.finetune_raft import finetune_raft
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.finetune import finetune
+from flowpose.stages.paper_finetune import paper_finetune
 
 N_PAIRS = 2
 SCENE = make_scene(N_PAIRS + 1)
 
 
 def open_file(folder, fingerprints=("d1gest",), device="cpu"):
-    return CheckpointFile(folder / "raft_1.new.pt", list(fingerprints), {"device": device})
+    return CheckpointFile(folder / "weights_1.new.pt", list(fingerprints), {"device": device})
 
 
 class InterruptionError(Exception):
     """Stands for a job that is killed."""
 
 
-def finetune(mode, model, options, **keys):
+def run_finetuning(mode, model, options, **keys):
     """Take six steps, with a checkpoint after every second one. Returns the losses."""
     settings = FinetuningSettings(mode=mode, epochs=3, **keys)
     raft = RaftNetwork(model, 1)
-    return paper_finetune_raft(SCENE.frames, SCENE.pose, raft, settings, options, SCENE.true_flows)
+    return paper_finetune(SCENE.frames, SCENE.pose, raft, settings, options, SCENE.true_flows)
 
 
 class Steps:
@@ -78,7 +78,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
         torch.manual_seed(0)
         model = build().eval().to(device)
         options = TrainingOptions(progress=steps, **options)
-        losses = finetune(mode, model, options, batch_norm=batch_norm)
+        losses = run_finetuning(mode, model, options, batch_norm=batch_norm)
         return model.state_dict(), losses
 
     whole = run(Steps())
@@ -101,7 +101,7 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     def run(steps):
         torch.manual_seed(0)
         with resumable_training(open_file(tmp_path), progress=steps) as options:
-            return finetune("fast", raft_small(), options)
+            return run_finetuning("fast", raft_small(), options)
 
     with pytest.raises(InterruptionError):
         run(Steps(interrupted=3))
@@ -167,7 +167,7 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
         pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
         resumable_training(open_file(tmp_path), progress=break_second_step) as options,
     ):
-        finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, options)
+        finetune(SCENE.frames, SCENE.true_flows, raft, settings, options)
     assert not list(tmp_path.iterdir())
 
 

@@ -10,12 +10,12 @@ from torch import nn
 
 from flowpose.errors import InputError
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.opening import open_network
-from flowpose.flow.plain_network import PlainNetwork
 from flowpose.settings import FinetuningSettings, FlowSettings
-from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.stages.finetune import finetune
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 
 SCENE = make_scene(shape=(100, 150))
 EXACT = FinetuningSettings(mode="exact", epochs=3, learning_rate=1e-2)
@@ -43,13 +43,13 @@ class Function(nn.Module):
 
 
 def estimate(module, **fields):
-    estimator = PlainNetwork(module, name="my.py:build", **fields).make_estimator()
+    estimator = CustomNetwork(module, name="my.py:build", **fields).make_estimator()
     return estimator.estimate_forward(*SCENE.frames[:2])
 
 
 def train(module, settings=EXACT):
-    network = PlainNetwork(module.eval())
-    return paper_finetune_raft(SCENE.frames, SCENE.pose, network, settings, TrainingOptions())
+    network = CustomNetwork(module.eval())
+    return paper_finetune(SCENE.frames, SCENE.pose, network, settings, TrainingOptions())
 
 
 @pytest.mark.parametrize(("stride", "shape"), [(None, (128, 192)), (8, (128, 152))])
@@ -62,7 +62,7 @@ def test_a_module_gets_padded_rgb_from_0_to_1_and_its_padding_is_removed(stride,
     module.stride = stride
     expected = np.dstack([SCENE.frames[0, ..., 0], SCENE.frames[1, ..., 2]]) / 255
     np.testing.assert_allclose(estimate(module), expected, atol=1e-6)
-    flow, _ = paper_estimate_flow(SCENE.frames, PlainNetwork(module))
+    flow, _ = paper_estimate_flow(SCENE.frames, CustomNetwork(module))
     np.testing.assert_allclose(flow, expected, atol=1e-6)
 
 
@@ -74,18 +74,18 @@ def test_of_a_list_of_flows_the_last_is_the_result():
 def test_a_plain_module_runs_once_for_a_pair_and_a_search_finds_the_backward_flow():
     calls, image = [], SCENE.frames[0]
     module = Function(lambda _, images, __: calls.append(1) or torch.full_like(images[:, :2], 2.5))
-    estimator = PlainNetwork(module).make_estimator()
+    estimator = CustomNetwork(module).make_estimator()
     _, backward = estimator.estimate(image, np.roll(image, (3, 3), (0, 1)))
     assert len(calls) == 1
     np.testing.assert_allclose(np.median(backward, (0, 1)), [-3, -3], atol=0.1)
 
 
-def test_a_module_that_offers_a_start_gets_it_and_takes_fewer_updates():
+def test_a_module_that_offers_a_start_gets_it_and_takes_fewer_iterations():
     class Recurrent(nn.Module):
-        def forward(self, images, next_images, initial_flow=0, updates=100):
-            return torch.zeros_like(images[:, :2]) + initial_flow + updates
+        def forward(self, images, next_images, initial_flow=0, iterations=100):
+            return torch.zeros_like(images[:, :2]) + initial_flow + iterations
 
-    estimator = PlainNetwork(Recurrent(), updates=6).make_estimator()
+    estimator = CustomNetwork(Recurrent(), iterations=6).make_estimator()
     forward, backward = estimator.estimate(*SCENE.frames[:2])
     assert (forward == 6).all() and (backward == -6 + 2).all()
     start = SCENE.true_flows[0]
@@ -93,9 +93,9 @@ def test_a_module_that_offers_a_start_gets_it_and_takes_fewer_updates():
     assert (estimate(Recurrent()) == 100).all()
 
 
-def test_updates_are_refused_for_a_module_without_them():
-    with pytest.raises(InputError, match=r"^flow.updates: no effect, as my.py:build has no"):
-        estimate(Function(None), updates=3)
+def test_iterations_are_refused_for_a_module_without_them():
+    with pytest.raises(InputError, match=r"^flow.iterations: no effect, as my.py:build has no"):
+        estimate(Function(None), iterations=3)
 
 
 @pytest.mark.parametrize(
@@ -153,11 +153,11 @@ def test_the_loss_falls_and_batch_norm_adapts_only_where_asked(is_paper, keys, a
     norm, dropout = nn.BatchNorm2d(2), nn.Dropout()
     module.layer = nn.Sequential(module.layer, norm, dropout)
     dropout.register_forward_hook(lambda layer, *_: modes.add(layer.training))
-    modes, network = set(), PlainNetwork(module.eval())
+    modes, network = set(), CustomNetwork(module.eval())
     if is_paper:
         losses = train(module, settings)
     else:
-        losses = finetune_raft(SCENE.frames, SCENE.true_flows, network, settings, TrainingOptions())
+        losses = finetune(SCENE.frames, SCENE.true_flows, network, settings, TrainingOptions())
     assert losses[-1].mean() < losses[0].mean() and modes == {False}
     assert bool(norm.running_mean.any()) == adapts and not norm.training
 
@@ -171,7 +171,7 @@ def load(tmp_path, monkeypatch):
 
     def load(function="build", weights=None):
         model = f"{tmp_path}/my.py:{function}"
-        settings = FlowSettings(model=model, weights=None, updates=None, precision="exact")
+        settings = FlowSettings(model=model, weights=None, iterations=None, precision="exact")
         with open_network(settings, weights, "cpu", threads=1) as network:
             return network
 
@@ -184,7 +184,7 @@ def test_a_file_gets_the_modules_beside_it_and_not_those_of_an_earlier_network(l
     (tmp_path / "other" / "my_width.py").write_text("WIDTH = 5")
     for source in (SOURCE, SOURCE.replace("from my_width", "from .my_width")):
         (tmp_path / "other" / "my.py").write_text(source)
-        assert PlainNetwork.load(f"{tmp_path}/other/my.py:build", None).out_channels == 5
+        assert CustomNetwork.load(f"{tmp_path}/other/my.py:build", None).out_channels == 5
 
 
 def test_a_mask_of_infinity_is_no_divergence(tmp_path):
@@ -203,9 +203,9 @@ def test_each_job_gets_the_same_random_weights(load):
 def test_saved_weights_load_without_flowpose_and_with_it(load, tmp_path):
     network, own = load(), nn.Conv2d(3, 2, 1)
     network.model.bias.data.fill_(7)
-    network.save(tmp_path / "raft_1.pt")
-    own.load_state_dict(torch.load(tmp_path / "raft_1.pt"))
-    assert (own.bias == 7).all() and (load(weights=tmp_path / "raft_1.pt").model.bias == 7).all()
+    network.save(tmp_path / "weights_1.pt")
+    own.load_state_dict(torch.load(tmp_path / "weights_1.pt"))
+    assert (own.bias == 7).all() and (load(weights=tmp_path / "weights_1.pt").model.bias == 7).all()
 
 
 @pytest.mark.parametrize("key", ["state_dict", "model"])

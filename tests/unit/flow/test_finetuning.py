@@ -17,15 +17,15 @@ from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.checkpoints import TrainingOptions
+from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.disk_cache import DiskCache
-from flowpose.flow.plain_network import PlainNetwork
 from flowpose.flow.raft import training
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.flow.raft.torch_estimator import TorchEstimator
 from flowpose.flow.raft.weights import load_raft
 from flowpose.settings import FinetuningSettings, FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.stages.finetune import finetune
 
 SCENE = make_scene()
 
@@ -36,12 +36,14 @@ def model(device):
     return raft_small().eval().to(device)
 
 
-def finetune(model, epochs, *, scene=SCENE, teacher=None, updates=1, options=None, **settings):
+def run_finetuning(
+    model, epochs, *, scene=SCENE, teacher=None, iterations=1, options=None, **settings
+):
     """Train toward the true flow. Returns the losses."""
     teacher = scene.true_flows if teacher is None else teacher
     settings = FinetuningSettings(**{"epochs": epochs, "learning_rate": 1e-4} | settings)
-    raft = RaftNetwork(model, updates)
-    return finetune_raft(scene.frames, teacher, raft, settings, options or TrainingOptions())
+    raft = RaftNetwork(model, iterations)
+    return finetune(scene.frames, teacher, raft, settings, options or TrainingOptions())
 
 
 def estimate(model, pairs=range(2)):
@@ -66,7 +68,9 @@ def test_both_modes_learn_also_for_the_pair_that_is_held_out(
 ):
     model = load_raft(downloads(FlowSettings().weights)).to(device)
     teacher, before = SCENE.true_flows + np.float32([0.5, -0.5]), estimate(model, range(1, 2))
-    losses = finetune(model, 16, teacher=teacher, updates=6, mode=mode, learning_rate=learning_rate)
+    losses = run_finetuning(
+        model, 16, teacher=teacher, iterations=6, mode=mode, learning_rate=learning_rate
+    )
     assert losses.shape == (16, 1) and losses[-1] < losses[0]
     errors = [np.linalg.norm(flow - teacher[1], axis=-1) for flow in (before, estimate(model)[1])]
     assert errors[1].mean() < 0.75 * errors[0].mean()
@@ -75,7 +79,7 @@ def test_both_modes_learn_also_for_the_pair_that_is_held_out(
 def test_the_held_out_pairs_are_never_read(model):
     scene, read = make_scene(7), set()
     teacher = LazyStream(lambda t: read.add(t) or scene.true_flows[t], range(6))
-    finetune(model, 1, scene=scene, teacher=teacher)
+    run_finetuning(model, 1, scene=scene, teacher=teacher)
     assert read == {0, 2, 3, 4}
 
 
@@ -84,7 +88,7 @@ def test_the_fast_mode_changes_neither_the_encoders_nor_batch_norm(device):
     torch.manual_seed(0)
     model = raft_large().to(device)
     before = copy.deepcopy(model.state_dict())
-    finetune(model.train(), 1, updates=2)
+    run_finetuning(model.train(), 1, iterations=2)
     for name, value in model.state_dict().items():
         assert torch.equal(value, before[name]) == ("encoder" in name), name
 
@@ -98,7 +102,7 @@ def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(mode
         teacher = scene.true_flows
         calls.clear()
         tracemalloc.start()
-        finetune(model, 2, scene=scene, teacher=teacher)
+        run_finetuning(model, 2, scene=scene, teacher=teacher)
         peaks.append(tracemalloc.get_traced_memory()[1])
         tracemalloc.stop()
         assert len(calls) == n_frames
@@ -107,20 +111,20 @@ def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(mode
 
 def test_the_result_is_an_ordinary_checkpoint(model, device, tmp_path):
     before = estimate(model)
-    finetune(model, 1)
-    RaftNetwork(model).save(tmp_path / "raft_1.pt")
-    flows = estimate(load_raft(tmp_path / "raft_1.pt", "raft_small").to(device))
+    run_finetuning(model, 1)
+    RaftNetwork(model).save(tmp_path / "weights_1.pt")
+    flows = estimate(load_raft(tmp_path / "weights_1.pt", "raft_small").to(device))
     np.testing.assert_allclose(flows, estimate(model), atol=1 / 128)
     assert np.abs(flows - before).mean() > 0.01
 
 
 def test_frames_may_be_smaller_than_raft_accepts(model):
-    assert np.isfinite(finetune(model, 1, scene=make_scene(3, (70, 150)))).all()
+    assert np.isfinite(run_finetuning(model, 1, scene=make_scene(3, (70, 150)))).all()
 
 
-def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_updates(model):
+def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_iterations(model):
     frames, has_gradient = make_scene(3, (122, 134)).frames[[0, 2, 1]], []
-    _, expected = estimate_exactly(model, frames, updates=6)
+    _, expected = estimate_exactly(model, frames, iterations=6)
     forward = training.FastPass(RaftNetwork(model, 6), frames)
     model.update_block.flow_head.register_forward_hook(
         lambda _, __, change: has_gradient.append(change.requires_grad)
@@ -139,8 +143,8 @@ def test_each_mode_has_its_own_epochs_and_learning_rate(mode, epochs, rate):
     layer.bias.data.zero_()
     module = type("Flow", (torch.nn.Sequential,), {"forward": lambda _, x, __: layer(x)})
     far, settings = np.full_like(SCENE.true_flows, 100), FinetuningSettings(mode=mode, loss="l1")
-    network = PlainNetwork(module(layer))
-    assert len(finetune_raft(SCENE.frames, far, network, settings, TrainingOptions())) == epochs
+    network = CustomNetwork(module(layer))
+    assert len(finetune(SCENE.frames, far, network, settings, TrainingOptions())) == epochs
     assert layer.bias.tolist() == pytest.approx([rate * epochs] * 2, rel=1e-3)
 
 
@@ -152,10 +156,10 @@ def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
     model.update_block.flow_head.register_forward_hook(
         lambda _, __, change: types.add(change.dtype)
     )
-    exact = finetune(copy.deepcopy(model), 1, updates=5)
+    exact = run_finetuning(copy.deepcopy(model), 1, iterations=5)
     types.clear()
     settings = FinetuningSettings(epochs=1)
-    losses = finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, TrainingOptions())
+    losses = finetune(SCENE.frames, SCENE.true_flows, raft, settings, TrainingOptions())
     assert types == {(torch.float32, torch.float32), torch.bfloat16}
     np.testing.assert_allclose(losses, exact, rtol=0.05)
     assert all(weights.grad is not None for weights in model.update_block.flow_head.parameters())
@@ -174,7 +178,7 @@ def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(model, tmp_path):
         progress=lambda steps: tqdm(steps, file=screen),
         loss_csv=csv,
     )
-    losses = finetune(model, 2, scene=make_scene(4), options=options).ravel()
+    losses = run_finetuning(model, 2, scene=make_scene(4), options=options).ravel()
     table = pd.read_csv(csv)
     assert n_lines == [2, 4] and f"loss={losses[2:].mean():.4g}" in screen.getvalue()
     assert table.iloc[:, :3].to_numpy().tolist() == [[1, 1, 0], [2, 1, 2], [3, 2, 0], [4, 2, 2]]
@@ -195,5 +199,5 @@ def test_only_one_thread_reads_ahead(model, two_threads):
         time.sleep(0.2)
         counted.clear()
         before = process.num_threads()
-        finetune(model, 3, options=TrainingOptions(progress=count))
+        run_finetuning(model, 3, options=TrainingOptions(progress=count))
     assert max(counted) <= before + 1

@@ -22,7 +22,7 @@ from flowpose.stages.estimate_flow import estimate_flow
 from flowpose.storage.int8_file import read_int8_raft, write_int8_raft
 
 SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
-SMALL = FlowSettings(model="raft_small", updates=3)
+SMALL = FlowSettings(model="raft_small", iterations=3)
 
 
 @pytest.fixture(scope="module")

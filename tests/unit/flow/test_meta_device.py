@@ -22,7 +22,7 @@ from flowpose.flow.raft.training import predict_flow
 from flowpose.flow.tensors import upload
 from flowpose.settings import FinetuningSettings
 from flowpose.stages.estimate_flow import estimate_flow
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 
 # These use the large RAFT.
 pytestmark = pytest.mark.slow
@@ -54,15 +54,15 @@ def test_adaptation(model, scene):
     assert 100 < audit.peak_mb < estimate_inference_mb(*PAPER_SHAPE)
 
 
-@pytest.mark.parametrize("updates", [2, 20])
-def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(updates):
-    audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, updates, memory_mb=8000)
+@pytest.mark.parametrize("iterations", [2, 20])
+def test_the_exact_finetuning_fits_into_5_gb_if_memory_is_short_and_never_waits(iterations):
+    audit, n_waits = audit_finetuning("exact", PAPER_SHAPE, iterations, memory_mb=8000)
     assert 100 < audit.peak_mb < 5000 and not audit.mixed and n_waits == 0
-    assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, updates=updates, recompute=True)
+    assert audit.peak_mb < estimate_training_mb(*PAPER_SHAPE, iterations=iterations, recompute=True)
 
 
 def test_the_fast_finetuning_fits_into_3_gb_and_never_waits():
-    audit, n_waits = audit_finetuning("fast", PAPER_SHAPE, updates=20)
+    audit, n_waits = audit_finetuning("fast", PAPER_SHAPE, iterations=20)
     assert 1000 < audit.peak_mb < min(3000, estimate_inference_mb(*PAPER_SHAPE))
     assert not audit.mixed and n_waits == 0
 
@@ -80,13 +80,13 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
     """Files are loaded to the CPU. The checkpoint is that of a real step there."""
     scene, saved = make_scene(2), []
 
-    def finetune(model, epochs, options):
+    def run_finetuning(model, epochs, options):
         settings = FinetuningSettings(mode=mode, epochs=epochs)
-        paper_finetune_raft(scene.frames, scene.pose, RaftNetwork(model, 1), settings, options)
+        paper_finetune(scene.frames, scene.pose, RaftNetwork(model, 1), settings, options)
 
-    finetune(raft_large(), 2, TrainingOptions(save=lambda item: saved.append(deepcopy(item))))
+    run_finetuning(raft_large(), 2, TrainingOptions(save=lambda item: saved.append(deepcopy(item))))
     with Audit() as audit:
-        finetune(model, 3, TrainingOptions(saved[0], saved.append))
+        run_finetuning(model, 3, TrainingOptions(saved[0], saved.append))
     assert [len(item.losses) for item in saved[:2]] == [1, 2] and not audit.mixed
     assert all(state["exp_avg"].is_meta for state in saved[2].optimizer["state"].values())
     assert len(saved[3].losses) == 3
@@ -95,9 +95,9 @@ def test_a_checkpoint_from_the_cpu_is_resumed_on_the_device(model, mode):
 def test_storing_all_activations_takes_13_6_gb_as_estimated(model):
     with Audit() as audit:
         images = torch.empty(2, 3, 1008, 1000, device="meta")
-        predict_flow(model.train(), images, updates=20, recompute=False).mean().backward()
+        predict_flow(model.train(), images, iterations=20, recompute=False).mean().backward()
     assert audit.peak_mb == pytest.approx(13_600, rel=0.02)
-    estimate = estimate_training_mb(*PAPER_SHAPE, updates=20, recompute=False)
+    estimate = estimate_training_mb(*PAPER_SHAPE, iterations=20, recompute=False)
     assert audit.peak_mb < estimate < 1.3 * audit.peak_mb
 
 
@@ -106,7 +106,7 @@ def test_recomputing_changes_neither_gradients_nor_batch_norm():
     for recompute in (False, True):
         torch.manual_seed(0)
         model, images = raft_large().train(), torch.rand(2, 3, 128, 128)
-        predict_flow(model, images, updates=2, recompute=recompute).abs().mean().backward()
+        predict_flow(model, images, iterations=2, recompute=recompute).abs().mean().backward()
         results.append([*(weight.grad for weight in model.parameters()), *model.buffers()])
     assert all(torch.equal(*both) for both in zip(*results, strict=True))
 
@@ -115,7 +115,7 @@ def test_recomputing_changes_neither_gradients_nor_batch_norm():
 def test_a_gpu_recomputes_if_its_free_memory_is_short(monkeypatch, free_gb, recompute):
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda _: (free_gb * 1e9, 24e9))
     # The memory of the job's process does not matter on a GPU.
-    options = {"updates": 20, "memory_mb": 8000}
+    options = {"iterations": 20, "memory_mb": 8000}
     assert should_recompute(torch.device("cuda"), PAPER_SHAPE, **options) == recompute
 
 

@@ -59,16 +59,16 @@ def test_a_network_learns_in_both_methods_and_ptlflow_loads_the_result(
     common["finetuning"] = {"mode": "exact", "epochs": 3, "learning_rate": 1e-8}
     ours = {"flow": flow | {"adaptation": "finetune"}}
     for stage, settings in (
-        ("paper_finetune_raft", {"mode": "paper", "flow": flow}),
-        ("finetune_raft", ours),
+        ("paper_finetune", {"mode": "paper", "flow": flow}),
+        ("finetune", ours),
     ):
         module, losses = importlib.import_module(f"flowpose.stages.{stage}"), []
 
-        def record(*arguments, finetune=module.finetune, losses=losses):
-            losses.append(finetune(*arguments))
+        def record(*arguments, train=module.train, losses=losses):
+            losses.append(train(*arguments))
             return losses[-1]
 
-        monkeypatch.setattr(module, "finetune", record)
+        monkeypatch.setattr(module, "train", record)
         result = flowpose.process_video(inputs / "right.avi", **common, **settings)
         assert np.isfinite([pair.flow for pair in result.flows]).all()
         assert type(result.raft).__module__.startswith("ptlflow.")
@@ -119,7 +119,7 @@ def test_the_finetuning_lowers_the_error_of_gmflow(downloads, request):
     )
     joints = read_multiview(demo / "multiview.npz", "cam01").joints_2d[clip.header.index]
     first = flowpose.estimate_flow(clip)
-    finetuned = flowpose.estimate_flow(clip, flowpose.finetune_raft(clip, clip.pose, flows=first))
+    finetuned = flowpose.estimate_flow(clip, flowpose.finetune(clip, clip.pose, flows=first))
     before, after = (
         end_point_errors([pair.flow for pair in flows], clip.header.crop.to_frame(joints)).mean()
         for flows in (first, finetuned)
@@ -146,8 +146,8 @@ def test_a_named_checkpoint_is_downloaded_once_and_verified(ptlflow, tmp_path, m
 
     assert torch.equal(load("raft_small", "things").model.fnet.conv1.bias, model.fnet.conv1.bias)
     urls["things"].unlink()
-    load("raft_small", "things").save(tmp_path / "raft_1.pt")
-    assert ptlflow.get_model("raft_small", str(tmp_path / "raft_1.pt")).train_size == (3, 4)
+    load("raft_small", "things").save(tmp_path / "weights_1.pt")
+    assert ptlflow.get_model("raft_small", str(tmp_path / "weights_1.pt")).train_size == (3, 4)
     with pytest.raises(InputError, match=r"damaged: cannot download .* invalid hash"):
         load("raft_small", "damaged")
 

@@ -142,20 +142,20 @@ def test_weights_that_are_not_finite_are_named(saved):
         load_raft(saved(state), "raft_small")
 
 
-def flow_of_pair(model, frames, updates, precision="exact", initial_flow=None):
-    estimator = TorchEstimator(RaftNetwork(model, updates, precision))
-    return estimator.run(*map(estimator.encode, frames), updates, initial_flow)
+def flow_of_pair(model, frames, iterations, precision="exact", initial_flow=None):
+    estimator = TorchEstimator(RaftNetwork(model, iterations, precision))
+    return estimator.run(*map(estimator.encode, frames), iterations, initial_flow)
 
 
-def estimate_with_errors(model, frames, updates, threads=1):
-    estimator = TorchEstimator(RaftNetwork(model, updates), threads)
+def estimate_with_errors(model, frames, iterations, threads=1):
+    estimator = TorchEstimator(RaftNetwork(model, iterations), threads)
     both_ways = estimator.map_pairs(lambda _, *pair: estimator.estimate(*pair), frames)
     flows, fb_errors = zip(*(add_fb_error(*both) for both in both_ways), strict=True)
     return list(flows), fb_errors
 
 
-def estimate_flows(model, frames, updates):
-    return estimate_with_errors(model, frames, updates)[0]
+def estimate_flows(model, frames, iterations):
+    return estimate_with_errors(model, frames, iterations)[0]
 
 
 def random_images(height, width, device, seed=0):
@@ -171,7 +171,9 @@ def test_flow_is_that_of_torchvision(rng, device, size):
     with torch.no_grad():
         expected = model(images[:1], images[1:], num_flow_updates=3)[-1][0].permute(1, 2, 0).cpu()
     assert expected.abs().max() > 0.1
-    np.testing.assert_allclose(flow_of_pair(model, frames, updates=3), expected, rtol=0, atol=1e-4)
+    np.testing.assert_allclose(
+        flow_of_pair(model, frames, iterations=3), expected, rtol=0, atol=1e-4
+    )
 
 
 @pytest.fixture
@@ -198,7 +200,7 @@ def assert_same_gradients(flow, other, parameters):
 def test_gradient_is_that_of_torchvision(in_float64, device, size):
     model = random_model(size, device).double()
     images = random_images(128, 136, device).double()
-    flow = predict_flow(model, images, updates=3)
+    flow = predict_flow(model, images, iterations=3)
     expected = model(images[:1], images[1:], num_flow_updates=3)[-1]
     assert_same_gradients(flow, expected, list(model.parameters()))
 
@@ -223,8 +225,8 @@ def test_frames_are_padded_on_both_sides_and_the_flow_is_cropped(rng, device, he
     padded = np.pad(frames, ((0, 0), (above, below), (left, right), (0, 0)), mode="edge")
     assert not padded.shape[1] % 8
     assert not padded.shape[2] % 8
-    (flow,) = estimate_flows(model, frames, updates=1)
-    (expected,) = estimate_flows(model, padded, updates=1)
+    (flow,) = estimate_flows(model, frames, iterations=1)
+    (expected,) = estimate_flows(model, padded, iterations=1)
     inner = expected[above : above + height, left : left + width]
     np.testing.assert_allclose(flow, inner, rtol=0, atol=1e-5)
 
@@ -236,7 +238,7 @@ def frames(rng):
 
 def test_flow_is_estimated_for_every_pair_in_order(frames, device):
     model = random_model("raft_small", device)
-    flows = list(estimate_flows(model, frames, updates=2))
+    flows = list(estimate_flows(model, frames, iterations=2))
     assert len(flows) == 2
     images = as_images(torch.as_tensor(frames).permute(0, 3, 1, 2))[:, None].to(device)
     for t, flow in enumerate(flows):
@@ -249,8 +251,8 @@ def test_flow_is_estimated_for_every_pair_in_order(frames, device):
 @pytest.mark.parametrize(("train_mode", "batches"), [(False, 0), (True, 2)])
 def test_the_paper_mode_lets_batch_norm_learn_only_in_training(frames, device, train_mode, batches):
     model = random_model("raft_large", device)
-    plain = list(estimate_flows(model, frames, updates=1))
-    flows = list(estimate_paper_flow(model.train(train_mode), frames, updates=1))
+    plain = list(estimate_flows(model, frames, iterations=1))
+    flows = list(estimate_paper_flow(model.train(train_mode), frames, iterations=1))
     assert np.allclose(flows, plain, atol=1e-4) != train_mode
     batch_counts = {v.item() for k, v in model.named_buffers() if k.endswith("batches_tracked")}
     assert batch_counts == {batches}
@@ -286,9 +288,9 @@ def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
 def test_the_flow_comes_with_its_forward_backward_error(frames, device):
     """It is compared with one from OpenCV, whose backward flow is estimated separately."""
     model = random_model("raft_small", device)
-    (flow, _), fb_errors = estimate_with_errors(model, frames, updates=2)
+    (flow, _), fb_errors = estimate_with_errors(model, frames, iterations=2)
     assert np.shape(fb_errors) == (2, 16, 16)
-    backward = flow_of_pair(model, frames[[1, 0]], updates=2, initial_flow=-flow)
+    backward = flow_of_pair(model, frames[[1, 0]], iterations=2, initial_flow=-flow)
     y, x = np.mgrid[:128, :128].astype(np.float32)
     ends = x + flow[..., 0], y + flow[..., 1]
     backward = cv2.remap(backward, *ends, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)

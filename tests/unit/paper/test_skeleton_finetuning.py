@@ -15,7 +15,7 @@ from flowpose.flow.tensors import as_images
 from flowpose.geometry.skeletons import FLOW_BONES, METRO_14
 from flowpose.paper.targets import draw_skeleton_target, draw_target
 from flowpose.settings import FinetuningSettings
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 from flowpose.types.pose import Pose
 
 HEIGHT, WIDTH, SIDE = 40, 50, 128
@@ -133,7 +133,7 @@ def test_finetuning_takes_one_step_of_adam_per_pair(frames, device):
         loss.backward()
         adam.step()
         losses.append(loss.item())
-    finetuned = finetune_toward(model, frames, targets, epochs=2, updates=2)
+    finetuned = finetune_toward(model, frames, targets, epochs=2, iterations=2)
     np.testing.assert_allclose(finetuned.ravel(), losses, rtol=1e-3)
 
 
@@ -164,12 +164,12 @@ def test_each_pair_gets_the_motion_of_its_own_skeleton(device, rng, loss):
     pose = Pose(np.zeros((4, 14, 3)), np.zeros((4, 3)), joints)
     expected = [
         LOSSES[loss](np.abs(draw_skeleton_target(flow, *joints[t : t + 2], 4) - flow)).mean()
-        for t, flow in enumerate(estimate_flow(model, frames, updates=1))
+        for t, flow in enumerate(estimate_flow(model, frames, iterations=1))
     ]
     settings = FinetuningSettings(
         mode="exact", epochs=1, learning_rate=1e-12, loss=loss, limb_width="8 px"
     )
-    losses = paper_finetune_raft(frames, pose, RaftNetwork(model, 1), settings, TrainingOptions())
+    losses = paper_finetune(frames, pose, RaftNetwork(model, 1), settings, TrainingOptions())
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 
@@ -188,7 +188,7 @@ def test_a_fast_step_starts_from_the_given_flow_of_its_pair_and_draws_the_target
     ]
     settings = FinetuningSettings(epochs=1, learning_rate=1e-12, loss="l1", limb_width="8 px")
     raft = RaftNetwork(model, 20)
-    losses = paper_finetune_raft(frames, pose, raft, settings, TrainingOptions(), flows)
+    losses = paper_finetune(frames, pose, raft, settings, TrainingOptions(), flows)
     np.testing.assert_allclose(losses, [expected], rtol=1e-3)
 
 
@@ -201,6 +201,6 @@ def test_batch_norm_learns_only_in_the_exact_mode(frames, device, mode, n_batche
         FinetuningSettings(mode=mode, epochs=1),
     )
     flows = np.zeros((2, *frames[0].shape[:2], 2), np.float32)
-    paper_finetune_raft(frames, pose, raft, settings, TrainingOptions(), flows)
+    paper_finetune(frames, pose, raft, settings, TrainingOptions(), flows)
     norm = raft.model.context_encoder.convnormrelu[1]
     assert norm.num_batches_tracked == n_batches and norm.running_mean.any() == bool(n_batches)

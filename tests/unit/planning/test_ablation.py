@@ -35,7 +35,7 @@ def test_a_variant_is_the_config_with_keys_changed(raw_config):
         raw_config,
         {
             "no repair": {"cycles": 2, "pose": {"repair": False}},
-            "fast": {"flow": {"updates": 3}, "compared_with": "no repair"},
+            "fast": {"flow": {"iterations": 3}, "compared_with": "no repair"},
         },
     )
     assert {
@@ -48,16 +48,16 @@ def test_a_variant_is_the_config_with_keys_changed(raw_config):
     }
     assert rows[CONFIGURED][1].pose == PoseSettings(follow_flow=False)
     assert rows["no repair"][1].pose == PoseSettings(follow_flow=False, repair=False)
-    assert rows["fast"][1].flow == FlowSettings(weights="raft.pth", updates=3)
+    assert rows["fast"][1].flow == FlowSettings(weights="raft.pth", iterations=3)
     assert raw_config == before
 
 
 def test_the_row_of_the_paper_is_the_paper_whatever_the_config_says_of_our_method(raw_config):
     paper = expand_rows(raw_config | {"mode": "paper"}, {})[CONFIGURED][1]
     raw_config |= {"cycles": 3, "height": 1.7, "pose": {"repair": False}}
-    raw_config["flow"] |= {"updates": 6, "precision": "fast", "adaptation": "fuse"}
+    raw_config["flow"] |= {"iterations": 6, "precision": "fast", "adaptation": "fuse"}
     row = expand_rows(raw_config, {"paper": {"mode": "paper"}})["paper"][1]
-    assert row.model_dump() == paper.model_dump() and row.flow.updates == 20
+    assert row.model_dump() == paper.model_dump() and row.flow.iterations == 20
 
 
 def test_a_variant_does_not_inherit_keys_that_it_makes_useless(raw_config):
@@ -69,8 +69,8 @@ def test_a_variant_does_not_inherit_keys_that_it_makes_useless(raw_config):
 
 def test_a_config_in_paper_mode_can_be_compared_with_flowposes_own(raw_config):
     raw_config |= {"mode": "paper", "paper": {"steps": 9}}
-    rows = expand_rows(raw_config, {"own": {"mode": "default"}, "short": {"paper": {"steps": 3}}})
-    assert rows["own"][1].flow.updates == 6 and rows["own"][0].cycle == 1
+    rows = expand_rows(raw_config, {"own": {"mode": "ours"}, "short": {"paper": {"steps": 3}}})
+    assert rows["own"][1].flow.iterations == 6 and rows["own"][0].cycle == 1
     assert [rows[name][1].paper.steps for name in (CONFIGURED, "short")] == [9, 3]
 
 
@@ -78,7 +78,7 @@ def test_of_both_methods_each_takes_its_own_keys(raw_config):
     raw_config |= {"mode": "both", "height": 1.7, "finetuning": {"epochs": 3}}
     configs, _ = expand_variants(raw_config)
     ours, paper = configs[""], configs["paper"]
-    assert (ours.mode, ours.height, ours.cycles, ours.flow.updates) == ("default", 1.7, 1, 20)
+    assert (ours.mode, ours.height, ours.cycles, ours.flow.iterations) == ("ours", 1.7, 1, 20)
     assert (paper.mode, paper.finetuning.epochs, paper.cycles) == ("paper", 3, 2)
     with pytest.raises(InputError, match=r"flow.precision: my.py:build offers only exact"):
         expand_variants(raw_config | {"flow": {"model": "my.py:build", "precision": "fast"}})

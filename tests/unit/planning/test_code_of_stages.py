@@ -32,23 +32,23 @@ ADAPTER = "flow.network flow.forward_pass flow.padding flow.tensors"
 RAFT_ADAPTER = f"{ADAPTER} flow.raft.network flow.raft.training flow.raft.correlation"
 TRAINING = f"flow.finetuning {RAFT_ADAPTER}"
 MODULES = {
-    "paper_finetune_raft": f"{TRAINING} paper.targets",
+    "paper_finetune": f"{TRAINING} paper.targets",
     "paper_estimate_flow": f"{RAFT_ADAPTER} paper.compact_flow",
     "compile_raft": f"""{INFERENCE} _utils.streams flow.dead_leaves flow.raft.quantization
         storage.hdf5""",
     "estimate_flow": f"{FLOW} flow.consistency",
     "adapt_flow": f"""{FLOW} {POSE_FILE} flow.crops flow.dis flow.guidance flow.limbs
         geometry.interpolation""",
-    "finetune_raft": TRAINING,
+    "finetune": TRAINING,
 }
 RESULTS = {
     "extract_frames": "frames.h5",
     "assemble_estimates": "pose_0.h5",
     "extract_crops": "crops.h5",
-    "compile_raft": "raft_1.int8.h5",
+    "compile_raft": "weights_1.int8.h5",
     "estimate_flow": "flow_0.h5",
     "adapt_flow": "flow_1.h5",
-    "finetune_raft": "raft_1.new.pt",
+    "finetune": "weights_1.new.pt",
     "refine_pose": "pose_1.h5",
 }
 
@@ -74,10 +74,10 @@ def test_the_modules_of_a_stage_with_raft(rule):
 
 @pytest.mark.parametrize(
     ("model", "adapters"),
-    [("my.py:build", {"plain_network"}), ("ptlflow:gma", {"plain_network", "ptlflow_network"})],
+    [("my.py:build", {"custom_network"}), ("ptlflow:gma", {"custom_network", "ptlflow_network"})],
 )
 @pytest.mark.parametrize(
-    "script", ["paper_finetune_raft", "paper_estimate_flow", "finetune_raft", "estimate_flow"]
+    "script", ["paper_finetune", "paper_estimate_flow", "finetune", "estimate_flow"]
 )
 def test_the_adapters_of_another_network_count_in_all_its_jobs(script, model, adapters):
     modules = list_modules(script, flow={"model": model, "weights": "a.pt"})
@@ -89,9 +89,7 @@ def test_the_adapters_of_another_network_count_in_all_its_jobs(script, model, ad
 def test_the_code_of_a_finetuning_has_no_messages(model):
     """Otherwise a reworded one would repeat the training."""
     flow = {"model": model, "weights": "a.pt"}
-    for module in list_modules("paper_finetune_raft", flow=flow) | list_modules(
-        "finetune_raft", flow=flow
-    ):
+    for module in list_modules("paper_finetune", flow=flow) | list_modules("finetune", flow=flow):
         text = (SCRIPTS / "flowpose" / f"{module.replace('.', '/')}.py").read_text()
         assert not re.search(r"^ +(check\(|raise |logging\.)", text, re.MULTILINE), module
 

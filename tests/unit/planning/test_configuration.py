@@ -53,7 +53,7 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
     monkeypatch.chdir(tmp_path)
     mini_3dpw.write_pickle(tmp_path / "data/3dpw/sequenceFiles/test/walk.pkl", {})
     # Some of them have several views.
-    assert import_module("flowpose.views.workflow.dataset").Dataset(load(name)).variants
+    assert import_module("planning.views.dataset").Dataset(load(name)).variants
     schema = yaml.safe_load((ROOT / "workflow/schemas/config.schema.yaml").read_text())
     jsonschema.validate(load(name), schema)
     with pytest.raises(jsonschema.ValidationError):
@@ -64,14 +64,14 @@ def test_configs_of_this_repository_fit_the_model_and_its_schema(name, tmp_path,
 def test_the_papers_experiments_have_its_schedule(name, epochs):
     full = Config.read(load(name))
     assert (full.mode, full.cycles, full.flow.model) == ("paper", 2, "raft_large")
-    assert (full.finetuning.epochs, full.flow.updates) == (epochs, 20)
+    assert (full.finetuning.epochs, full.flow.iterations) == (epochs, 20)
     assert (full.finetuning.mode, full.flow.precision) == ("exact", "exact")
 
 
 @pytest.mark.parametrize("name", ["config.yaml", "scenes.yaml"])
 def test_the_remedy_for_a_missing_pytorch_works(name):
     values = load(name)
-    update_config(values, {"mode": "default", "flow": {"model": "dis"}})
+    update_config(values, {"mode": "ours", "flow": {"model": "dis"}})
     assert Dataset(values).weight_files() == []
 
 
@@ -93,7 +93,7 @@ def test_a_data_set_has_the_preset_only_if_it_names_it(config):
 
 def test_the_config_given_is_not_changed(config):
     config["ablation"] = {"paper": {"mode": "paper"}}
-    config |= {"height": 1.7, "flow": {"updates": 3}}
+    config |= {"height": 1.7, "flow": {"iterations": 3}}
     before = copy.deepcopy(config)
     Dataset(config)
     assert config == before

@@ -120,7 +120,7 @@ def test_3dpw_takes_what_is_left_out_from_the_labelled_track():
     assert "pose" in Sequence(dataset, "walk_1").sources_of_frames
 
 
-@pytest.mark.parametrize("mode", ["default", "paper"])
+@pytest.mark.parametrize("mode", ["ours", "paper"])
 @pytest.mark.parametrize(
     ("config", "name"),
     [
@@ -144,7 +144,7 @@ def list_shared(config, estimates, name):
     return {result for result in results if row.file(result) == base.file(result)}
 
 
-@pytest.mark.parametrize("mode", ["default", "paper"])
+@pytest.mark.parametrize("mode", ["ours", "paper"])
 def test_a_row_with_other_estimates_shares_the_first_flow_if_the_frames_are_the_same(mode):
     of_frames = {"frames", "truth", "flow_0"}
     assert list_shared(H36M | {"mode": mode}, {"pose": MINE, "keypoints": COCO}, PHOTO) == of_frames

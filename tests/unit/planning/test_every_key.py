@@ -14,10 +14,10 @@ from pydantic import BaseModel
 
 from flowpose.errors import InputError
 from flowpose.settings import merge
-from flowpose.views.workflow.configuration import Config, SequenceEntry
-from flowpose.views.workflow.dataset import Dataset
 from planning import threedpw
 from planning.configuration import Variant
+from planning.views.configuration import Config, SequenceEntry
+from planning.views.dataset import Dataset
 
 GIVEN = {"format": "npz", "file": "walk.npz"}
 CAMERAS = ["60457274", "54138969"]
@@ -115,13 +115,13 @@ AFTER = {
     "dataset": "",
     "compared_with": "",
     "truth": r"truth" + SCORES,
-    "flow": r"(network_)?flow_\d|raft_.*|pose_[1-9]|fused_pose" + SCORES,
+    "flow": r"(network_)?flow_\d|weights_.*|pose_[1-9]|fused_pose" + SCORES,
     # It decides the default of `frames.jpeg`.
     "finetuning.mode": ".*",
-    "finetuning": r"flow_[1-9]|raft_[1-9]|pose_[1-9]" + SCORES,
+    "finetuning": r"flow_[1-9]|weights_[1-9]|pose_[1-9]" + SCORES,
     "pose": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
     "height": r"flow_[1-9]|pose_[1-9]|fused_pose" + SCORES,
-    "paper": r"flow_2|raft_2|pose_1" + SCORES,
+    "paper": r"flow_2|weights_2|pose_1" + SCORES,
     "offset": r"fused_pose|flow_scores_1|pose_scores|figure",
     "calibration": r"fused_pose|flow_scores_1|pose_scores|figure",
 }
@@ -219,7 +219,7 @@ def try_keys(values):
 
 def test_a_key_changes_the_results_that_depend_on_it_or_is_refused(files):
     wrong, is_accepted = defaultdict(list), defaultdict(bool)
-    for (name, data_set), mode in product(DATA_SETS.items(), ("default", "paper")):
+    for (name, data_set), mode in product(DATA_SETS.items(), ("ours", "paper")):
         # The paper's method has only one view.
         if mode == "paper" and "views" in name:
             continue

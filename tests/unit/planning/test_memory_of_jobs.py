@@ -32,14 +32,14 @@ def test_a_job_recomputes_only_if_its_frames_are_large(frames, shape, recompute)
         gpu=False,
     )
     assert asked < 8000
-    assert should_recompute(torch.device("cpu"), shape, updates=20, memory_mb=asked) == recompute
+    assert should_recompute(torch.device("cpu"), shape, iterations=20, memory_mb=asked) == recompute
 
 
 def test_a_fast_finetuning_fits_into_the_memory_that_it_asks_for(frames):
     """These are the largest frames for which it stores all activations."""
     shape = 775, 772
     asked = flow_job_mb(frames(*shape), Settings.parse({"mode": "paper"}), gpu=False)
-    assert audit_finetuning("fast", shape, updates=4)[0].peak_mb < asked - PROCESS_MB < 5000
+    assert audit_finetuning("fast", shape, iterations=4)[0].peak_mb < asked - PROCESS_MB < 5000
 
 
 def test_a_job_on_a_gpu_asks_for_the_same_whatever_its_frames(frames):

@@ -22,9 +22,9 @@ def parse(flow, **others):
 
 def test_only_raft_gets_the_defaults_of_raft():
     own = parse({"model": MODULE}, mode="paper")
-    assert (own.flow.weights, own.flow.updates) == (None, None)
+    assert (own.flow.weights, own.flow.iterations) == (None, None)
     assert own.flow.precision == "exact" and own.finetuning == parse({}, mode="paper").finetuning
-    assert parse({"model": "ptlflow:raft", "weights": "things"}, mode="paper").flow.updates == 20
+    assert parse({"model": "ptlflow:raft", "weights": "things"}, mode="paper").flow.iterations == 20
     assert parse({"model": "dis", "crop_model": MODULE}).flow.weights is None
     assert parse({"model": FOLDER}).flow.adaptation == "none"
     assert parse({"model": FOLDER, "crop_model": "dis"}).flow.adaptation == "fuse"
@@ -40,7 +40,7 @@ def test_only_ptlflow_has_names_for_checkpoints(model, weights, file):
 
 def test_a_variant_with_another_network_keeps_nothing_that_is_rafts():
     raft = {"mode": "paper", "finetuning": {"mode": "fast", "epochs": 3}}
-    raft["flow"] = {"weights": "raft.pth", "updates": 3, "precision": "fast"}
+    raft["flow"] = {"weights": "raft.pth", "iterations": 3, "precision": "fast"}
     own = Settings.parse_changed(raft, {"flow": {"model": MODULE}})
     assert own == parse({"model": MODULE}, mode="paper", finetuning={"epochs": 3})
 
@@ -154,6 +154,6 @@ def test_the_version_of_ptlflow_is_in_the_keys_of_its_jobs(monkeypatch):
     for version in ("0.4.2", "0.4.3"):
         monkeypatch.setattr(networks, "_find_ptlflow_version", lambda _, found=version: found)
         dataset = Dataset(config)
-        jobs = map(dataset.sequence("a").job, ("frames.h5", "flow_0.h5", "raft_1.pt"))
+        jobs = map(dataset.sequence("a").job, ("frames.h5", "flow_0.h5", "weights_1.pt"))
         keys.append(list(map(dataset.keys.key, jobs)))
     assert [old == new for old, new in zip(*keys, strict=True)] == [True, False, False]

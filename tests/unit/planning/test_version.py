@@ -15,9 +15,9 @@ from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.raft.network import RaftNetwork
 from flowpose.geometry.weak_perspective import CROP_SIZE, Crop, WeakCamera
 from flowpose.settings import FinetuningSettings, FlowSettings, PaperSettings
-from flowpose.stages.finetune_raft import finetune_raft
+from flowpose.stages.finetune import finetune
 from flowpose.stages.paper_estimate_flow import paper_estimate_flow
-from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+from flowpose.stages.paper_finetune import paper_finetune
 from flowpose.stages.paper_refine_pose import paper_refine_pose
 from flowpose.storage.flow_file import open_flows, write_flows
 from flowpose.storage.pose_file import read_first_estimate, write_first_estimate
@@ -49,12 +49,12 @@ def test_results_change_only_with_the_version(mode, tmp_path, provenance):
     write_random_raft(weights)
     write_first_estimate(pose, keypoints, make_first_estimate(), provenance)
     first = read_first_estimate(pose, keypoints)
-    updates = 2 if mode == "exact" else 5
-    network = FlowSettings(updates=updates, precision="exact")
+    iterations = 2 if mode == "exact" else 5
+    network = FlowSettings(iterations=iterations, precision="exact")
     settings, options = FinetuningSettings(mode=mode, epochs=1), TrainingOptions()
 
     with RaftNetwork.open(network, weights, "cpu", threads=1) as raft:
-        results = [*paper_finetune_raft(SCENE.frames, first.pose, raft, settings, options)[0]]
+        results = [*paper_finetune(SCENE.frames, first.pose, raft, settings, options)[0]]
         raft.save(weights)
     with RaftNetwork.open(network, weights, "cpu", threads=1) as raft:
         flows = paper_estimate_flow(SCENE.frames, raft, first)
@@ -62,8 +62,6 @@ def test_results_change_only_with_the_version(mode, tmp_path, provenance):
         with open_flows(flow) as flows:
             results += np.abs(list(flows)).mean((0, 1, 2)).tolist()
             results.append(paper_refine_pose(first, flows, PaperSettings(steps=5)).loss[-1])
-        results += finetune_raft(SCENE.frames, SCENE.true_flows, raft, settings, options)[
-            0
-        ].tolist()
+        results += finetune(SCENE.frames, SCENE.true_flows, raft, settings, options)[0].tolist()
     # Other processors round differently.
     assert list(map(float, results)) == pytest.approx(RECORDED[VERSION][mode], rel=1e-3), __doc__

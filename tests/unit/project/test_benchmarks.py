@@ -26,11 +26,11 @@ def test_baseline_gives_the_golden_losses():
 
 
 def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
-    monkeypatch.setattr(reference_flow, "UPDATES", 3)
+    monkeypatch.setattr(reference_flow, "ITERATIONS", 3)
     torch.manual_seed(0)
     model = raft_small().eval()
     frames, targets = moving_frames((128, 128), 3), np.zeros((2, 128, 128, 2), np.float32)
-    ours = finetune_toward(copy.deepcopy(model), frames, targets, epochs=1, updates=3)
+    ours = finetune_toward(copy.deepcopy(model), frames, targets, epochs=1, iterations=3)
     theirs = reference_flow.finetune_step_by_step(model, frames, targets)
     np.testing.assert_allclose(ours[0], theirs, rtol=1e-3)
 

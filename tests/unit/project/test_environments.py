@@ -30,7 +30,8 @@ REQUIRED = requirements(ENVS / "requirements-pose.in") | requirements(ENVS / "re
 
 
 @pytest.mark.parametrize(
-    ("file", "without"), [("raft.yaml", set()), ("base.yaml", {"openvino", "torch", "torchvision"})]
+    ("file", "without"),
+    [("torch.yaml", set()), ("base.yaml", {"openvino", "torch", "torchvision"})],
 )
 def test_conda_environments_have_what_scripts_need(file, without):
     *_, pip = yaml.safe_load((ENVS / file).read_text())["dependencies"]
@@ -50,7 +51,7 @@ def test_the_environment_of_opensim_adds_only_the_tested_version():
 def test_ptlflow_adds_the_same_packages_with_conda_and_with_make_and_replaces_none():
     torch, extended = (
         set(yaml.safe_load((ENVS / file).read_text())["dependencies"][-1]["pip"])
-        for file in ("raft.yaml", "ptlflow.yaml")
+        for file in ("torch.yaml", "ptlflow.yaml")
     )
     extended.add((ENVS / "ptlflow.post-deploy.sh").read_text().split()[-1])
     added = dict(locked("requirements-ptlflow.txt"))

@@ -9,7 +9,7 @@ from jinja2 import Template
 TEXT = Path(__file__).parents[3] / "workflow" / "report" / "workflow.rst"
 CONFIG = {
     "dataset": "mine",
-    "mode": "default",
+    "mode": "ours",
     "cycles": 2,
     "human36m": None,
     "ablation": None,
@@ -18,7 +18,7 @@ CONFIG = {
         "adaptation": "finetune",
         "model": "raft_large",
         "weights": "raft.pth",
-        "updates": 8,
+        "iterations": 8,
     },
     "finetuning": {"mode": "fast", "epochs": 3},
 }

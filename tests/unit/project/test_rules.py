@@ -18,7 +18,7 @@ RULES = {
 # The scripts of the rules that choose one by a parameter.
 SCRIPTS = {
     "estimate_flow": {"estimate_flow", "paper_estimate_flow", "import_flow"},
-    "finetune_raft": {"finetune_raft", "paper_finetune_raft"},
+    "finetune": {"finetune", "paper_finetune"},
     "refine_pose": {"refine_pose", "paper_refine_pose"},
     "assemble_truth": {"assemble_truth", "assemble_true_flow"},
     "export_folder": {"export_openpose", "export_flow", "export_whole_flow"},

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
         adapt_flow,
         estimate_flow,
         estimate_pose,
-        finetune_raft,
+        finetune,
         refine_pose,
     )
     from flowpose.errors import InputError
@@ -38,7 +38,7 @@ __all__ = [
     "adapt_flow",
     "estimate_flow",
     "estimate_pose",
-    "finetune_raft",
+    "finetune",
     "load_raft",
     "measure_motion",
     "mpjpe",

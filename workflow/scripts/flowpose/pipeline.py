@@ -2,7 +2,7 @@
 
 The rules of the workflow and the Python API both follow this plan, so it is their only wiring.
 Results have the names of their files, such as `pose_1`. Two are given: `pose_0` is the first
-estimate, and `raft_0` is the network before any finetuning, be it RAFT or another one. Stages also
+estimate, and `weights_0` is the network before any finetuning, be it RAFT or another one. Stages also
 read the frames and the first estimate, which are the same in every cycle. `compile_raft` is no
 step: it gives another form of a checkpoint, which a stage may use in place of it.
 """
@@ -51,11 +51,11 @@ def make_plan(settings: Settings) -> Plan:
     Examples:
         >>> for result, step in make_plan(Settings.parse({})).steps.items():
         ...     print(result, "=", step.stage, list(step.inputs.values()))
-        flow_0 = estimate_flow ['raft_0']
+        flow_0 = estimate_flow ['weights_0']
         pose_1 = refine_pose ['flow_0']
-        flow_1 = adapt_flow ['flow_0', 'pose_1', 'raft_0']
+        flow_1 = adapt_flow ['flow_0', 'pose_1', 'weights_0']
     """
-    return _plan_paper(settings) if settings.mode == "paper" else _plan_default(settings)
+    return _plan_paper(settings) if settings.mode == "paper" else _plan_ours(settings)
 
 
 def name_method(settings: Settings) -> str:
@@ -65,7 +65,7 @@ def name_method(settings: Settings) -> str:
     return f"{name} ({settings.finetuning.mode})" if is_finetuned else name
 
 
-def _plan_default(settings: Settings) -> Plan:
+def _plan_ours(settings: Settings) -> Plan:
     """Our method. A cycle begins with the pose, because the refined pose is the better guide."""
     estimator, crop_estimator = map(_select_estimator, (settings.flow, settings.flow.for_crops))
     refinement = settings.model_dump(include={"pose", "height"})
@@ -73,13 +73,13 @@ def _plan_default(settings: Settings) -> Plan:
     finetuning = estimator | {"finetuning": settings.finetuning.model_dump(exclude=of_paper)}
     if settings.finetuning.mode == "exact":
         finetuning["flow"] = finetuning["flow"] | {"precision": "exact"}
-    weights = {"weights": "raft_0"}
+    weights = {"weights": "weights_0"}
     plan = Plan({"flow_0": _plan_first_flow(settings.flow, "estimate_flow", estimator)})
     if settings.flow.adaptation == "finetune":
         plan.network_flows.append("flow_0")
 
     for k in range(1, settings.cycles + 1):
-        pose, flow, raft = f"pose_{k}", plan.flows[-1], f"raft_{k}"
+        pose, flow, finetuned = f"pose_{k}", plan.flows[-1], f"weights_{k}"
         is_dense = not settings.pose.smooth and (k > 1 or settings.pose.flow == "dense")
         plan.steps[pose] = Step("refine_pose", {"flow": flow} if is_dense else {}, refinement)
         if settings.flow.adaptation != "none":
@@ -88,8 +88,8 @@ def _plan_default(settings: Settings) -> Plan:
             flow = f"flow_{k}"
             plan.steps[flow] = Step("adapt_flow", inputs, crop_estimator)
         if settings.flow.adaptation == "finetune":
-            plan.steps[raft] = Step("finetune_raft", weights | {"teacher": flow}, finetuning)
-            weights = {"weights": raft}
+            plan.steps[finetuned] = Step("finetune", weights | {"teacher": flow}, finetuning)
+            weights = {"weights": finetuned}
             plan.steps[f"network_flow_{k}"] = Step("estimate_flow", weights, estimator)
             plan.network_flows.append(f"network_flow_{k}")
         plan.poses.append(pose)
@@ -107,12 +107,12 @@ def _plan_paper(settings: Settings) -> Plan:
     plan = Plan({"flow_0": _plan_first_flow(settings.flow, stage, estimator)})
 
     for k in range(1, settings.cycles + 1):
-        pose, flow, raft = plan.poses[-1], f"flow_{k}", f"raft_{k}"
-        inputs = {"weights": f"raft_{k - 1}", "pose": pose}
+        pose, flow, finetuned = plan.poses[-1], f"flow_{k}", f"weights_{k}"
+        inputs = {"weights": f"weights_{k - 1}", "pose": pose}
         if settings.finetuning.batch_norm == "frozen":
             inputs["flow"] = plan.flows[-1]
-        plan.steps[raft] = Step("paper_finetune_raft", inputs, finetuning)
-        plan.steps[flow] = Step(stage, {"weights": raft}, estimator)
+        plan.steps[finetuned] = Step("paper_finetune", inputs, finetuning)
+        plan.steps[flow] = Step(stage, {"weights": finetuned}, estimator)
         # The paper ends with a finetuning, but a single cycle should improve the pose, too.
         if k < settings.cycles or k == 1:
             pose = f"pose_{k}"
@@ -126,10 +126,10 @@ def _plan_first_flow(flow: FlowSettings, stage: str, settings: dict[str, Any]) -
     """The step of a method's stage for the flow, unless a folder has the flow already."""
     if flow.kind == "folder":
         return Step("import_flow", {}, _select_estimator(flow))
-    return Step(stage, {"weights": "raft_0"} if flow.is_network else {}, settings)
+    return Step(stage, {"weights": "weights_0"} if flow.is_network else {}, settings)
 
 
 def _select_estimator(flow: FlowSettings) -> dict[str, Any]:
     """Select the keys on which the flow of `flow.model` depends. The others decide the steps."""
-    keys = {"model", "weights", "updates", "precision"} if flow.is_network else {"model"}
+    keys = {"model", "weights", "iterations", "precision"} if flow.is_network else {"model"}
     return {"flow": flow.model_dump(include=keys)}

@@ -14,7 +14,7 @@ from planning.names import name_estimator, name_network
 ESTIMATED = "as estimated"
 CONFIGURED = "as configured"
 # A variant with another mode is that method as it is defined, so it has its own values of these.
-_SCHEDULE_KEYS = ("cycles", "flow.updates", "flow.precision", "finetuning")
+_SCHEDULE_KEYS = ("cycles", "flow.iterations", "flow.precision", "finetuning")
 # With `mode: both`, the config itself is our method, and the paper's is the variant in this folder.
 PAPER = "paper"
 # The row for a method that ignores the flow; its folder; and its keys in each mode.
@@ -22,7 +22,7 @@ WITHOUT_FLOW = "without flow"
 CONTROL = "without-flow"
 _CONTROL_KEYS = {
     "paper": {"cycles": 1, "paper": {"weights": {"flow": 0}}},
-    "default": {"cycles": 1, "pose": {"repair": False, "follow_flow": False}},
+    "ours": {"cycles": 1, "pose": {"repair": False, "follow_flow": False}},
 }
 
 
@@ -67,9 +67,9 @@ def expand_variants(
     """
     configs, paper_values = {}, None
     if values.get("mode") == "both":
-        paper_values = model.spell_out(_select_keys(values, model, "paper", other="default"))
+        paper_values = model.spell_out(_select_keys(values, model, "paper", other="ours"))
         configs[PAPER] = model.parse(paper_values)
-        values = _select_keys(values, model, "default", other="paper")
+        values = _select_keys(values, model, "ours", other="paper")
         values = merge(values, _select_first_estimate(configs[PAPER]))
     configs = {"": model.read(values)} | configs
     base = configs[""]
@@ -86,7 +86,7 @@ def expand_variants(
         folder = "ablation/" + re.sub(r"[^\w.-]+", "-", name).strip("-.")
         is_unique = folder not in {*configs, "ablation/"} and name not in rows
         check(is_unique, where, "another row has this name, or its folder", "take another")
-        check(variant.mode != "both", f"{where}.mode", "a row has one method: default or paper")
+        check(variant.mode != "both", f"{where}.mode", "a row has one method: ours or paper")
         changes = variant.model_dump(exclude_unset=True, exclude={"compared_with"})
         if parts := changes.pop("estimates", None):
             changes |= _change_estimates(base, parts)
@@ -157,7 +157,7 @@ def _changes_only_parts(variant: Variant | None) -> bool:
 
 def _select_first_estimate(paper: Config) -> dict[str, Any]:
     """Select the keys that give our method the frames and the first flow of the paper's."""
-    keys = {"model", "weights", "updates", "precision"} if paper.flow.is_network else {"model"}
+    keys = {"model", "weights", "iterations", "precision"} if paper.flow.is_network else {"model"}
     frames = {"jpeg": True} if paper.frames.jpeg else {}
     return {"frames": frames, "flow": paper.flow.model_dump(include=keys)}
 

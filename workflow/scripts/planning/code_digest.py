@@ -12,14 +12,14 @@ from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).parents[1]
-# Raise this if an edit outside OWN_MATHEMATICS changes the results of those rules. That repeats all
+# Raise this if an edit outside TRACKED_MODULES changes the results of those rules. That repeats all
 # finetunings. tests/unit/planning/test_version.py fails if the results change and this does not.
 VERSION = 3
 VERSION_DIGEST = {"flowpose's VERSION": str(VERSION)}
 # The modules of the library that count for a script, beside its stage and its network.
-OWN_MATHEMATICS = {
-    "finetune_raft.py": ("flow/finetuning.py",),
-    "paper_finetune_raft.py": ("flow/finetuning.py", "paper/targets.py"),
+TRACKED_MODULES = {
+    "finetune.py": ("flow/finetuning.py",),
+    "paper_finetune.py": ("flow/finetuning.py", "paper/targets.py"),
     "paper_estimate_flow.py": ("paper/compact_flow.py",),
     "paper_refine_pose.py": ("paper/energy.py", "paper/refine.py", "paper/sampling.py"),
 }
@@ -34,7 +34,7 @@ _IGNORED_FILES = (
     "flowpose/settings/*.py",
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
-    # Only the scripts of OWN_MATHEMATICS run these.
+    # Only the scripts of TRACKED_MODULES run these.
     "flowpose/flow/disk_cache.py",
     "flowpose/flow/forward_pass.py",
     "flowpose/flow/raft/training.py",
@@ -51,7 +51,7 @@ def digest_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> di
     """
     files = list_code(script, *modules, without=without)
     digests = {path.relative_to(SCRIPTS).as_posix(): _digest_module(path) for path in files}
-    return digests | (VERSION_DIGEST if script in OWN_MATHEMATICS else {})
+    return digests | (VERSION_DIGEST if script in TRACKED_MODULES else {})
 
 
 def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list[Path]:
@@ -64,11 +64,11 @@ def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list
             They are left out, and so is what only they import.
 
     Returns:
-        The sorted files. For a script of OWN_MATHEMATICS, only its stage and the named modules.
+        The sorted files. For a script of TRACKED_MODULES, only its stage and the named modules.
     """
     files = [file for module in modules for file in find_module(module, SCRIPTS)]
-    if script in OWN_MATHEMATICS:
-        names = f"stages/{script}", *OWN_MATHEMATICS[script]
+    if script in TRACKED_MODULES:
+        names = f"stages/{script}", *TRACKED_MODULES[script]
         own = {file for file in files if file.name != "__init__.py"}
         return sorted(own | {SCRIPTS / "flowpose" / name for name in names})
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}

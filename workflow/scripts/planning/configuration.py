@@ -203,9 +203,9 @@ class Config(Settings):
     # The keys that name videos. A config has one of them.
     SOURCES: ClassVar[tuple[str, ...]] = ("video", "videos", "sequences", "human36m", "threedpw")
 
-    mode: Literal["default", "paper", "both"] = key(
-        "default",
-        "`default` is our method, and `paper` that of [the authors' code](../docs/paper.md). "
+    mode: Literal["ours", "paper", "both"] = key(
+        "ours",
+        "`ours` is our method, and `paper` that of [the authors' code](../docs/paper.md). "
         "[`both`](#both-methods) starts them from the same frames and flow, for one table",
     )
     dataset: DatasetName = key(..., "name of the data set; results are in `results/<dataset>/`")
@@ -340,7 +340,7 @@ class Config(Settings):
     def find_unused_keys(self) -> dict[str, str]:
         """Add the keys that have no effect in the chosen method, or with this data set."""
         unused = super().find_unused_keys()
-        if self.mode == "default":
+        if self.mode == "ours":
             names = [f"published.{name}" for name in Published.model_fields]
             unused |= dict.fromkeys(names, "no effect without mode: paper")
         return self._find_unused_in_benchmark() | self._find_replaced_by_sequences() | unused

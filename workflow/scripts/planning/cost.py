@@ -21,7 +21,7 @@ from flowpose.settings import FinetuningMode, FinetuningSettings, FlowSettings, 
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
 from planning.job import Job
-from planning.memory import TYPICAL_UPDATES
+from planning.memory import TYPICAL_ITERATIONS
 from planning.options import Capacity
 from planning.reruns import count
 from planning.sequence import Sequence
@@ -35,11 +35,11 @@ _FLOW_BYTES = {"raft": 1.0, "dis": 1.6, "paper": 0.9, "float32": 6.3, "uncompres
 _ENCODED_BYTES, _OWN_FLOW_BYTES = 16.0, 8.0
 # The finetuned weights, and their last checkpoint.
 _WEIGHTS_BYTES = 2 * 21e6
-# Seconds of one core for the flow of a pair. RAFT takes the first number for each update and
-# megapixel, and its encoders count as five updates. Its correlation takes the second number for
+# Seconds of one core for the flow of a pair. RAFT takes the first number for each iteration and
+# megapixel, and its encoders count as five iterations. Its correlation takes the second number for
 # each megapixel squared.
 _RAFT_S = {"paper": (1.0, 10.0), "int8": (0.22, 4.6), "float32": (1.7, 14.0)}
-_ENCODER_UPDATES = 5
+_ENCODER_ITERATIONS = 5
 _DIS_S_PER_MEGAPIXEL = 0.35
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
 _CROP_FRACTION = 1 / 3
@@ -378,9 +378,11 @@ def _estimate_pair_s(flow: FlowSettings, megapixels: float, is_paper: bool) -> f
     if not flow.is_network:
         return _DIS_S_PER_MEGAPIXEL * megapixels
     kind = "paper" if is_paper else "float32" if flow.precision == "exact" else "int8"
-    updates = flow.updates or TYPICAL_UPDATES
+    iterations = flow.iterations or TYPICAL_ITERATIONS
     update_s, correlation_s = _RAFT_S[kind]
-    return (_ENCODER_UPDATES + updates) * update_s * megapixels + correlation_s * megapixels**2
+    return (
+        _ENCODER_ITERATIONS + iterations
+    ) * update_s * megapixels + correlation_s * megapixels**2
 
 
 def _format_time(seconds: float) -> str:

@@ -68,14 +68,14 @@ def check_data(dataset: "Dataset") -> Job:
     return Job("check_data", outputs, inputs, options=options, code=code)
 
 
-@makes(r"(raft_0\.\w+\.int8\.h5)")
+@makes(r"(weights_0\.\w+\.int8\.h5)")
 def compile_raft(dataset: "Dataset", name: str) -> Job | None:
     """For the `flow.weights` of the config, or of a variant."""
     output = f"{dataset.folder}/{name}"
     for variant in dataset.variants:
         sequence = dataset.sequence(f"{variant}/{next(iter(dataset.sequences))}")
-        if sequence.settings.flow.weights_file and sequence.int8_file("raft_0") == output:
-            return plan_compilation(sequence, "raft_0", output)
+        if sequence.settings.flow.weights_file and sequence.int8_file("weights_0") == output:
+            return plan_compilation(sequence, "weights_0", output)
     return None
 
 

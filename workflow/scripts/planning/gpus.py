@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-# What the PyTorch of envs/raft.yaml needs. It is built for CUDA 13.
+# What the PyTorch of envs/torch.yaml needs. It is built for CUDA 13.
 _MIN_DRIVER = 580
 _MIN_CAPABILITY = 7.5
 

@@ -73,7 +73,7 @@ class Job:
     @property
     def is_finetuning(self) -> bool:
         """Whether it trains a network."""
-        return self.script.endswith("finetune_raft")
+        return self.script.endswith("finetune")
 
 
 class JobTable:

@@ -7,8 +7,8 @@ from flowpose._utils.memory import PROCESS_MB, estimate_inference_mb, estimate_t
 from flowpose.settings import Settings
 from planning.job import Job
 
-# Another network is assumed to cost as much as RAFT with this many updates.
-TYPICAL_UPDATES = 12
+# Another network is assumed to cost as much as RAFT with this many iterations.
+TYPICAL_ITERATIONS = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
@@ -52,10 +52,10 @@ def _estimate_step_mb(shape: tuple[int, int], settings: Settings) -> float:
     # A fast step of RAFT needs less than its encoders do for an estimate.
     if settings.flow.kind == "raft" and settings.finetuning.mode == "fast":
         return 0
-    updates = settings.flow.updates or TYPICAL_UPDATES
-    stored_mb = estimate_training_mb(*shape, updates=updates, recompute=False)
+    iterations = settings.flow.iterations or TYPICAL_ITERATIONS
+    stored_mb = estimate_training_mb(*shape, iterations=iterations, recompute=False)
     if settings.flow.kind == "raft" and stored_mb > _MAX_STORED_MB:
-        return estimate_training_mb(*shape, updates=updates, recompute=True)
+        return estimate_training_mb(*shape, iterations=iterations, recompute=True)
     return stored_mb
 
 

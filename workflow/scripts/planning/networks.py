@@ -10,7 +10,7 @@ from pathlib import Path
 
 from flowpose.errors import InputError, check
 from flowpose.settings import DOWNLOADS, FlowSettings
-from planning.code_digest import OWN_MATHEMATICS, SCRIPTS, VERSION_DIGEST, digest_code
+from planning.code_digest import SCRIPTS, TRACKED_MODULES, VERSION_DIGEST, digest_code
 from planning.given_files import suggest_path
 
 # The downloads of ptlflow's named checkpoints. No download of a config can have this name.
@@ -19,15 +19,15 @@ CHECKPOINTS = f"{DOWNLOADS}/ptlflow.checkpoints"
 _IMPORTED = {
     "dis": ("dis",),
     "raft": ("raft.network", "raft.openvino_estimator"),
-    "function": ("dis", "plain_network"),
-    "ptlflow": ("dis", "plain_network", "ptlflow_network"),
+    "function": ("dis", "custom_network"),
+    "ptlflow": ("dis", "custom_network", "ptlflow_network"),
 }
-# The mathematics of each kind of network, for the scripts of OWN_MATHEMATICS. It has no messages.
+# The mathematics of each kind of network, for the scripts of TRACKED_MODULES. It has no messages.
 _SHARED = ("network", "forward_pass", "padding", "tensors")
 _ADAPTERS = {
     "raft": (*_SHARED, "raft.network", "raft.training", "raft.correlation"),
-    "function": (*_SHARED, "plain_network"),
-    "ptlflow": (*_SHARED, "plain_network", "ptlflow_network"),
+    "function": (*_SHARED, "custom_network"),
+    "ptlflow": (*_SHARED, "custom_network", "ptlflow_network"),
 }
 # These only load a network. Finetunings read the result of `estimate_flow`, so the version stands
 # for them in its key, too.
@@ -77,14 +77,14 @@ def locate_weights(flow: FlowSettings) -> str | None:
 def choose_environment(flow: FlowSettings | None, is_paper: bool) -> str:
     """Name the conda environment of a step. `flow` is None if it refines a pose."""
     if flow and flow.is_network:
-        return "ptlflow" if flow.kind == "ptlflow" else "raft"
-    return "raft" if is_paper and not flow else "base"
+        return "ptlflow" if flow.kind == "ptlflow" else "torch"
+    return "torch" if is_paper and not flow else "base"
 
 
 def digest_step_code(stage: str, flow: FlowSettings | None, uses_conda: bool) -> dict[str, str]:
     """Hash the modules that a step runs with its estimator, and add the version of ptlflow."""
     script, kind = f"{stage}.py", flow.kind if flow else None
-    if script in OWN_MATHEMATICS:
+    if script in TRACKED_MODULES:
         code = digest_code(script, *(f"flowpose.flow.{name}" for name in _ADAPTERS.get(kind, ())))
     else:
         # The adaptation always needs dense inverse search, for the backward flow.

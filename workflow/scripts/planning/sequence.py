@@ -77,11 +77,11 @@ class Sequence:
             result: A name in the plan, or that of another HDF5 file, such as `frames`.
 
         Returns:
-            Its path. For a network that needs no file of weights, `raft_0` is an empty list.
+            Its path. For a network that needs no file of weights, `weights_0` is an empty list.
         """
-        if result == "raft_0":
+        if result == "weights_0":
             return locate_weights(self.settings.flow) or []
-        name = result + (".pt" if result.startswith("raft_") else ".h5")
+        name = result + (".pt" if result.startswith("weights_") else ".h5")
         return f"{self.maker(name).cache}/{name}"
 
     @cached_property
@@ -110,20 +110,20 @@ class Sequence:
         return self.file("true_flow") if self.has_true_flow else []
 
     def loss_files(self) -> list[str]:
-        """Locate the raft_k.h5 of each finetuning."""
-        weights = (self.file(name) for name in self.plan.steps if name.startswith("raft_"))
+        """Locate the weights_k.h5 of each finetuning."""
+        weights = (self.file(name) for name in self.plan.steps if name.startswith("weights_"))
         return [path.removesuffix(".pt") + ".h5" for path in weights]
 
     def int8_file(self, checkpoint: str) -> str:
-        """Locate the result of `compile_raft` for a checkpoint of the plan, such as `raft_1`.
+        """Locate the result of `compile_raft` for a checkpoint of the plan, such as `weights_1`.
 
         All sequences share that of `flow.weights`.
         """
-        if checkpoint != "raft_0":
+        if checkpoint != "weights_0":
             return self.file(checkpoint).removesuffix(".pt") + ".int8.h5"
         # The variants of an ablation may have other weights.
         digest = hashlib.sha256(self.settings.flow.weights.encode()).hexdigest()[:8]
-        return f"{self.dataset.folder}/raft_0.{digest}.int8.h5"
+        return f"{self.dataset.folder}/weights_0.{digest}.int8.h5"
 
     # --- The user's files ---
 

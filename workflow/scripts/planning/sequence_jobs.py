@@ -88,7 +88,7 @@ def _with_sources(job: Job, sequence: Sequence, *kinds: str) -> Job:
     job.inputs |= sequence.source_files(*kinds)
     job.options["sources"] = sequence.sources(*kinds)
     job.code = digest_code(f"{job.script}.py", *readers, without=sequence.unused_modules)
-    job.environment = "raft" if any(item.needs_torch for item in formats) else "base"
+    job.environment = "torch" if any(item.needs_torch for item in formats) else "base"
     return job
 
 
@@ -145,8 +145,8 @@ def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | 
     return whole
 
 
-@makes(r"(raft_\d+)\.new\.(?:pt|h5)")
-def finetune_raft(sequence: Sequence, result: str) -> Job | None:
+@makes(r"(weights_\d+)\.new\.(?:pt|h5)")
+def finetune(sequence: Sequence, result: str) -> Job | None:
     """It reads the frames, the weights of the cycle before, and the flow and pose of its target."""
     if result not in sequence.plan.steps:
         return None
@@ -156,7 +156,7 @@ def finetune_raft(sequence: Sequence, result: str) -> Job | None:
     return job
 
 
-@makes(r"(raft_\d+)\.(?:pt|h5)")
+@makes(r"(weights_\d+)\.(?:pt|h5)")
 def replace_weights(sequence: Sequence, result: str) -> Job | None:
     """Its results are copies, so they have the key of the finetuning."""
     if not (finetuning := sequence.job(f"{result}.new.pt")):
@@ -183,7 +183,7 @@ def extract_crops(sequence: Sequence) -> Job:
     return Job("extract_crops", [f"{sequence.cache}/crops.h5"], inputs, sequence.select("fps"))
 
 
-@makes(r"(raft_[1-9]\d*)\.int8\.h5")
+@makes(r"(weights_[1-9]\d*)\.int8\.h5")
 def compile_raft(sequence: Sequence, result: str) -> Job | None:
     """For finetuned weights. `flow.weights` is compiled once for the whole data set."""
     if result not in sequence.plan.steps:
@@ -192,10 +192,10 @@ def compile_raft(sequence: Sequence, result: str) -> Job | None:
 
 
 def plan_compilation(sequence: Sequence, weights: str, output: str) -> Job:
-    """Describe `compile_raft` for weights of a sequence, such as `raft_0`."""
+    """Describe `compile_raft` for weights of a sequence, such as `weights_0`."""
     settings = {"flow": {"model": sequence.settings.flow.network.model}}
     inputs = {"weights": sequence.file(weights)}
-    return Job("compile_raft", [output], inputs, settings, environment="raft")
+    return Job("compile_raft", [output], inputs, settings, environment="torch")
 
 
 # --- tables.smk and figures.smk ---

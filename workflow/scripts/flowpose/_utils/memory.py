@@ -15,9 +15,9 @@ _MIN_SIDE_PX = 128
 # pair of cells are the all-pairs correlation volume.
 _INFERENCE_MB_PER_CELL = 0.15
 _INFERENCE_MB_PER_CELL_PAIR = 1e-5
-# Activations that training stores for the backward pass: of the encoders, and of each update.
+# Activations that training stores for the backward pass: of the encoders, and of each iteration.
 _ENCODERS_MB_PER_CELL = 0.25
-_UPDATE_MB_PER_CELL = 0.021
+_ITERATION_MB_PER_CELL = 0.021
 # With gradient checkpointing, this replaces both.
 _RECOMPUTING_MB_PER_CELL = 0.1
 _TRAINING_MB_PER_CELL_PAIR = 1.9e-5
@@ -32,17 +32,17 @@ def estimate_inference_mb(height: int, width: int) -> float:
     return _INFERENCE_MB_PER_CELL * cells + _INFERENCE_MB_PER_CELL_PAIR * cells**2
 
 
-def estimate_training_mb(height: int, width: int, *, updates: int, recompute: bool) -> float:
+def estimate_training_mb(height: int, width: int, *, iterations: int, recompute: bool) -> float:
     """Estimate an upper bound in MB on the tensors in a step that trains all of RAFT.
 
     Args:
         height: Frame height, px.
         width: Frame width, px.
-        updates: Number of recurrent updates.
+        iterations: Number of recurrent iterations.
         recompute: Whether activations are recomputed instead of stored.
     """
     cells = _count_cells(height, width)
-    stored = _ENCODERS_MB_PER_CELL + _UPDATE_MB_PER_CELL * updates
+    stored = _ENCODERS_MB_PER_CELL + _ITERATION_MB_PER_CELL * iterations
     per_cell = _RECOMPUTING_MB_PER_CELL if recompute else stored
     return per_cell * cells + _TRAINING_MB_PER_CELL_PAIR * cells**2
 

@@ -12,9 +12,9 @@ from typing import Any
 
 import flowpose
 from flowpose.api.clip import Clip, estimate_pose
-from flowpose.api.steps import adapt_flow, estimate_flow, finetune_raft, refine_pose
+from flowpose.api.steps import adapt_flow, estimate_flow, finetune, refine_pose
 
-__all__ = ["Clip", "adapt_flow", "estimate_flow", "estimate_pose", "finetune_raft", "refine_pose"]
+__all__ = ["Clip", "adapt_flow", "estimate_flow", "estimate_pose", "finetune", "refine_pose"]
 
 
 def __getattr__(name: str) -> Any:

@@ -30,22 +30,24 @@ _last_compiled: dict[bytes, Int8Raft] = {}
 
 
 def load_network(
-    settings: Settings, result: str, raft: Module | None
+    settings: Settings, result: str, network: Module | None
 ) -> AbstractContextManager[Any]:
     """Load the network in PyTorch, or a copy of this one, for the step that makes a result."""
     flow = FlowSettings(**make_plan(settings).steps[result].settings["flow"])
-    return open_network(flow, _choose_weights(flow, raft), settings.device, count_threads())
+    return open_network(flow, _choose_weights(flow, network), settings.device, count_threads())
 
 
 def load_estimator(
-    settings: Settings, flow: FlowSettings, raft: Module | None
+    settings: Settings, flow: FlowSettings, network: Module | None
 ) -> AbstractContextManager[Estimator]:
     """Load the estimator `flow.model`, with the weights of the settings or of this network."""
-    device, weights, int8 = settings.device, _choose_weights(flow, raft), None
+    device, weights, int8 = settings.device, _choose_weights(flow, network), None
     if not flow.is_network:
         name = "model" if flow.model == settings.flow.model else "crop_model"
         remedy = f'first call clip.with_settings(flow={{"{name}": "raft_large"}})'
-        check(raft is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy)
+        check(
+            network is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy
+        )
         check(flow.kind != "folder", "flow.crop_model", "must be set, as flow.model is a folder")
     elif flow.precision != "exact" and settings.mode != "paper" and not uses_gpu(device):
         int8 = _compile_raft(weights, flow.model)
@@ -75,10 +77,10 @@ def count_threads() -> int:
     )
 
 
-def _choose_weights(flow: FlowSettings, raft: Module | None) -> File | Module | None:
+def _choose_weights(flow: FlowSettings, network: Module | None) -> File | Module | None:
     """The network that was given, or else the file of the settings, if their model needs one."""
     has_file = flow.is_network and flow.weights_file
-    return locate_file(str(flow.weights)) if raft is None and has_file else raft
+    return locate_file(str(flow.weights)) if network is None and has_file else network
 
 
 def _compile_raft(weights: File | Module, model: str) -> Int8Raft:
@@ -86,10 +88,10 @@ def _compile_raft(weights: File | Module, model: str) -> Int8Raft:
     from flowpose.flow.raft.weights import load_raft
     from flowpose.stages.compile_raft import compile_raft
 
-    raft = load_raft(weights, model) if isinstance(weights, str | Path) else weights
-    values = (tensor.cpu().numpy().tobytes() for tensor in raft.state_dict().values())
+    network = load_raft(weights, model) if isinstance(weights, str | Path) else weights
+    values = (tensor.cpu().numpy().tobytes() for tensor in network.state_dict().values())
     digest = hashlib.sha256(b"".join(values)).digest()
     if (int8 := _last_compiled.get(digest)) is None:
         _last_compiled.clear()
-        int8 = _last_compiled[digest] = compile_raft(raft, model)
+        int8 = _last_compiled[digest] = compile_raft(network, model)
     return int8

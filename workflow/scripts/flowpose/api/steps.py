@@ -18,12 +18,12 @@ from flowpose.types.flow import FlowResult
 from flowpose.types.pose import Pose, RefinedPose
 
 
-def estimate_flow(clip: Clip, raft: Module | None = None) -> list[FlowResult]:
+def estimate_flow(clip: Clip, network: Module | None = None) -> list[FlowResult]:
     """Estimate the optical flow from each frame of a clip to the next, with its `flow.model`.
 
     Args:
         clip: The result of `estimate_pose`.
-        raft: The result of `load_raft` or `finetune_raft`, in place of `flow.weights`.
+        network: The result of `load_raft` or `finetune`, in place of `flow.weights`.
 
     Returns:
         For each of the T-1 pairs, the flow (H, W, 2) and its forward-backward error, in px.
@@ -37,14 +37,14 @@ def estimate_flow(clip: Clip, raft: Module | None = None) -> list[FlowResult]:
         True
     """
     if folder := clip.settings.flow.folder:
-        check(raft is None, "flow.model", "it is a folder, but a network was given")
+        check(network is None, "flow.model", "it is a folder, but a network was given")
         return [FlowResult(flow) for flow in import_flow(folder, clip.header)]
     if clip.settings.mode == "paper" and clip.settings.finetuning.mode == "exact":
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
-        with load_network(clip.settings, "flow_0", raft) as loaded:
+        with load_network(clip.settings, "flow_0", network) as loaded:
             return [FlowResult(flow) for flow in paper_estimate_flow(clip.frames, loaded, clip)]
-    with load_estimator(clip.settings, clip.settings.flow, raft) as estimator:
+    with load_estimator(clip.settings, clip.settings.flow, network) as estimator:
         return list(estimate_flow_stage(clip.frames, estimator, range(len(clip.frames) - 1)))
 
 
@@ -73,7 +73,7 @@ def refine_pose(clip: Clip, flows: Sequence[FlowResult] | None = None) -> Pose:
 
 
 def adapt_flow(
-    clip: Clip, flows: Sequence[FlowResult], pose: Pose, raft: Module | None = None
+    clip: Clip, flows: Sequence[FlowResult], pose: Pose, network: Module | None = None
 ) -> list[FlowResult]:
     """Improve the flow on the person, with the pose as a guide (docs/method.md).
 
@@ -83,7 +83,7 @@ def adapt_flow(
         clip: The result of `estimate_pose`. Its video is read again, for zoomed crops.
         flows: The result of `estimate_flow`, or the flows of any other estimator.
         pose: The result of `refine_pose`.
-        raft: The result of `load_raft` or `finetune_raft`, in place of `flow.weights`.
+        network: The result of `load_raft` or `finetune`, in place of `flow.weights`.
 
     Returns:
         The adapted flow of each pair of frames, and its forward-backward error, in px.
@@ -100,16 +100,16 @@ def adapt_flow(
     _check_pose(clip, pose)
     extraction = extract_crops(clip.video, clip.pose, clip.header, fps=clip.settings.fps)
     crops, pairs = [crop.copy() for crop in extraction], range(len(flows))
-    with load_estimator(clip.settings, clip.settings.flow.for_crops, raft) as estimator:
+    with load_estimator(clip.settings, clip.settings.flow.for_crops, network) as estimator:
         return list(
             adapt_flow_stage(flows, pose, clip.header, crops, extraction.header, estimator, pairs)
         )
 
 
-def finetune_raft(
+def finetune(
     clip: Clip,
     teacher: Pose | Sequence[FlowResult],
-    raft: Module | None = None,
+    network: Module | None = None,
     flows: Sequence[FlowResult] | None = None,
 ) -> Module:
     """Finetune the network `flow.model` on a clip, as its settings `mode` and `finetuning` say.
@@ -118,7 +118,7 @@ def finetune_raft(
         clip: The result of `estimate_pose`, with `mode: paper` or `flow.adaptation: finetune`.
         teacher: With `mode: paper`, the pose whose motion RAFT learns (docs/paper.md), such as
             `clip.pose`. Otherwise, the result of `adapt_flow` (docs/method.md).
-        raft: The network to start from, in place of `flow.weights`. It is not changed.
+        network: The network to start from, in place of `flow.weights`. It is not changed.
         flows: With `mode: paper`, the result of `estimate_flow` for this network, if you have it.
 
     Returns:
@@ -131,32 +131,34 @@ def finetune_raft(
 
     Examples:
         >>> flow = {"model": "raft_small", "weights": weights, "adaptation": "finetune"}
-        >>> with_raft = clip.with_settings(flow=flow, finetuning={"epochs": 1})
-        >>> raft = flowpose.finetune_raft(with_raft, flowpose.adapt_flow(clip, flows, pose))
-        >>> type(raft).__name__
+        >>> with_network = clip.with_settings(flow=flow, finetuning={"epochs": 1})
+        >>> network = flowpose.finetune(with_network, flowpose.adapt_flow(clip, flows, pose))
+        >>> type(network).__name__
         'RAFT'
     """
     settings = clip.settings
     remedy = "use mode: paper, or flow.model: raft_large with flow.adaptation: finetune"
-    check("raft_1" in make_plan(settings).steps, "clip", "its settings have no finetuning", remedy)
+    check(
+        "weights_1" in make_plan(settings).steps, "clip", "its settings have no finetuning", remedy
+    )
     expected = "a pose" if settings.mode == "paper" else "the result of adapt_flow"
     is_expected = isinstance(teacher, Pose) == (settings.mode == "paper")
     check(is_expected, "teacher", f"expected {expected} with mode: {settings.mode}")
     from flowpose.flow.checkpoints import TrainingOptions
-    from flowpose.stages.finetune_raft import finetune_raft as finetune_raft_stage
-    from flowpose.stages.paper_finetune_raft import paper_finetune_raft
+    from flowpose.stages.finetune import finetune as finetune_stage
+    from flowpose.stages.paper_finetune import paper_finetune
 
-    if flows is None and "flow" in make_plan(settings).steps["raft_1"].inputs:
-        flows = estimate_flow(clip, raft)
-    options = TrainingOptions(progress=make_progress_bar("finetune_raft"))
-    with load_network(settings, "raft_1", raft) as loaded:
+    if flows is None and "flow" in make_plan(settings).steps["weights_1"].inputs:
+        flows = estimate_flow(clip, network)
+    options = TrainingOptions(progress=make_progress_bar("finetune"))
+    with load_network(settings, "weights_1", network) as loaded:
         if isinstance(teacher, Pose):
             _check_pose(clip, teacher)
             own = None if flows is None else _list_fields(clip, flows)
-            paper_finetune_raft(clip.frames, teacher, loaded, settings.finetuning, options, own)
+            paper_finetune(clip.frames, teacher, loaded, settings.finetuning, options, own)
         else:
             targets = _list_fields(clip, teacher)
-            finetune_raft_stage(clip.frames, targets, loaded, settings.finetuning, options)
+            finetune_stage(clip.frames, targets, loaded, settings.finetuning, options)
         return loaded.model
 
 
@@ -168,15 +170,13 @@ def chain_stages(clip: Clip) -> Callable[[str], Any]:
         "import_flow": lambda: estimate_flow(clip),
         "refine_pose": lambda flow=None: refine_pose(clip, flow),
         "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
-        "finetune_raft": lambda weights, teacher: finetune_raft(clip, teacher, weights),
+        "finetune": lambda weights, teacher: finetune(clip, teacher, weights),
         "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
         "paper_refine_pose": lambda flow: refine_pose(clip, flow),
-        "paper_finetune_raft": lambda weights, pose, flow=None: finetune_raft(
-            clip, pose, weights, flow
-        ),
+        "paper_finetune": lambda weights, pose, flow=None: finetune(clip, pose, weights, flow),
     }
     # None stands for the weights of the settings.
-    results: dict[str, Any] = {"pose_0": clip.pose, "raft_0": None}
+    results: dict[str, Any] = {"pose_0": clip.pose, "weights_0": None}
 
     def compute(name: str) -> Any:
         if name not in results:

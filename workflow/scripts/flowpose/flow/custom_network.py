@@ -16,12 +16,12 @@ from torch import Tensor, nn
 
 from flowpose.arrays import File, Flow, Frame, Frames
 from flowpose.flow.dis import search_flow
-from flowpose.flow.estimator import BACKWARD_UPDATES, Estimator, count_updates_from_start
+from flowpose.flow.estimator import BACKWARD_ITERATIONS, Estimator, count_iterations_from_start
 from flowpose.flow.forward_pass import ForwardPass
 from flowpose.flow.network import Network
 from flowpose.flow.padding import locate_image, pad
 from flowpose.flow.tensors import as_array, upload
-from flowpose.flow.user_module import build_module, check_finite, check_shape, check_updates
+from flowpose.flow.user_module import build_module, check_finite, check_iterations, check_shape
 from flowpose.flow.weight_files import read_checkpoint, set_weights
 
 Images = Float[Tensor, "1 3 h w"]  # RGB from 0 to 1
@@ -32,10 +32,10 @@ _DEFAULT_STRIDE_PX = 64
 
 
 @dataclass
-class PlainNetwork(Network):
+class CustomNetwork(Network):
     """The module that a user's function returns.
 
-    Its `forward` takes two `Images`, and returns `Flows`. It may also have the parameters `updates`
+    Its `forward` takes two `Images`, and returns `Flows`. It may also have the parameters `iterations`
     and `initial_flow`, and the module may have the attribute `stride`.
     """
 
@@ -48,18 +48,18 @@ class PlainNetwork(Network):
         return model
 
     def __post_init__(self) -> None:
-        check_updates(self.name, self.updates, self.takes("updates"))
+        check_iterations(self.name, self.iterations, self.takes("iterations"))
 
     def make_estimator(self, threads: int = 1) -> Estimator:
         """Prepare the network for estimating flows, with this number of CPU threads."""
-        return PlainEstimator(self, threads)
+        return CustomEstimator(self, threads)
 
     def make_exact_pass(self, frames: Frames, memory_mb: float | None = None) -> ForwardPass:
         """Prepare the whole network for a finetuning on these frames."""
-        return PlainPass(self, frames)
+        return CustomForwardPass(self, frames)
 
     def takes(self, option: str) -> bool:
-        """Say whether the module takes `updates` or `initial_flow`."""
+        """Say whether the module takes `iterations` or `initial_flow`."""
         try:
             return option in inspect.signature(self.model.forward).parameters
         except ValueError:  # TorchScript has no signatures
@@ -76,7 +76,7 @@ class PlainNetwork(Network):
         images: Sequence[UInt8[Tensor, "1 3 h w"]],
         shape: tuple[int, int],
         initial_flow: Flow | None = None,
-        updates: int | None = None,
+        iterations: int | None = None,
     ) -> Float[Tensor, "1 2 H W"]:
         """Compute the flow between two frames, in px and without the padding.
 
@@ -84,16 +84,18 @@ class PlainNetwork(Network):
             images: The results of `upload` for both.
             shape: Their height and width before the padding, px.
             initial_flow: The flow to start from, px, if the module takes one.
-            updates: The number of updates, in place of the network's own.
+            iterations: The number of iterations, in place of the network's own.
 
         Raises:
             InputError: The module returns something else than a flow of the images' size.
         """
-        options: dict[str, Any] = {"updates": updates or self.updates} if self.updates else {}
+        options: dict[str, Any] = (
+            {"iterations": iterations or self.iterations} if self.iterations else {}
+        )
         if initial_flow is not None:
             options["initial_flow"] = self.upload(initial_flow)
         flow = self._call(*(image.contiguous() / 255 for image in images), **options)
-        # Recurrent networks return the flow of each update, and the last one is the best.
+        # Recurrent networks return the flow of each iteration, and the last one is the best.
         flow = flow[-1] if isinstance(flow, list | tuple) and flow else flow
         check_shape(self.name, flow, (1, 2, *images[0].shape[2:]))
         return flow[..., *locate_image(shape, self._stride_px)].float()
@@ -109,17 +111,17 @@ class PlainNetwork(Network):
         return self.model(images, next_images, **options)
 
 
-class PlainEstimator(Estimator):
-    """A `PlainNetwork` in evaluation mode as an `Estimator`."""
+class CustomEstimator(Estimator):
+    """A `CustomNetwork` in evaluation mode as an `Estimator`."""
 
-    def __init__(self, network: PlainNetwork, threads: int = 1) -> None:
+    def __init__(self, network: CustomNetwork, threads: int = 1) -> None:
         self._network, self.threads, self.device = network, threads, network.device
 
     def estimate(self, image: Frame, next_image: Frame) -> tuple[Flow, Flow]:
         """Estimate the forward and the backward flow between two RGB images, px."""
         forward = self.estimate_forward(image, next_image)
-        if self._network.takes("initial_flow") and self._network.updates:
-            return forward, self._run(next_image, image, -forward, BACKWARD_UPDATES)
+        if self._network.takes("initial_flow") and self._network.iterations:
+            return forward, self._run(next_image, image, -forward, BACKWARD_ITERATIONS)
         # It only checks the forward flow. All of the network would double the time.
         return forward, search_flow(next_image, image, -forward)
 
@@ -129,8 +131,10 @@ class PlainEstimator(Estimator):
         """Estimate the flow from an RGB image to the next, px."""
         if initial_flow is None or not self._network.takes("initial_flow"):
             return self._run(image, next_image)
-        updates = self._network.updates and count_updates_from_start(self._network.updates)
-        return self._run(image, next_image, initial_flow, updates)
+        iterations = self._network.iterations and count_iterations_from_start(
+            self._network.iterations
+        )
+        return self._run(image, next_image, initial_flow, iterations)
 
     @torch.no_grad()
     def _run(
@@ -138,12 +142,12 @@ class PlainEstimator(Estimator):
         image: Frame,
         next_image: Frame,
         initial_flow: Flow | None = None,
-        updates: int | None = None,
+        iterations: int | None = None,
     ) -> Flow:
-        """Call `PlainNetwork.predict` on arrays."""
+        """Call `CustomNetwork.predict` on arrays."""
         network = self._network
         images = network.upload(image), network.upload(next_image)
-        flow = as_array(network.predict(images, image.shape[:2], initial_flow, updates))
+        flow = as_array(network.predict(images, image.shape[:2], initial_flow, iterations))
         return check_finite(network.name, np.ascontiguousarray(flow))
 
     def _count_parallel_pairs(self, area_px: int) -> int:
@@ -151,8 +155,8 @@ class PlainEstimator(Estimator):
         return 1
 
 
-class PlainPass(ForwardPass):
-    """All of a `PlainNetwork` from the frames, as the paper trains RAFT.
+class CustomForwardPass(ForwardPass):
+    """All of a `CustomNetwork` from the frames, as the paper trains RAFT.
 
     Args:
         network: The network, with BatchNorm in the mode in which it is trained.
@@ -161,7 +165,7 @@ class PlainPass(ForwardPass):
 
     dtype = np.float32
 
-    def __init__(self, network: PlainNetwork, frames: Frames) -> None:
+    def __init__(self, network: CustomNetwork, frames: Frames) -> None:
         self.model = network.model
         self._network, self._frames, self._shape = network, frames, frames[0].shape[:2]
 

@@ -13,10 +13,10 @@ from flowpose.arrays import Flow, Frame, Frames
 
 # An image in the form that an estimator needs. Each image is encoded once, for both of its pairs.
 Encoded = Any
-# A start near the result needs only this fraction of a recurrent network's updates.
+# A start near the result needs only this fraction of a recurrent network's iterations.
 _FRACTION_FROM_START = 2 / 3
-# Its backward flow starts from the negative forward flow. More updates do not improve poses.
-BACKWARD_UPDATES = 2
+# Its backward flow starts from the negative forward flow. More iterations do not improve poses.
+BACKWARD_ITERATIONS = 2
 
 
 class Estimator(ABC):
@@ -81,6 +81,6 @@ class Estimator(ABC):
         return self.threads
 
 
-def count_updates_from_start(updates: int) -> int:
-    """Say how many of its updates a recurrent network needs if it starts near the result."""
-    return math.ceil(_FRACTION_FROM_START * updates)
+def count_iterations_from_start(iterations: int) -> int:
+    """Say how many of its iterations a recurrent network needs if it starts near the result."""
+    return math.ceil(_FRACTION_FROM_START * iterations)

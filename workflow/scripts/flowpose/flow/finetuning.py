@@ -19,7 +19,7 @@ from flowpose.settings import FinetuningSettings
 _LOSSES = {"smooth_l1": smooth_l1_loss, "l1": l1_loss, "l2": mse_loss}
 
 
-def finetune(
+def train(
     forward: ForwardPass,
     pairs: Sequence[int],
     make_target: Callable[[int], Flow],
@@ -44,7 +44,7 @@ def finetune(
     with DiskCache(options.output) as cache:
         if not options.is_finished:
             forward.prepare(_show(pairs, options), cache)
-        return _train(forward, pairs, make_target, settings, options)
+        return _take_steps(forward, pairs, make_target, settings, options)
 
 
 def _show(pairs: Sequence[int], options: TrainingOptions) -> Iterator[int]:
@@ -52,7 +52,7 @@ def _show(pairs: Sequence[int], options: TrainingOptions) -> Iterator[int]:
     yield from options.progress(pairs)
 
 
-def _train(
+def _take_steps(
     forward: ForwardPass,
     pairs: Sequence[int],
     make_target: Callable[[int], Flow],

@@ -1,6 +1,6 @@
 """What flowpose needs of a flow network, to estimate with it and to finetune it.
 
-A network that only maps two images to a flow is a `PlainNetwork`. RAFT has a class of its own,
+A network that only maps two images to a flow is a `CustomNetwork`. RAFT has a class of its own,
 because it also offers bfloat16 and a fast training step.
 """
 
@@ -34,14 +34,14 @@ class Network(ABC):
 
     Attributes:
         model: The module as its own package defines it, on its device.
-        updates: Its number of recurrent updates. None leaves that to the module.
+        iterations: Its number of recurrent iterations. None leaves that to the module.
         precision: "exact" is float32, and "fast" is bfloat16.
         device: The name of the GPU, or "cpu".
         name: The key `flow.model`, for messages.
     """
 
     model: nn.Module
-    updates: int | None = None
+    iterations: int | None = None
     precision: Precision = "exact"
     device: str = "cpu"
     name: str = "the network"
@@ -110,7 +110,7 @@ class Network(ABC):
                         torch.default_generator.manual_seed(0)
                         model = cls.load(settings.model, weights or settings.weights)
                 model = move_model(model, torch_device, precision=precision).eval()
-                yield cls(model, settings.updates, precision, device_name, settings.model)
+                yield cls(model, settings.iterations, precision, device_name, settings.model)
 
     @property
     def hardware(self) -> dict[str, str]:

@@ -39,9 +39,9 @@ def open_network(
         from flowpose.flow.ptlflow_network import PtlflowNetwork
 
         return PtlflowNetwork.open(settings, weights, device, threads)
-    from flowpose.flow.plain_network import PlainNetwork
+    from flowpose.flow.custom_network import CustomNetwork
 
-    return PlainNetwork.open(settings, weights, device, threads)
+    return CustomNetwork.open(settings, weights, device, threads)
 
 
 @contextmanager
@@ -73,9 +73,9 @@ def open_estimator(
         if int8.parts:
             from flowpose.flow.raft.openvino_estimator import OpenVinoEstimator
 
-            assert settings.updates is not None
+            assert settings.iterations is not None
             logging.info("%s runs in int8", settings.model)
-            yield OpenVinoEstimator(int8.parts, settings.updates, threads)
+            yield OpenVinoEstimator(int8.parts, settings.iterations, threads)
             return
         logging.info("int8 is not used: %s", int8.problem)
         settings = settings.model_copy(update={"precision": "exact"})

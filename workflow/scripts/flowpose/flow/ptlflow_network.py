@@ -7,8 +7,8 @@ from torch import nn
 from torch.nn.functional import avg_pool2d
 
 from flowpose.arrays import File
+from flowpose.flow.custom_network import CustomNetwork, Flows, Images
 from flowpose.flow.padding import CELL_PX
-from flowpose.flow.plain_network import Flows, Images, PlainNetwork
 from flowpose.flow.ptlflow_models import build_model, download_checkpoint
 from flowpose.flow.weight_files import read_checkpoint, set_weights
 from flowpose.settings import PTLFLOW_RAFTS, is_checkpoint_name
@@ -17,7 +17,7 @@ from flowpose.settings import PTLFLOW_RAFTS, is_checkpoint_name
 _HYPERPARAMETERS = ("train_size", "train_avg_length", "extra_params")
 
 
-class PtlflowNetwork(PlainNetwork):
+class PtlflowNetwork(CustomNetwork):
     """A model of ptlflow, which takes BGR in a dictionary. Its RAFT also takes an initial flow."""
 
     @classmethod
@@ -39,8 +39,10 @@ class PtlflowNetwork(PlainNetwork):
         return model
 
     def takes(self, option: str) -> bool:
-        """Say whether the model takes `updates` or `initial_flow`."""
-        return hasattr(self.model, "iters") if option == "updates" else self.name in PTLFLOW_RAFTS
+        """Say whether the model takes `iterations` or `initial_flow`."""
+        return (
+            hasattr(self.model, "iters") if option == "iterations" else self.name in PTLFLOW_RAFTS
+        )
 
     @property
     def _stride_px(self) -> int:
@@ -49,7 +51,7 @@ class PtlflowNetwork(PlainNetwork):
 
     def _call(self, images: Images, next_images: Images, **options: Any) -> Any:
         """Run the model. ptlflow has no arguments for the options, so attributes stand in."""
-        changes = {"iters": options["updates"]} if "updates" in options else {}
+        changes = {"iters": options["iterations"]} if "iterations" in options else {}
         if "initial_flow" in options:
             # Its input `prev_preds` is no start for this pair: it is warped forward first.
             positions = self._locate_start(images, options["initial_flow"])
@@ -66,7 +68,7 @@ class PtlflowNetwork(PlainNetwork):
             attributes |= earlier
 
     def _locate_start(self, images: Images, initial_flow: Flows) -> tuple[Any, Any]:
-        """The positions of RAFT's cells in both images before its first update, in cells."""
+        """The positions of RAFT's cells in both images before its first iteration, in cells."""
         grid, _ = self.model.initialize_flow(images)  # type: ignore[operator]
         return grid, grid + avg_pool2d(initial_flow, CELL_PX) / CELL_PX
 

@@ -30,10 +30,10 @@ def build_module(name: str) -> nn.Module:
     return model
 
 
-def check_updates(name: str, updates: int | None, takes_updates: bool) -> None:
-    """Raise an InputError if `flow.updates` is set for a network that has no such number."""
-    problem = f"no effect, as {name} has no number of updates"
-    check(updates is None or takes_updates, "flow.updates", problem, "remove it")
+def check_iterations(name: str, iterations: int | None, takes_iterations: bool) -> None:
+    """Raise an InputError if `flow.iterations` is set for a network that has no such number."""
+    problem = f"no effect, as {name} has no number of iterations"
+    check(iterations is None or takes_iterations, "flow.iterations", problem, "remove it")
 
 
 def check_shape(name: str, flow: Any, expected: tuple[int, ...]) -> None:

@@ -95,9 +95,9 @@ class VideoResult(Result):
         return list(self._compute(make_plan(self.clip.settings).flows[-1]))
 
     @property
-    def raft(self) -> Module | None:
+    def network(self) -> Module | None:
         """The network after the last finetuning. None if the settings have no finetuning."""
-        name = f"raft_{self.clip.settings.cycles}"
+        name = f"weights_{self.clip.settings.cycles}"
         return self._compute(name) if name in make_plan(self.clip.settings).steps else None
 
 

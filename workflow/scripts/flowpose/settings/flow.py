@@ -45,9 +45,9 @@ class FlowSettings(Model):
         "a checkpoint of the network, such as that of a finetuning. The default is only for "
         "`raft_large`. A model of ptlflow also takes the name of a checkpoint, such as `things`",
     )
-    updates: Count | None = key(
+    iterations: Count | None = key(
         6,
-        "RAFT's updates for each pair of frames; 20 with `mode: paper` or `both`. Other networks "
+        "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Other networks "
         "keep their own number, unless this is set",
     )
     precision: Literal["auto", "exact", "fast"] = key(

@@ -33,7 +33,7 @@ def fill_in_step(values: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def without(values: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
-    """Copy settings without some keys, such as `flow.updates`. Missing keys are ignored."""
+    """Copy settings without some keys, such as `flow.iterations`. Missing keys are ignored."""
     others = copy.deepcopy(dict(values))
     for name in names:
         *sections, last = name.split(".")

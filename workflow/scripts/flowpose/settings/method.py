@@ -29,7 +29,7 @@ class Settings(VideoSettings):
 
     Examples:
         >>> settings = Settings.parse({"mode": "paper", "frames": {"count": 9}})
-        >>> settings.cycles, settings.flow.updates, settings.frames.step
+        >>> settings.cycles, settings.flow.iterations, settings.frames.step
         (2, 20, 5)
         >>> Settings.parse({"mode": "paper", "height": 1.7})
         Traceback (most recent call last):
@@ -41,9 +41,9 @@ class Settings(VideoSettings):
         "`video` gives [the defaults for own videos](#the-preset-for-own-videos). It is the "
         "default with `video`, `videos` or `views`, without `dataset`, and in Python",
     )
-    mode: Literal["default", "paper"] = key(
-        "default",
-        "`default` is our method, and `paper` that of [the authors' code](../docs/paper.md)",
+    mode: Literal["ours", "paper"] = key(
+        "ours",
+        "`ours` is our method, and `paper` that of [the authors' code](../docs/paper.md)",
     )
     cycles: Index = key(
         1,
@@ -88,7 +88,7 @@ class Settings(VideoSettings):
     def parse_changed(cls, values: Mapping[str, Any], changes: Mapping[str, Any]) -> Self:
         """Validate a variant of settings. Of their keys, it keeps those that have an effect in it.
 
-        A variant with another kind of network does not keep the weights and the updates.
+        A variant with another kind of network does not keep the weights and the iterations.
 
         Args:
             values: The keys of valid settings.
@@ -103,7 +103,7 @@ class Settings(VideoSettings):
         if classify_model(_find_network(merge(values, changes))) != classify_model(
             _find_network(values)
         ):
-            values = without(values, ["flow.weights", "flow.updates"])
+            values = without(values, ["flow.weights", "flow.iterations"])
         # Wrong changes are reported below, together with those that have no effect.
         with suppress(InputError):
             values = without(values, cls.complete(merge(values, changes)).find_unused_keys())
@@ -144,7 +144,7 @@ class Settings(VideoSettings):
             defaults = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
         is_exact = get_value(values, "finetuning.mode") == "exact"
         if values.get("mode") == "paper":
-            flow = {"updates": 20} | ({"precision": "exact"} if is_exact else {})
+            flow = {"iterations": 20} | ({"precision": "exact"} if is_exact else {})
             defaults = merge(defaults, {"cycles": 2, "flow": flow, "frames": {"jpeg": is_exact}})
         elif is_video:
             # Fast, and without PyTorch.
@@ -180,7 +180,7 @@ class Settings(VideoSettings):
         """List the keys that the chosen estimator of the flow does not use, with the reasons."""
         network = self.flow.network
         if network is None:
-            names = ["flow.weights", "flow.updates", "flow.precision"]
+            names = ["flow.weights", "flow.iterations", "flow.precision"]
             return dict.fromkeys(names, f"no effect with flow.model: {self.flow.model}")
         if network.kind != "raft" and self.flow.precision != "exact":
             return {"flow.precision": f"{network.model} offers only exact"}
@@ -236,8 +236,8 @@ class Settings(VideoSettings):
         if network.kind != "function" and not flow.weights:
             names = ", or the name of a checkpoint" if network.kind == "ptlflow" else ""
             return {"flow.weights": f"must be set for {network.model}: a file{names}"}
-        if network.kind == "raft" and not flow.updates:
-            return {"flow.updates": f"must be set for {network.model}"}
+        if network.kind == "raft" and not flow.iterations:
+            return {"flow.iterations": f"must be set for {network.model}"}
         return {}
 
 
@@ -261,7 +261,7 @@ def _choose_network_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
     if network != "raft_large":
         defaults["flow"]["weights"] = None
     if network not in (*RAFTS, *PTLFLOW_RAFTS):
-        defaults["flow"]["updates"] = None
+        defaults["flow"]["iterations"] = None
     if network not in RAFTS:
         defaults["flow"]["precision"] = "exact"
     is_folder = classify_model(str(get_value(values, "flow.model"))) == "folder"

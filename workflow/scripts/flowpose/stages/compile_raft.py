@@ -19,7 +19,7 @@ from flowpose.types.int8_raft import Int8Raft
 # The images are synthetic, so that the result serves all videos.
 _CALIBRATION_SEEDS = (0, 1)
 _TEST_SEED = 2
-_UPDATES = 4
+_ITERATIONS = 4
 # The limit for the median distance from the flow in float32. Where pixels become occluded, any
 # rounding changes the flow much, so the mean would say little.
 _MAX_DEVIATION_PX = 0.5
@@ -38,14 +38,14 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
     Raises:
         InputError: The checkpoint cannot be loaded.
     """
-    settings = FlowSettings(model=model, updates=_UPDATES, precision="exact")
+    settings = FlowSettings(model=model, iterations=_ITERATIONS, precision="exact")
     pair = draw_pair(_TEST_SEED)
     # With one thread, the result is the same for any number of cores.
     with RaftNetwork.open(settings, weights, "cpu", threads=1) as raft:
         try:
             exact_flow, exact_s = _time_flow(TorchEstimator(raft), pair)
             parts = quantize_raft(raft, map(draw_pair, _CALIBRATION_SEEDS))
-            estimator = OpenVinoEstimator(parts, _UPDATES)
+            estimator = OpenVinoEstimator(parts, _ITERATIONS)
             # The first call also generates machine code.
             _time_flow(estimator, pair)
             flow, seconds = _time_flow(estimator, pair)

@@ -2,13 +2,13 @@
 
 from flowpose.arrays import Flows, Frames, Losses
 from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.finetuning import finetune
+from flowpose.flow.finetuning import train
 from flowpose.flow.network import Network
 from flowpose.flow.pairs import select_held_out
 from flowpose.settings import FinetuningSettings
 
 
-def finetune_raft(
+def finetune(
     frames: Frames,
     teacher: Flows,
     network: Network,
@@ -38,4 +38,4 @@ def finetune_raft(
         forward = network.make_fast_pass(frames)
     else:
         forward = network.make_exact_pass(frames, options.memory_mb)
-    return finetune(forward, pairs, lambda t: teacher[t], settings, options)
+    return train(forward, pairs, lambda t: teacher[t], settings, options)

@@ -3,14 +3,14 @@
 from flowpose.arrays import Flow, Flows, Frames, Losses
 from flowpose.flow.checkpoints import TrainingOptions
 from flowpose.flow.disk_cache import DiskCache
-from flowpose.flow.finetuning import finetune
+from flowpose.flow.finetuning import train
 from flowpose.flow.network import Network
 from flowpose.paper.targets import draw_target
 from flowpose.settings import FinetuningSettings
 from flowpose.types.pose import Pose
 
 
-def paper_finetune_raft(
+def paper_finetune(
     frames: Frames,
     pose: Pose,
     network: Network,
@@ -49,4 +49,4 @@ def paper_finetune_raft(
         def make_target(t: int) -> Flow:
             return draw_target(own_flows[t], pose, t, settings.limb_width)
 
-        return finetune(forward, pairs, make_target, settings, options)
+        return train(forward, pairs, make_target, settings, options)

@@ -1,4 +1,4 @@
-"""Reading and writing raft_k.int8.h5, which has a checkpoint of RAFT compiled for a CPU."""
+"""Reading and writing weights_k.int8.h5, which has a checkpoint of RAFT compiled for a CPU."""
 
 import numpy as np
 

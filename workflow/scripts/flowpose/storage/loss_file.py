@@ -1,4 +1,4 @@
-"""raft_k.h5, which says how the weights raft_k.pt were made."""
+"""weights_k.h5, which says how the weights weights_k.pt were made."""
 
 from collections.abc import Mapping
 
@@ -18,7 +18,7 @@ def write_loss(
 
 
 def read_loss(path: File) -> Losses:
-    """Read the loss before each step from raft_k.h5.
+    """Read the loss before each step from weights_k.h5.
 
     Raises:
         InputError: The file is missing or damaged.

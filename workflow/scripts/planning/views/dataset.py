@@ -14,13 +14,13 @@ from typing import Any
 
 from flowpose.pipeline import Plan
 from flowpose.settings import DOWNLOADS
-from flowpose.views.workflow.configuration import Config
-from flowpose.views.workflow.sequences import Entries, expand_views, join_cameras
 from planning import dataset
 from planning.given_files import exit_on_input_error
 from planning.job import Job
 from planning.sequence import ASSEMBLY_KEYS, Sequence
 from planning.sequence_jobs import SEQUENCE_JOBS
+from planning.views.configuration import Config
+from planning.views.sequences import Entries, expand_views, join_cameras
 
 # The result of the stage `fuse_views`, which reads the last pose of each view.
 FUSED_POSE = "fused_pose"

@@ -11,8 +11,8 @@ from flowpose.views.settings import (
     name_views,
     reset_for_further_view,
 )
-from flowpose.views.workflow.configuration import Config
 from planning.named_videos import sequence_name
+from planning.views.configuration import Config
 
 _VIEW_KEYS = ("views", *ViewSettings.model_fields)
 # The keys of a sequence that have an effect even if its first view is another sequence.

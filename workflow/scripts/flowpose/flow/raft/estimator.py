@@ -1,4 +1,4 @@
-"""RAFT's loop of updates (Teed and Deng, ECCV 2020), for any library that runs its networks."""
+"""RAFT's loop of iterations (Teed and Deng, ECCV 2020), for any library that runs its networks."""
 
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
@@ -8,7 +8,7 @@ import numpy as np
 from jaxtyping import Float
 
 from flowpose.arrays import Flow, Frame
-from flowpose.flow.estimator import BACKWARD_UPDATES, Estimator, count_updates_from_start
+from flowpose.flow.estimator import BACKWARD_ITERATIONS, Estimator, count_iterations_from_start
 from flowpose.flow.padding import CELL_PX, locate_image, pad
 
 # Each pair needs memory. Pairs run in parallel only if their images have at most this area in all.
@@ -33,8 +33,8 @@ class RaftEncoding(NamedTuple):
     Attributes:
         shape: Height and width of the image before its padding, px.
         features: What is correlated with the features of the other image.
-        hidden_state: The state before the first update.
-        context_terms: What the context adds to the gates in each update.
+        hidden_state: The state before the first iteration.
+        context_terms: What the context adds to the gates in each iteration.
     """
 
     shape: tuple[int, int]
@@ -47,11 +47,11 @@ class RaftEstimator(Estimator):
     """RAFT as an `Estimator`.
 
     Args:
-        updates: The number of recurrent updates for a flow that starts from zero.
+        iterations: The number of recurrent iterations for a flow that starts from zero.
     """
 
-    def __init__(self, parts: RaftParts, updates: int, threads: int = 1) -> None:
-        self.parts, self.updates, self.threads = parts, updates, threads
+    def __init__(self, parts: RaftParts, iterations: int, threads: int = 1) -> None:
+        self.parts, self.iterations, self.threads = parts, iterations, threads
 
     def encode(self, image: Frame) -> RaftEncoding:
         """Pad an RGB image, and run the encoders."""
@@ -59,31 +59,35 @@ class RaftEstimator(Estimator):
         return RaftEncoding((image.shape[0], image.shape[1]), features, hidden_state, context_terms)
 
     def estimate(self, image: RaftEncoding, next_image: RaftEncoding) -> tuple[Flow, Flow]:
-        """Run all updates for the forward flow, and a few for the backward flow, px."""
-        forward = self.run(image, next_image, self.updates)
-        return forward, self.run(next_image, image, BACKWARD_UPDATES, -forward)
+        """Run all iterations for the forward flow, and a few for the backward flow, px."""
+        forward = self.run(image, next_image, self.iterations)
+        return forward, self.run(next_image, image, BACKWARD_ITERATIONS, -forward)
 
     def estimate_forward(
         self, image: RaftEncoding, next_image: RaftEncoding, initial_flow: Flow | None = None
     ) -> Flow:
-        """Run all updates from zero flow, or fewer from an initial flow, px."""
-        updates = self.updates if initial_flow is None else count_updates_from_start(self.updates)
-        return self.run(image, next_image, updates, initial_flow)
+        """Run all iterations from zero flow, or fewer from an initial flow, px."""
+        iterations = (
+            self.iterations
+            if initial_flow is None
+            else count_iterations_from_start(self.iterations)
+        )
+        return self.run(image, next_image, iterations, initial_flow)
 
     def run(
         self,
         image: RaftEncoding,
         next_image: RaftEncoding,
-        updates: int,
+        iterations: int,
         initial_flow: Flow | None = None,
     ) -> Flow:
-        """Run the updates from the initial flow (None is zero), and upsample the result, px."""
+        """Run the iterations from the initial flow (None is zero), and upsample the result, px."""
         rows, columns = image.features.shape[2:]
         grid = np.indices((rows, columns), np.float32)[None, ::-1].copy()
         flow = np.zeros_like(grid) if initial_flow is None else _to_cells(initial_flow)
         pyramid = self.parts.correlate(image.features, next_image.features)
         hidden_state = image.hidden_state
-        for _ in range(updates):
+        for _ in range(iterations):
             hidden_state, flow = self.parts.update(
                 hidden_state, flow, grid, *pyramid, *image.context_terms
             )

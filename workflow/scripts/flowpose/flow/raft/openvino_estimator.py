@@ -43,14 +43,16 @@ class OpenVinoEstimator(RaftEstimator):
 
     Args:
         models: The networks of `RaftParts`, by name.
-        updates: The number of recurrent updates for a flow that starts from zero.
+        iterations: The number of recurrent iterations for a flow that starts from zero.
     """
 
     precision = "fast"
 
-    def __init__(self, models: Mapping[str, OpenVinoModel], updates: int, threads: int = 1) -> None:
+    def __init__(
+        self, models: Mapping[str, OpenVinoModel], iterations: int, threads: int = 1
+    ) -> None:
         parts = RaftParts(*(partial(self._call, name) for name in RaftParts._fields))
-        super().__init__(parts, updates, threads)
+        super().__init__(parts, iterations, threads)
         self._core, self._models = import_openvino().Core(), models
         self._compiled: dict[object, Any] = {}
         self._lock, self._thread = threading.Lock(), threading.local()

@@ -23,7 +23,7 @@ def split_raft(model: RAFT) -> RaftParts:
     """Divide RAFT in evaluation mode into four modules, which share most of its layers.
 
     The convolutions of a GRU read the hidden state, the context and the motion. They are linear,
-    and the context is the same in every update. So its terms move into the encoder.
+    and the context is the same in every iteration. So its terms move into the encoder.
     """
     grus = [gru for gru in model.update_block.modules() if isinstance(gru, ConvGRU)]
     context_size = model.context_encoder.conv.out_channels - model.update_block.hidden_state_size

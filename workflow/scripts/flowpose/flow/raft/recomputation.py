@@ -16,7 +16,7 @@ _USABLE_GPU_FRACTION = 0.8
 
 
 def should_recompute(
-    device: torch.device, image_shape: tuple[int, int], *, updates: int, memory_mb: float | None
+    device: torch.device, image_shape: tuple[int, int], *, iterations: int, memory_mb: float | None
 ) -> bool:
     """Decide whether memory is too short to store all activations of a training step.
 
@@ -32,7 +32,7 @@ def should_recompute(
         available_mb = memory_mb - PROCESS_MB
     else:
         return False
-    needed_mb = estimate_training_mb(*image_shape, updates=updates, recompute=False)
+    needed_mb = estimate_training_mb(*image_shape, iterations=iterations, recompute=False)
     if needed_mb > available_mb:
         logging.info("recomputes activations: %.0f of %.0f MB are free", available_mb, needed_mb)
     return needed_mb > available_mb

@@ -22,7 +22,7 @@ class TorchEstimator(RaftEstimator):
     """
 
     def __init__(self, raft: Network, threads: int = 1) -> None:
-        assert raft.updates is not None
+        assert raft.iterations is not None
         self.precision, self.device = raft.precision, raft.device
         self.modules = modules = split_raft(raft.model)
         self._device = next(raft.model.parameters()).device
@@ -35,7 +35,7 @@ class TorchEstimator(RaftEstimator):
             self._wrap(modules.update, in_bfloat16=is_fast),
             lambda *inputs: [flow.cpu().numpy() for flow in upsample(*inputs)],
         )
-        super().__init__(parts, raft.updates, threads)
+        super().__init__(parts, raft.iterations, threads)
 
     def _wrap(self, module: Part, *, in_bfloat16: bool) -> Part:
         """Let a module take arrays, too, and run without gradients."""

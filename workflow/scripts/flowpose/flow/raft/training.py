@@ -22,10 +22,10 @@ from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
-# A fast step that starts from the network's own flow takes only this many updates. The last one has
+# A fast step that starts from the network's own flow takes only this many iterations. The last one has
 # a gradient, and those before it fill the hidden state.
-_UPDATES_FROM_START = 3
-# In a fast step that starts from zero, this many of the last updates have a gradient.
+_ITERATIONS_FROM_START = 3
+# In a fast step that starts from zero, this many of the last iterations have a gradient.
 _TRAINED_FROM_ZERO = 4
 
 # These have a row and a column for each cell of 8 x 8 px.
@@ -45,12 +45,12 @@ class ExactPass(ForwardPass):
     dtype = np.float64
 
     def __init__(self, raft: Network, frames: Frames, memory_mb: float | None = None) -> None:
-        assert raft.updates is not None
+        assert raft.iterations is not None
         self.model: RAFT = raft.model
-        self._updates, self._frames = raft.updates, frames
+        self._iterations, self._frames = raft.iterations, frames
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
         self._recompute = should_recompute(
-            self._device, self._shape, updates=raft.updates, memory_mb=memory_mb
+            self._device, self._shape, iterations=raft.iterations, memory_mb=memory_mb
         )
 
     def load(self, t: int) -> tuple[Tensor, ...]:
@@ -58,10 +58,10 @@ class ExactPass(ForwardPass):
         return tuple(pad_image(self._frames[n], self._device) for n in (t, t + 1))
 
     def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Run the encoders and all updates."""
+        """Run the encoders and all iterations."""
         images = as_images(torch.stack(inputs))
         recompute = self._recompute and torch.is_grad_enabled()
-        flow = predict_flow(self.model, images, updates=self._updates, recompute=recompute)
+        flow = predict_flow(self.model, images, iterations=self._iterations, recompute=recompute)
         return unpad(flow, self._shape)
 
 
@@ -75,17 +75,19 @@ class FastPass(ForwardPass):
         raft: RAFT. With the precision "fast", its layers run in bfloat16.
         frames: The T frames of the sequence, RGB.
         flows: Its own T-1 flows before the training, px, from which each step starts. Without them,
-            a step starts from zero and takes all updates.
+            a step starts from zero and takes all iterations.
     """
 
     dtype = np.float32
 
     def __init__(self, raft: Network, frames: Frames, flows: Flows | None = None) -> None:
-        assert raft.updates is not None
+        assert raft.iterations is not None
         self.model: RAFT = raft.model
         self._frames, self._flows = frames, flows
-        self._updates = raft.updates if flows is None else min(raft.updates, _UPDATES_FROM_START)
-        self._trained_updates = _TRAINED_FROM_ZERO if flows is None else 1
+        self._iterations = (
+            raft.iterations if flows is None else min(raft.iterations, _ITERATIONS_FROM_START)
+        )
+        self._trained_iterations = _TRAINED_FROM_ZERO if flows is None else 1
         self._device, self._shape = next(raft.model.parameters()).device, frames[0].shape[:2]
         self._in_bfloat16 = raft.precision == "fast"
 
@@ -107,19 +109,19 @@ class FastPass(ForwardPass):
         return tuple(upload(self._cache[key], self._device) for key in (*keys, ("start", t)))
 
     def predict(self, t: int, inputs: tuple[Tensor, ...]) -> Float[Tensor, "1 2 H W"]:
-        """Run the updates. The correlation and the flow stay in float32."""
+        """Run the iterations. The correlation and the flow stay in float32."""
         model, block = self.model, self.model.update_block
         encoded, features, next_features, flow = (tensor.float().contiguous() for tensor in inputs)
         pyramid = build_pyramid(features, next_features)
         grid = make_coords_grid(1, *flow.shape[-2:], flow.device)
         hidden_state, context = _split_context(model, encoded)
         with self._autocast():
-            for remaining in range(self._updates, 0, -1):
+            for remaining in range(self._iterations, 0, -1):
                 flow = flow.detach()
                 with torch.no_grad():
                     correlation = look_up(pyramid, grid + flow, model.corr_block.radius)
                     motion = block.motion_encoder(flow, correlation)
-                with torch.no_grad() if remaining > self._trained_updates else nullcontext():
+                with torch.no_grad() if remaining > self._trained_iterations else nullcontext():
                     gru_input = torch.cat([context, motion], 1)
                     hidden_state = block.recurrent_block(hidden_state, gru_input)
                     flow = flow + block.flow_head(hidden_state)
@@ -137,17 +139,17 @@ class FastPass(ForwardPass):
         """Let layers run in bfloat16, if the precision is "fast"."""
         if not self._in_bfloat16:
             return nullcontext()
-        # Its cache would keep the weights of the updates without a gradient for the later ones.
+        # Its cache would keep the weights of the iterations without a gradient for the later ones.
         return torch.autocast(self._device.type, torch.bfloat16, cache_enabled=False)
 
 
 def predict_flow(
-    model: RAFT, images: Float[Tensor, "2 3 h w"], *, updates: int, recompute: bool = False
+    model: RAFT, images: Float[Tensor, "2 3 h w"], *, iterations: int, recompute: bool = False
 ) -> Float[Tensor, "1 2 h w"]:
-    """Predict the flow between two images in px, with gradients through all updates.
+    """Predict the flow between two images in px, with gradients through all iterations.
 
     The operations are those of torchvision's `RAFT.forward`, in the same order, because finetuning
-    amplifies rounding errors. But only the flow of the last update is upsampled.
+    amplifies rounding errors. But only the flow of the last iteration is upsampled.
 
     Args:
         model: RAFT, in training or evaluation mode.
@@ -166,7 +168,7 @@ def predict_flow(
         correlation = _look_up_exactly(corr_block.corr_pyramid, positions, corr_block.radius)
         return model.update_block(hidden_state, context, correlation, positions - grid)
 
-    for _ in range(updates):
+    for _ in range(iterations):
         positions = positions.detach()
         hidden_state, change = call(update, hidden_state, positions, recompute=recompute)
         positions = positions + change
@@ -189,7 +191,7 @@ def _split_context(model: RAFT, encoded: Features) -> tuple[Features, Features]:
 
 def _look_up_exactly(pyramid: Sequence[Tensor], positions: Positions, radius: int) -> Features:
     """Do what `look_up` does, with the rounding of torchvision's `index_pyramid`."""
-    # That function would copy its offsets from the CPU, and so wait for a GPU in every update.
+    # That function would copy its offsets from the CPU, and so wait for a GPU in every iteration.
     _, _, rows, columns = positions.shape
     steps = torch.arange(-radius, radius + 1.0, device=positions.device)
     offsets = torch.stack(torch.meshgrid(steps, steps, indexing="ij"), -1)
