@@ -3,7 +3,8 @@
 PYTHON ?= python3
 CORES ?= $(shell getconf _NPROCESSORS_ONLN)
 BIN := .venv/bin
-SNAKEMAKE = $(BIN)/snakemake --cores $(CORES)
+# flowpose lists the errors of failed jobs itself.
+SNAKEMAKE = $(BIN)/snakemake --quiet rules host --cores $(CORES)
 CONFIG = $(if $(DEVICE),--config device=$(DEVICE))
 
 .PHONY: table paper h36m pose ptlflow gpu-check help

@@ -1,9 +1,43 @@
+import gc
+import sys
+from pathlib import Path
+
 from snakemake.utils import min_version
 
 min_version("9.21.1")
 
+# The folder of flowpose. Snakemake may run in another one, or have this workflow as a module.
+HOME = Path(str(workflow.current_basedir)).resolve()
+IS_MODULE = Path(workflow.basedir).resolve() not in (HOME, HOME / "workflow")
+sys.path.insert(0, str(HOME / "workflow" / "scripts"))
+# Searching Snakemake's own modules for garbage would take a tenth of the planning.
+gc.freeze()
 
-include: "workflow/rules/config.smk"
+from planning.configuration import locate_demo_files
+from planning.given_files import exit_on_input_error
+from planning.networks import check_networks
+from planning.options import deploys_software, has_default_storage
+from planning.views.dataset import Dataset
+
+# A config without videos of its own changes the demo.
+if not Dataset.config_class.names_videos(config):
+    DEMO = Path("config/config.yaml")
+
+    configfile: str(DEMO if DEMO.exists() else HOME / DEMO)
+
+
+with exit_on_input_error():
+    dataset = Dataset(
+        locate_demo_files(config, HOME),
+        IS_MODULE,
+        has_default_storage(workflow),
+        deploys_software(workflow),
+    )
+    check_networks(dataset.networks(), dataset.uses_conda)
+# Scripts and the report see the complete config, too.
+config = dataset.config
+
+
 include: "workflow/rules/common.smk"
 include: "workflow/rules/messages.smk"
 include: "workflow/rules/fetch.smk"
@@ -13,15 +47,8 @@ include: "workflow/rules/paper.smk"
 include: "workflow/rules/method.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/figures.smk"
-
-
-# motion.smk and views.smk. The other rules also work without them.
-for application in APPLICATIONS:
-
-    include: f"workflow/rules/{application}.smk"
-
-
-# After the applications, which add formats.
+include: "workflow/rules/motion.smk"
+include: "workflow/rules/views.smk"
 include: "workflow/rules/exports.smk"
 
 

@@ -102,13 +102,19 @@ def compare_dry_runs(folders: list[Path], video: Path) -> Iterator[Row]:
 def compare_on_demo(folders: list[Path], precision: str) -> Iterator[Row]:
     """Yield the rows for `make table`, and for the paper's method in it."""
     arguments = ["results/table.csv", "results/demo/figure.png"]
-    arguments += ["--set-threads", "finetune=1", "estimate_flow=1"]
     arguments += ["--config", f"flow={{precision: {precision}}}"]
 
     def measure(folder: Path) -> Measurement:
-        run, paper = measure_run(folder, arguments), folder / "results/demo/paper"
+        # Earlier commits have other names for this rule and its weights.
+        rule = re.search(r"rule (finetune\w*):", (folder / "workflow/rules/paper.smk").read_text())
+        threads = ["--set-threads", f"{rule[1]}=1", "estimate_flow=1"]
+        run, paper = measure_run(folder, arguments + threads), folder / "results/demo/paper"
         # They finetune the network and estimate the flow, each with one thread.
-        jobs = [path for name in ("*raft?1*", "*flow_1") for path in paper.rglob(f"{name}.*.tsv")]
+        jobs = [
+            path
+            for name in ("*raft?1*", "weights_1*", "*flow_1")
+            for path in paper.rglob(f"{name}.*.tsv")
+        ]
         cycle_s = sum(float(read_rows(path, "\t")[0]["s"]) for path in jobs)
         rows = read_rows(folder / "results/table.csv", ",")
         epe = [row["epe_px"] for row in rows if is_mean_of_paper(row)]

@@ -9,7 +9,7 @@ import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, get_args
 
@@ -22,6 +22,8 @@ from flowpose.metrics.sequence import METRICS
 from flowpose.metrics.sequence_table import COUNTS
 from flowpose.pipeline import make_plan
 from flowpose.settings import Settings, VideoSettings
+from flowpose.settings.merging import flatten
+from flowpose.settings.presets import choose_defaults
 from planning.views.configuration import Config, SequenceEntry
 
 # The picture of each mode.
@@ -40,7 +42,7 @@ def make_schema() -> str:
     schema["properties"]["finetuning"] = {"anyOf": [finetuning, {"type": "null"}]}
     # A config may be added to another one, which has the required keys.
     del schema["required"]
-    header = "# `make docs` generates this file from the models of the settings.\n"
+    header = "# `make docs` generates this file for editors. No run reads it.\n"
     dialect = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     return header + yaml.safe_dump(dialect | schema, sort_keys=False, width=100)
 
@@ -66,15 +68,6 @@ def format_value(value: Any) -> str:
     return f"`{value if isinstance(value, str) else json.dumps(value)}`"
 
 
-def flatten(values: Mapping[str, Any], prefix: str = "") -> Iterator[list[str]]:
-    """Yield the full name and the value of each key."""
-    for name, value in values.items():
-        if isinstance(value, Mapping):
-            yield from flatten(value, f"{prefix}{name}.")
-        else:
-            yield [f"`{prefix}{name}`", format_value(value)]
-
-
 def describe_config() -> dict[str, str]:
     """Make the generated parts of config/README.md."""
     heading = ["key", "default", "meaning"]
@@ -84,7 +77,8 @@ def describe_config() -> dict[str, str]:
         for row in list_keys(SequenceEntry)
         if row[0].strip("`").partition(".")[0] not in VideoSettings.model_fields
     ]
-    preset = flatten(Config.choose_defaults({"preset": "video"}))
+    preset = flatten(choose_defaults({"preset": "video"}, Config.PRESETS))
+    preset = [[f"`{name}`", format_value(value)] for name, value in preset]
     return {
         "keys": make_table(heading, list_keys(Config)),
         "sequence": f"{make_table(heading, own)}\n\nA sequence may also set its own {shared}.",

@@ -18,14 +18,15 @@ from filelock import FileLock
 from hypothesis import settings
 from jaxtyping import install_import_hook
 
-# Check the types of arguments, results and fields while tests run, including the shapes of arrays.
+# `make test-shapes` checks the types of arguments, results and fields, and the shapes of arrays.
 # This must come before the first import of flowpose: it has no effect on imported modules.
-install_import_hook("flowpose", "shapes.checked")
+if os.environ.get("FLOWPOSE_SHAPES"):
+    install_import_hook("flowpose", "shapes.checked")
 
-from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS  # noqa: E402
-from flowpose.storage.download import fetch  # noqa: E402
-from flowpose.storage.manifest import unpack_download, write_manifest  # noqa: E402
-from flowpose.storage.provenance import Provenance  # noqa: E402
+from flowpose.settings import DEFAULT_DOWNLOADS, DOWNLOADS
+from flowpose.storage.download import fetch
+from flowpose.storage.manifest import unpack_download, write_manifest
+from flowpose.storage.provenance import Provenance
 
 pytest_plugins = ["toy_fixtures"]
 

@@ -6,7 +6,7 @@ cores: 4
 
 # Adapt the partitions. If your cluster requires an account, add `slurm_account: NAME` to the defaults.
 # Memory (MB) and time (minutes) grow with every attempt. For videos much larger than 1000x1000 px or
-# much longer than 1000 frames, use larger values. The rules of RAFT compute their own memory.
+# much longer than 1000 frames, use larger values. The rules with a network compute their own memory.
 # For frames of 1000x1000 px, any GPU with 8 GB will do, even if all of RAFT is trained.
 retries: 2
 default-resources:
@@ -33,6 +33,7 @@ groups:
   assemble_estimates: prepare
   extract_crops: prepare
   assemble_truth: prepare
+  assemble_true_flow: prepare
   score_poses: measure
   score_flow: measure
   draw_figures: measure

@@ -82,11 +82,8 @@ class Run:
     text: str
 
     def jobs(self) -> dict[str, int]:
-        """Number of jobs of each rule, from the table of job statistics or the lines of jobs."""
-        if started := re.findall(r"\[\d+/\d+\] (\w+)", self.text):
-            return dict(Counter(started))
-        table = self.text.partition("Job stats:")[2].partition("total")[0]
-        return {name: int(n) for name, n in re.findall(r"^(\w+) +(\d+)$", table, re.MULTILINE)}
+        """Number of jobs of each rule that a run has started, or that a dry run has listed."""
+        return dict(Counter(re.findall(r"^ *(?:local)?rule (\w+):$", self.text, re.MULTILINE)))
 
 
 @dataclass

@@ -89,5 +89,5 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
         "estimate_flow",
         "extract_crops",
         "adapt_flow",
-        "export_folder",
+        "export_flow",
     }

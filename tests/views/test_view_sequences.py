@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from flowpose.errors import InputError
+from planning.graph import Graph
 from planning.views.dataset import Dataset
 
 TRUTH = {"file": "truth.npz", "camera": "a"}
@@ -34,7 +35,7 @@ def test_only_the_fused_pose_is_not_that_of_the_first_view():
         "results/video/a/cache/pose_1.h5",
         "results/video/a+b/cache/fused_pose.h5",
     ]
-    assert [variant.file(name) for name in variant.plan.poses] == [
+    assert [Graph(dataset).share(variant.file(name)) for name in variant.plan.poses] == [
         "results/video/a/cache/pose_0.h5",
         "results/video/ablation/x/a/cache/pose_1.h5",
         "results/video/ablation/x/a+b/cache/fused_pose.h5",

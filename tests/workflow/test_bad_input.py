@@ -131,7 +131,7 @@ def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
     ("signal", "message"),
     [
         (9, "killed, probably because the machine had no memory"),
-        (15, "assemble_truth right truth: stopped, by"),
+        (15, "assemble_truth right: stopped, by"),
     ],
 )
 def test_a_killed_job_is_named(project, signal, message):
@@ -186,6 +186,6 @@ def test_an_error_that_nobody_expected_is_named_and_explained_in_the_log(project
     truth = project.folder / "results" / "toy" / "right" / "truth.h5"
     run = project.snakemake(target="results/toy/right/truth.h5")
     assert not run.ok
-    assert "assemble_truth right truth: OSError: [Errno 5] Input/output error" in run.text
+    assert "assemble_truth right: OSError: [Errno 5] Input/output error" in run.text
     assert "Traceback" in (truth.parent / "logs" / "assemble_truth.log").read_text()
     assert not truth.exists()

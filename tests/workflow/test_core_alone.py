@@ -17,6 +17,9 @@ def core(tmp_path_factory):
     for name in ("motion", "views"):
         shutil.rmtree(project.folder / "workflow/scripts/flowpose" / name)
         (project.folder / f"workflow/rules/{name}.smk").unlink()
+        project.edit("Snakefile", f'include: "workflow/rules/{name}.smk"', "")
+    shutil.rmtree(project.folder / "workflow/scripts/planning/views")
+    project.edit("Snakefile", "planning.views.dataset", "planning.dataset")
     return project
 
 

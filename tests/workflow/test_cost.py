@@ -61,22 +61,18 @@ def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m
     both_cores = ["--set-threads", "finetune=2"]
     run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
     steps, n_bytes = read_cost(run.text)
-    assert "Work: 59 sequences, 27,100 pairs of frames" in run.text
+    assert "Work: 59 sequences, 27,100 pairs of frames, 135,500 flows of a network" in run.text
     assert steps == 2 * 8 * N_PAIRS and 70e9 < n_bytes < 100e9
     assert not run.ok and not run.jobs() and not list(h36m.folder.glob("results/**/*.*"))
-    assert re.search(r"would take about [\d,]+ hours \(\d{3} days\).*allow_long_run=true", run.text)
-    modes = re.findall(r"mode: (\w+).* perhaps (\d+ hours).* with ([\d.]+ GB) of temp", run.text)
-    assert [mode for mode, *_ in modes] == ["exact", "fast"] and "exact (chosen)" in run.text
+    assert re.search(r"has no GPU, so it may take days.*allow_long_run=true", run.text)
     # The documents have the same figures.
     page = " ".join((ROOT / "docs/benchmarks.md").read_text().split())
     assert f"{round(steps, -3):,} training steps" in page and f"{n_bytes / 1e9:.0f} GB" in page
-    assert all(hours in page and disk in page for _, hours, disk in modes), modes
 
 
 def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
     run = h36m.snakemake("--dry-run", "--quiet", "rules", "--config", "device=cuda", KEEP_NOTHING)
     assert run.ok and 10e9 < read_cost(run.text)[1] < 20e9
-    assert "it depends on the GPU" in run.text
     assert "allow_long_run" not in run.text
 
 
@@ -109,12 +105,10 @@ def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
     assert read_cost(allowed.text)[1] > 1e13 and "To start it anyway" not in allowed.text
 
 
-def test_windows_let_many_cores_share_one_long_video(h36m):
+def test_a_flow_costs_the_same_in_any_number_of_windows(h36m):
     part = ["human36m={subjects: [S9], actions: [Discussion 1]}", "device=cpu", "windows=16"]
-    ours = Project(h36m.folder, [*PAPER, "config/h36m_ours.yaml"])
-    texts = [ours.snakemake("-n", "--cores", n, "--config", *part).text for n in ("2", "16")]
-    few, many = (int(re.search(r"Time: about (\d+) minutes", text)[1]) for text in texts)
-    assert few / many == pytest.approx(8, rel=0.1)
+    run = Project(h36m.folder, [*PAPER, "config/h36m_ours.yaml"]).snakemake("-n", "--config", *part)
+    assert f"{2 * LONGEST_PAIRS:,} flows of a network, 0 training steps" in run.text
 
 
 def test_a_finished_run_costs_nothing(project):

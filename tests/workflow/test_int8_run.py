@@ -61,7 +61,7 @@ def test_raft_in_int8_on_the_crops_after_dense_inverse_search(project, monkeypat
     project.write_config(config | {"device": "cuda"})
     assert project.planned(target=target) == {}
     project.write_config(config | {"flow": config["flow"] | {"iterations": 3}})
-    assert project.planned(target=target) == {"adapt_flow": 1, "export_folder": 1}
+    assert project.planned(target=target) == {"adapt_flow": 1, "export_flow": 1}
     with Path("inputs/raft.pth").open("ab") as weights:
         weights.write(b"\0")
     assert "compile_raft" in project.planned(target=target)

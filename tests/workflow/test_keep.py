@@ -59,7 +59,7 @@ def test_what_is_left_is_out_of_date_once_the_video_has_changed(lean, tmp_path):
 def test_a_pose_is_exported_without_frames_and_flows(lean):
     for name in ("pose.npz", "pose.coco.json"):
         assert lean.planned(target=f"results/toy/right/{name}") == {"export_pose": 1}
-    assert lean.planned(target="results/toy/right/openpose") == {"export_folder": 1}
+    assert lean.planned(target="results/toy/right/openpose") == {"export_openpose": 1}
 
 
 def test_a_changed_metric_of_poses_needs_no_flows(lean, tmp_path):

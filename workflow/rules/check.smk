@@ -1,4 +1,4 @@
-# The check of Human3.6M: the errors of the first estimates, before RAFT runs.
+# The check of Human3.6M: the errors of the first estimates, before a network runs.
 CHECK = multiext(f"{TABLES}/check", ".csv", ".md")
 CHECK_LOG = f"{FOLDER}/logs/{DATASET}/check_data.log"
 LABELS_LOG = f"{dataset.labels}/logs/make_labels.log"
@@ -24,7 +24,7 @@ rule check_data:
         TORCH_ENVIRONMENT
     threads: 4
     resources:
-        data_check_lock=ALL_SLOTS,
+        data_check_lock=WHOLE_LOCK,
         mem_mb=2000,
     params:
         **key_and_settings(f"{TABLES}/check.csv"),

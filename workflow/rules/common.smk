@@ -1,28 +1,48 @@
-# What several files of rules use. `w` are the wildcards of a job.
+# What several files of rules use.
 import time
 
 from flowpose.errors import check
 from planning.dataset import any_of
+from planning.gpus import has_gpu
+from planning.graph import Graph
 from planning.memory import job_mb
 from planning.options import get_capacity
 from planning.reruns import Reruns
+from planning.sequence import name_windows
+
+FOLDER = config["results"]
+DATASET = config["dataset"]
+# The folder of the data set, and within it that of a sequence.
+TABLES = dataset.folder
+RESULTS = f"{TABLES}/{{sequence}}"
+# Its HDF5 files, which may be in a subfolder.
+CACHE = RESULTS + dataset.cache
+LOGS = f"{CACHE}/logs"
+
+# The GPUs of a job with a flow network. On a cluster, the profile sets this resource.
+GPUS = int(
+    bool(dataset.networks())
+    and has_gpu(config["device"], uses_conda=dataset.uses_conda)
+)
 
 STARTED = time.time()
 ENVIRONMENT = "../../envs/base.yaml"
 TORCH_ENVIRONMENT = "../../envs/torch.yaml"
 # Many users only need the pose, so its jobs run first.
 POSE_PRIORITY = 10
-# Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all `data_check_lock`
-# of the profile, of which a job with a network needs one. If the check were an input of these jobs,
+# Human3.6M is fetched and checked before anything else. Meanwhile, its jobs hold all of the resource
+# `data_check_lock`, of which a job with a network needs 1. If the check were an input of these jobs,
 # each new check would start them again. So they read its log, and stop if it has failed.
 CHECK_PRIORITY = 100
-ALL_SLOTS = 10_000 if config["human36m"] else 0
+WHOLE_LOCK = 10_000 if config["human36m"] else 0
+
+graph = Graph(dataset)
 reruns = Reruns(
-    dataset, lambda path: any(rule.is_producer(path) for rule in workflow.rules)
+    graph, lambda path: any(rule.is_producer(path) for rule in workflow.rules)
 )
 
 # For a long video, `windows` divides the jobs of the flow: flow_0.2_of_9.h5 is a part of flow_0.h5.
-WINDOW = "{window}" if dataset.windows else ""
+WINDOW = "{window}" if name_windows(config) else ""
 RANKS = {name: n for n, name in enumerate(dataset.sequences)}
 
 # The files of rules add to these. The paths that each name in `exports` stands for:
@@ -36,7 +56,7 @@ ANNOUNCEMENTS = []
 
 
 wildcard_constraints:
-    sequence=dataset.sequence_pattern("ours", "paper"),
+    sequence=dataset.sequence_pattern(),
     cycle=r"[1-9]\d*",
     window=r"\.\d+_of_\d+",
 
@@ -61,55 +81,46 @@ def list_targets():
     return targets + FURTHER_TARGETS
 
 
-def sequence(w):
-    """The sequence of a job; see planning/sequence.py."""
-    return dataset.sequence(w.sequence)
-
-
 # --- Inputs and parameters ---
-# planning/sequence_jobs.py and dataset_jobs.py describe the job that makes each file. A rule names
-# its first output to get that description.
+# For each rule, planning/sequence_jobs.py or dataset_jobs.py has a function of the same name that
+# lists its inputs and settings. A rule names its first output to get them.
 
 
-def job_of(output, w):
+def job_of(output, wildcards):
     """The description of a job. It is None if the config has no such job."""
-    return dataset.job(output.format(**w))
+    return graph.job(output.format(**wildcards))
 
 
 def inputs_of(output):
     """The input function of a rule."""
 
-    def list_inputs(w):
+    def list_inputs(wildcards):
         with exit_on_input_error():
-            if job := job_of(output, w):
+            if job := job_of(output, wildcards):
                 return reruns.list_inputs(job)
         # With a missing input, Snakemake shows this text, or accepts a result that exists already.
-        if not sequence(w).entry:
-            return {"job": f"The config has no sequence {sequence(w).name!r}."}
+        if not dataset.entry(name := Path(wildcards.sequence).name):
+            return {"job": f"The config has no sequence {name!r}."}
         return {"job": "With this config, there is no such step: see cycles and flow."}
 
     return unpack(list_inputs)
 
 
 def key_and_settings(output):
-    """The parameters of a rule: `key`, `settings`, `options`, `recipe` and `script`."""
+    """The parameters of a rule: `key`, `settings`, `options` and `recipe`."""
 
     def define(name):
-        def get(w):
-            return reruns.get_parameter(job_of(output, w), name)
+        def get(wildcards):
+            return reruns.get_parameter(job_of(output, wildcards), name)
+
+        # Snakemake does not compare a parameter that takes `input`.
+        def get_without_comparison(wildcards, input):
+            return None if workflow.dryrun else get(wildcards)
 
         # `reruns` cannot read the records in a remote storage, so Snakemake compares the keys.
-        if name == "key" and dataset.has_storage:
-            return get
-        # It does not compare a parameter that takes `input`. A dry run only looks for the script.
-        return lambda w, input: (
-            get(w) if name == "script" or not workflow.dryrun else None
-        )
+        return get if name == "key" and dataset.has_storage else get_without_comparison
 
-    return {
-        name: define(name)
-        for name in ("key", "settings", "options", "recipe", "script")
-    }
+    return {name: define(name) for name in ("key", "settings", "options", "recipe")}
 
 
 # --- Outputs and resources ---
@@ -122,22 +133,27 @@ def kept(name, path):
 
 def environment_of(output):
     """The function that locates the conda environment of a job."""
-    return lambda w: f"../../envs/{job_of(output, w).environment}.yaml"
+    return lambda wildcards: f"../../envs/{job_of(output, wildcards).environment}.yaml"
 
 
 def gpus_of(output):
     """The function that counts the GPUs of a job."""
-    return lambda w: GPUS * job_of(output, w).runs_network
+    return lambda wildcards: GPUS * job_of(output, wildcards).runs_network
 
 
 def memory_of(output, images):
     """The function that estimates the memory of a job from its input `frames` or `crops`, MB."""
-    return lambda w, input, attempt: attempt * job_mb(
-        job_of(output, w), input[images], GPUS
+    return lambda wildcards, input, attempt: attempt * job_mb(
+        job_of(output, wildcards), input[images], GPUS
     )
 
 
-def threads_of_video(w):
+def memory_of_refinement(wildcards, input, attempt):
+    """It grows with the flow, MB."""
+    return attempt * (1000 + input.size_mb // 2)
+
+
+def threads_of_video(wildcards):
     """Up to 4 threads. On one machine, several videos at a time make better use of its cores."""
     capacity = get_capacity(workflow)
     if capacity.cluster_jobs is not None:
@@ -145,8 +161,9 @@ def threads_of_video(w):
     return min(4, max(1, capacity.cores // max(1, len(dataset.sequences))))
 
 
-def in_order(w):
+def in_order(wildcards):
     """A priority below 1. If files are deleted after their use, it finishes one sequence at a time."""
-    if all(config["keep"].values()) or not dataset.entry(sequence(w).name):
+    if all(config["keep"].values()) or not dataset.entry(Path(wildcards.sequence).name):
         return 0
-    return 1 - (RANKS[sequence(w).recordings[0].name] + 1) / len(RANKS)
+    first_view = dataset.sequence(wildcards.sequence).recordings[0]
+    return 1 - (RANKS[first_view.name] + 1) / len(RANKS)

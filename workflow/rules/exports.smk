@@ -1,7 +1,9 @@
 # Files for other tools, made where the config's `exports` lists them, or by name.
+from planning.sequence_jobs import WRITERS
+
 FOLDERS = ["openpose", "flow/flo", "flow/kitti", "whole_flow/flo", "whole_flow/kitti"]
 EXPORT = f"{RESULTS}/{{export}}"
-EXPORTS |= {name: [f"{RESULTS}/{name}"] for name in [*dataset.writers, *FOLDERS]}
+EXPORTS |= {name: [f"{RESULTS}/{name}"] for name in [*WRITERS, *FOLDERS]}
 
 
 rule export_pose:
@@ -13,7 +15,7 @@ rule export_pose:
     log:
         f"{LOGS}/export_pose.{{export}}.log",
     wildcard_constraints:
-        export=any_of(name for name in dataset.writers if name not in FOLDERS + JOINED),
+        export=any_of(name for name in WRITERS if name not in JOINED),
     priority: POSE_PRIORITY
     conda:
         environment_of(EXPORT)
@@ -23,21 +25,38 @@ rule export_pose:
         "../scripts/export_pose.py"
 
 
-rule export_folder:
-    """The pose in the format of OpenPose, or the last flow, with a file for each frame."""
+rule export_openpose:
+    """The pose in the format of OpenPose, with a file for each frame."""
     input:
-        inputs_of(EXPORT),
+        inputs_of(f"{RESULTS}/openpose"),
     output:
-        directory(EXPORT),
+        directory(f"{RESULTS}/openpose"),
     log:
-        f"{LOGS}/export_folder/{{export}}.log",
+        f"{LOGS}/export_openpose.log",
+    conda:
+        ENVIRONMENT
+    params:
+        **key_and_settings(f"{RESULTS}/openpose"),
+    script:
+        "../scripts/export_openpose.py"
+
+
+rule export_flow:
+    """The last flow in the crop or in the whole image, with a file for each pair of frames."""
+    input:
+        inputs_of(f"{RESULTS}/{{extent}}/{{format}}"),
+    output:
+        directory(f"{RESULTS}/{{extent}}/{{format}}"),
+    log:
+        f"{LOGS}/export_flow.{{extent}}.{{format}}.log",
     wildcard_constraints:
-        export=any_of(FOLDERS),
+        extent="flow|whole_flow",
+        format="flo|kitti",
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * 2000,
+        mem_mb=lambda wildcards, attempt: attempt * 2000,
     params:
-        **key_and_settings(EXPORT),
+        **key_and_settings(f"{RESULTS}/{{extent}}/{{format}}"),
     script:
-        "../scripts/{params.script}.py"
+        "../scripts/export_flow.py"

@@ -5,11 +5,27 @@ from planning.reruns import mark
 
 MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 MEMBER = f"{DOWNLOADS}/{{package}}/{{member}}"
-download_key = lambda w: dataset.keys.download_key(MANIFEST.format(**w))
-# A file from another source than the config has now is downloaded again.
-marker_of = lambda path: lambda w: mark(
-    list(filter(dataset.keys.is_old_download, [path.format(**w)]))
-)
+
+
+def download_key(wildcards):
+    return graph.keys.download_key(MANIFEST.format(**wildcards))
+
+
+def marker_of(output):
+    """The input that repeats a download if the config has another source now."""
+
+    def get_marker(wildcards):
+        path = output.format(**wildcards)
+        return mark([path] if graph.keys.is_old_download(path) else [])
+
+    return get_marker
+
+
+def list_downloads(wildcards):
+    """The manifests of the config's own packages, and all downloaded files that it uses."""
+    packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
+    manifests = [MANIFEST.format(package=package) for package in sorted(packages)]
+    return [local(path) for path in manifests + dataset.downloads()]
 
 
 wildcard_constraints:
@@ -29,10 +45,10 @@ rule fetch_download:
     conda:
         ENVIRONMENT
     resources:
-        data_check_lock=ALL_SLOTS,
+        data_check_lock=WHOLE_LOCK,
     params:
         key=download_key,
-        settings=lambda w: config["downloads"][w.package],
+        settings=lambda wildcards: config["downloads"][wildcards.package],
     script:
         "../scripts/fetch_download.py"
 
@@ -53,7 +69,7 @@ rule unpack_download:
     conda:
         ENVIRONMENT
     resources:
-        data_check_lock=ALL_SLOTS,
+        data_check_lock=WHOLE_LOCK,
     params:
         key=download_key,
     script:
@@ -79,10 +95,5 @@ rule fetch_checkpoint:
 rule fetch:
     """Only download: everything that the config needs."""
     input:
-        [
-            local(f"{DOWNLOADS}/{package}/fetched/VERIFIED.sha256")
-            for package in dataset.variants[""].downloads
-            if package in config["downloads"]
-        ],
-        lambda w: [local(path) for path in dataset.downloads()],
+        list_downloads,
     localrule: True

@@ -38,7 +38,7 @@ rule extract_frames:
     priority: in_order
     conda:
         environment_of(f"{CACHE}/frames.h5")
-    # With fewer cores than RAFT, this would run for all videos whenever RAFT waits for a core.
+    # With fewer cores than a network, this would run for all videos while the network waits.
     threads: 1 if dataset.keeps("frames") else 4
     params:
         **key_and_settings(f"{CACHE}/frames.h5"),
@@ -65,23 +65,38 @@ rule assemble_estimates:
 
 
 rule assemble_truth:
-    """The ground truth of the joints, or that of the flow, in the frames that are used."""
+    """The ground truth of the joints, in the frames that are used."""
     input:
-        inputs_of(f"{CACHE}/{{truth}}.h5"),
+        inputs_of(f"{CACHE}/truth.h5"),
     output:
-        f"{CACHE}/{{truth}}.h5",
+        f"{CACHE}/truth.h5",
     log:
-        f"{LOGS}/assemble_{{truth}}.log",
-    wildcard_constraints:
-        truth="truth|true_flow",
+        f"{LOGS}/assemble_truth.log",
     # Before the flows, so that bad labels are found early.
     priority: 1
     conda:
-        environment_of(f"{CACHE}/{{truth}}.h5")
+        environment_of(f"{CACHE}/truth.h5")
     params:
-        **key_and_settings(f"{CACHE}/{{truth}}.h5"),
+        **key_and_settings(f"{CACHE}/truth.h5"),
     script:
-        "../scripts/{params.script}.py"
+        "../scripts/assemble_truth.py"
+
+
+rule assemble_true_flow:
+    """The ground truth of the flow, for the same frames."""
+    input:
+        inputs_of(f"{CACHE}/true_flow.h5"),
+    output:
+        f"{CACHE}/true_flow.h5",
+    log:
+        f"{LOGS}/assemble_true_flow.log",
+    priority: 1
+    conda:
+        environment_of(f"{CACHE}/true_flow.h5")
+    params:
+        **key_and_settings(f"{CACHE}/true_flow.h5"),
+    script:
+        "../scripts/assemble_true_flow.py"
 
 
 rule make_labels:
@@ -97,7 +112,7 @@ rule make_labels:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        data_check_lock=ALL_SLOTS,
+        data_check_lock=WHOLE_LOCK,
     params:
         **key_and_settings(f"{dataset.labels}/data_3d_h36m.npz"),
     script:

@@ -1,13 +1,10 @@
 # What a run says before its first job and after its last one. A module leaves most to its user.
 import atexit
 
-from snakemake.logging import logger
-
 from planning.cost import Cost, announce_cost, has_checkpoint
 from planning.end_of_run import describe_results, report_failures
 from planning.failures import forget_failures
 from planning.human36m import recall_warnings
-from planning.terminal import shorten_terminal
 
 pending = []
 
@@ -45,7 +42,6 @@ def show_plan_of_dry_run():
 atexit.register(show_plan_of_dry_run)
 
 if not IS_MODULE:
-    shorten_terminal(logger)
 
     report: "../report/workflow.rst"
 

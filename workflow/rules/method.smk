@@ -25,7 +25,10 @@ rule extract_crops:
 
 
 rule adapt_flow:
-    """The flow, estimated again on the crops with the pose as a guide."""
+    """The flow, estimated again on the crops with the pose as a guide.
+
+    Reads crops.h5, pose_0.h5, pose_k.h5, flow_{k-1}.h5 and the newest weights. Writes flow_k.h5.
+    """
     input:
         inputs_of(ADAPTED_FLOW),
     output:
@@ -35,7 +38,7 @@ rule adapt_flow:
     benchmark:
         f"{LOGS}/flow_{{cycle}}{WINDOW}.benchmark.tsv"
     wildcard_constraints:
-        sequence=dataset.sequence_pattern("ours"),
+        sequence=dataset.sequence_pattern("adapt_flow"),
     priority: in_order
     conda:
         environment_of(ADAPTED_FLOW)
@@ -50,7 +53,29 @@ rule adapt_flow:
         "../scripts/adapt_flow.py"
 
 
-ruleorder: adapt_flow > estimate_flow
+rule import_flow:
+    """The first flow from a folder of files, with `flow.model: folder:PATH`."""
+    input:
+        inputs_of(f"{CACHE}/flow_0{WINDOW}.h5"),
+    output:
+        kept("flow", f"{CACHE}/flow_0{WINDOW}.h5"),
+    log:
+        f"{LOGS}/import_flow{WINDOW}.log",
+    benchmark:
+        f"{LOGS}/flow_0{WINDOW}.benchmark.tsv"
+    wildcard_constraints:
+        sequence=dataset.sequence_pattern("import_flow"),
+    priority: in_order
+    conda:
+        ENVIRONMENT
+    params:
+        **key_and_settings(f"{CACHE}/flow_0{WINDOW}.h5"),
+    script:
+        "../scripts/import_flow.py"
+
+
+# In the variants that have their stages, these two rules make the files of `estimate_flow`.
+ruleorder: import_flow > adapt_flow > estimate_flow
 
 
 rule compile_raft:
@@ -67,7 +92,7 @@ rule compile_raft:
     conda:
         TORCH_ENVIRONMENT
     resources:
-        mem_mb=lambda w, attempt: attempt * PROCESS_MB,
+        mem_mb=lambda wildcards, attempt: attempt * PROCESS_MB,
     params:
         **key_and_settings(INT8),
     script:

@@ -1,10 +1,7 @@
 # An application: what a person does, with a video and a page that show it. See docs/motion.md.
 from flowpose.motion.announcement import announce_motion
-from flowpose.motion.exports.writers import MOTION_WRITERS
 from planning.motion_jobs import list_joined
-
-if HAS_DEFAULT_EXPORTS and config["preset"] == "video":
-    config["exports"] += ["page.html", "motion.csv", "overlay.mp4"]
+from planning.sequence_jobs import WRITERS
 
 ONLY_SEQUENCE = dataset.reported if len(dataset.reported) == 1 else []
 ANNOUNCEMENTS.append(lambda: announce_motion(Path(TABLES, *ONLY_SEQUENCE), STARTED))
@@ -18,7 +15,6 @@ PAGE = report(
 OVERLAY = f"{RESULTS}/overlay.mp4"
 JOINED += list_joined(config["exports"])
 
-dataset.writers |= MOTION_WRITERS
 EXPORTS |= {name: [f"{RESULTS}/{name}"] for name in ("page.html", "overlay.mp4")}
 EXPORTS["motion.csv"] = [f"{TABLES}/motion.csv"]
 
@@ -30,7 +26,7 @@ rule measure_motion:
     output:
         csv=f"{RESULTS}/motion.csv",
         md=f"{RESULTS}/motion.md",
-        poses=[f"{RESULTS}/{name}" for name in JOINED if name in dataset.writers],
+        poses=[f"{RESULTS}/{name}" for name in JOINED if name in WRITERS],
         page=[PAGE, OVERLAY] if JOINED else [],
     log:
         f"{LOGS}/measure_motion.log",

@@ -1,15 +1,21 @@
 # The three steps of the paper: estimate the flow, finetune the network, and refine the pose.
 # Our method takes the same steps with stages of its own; method.smk has what it adds.
-# flowpose/pipeline.py says which stage makes each result, and which flow, pose and weights it reads.
+#
+# CACHE is results/<dataset>/{sequence}. Below, k is the cycle. pose_0.h5 is the estimated pose, and
+# weights_0.pt stands for the file of `flow.weights`. A job runs again only if its key changes: a hash
+# of its settings, its code and its inputs. Dates, `device` and the number of cores do not count.
 FLOW = f"{CACHE}/{{flow}}{WINDOW}.h5"
-NEW_WEIGHTS = f"{CACHE}/weights_{{cycle}}.new.pt"
-POSE = f"{CACHE}/pose_{{cycle}}.h5"
 # Snakemake leaves such an output in place while its job runs. It cannot do that in a storage.
 replaced = str if dataset.has_storage else update
 
 
 rule estimate_flow:
-    """The flow of the network, before or after a finetuning; or that of `dis`, or of a folder."""
+    """The flow of `flow.model`, before or after a finetuning.
+
+    Reads frames.h5 and weights_k.pt. The exact mode also reads pose_0.h5 and keypoints.h5.
+    Writes flow_k.h5. Our method writes network_flow_k.h5 instead, as its flow_k.h5 is the adapted one.
+    Its settings are `model`, `iterations` and `precision` of the section `flow`.
+    """
     input:
         inputs_of(FLOW),
     output:
@@ -31,15 +37,28 @@ rule estimate_flow:
     params:
         **key_and_settings(FLOW),
     script:
-        "../scripts/{params.script}.py"
+        "../scripts/estimate_flow.py"
 
 
 rule finetune:
-    """A checkpoint of the network that has learned the motion of the pose, or our adapted flow."""
+    """Train the network on one sequence. `replace_weights` then gives the results their final names.
+
+    Reads frames.h5 and weights_{k-1}.pt.
+    The paper's method also reads pose_{k-1}.h5, and flow_{k-1}.h5 unless BatchNorm is trained.
+    Our method also reads flow_k.h5, which is the adapted flow.
+    After each epoch, it saves a checkpoint beside its outputs, from which a killed job continues.
+
+    It runs again if one of these changes:
+    - an input, such as the pose of cycle 2 after a change in the section `paper`;
+    - the section `finetuning`, or `model`, `iterations` or `precision` of the section `flow`;
+    - the code of its stage, of the training loop, of the paper's targets, or of the network.
+    Comments, messages, metrics and the ground truth do not count. If an earlier job runs again and gives
+    the same arrays, this job only reads its checkpoint.
+    """
     input:
-        inputs_of(NEW_WEIGHTS),
+        inputs_of(f"{CACHE}/weights_{{cycle}}.new.pt"),
     output:
-        weights=temp(NEW_WEIGHTS),
+        weights=temp(f"{CACHE}/weights_{{cycle}}.new.pt"),
         loss=temp(f"{CACHE}/weights_{{cycle}}.new.h5"),
     log:
         f"{LOGS}/finetune.{{cycle}}.log",
@@ -48,21 +67,21 @@ rule finetune:
         f"{LOGS}/weights_{{cycle}}.new.benchmark.tsv"
     priority: in_order
     conda:
-        environment_of(NEW_WEIGHTS)
+        environment_of(f"{CACHE}/weights_{{cycle}}.new.pt")
     threads: 4
     resources:
         data_check_lock=1,
         gpu=GPUS,
-        mem_mb=memory_of(NEW_WEIGHTS, "frames"),
+        mem_mb=memory_of(f"{CACHE}/weights_{{cycle}}.new.pt", "frames"),
     params:
-        **key_and_settings(NEW_WEIGHTS),
+        **key_and_settings(f"{CACHE}/weights_{{cycle}}.new.pt"),
     script:
-        "../scripts/{params.script}.py"
+        "../scripts/finetune.py"
 
 
 # A rule of its own, because Snakemake deletes the outputs of a job that fails on a cluster.
 rule replace_weights:
-    """The earlier weights stay until the new ones are complete."""
+    """Copy weights_k.new.pt and its losses. The earlier weights stay until the new ones are complete."""
     input:
         inputs_of(f"{CACHE}/weights_{{cycle}}.pt"),
     output:
@@ -82,24 +101,30 @@ rule replace_weights:
 
 
 rule refine_pose:
-    """The estimated pose, refined against a flow."""
+    """The estimated pose, refined against a flow.
+
+    Reads pose_0.h5 and keypoints.h5.
+    The paper's method also reads flow_k.h5. Its settings are the section `paper`.
+    Our method also reads flow_{k-1}.h5, unless the sparse flow in keypoints.h5 is used. Its settings are
+    the section `pose`, and `height`.
+    """
     input:
-        inputs_of(POSE),
+        inputs_of(f"{CACHE}/pose_{{cycle}}.h5"),
     output:
-        POSE,
+        f"{CACHE}/pose_{{cycle}}.h5",
     log:
         f"{LOGS}/refine_pose.{{cycle}}.log",
     benchmark:
         f"{LOGS}/pose_{{cycle}}.benchmark.tsv"
     priority: POSE_PRIORITY
     conda:
-        environment_of(POSE)
+        environment_of(f"{CACHE}/pose_{{cycle}}.h5")
     resources:
-        mem_mb=lambda w, input, attempt: attempt * (1000 + input.size_mb // 2),
+        mem_mb=memory_of_refinement,
     params:
-        **key_and_settings(POSE),
+        **key_and_settings(f"{CACHE}/pose_{{cycle}}.h5"),
     script:
-        "../scripts/{params.script}.py"
+        "../scripts/refine_pose.py"
 
 
 if WINDOW:

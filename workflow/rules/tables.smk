@@ -130,6 +130,6 @@ rule verify:
         ENVIRONMENT
     params:
         folder=FOLDER,
-        outdated=lambda w: reruns.check_results(),
+        outdated=lambda wildcards: reruns.check_results(),
     script:
         "../scripts/verify.py"

@@ -27,7 +27,7 @@ rule fuse_views:
     conda:
         ENVIRONMENT
     resources:
-        mem_mb=lambda w, input, attempt: attempt * 1000 * len(input.videos),
+        mem_mb=lambda wildcards, input, attempt: attempt * 1000 * len(input.videos),
     params:
         **key_and_settings(f"{CACHE}/fused_pose.h5"),
     script:

@@ -1,4 +1,4 @@
-# `make docs` generates this file from the models of the settings.
+# `make docs` generates this file for editors. No run reads it.
 $schema: https://json-schema.org/draft/2020-12/schema
 $defs:
   Download:
@@ -601,12 +601,12 @@ $defs:
         description: 'the estimator for the frames: `raft_large`, `raft_small`, or `dis` (dense inverse
           search), which is much faster and serves the pose nearly as well. Or [any other](../docs/own-network.md):
           `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`'
-        pattern: ^(raft_large|raft_small|dis|ptlflow:\w+|[^{}]+\.py:\w+|folder:([^{}]|\{\w+\})+)$
+        pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
         title: Model
         type: string
       crop_model:
         anyOf:
-        - pattern: ^(raft_large|raft_small|dis|ptlflow:\w+|[^{}]+\.py:\w+|folder:([^{}]|\{\w+\})+)$
+        - pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
           type: string
         - type: 'null'
         default: null
@@ -630,7 +630,7 @@ $defs:
         default: 6
         description: 'RAFT''s iterations for each pair of frames; 20 with `mode: paper` or `both`. Other
           networks keep their own number, unless this is set'
-        title: Updates
+        title: Iterations
       precision:
         default: auto
         description: '`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our
@@ -1444,11 +1444,11 @@ properties:
     title: Preset
     type: string
   mode:
-    default: default
-    description: '`ours` is our method, and `paper` that of [the authors'' code](../docs/paper.md).
-      [`both`](#both-methods) starts them from the same frames and flow, for one table'
+    default: ours
+    description: '`ours` is our method, and `paper` that of [the authors'' code](../docs/paper.md). [`both`](#both-methods)
+      starts them from the same frames and flow, for one table'
     enum:
-    - default
+    - ours
     - paper
     - both
     title: Mode
@@ -1523,16 +1523,15 @@ properties:
     title: Results
     type: string
   exports:
-    anyOf:
-    - items:
-        minLength: 1
-        type: string
-      type: array
-    - type: 'null'
-    default: null
-    description: 'the [files](../docs/exports.md) that a run without a target makes. The default is `[table.csv,
-      figure.png]`, or with `preset: video` [these](../docs/own-video.md#results)'
+    default:
+    - table.csv
+    - figure.png
+    description: the [files](../docs/exports.md) that a run without a target makes
+    items:
+      minLength: 1
+      type: string
     title: Exports
+    type: array
   cache_folder:
     anyOf:
     - pattern: ^[\w-]+$
@@ -1559,7 +1558,7 @@ properties:
     type: boolean
   allow_long_run:
     default: false
-    description: '`true` starts a run that would take [more than a day on a CPU](../docs/cluster.md#the-cost-of-a-run)'
+    description: '`true` starts a run that [may take days without a GPU](../docs/cluster.md#the-cost-of-a-run)'
     title: Allow Long Run
     type: boolean
   allow_full_disk:

@@ -1,7 +1,7 @@
 """Estimate the dense flow: the first one, or that of a finetuned network."""
 
 from jobs import get_device, job, progress
-from flowpose.flow.opening import open_estimator
+from flowpose.flow.opening import open_estimator, open_network
 from flowpose.flow.pairs import select_pairs
 from flowpose.settings import FlowSettings
 from flowpose.stages.estimate_flow import estimate_flow
@@ -9,28 +9,37 @@ from flowpose.storage.flow_file import write_flows
 from flowpose.storage.frames_file import open_frames
 from flowpose.storage.int8_file import read_int8_raft
 
-inputs, settings = snakemake.input, snakemake.params.settings
-flow, device = FlowSettings(**settings["flow"]), get_device(snakemake)
+inputs, options, wildcards = snakemake.input, snakemake.params.options, snakemake.wildcards
+flow, device = FlowSettings(**snakemake.params.settings["flow"]), get_device(snakemake)
+weights, threads = inputs.get("weights") or None, snakemake.threads
+is_exact = options["stage"] == "paper_estimate_flow"
 
-with (
-    job(snakemake) as provenance,
-    open_estimator(
-        flow,
-        inputs.get("weights") or None,
-        read_int8_raft(inputs.int8) if inputs.int8 else None,
-        device,
-        snakemake.threads,
-    ) as estimator,
-    open_frames(inputs.frames) as frames,
-):
-    window, held_out = snakemake.wildcards.get("window"), "network" in snakemake.wildcards.flow
-    pairs = select_pairs(len(frames) - 1, window, held_out=held_out)
-    flows = estimate_flow(frames, estimator, pairs, backward=snakemake.params.options["backward"])
-    write_flows(
-        snakemake.output[0],
-        progress(snakemake, "pair", len(pairs))(flows),
-        provenance,
-        pairs=pairs,
-        precision=estimator.precision,
-        device=estimator.device,
-    )
+with job(snakemake) as provenance:
+    if is_exact:
+        opened = open_network(flow, weights, device, threads)
+    else:
+        int8 = read_int8_raft(inputs.int8) if inputs.int8 else None
+        opened = open_estimator(flow, weights, int8, device, threads)
+
+    with opened as estimator, open_frames(inputs.frames) as frames:
+        held_out = wildcards.flow.startswith("network_")
+        pairs = select_pairs(len(frames) - 1, wildcards.get("window"), held_out=held_out)
+        if is_exact:
+            # This imports PyTorch, which the other stage may not need.
+            from flowpose.stages.paper_estimate_flow import paper_estimate_flow
+            from flowpose.storage.pose_file import read_first_estimate
+
+            first = read_first_estimate(inputs.estimate, inputs.keypoints)
+            person = None if options["has_true_flow"] else first
+            flows = paper_estimate_flow(frames, estimator, person, pairs)
+        else:
+            flows = estimate_flow(frames, estimator, pairs, backward=options.get("backward", True))
+        write_flows(
+            snakemake.output[0],
+            progress(snakemake, "pair", len(pairs))(flows),
+            provenance,
+            pairs=pairs,
+            lossless=is_exact,
+            precision=estimator.precision,
+            device=estimator.device,
+        )

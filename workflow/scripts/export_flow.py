@@ -1,11 +1,20 @@
-"""Write the flow after the method in a format of other tools."""
+"""Write the flow after the method in a format of other tools, for the crop or the whole image."""
 
 from jobs import job, progress
 from flowpose.exports.flow_formats import export_flow
+from flowpose.flow.whole_image import extend_flow, show_whole_image
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.frames_file import read_header
+from flowpose.video.frame_extraction import FrameExtraction
 
-with job(snakemake), open_flows(snakemake.input.flow) as flows:
-    header = read_header(snakemake.input.before)
-    fields = (flows[t] for t in progress(snakemake, "pair")(range(len(flows))))
-    export_flow(snakemake.output[0], fields, header, snakemake.params.options["format"])
+inputs, params, bar = snakemake.input, snakemake.params, progress(snakemake, "frame")
+
+with job(snakemake), open_flows(inputs.flow) as flows:
+    header = read_header(inputs.before)
+    if inputs.video:
+        whole = show_whole_image(header)
+        images = FrameExtraction(inputs.video, whole, params.settings["fps"], progress=bar)
+        fields, header = extend_flow(flows, header, images), whole
+    else:
+        fields = (flows[t] for t in bar(range(len(flows))))
+    export_flow(snakemake.output[0], fields, header, params.options["format"])

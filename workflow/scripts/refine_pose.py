@@ -1,9 +1,9 @@
-"""Repair the estimated pose, and refine it against the flow."""
+"""Refine the estimated pose against the flow. Our method also repairs it."""
 
 from contextlib import nullcontext
 
 from jobs import job, progress
-from flowpose.settings import PoseSettings
+from flowpose.settings import PaperSettings, PoseSettings
 from flowpose.stages.refine_pose import refine_pose
 from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_first_estimate, write_pose
@@ -14,14 +14,21 @@ with (
     job(snakemake) as provenance,
     open_flows(inputs.flow) if inputs.get("flow") else nullcontext() as flows,
 ):
-    # The job's own path of other weights for the network.
-    network = inputs.network or settings["pose"]["network"]
-    refined = refine_pose(
-        read_first_estimate(inputs.estimate, inputs.keypoints),
-        PoseSettings(**settings["pose"] | {"network": network}),
-        height=settings["height"],
-        flows=flows,
-        fb_errors=flows and flows.fb_errors,
-        progress=progress(snakemake, "step"),
-    )
+    first, bar = read_first_estimate(inputs.estimate, inputs.keypoints), progress(snakemake, "step")
+    if snakemake.params.options["stage"] == "paper_refine_pose":
+        # This imports PyTorch, which our method does not need.
+        from flowpose.stages.paper_refine_pose import paper_refine_pose
+
+        refined = paper_refine_pose(first, flows, PaperSettings(**settings["paper"]), bar)
+    else:
+        # The job's own path of other weights for the network.
+        network = inputs.network or settings["pose"]["network"]
+        refined = refine_pose(
+            first,
+            PoseSettings(**settings["pose"] | {"network": network}),
+            height=settings["height"],
+            flows=flows,
+            fb_errors=flows and flows.fb_errors,
+            progress=bar,
+        )
     write_pose(snakemake.output[0], refined, provenance)

@@ -7,13 +7,13 @@ change the result of that stage.
 import re
 import subprocess
 import sys
-from itertools import chain
 
 import pytest
 
+from flowpose.settings.flow_kinds import FLOW_KINDS
 from planning.code_digest import SCRIPTS
 from planning.dataset import Dataset
-from planning.networks import _IMPORTED
+from planning.graph import Graph
 
 METRO = {"format": "metro", "file": "metro.npz", "keypoints": "dcpose.json"}
 CONFIG = {"dataset": "a", "sequences": {"walk": {"video": "walk.mp4", "estimates": METRO}}}
@@ -53,14 +53,15 @@ RESULTS = {
 }
 
 
-def list_modules(script, **config):
-    """The modules of the library in the key of a script's job, without their packages."""
-    if script.startswith("paper_"):
+def list_modules(stage, **config):
+    """The modules of the library in the key of a stage's job, without their packages."""
+    if stage.startswith("paper_"):
         config |= {"mode": "paper", "finetuning": {"mode": "exact"}}
-    elif script.endswith("_raft"):
+    elif stage in ("finetune", "compile_raft"):
         config["flow"] = {"adaptation": "finetune"} | config.get("flow", {})
-    job = Dataset(CONFIG | config).sequence("walk").job(RESULTS[script.removeprefix("paper_")])
-    assert job.script == script
+    result = RESULTS[stage.removeprefix("paper_")]
+    job = Graph(Dataset(CONFIG | config)).job(f"results/a/walk/{result}")
+    assert job.options.get("stage", job.rule) == stage
     files = [file for file in job.code if file.startswith("flowpose/") and "__init__" not in file]
     return {file.removeprefix("flowpose/").removesuffix(".py").replace("/", ".") for file in files}
 
@@ -77,10 +78,10 @@ def test_the_modules_of_a_stage_with_raft(rule):
     [("my.py:build", {"custom_network"}), ("ptlflow:gma", {"custom_network", "ptlflow_network"})],
 )
 @pytest.mark.parametrize(
-    "script", ["paper_finetune", "paper_estimate_flow", "finetune", "estimate_flow"]
+    "stage", ["paper_finetune", "paper_estimate_flow", "finetune", "estimate_flow"]
 )
-def test_the_adapters_of_another_network_count_in_all_its_jobs(script, model, adapters):
-    modules = list_modules(script, flow={"model": model, "weights": "a.pt"})
+def test_the_adapters_of_another_network_count_in_all_its_jobs(stage, model, adapters):
+    modules = list_modules(stage, flow={"model": model, "weights": "a.pt"})
     assert {f"flow.{name}" for name in adapters} <= modules
     assert not [name for name in modules if name.startswith("flow.raft")]
 
@@ -136,7 +137,8 @@ def test_what_a_digest_leaves_out_is_imported_only_on_demand():
     """Otherwise a job could use it without anybody noticing."""
     stages = ("extract_frames", "assemble_estimates", "estimate_flow", "adapt_flow")
     in_paper = Dataset(CONFIG | {"mode": "paper"}).sequence("walk").unused_modules
-    optional = {*in_paper, *(f"flowpose.flow.{name}" for name in chain(*_IMPORTED.values()))}
+    optional = {f"flowpose.flow.{name}" for kind in FLOW_KINDS for name in kind.imported_modules}
+    optional |= set(in_paper)
     assert all(SCRIPTS.joinpath(*name.split(".")).with_suffix(".py").exists() for name in optional)
     # The adaptation always imports dense inverse search, and its digest always has it.
     optional.remove("flowpose.flow.dis")

@@ -124,7 +124,7 @@ def test_truth_and_true_flow_have_default_formats_or_are_absent(config):
     dataset = Dataset(config)
     assert dataset.source("walk", "truth") == RECORDING | {"format": "multiview"}
     files = {"true_flow_folder": "flow", "true_flow_persons": "masks"}
-    assert dataset.source_files("walk", "true_flow") == files
+    assert dataset.sequence("walk").source_files("true_flow") == files
     assert dataset.source("other", "truth") == {"format": "none"}
     assert dataset.source("other", "true_flow") is None
 

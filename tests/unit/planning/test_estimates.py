@@ -7,7 +7,7 @@ import pytest
 
 from flowpose.errors import InputError
 from planning.dataset import Dataset
-from planning.sequence import Sequence
+from planning.graph import Graph
 
 MINE = {"format": "npz", "file": "mine/{sequence}.npz"}
 COCO = {"format": "coco", "file": "coco/{sequence}.json"}
@@ -38,7 +38,7 @@ def with_pose(config, file):
 
 
 def list_files(dataset, name, variant=""):
-    return list(dataset.source_files(name, "pose", "keypoints", variant=variant).values())
+    return list(dataset.sequence(f"{variant}/{name}").source_files("pose", "keypoints").values())
 
 
 @pytest.mark.parametrize(
@@ -97,8 +97,8 @@ def test_refused(config, message):
 def test_a_missing_file_is_named_with_its_key():
     dataset = Dataset(H36M | {"ablation": {"a": {"estimates": {"pose": MINE}}}})
     with pytest.raises(SystemExit, match=r"^ablation.a.estimates.pose.file: mine/S9 Photo 1.npz"):
-        dataset.require_file(
-            *Sequence(dataset, f"ablation/a/{PHOTO}").source_files("pose").values()
+        Graph(dataset).require_file(
+            *dataset.sequence(f"ablation/a/{PHOTO}").source_files("pose").values()
         )
 
 
@@ -117,7 +117,7 @@ def test_3dpw_takes_what_is_left_out_from_the_labelled_track():
     pose = dataset.source("walk_1", "pose")
     assert (pose["file"], pose["person_id"]) == ("results/d/walk_0/people.h5", 1)
     # The keypoints may show both people.
-    assert "pose" in Sequence(dataset, "walk_1").sources_of_frames
+    assert "pose" in dataset.sequence("walk_1").sources_of_frames
 
 
 @pytest.mark.parametrize("mode", ["ours", "paper"])
@@ -139,9 +139,11 @@ def test_a_row_replaces_the_part_that_it_names(config, name, mode):
 
 def list_shared(config, estimates, name):
     dataset = Dataset(config | {"ablation": {"a": {"estimates": estimates}}})
-    row, base = Sequence(dataset, f"ablation/a/{name}"), Sequence(dataset, name)
+    row, base = dataset.sequence(f"ablation/a/{name}"), dataset.sequence(name)
     results = {"frames", "truth", "pose_0", "keypoints", "crops", *row.plan.steps}
-    return {result for result in results if row.file(result) == base.file(result)}
+    return {
+        result for result in results if Graph(dataset).share(row.file(result)) == base.file(result)
+    }
 
 
 @pytest.mark.parametrize("mode", ["ours", "paper"])
@@ -169,9 +171,11 @@ def test_two_networks_by_two_estimators_before_and_after():
         ("both, as estimated", 0, "as estimated"),
         ("both", 1, "both, as estimated"),
     ]
-    both = Sequence(dataset, f"ablation/both/{PHOTO}")
+    both = dataset.sequence(f"ablation/both/{PHOTO}")
     owners = {"frames": "d", "flow_0": "dis", "pose_0": "mine", "pose_1": "both", "flow_1": "both"}
-    assert {result: Path(both.file(result)).parts[-3] for result in owners} == owners
+    assert {
+        result: Path(Graph(dataset).share(both.file(result))).parts[-3] for result in owners
+    } == owners
 
 
 def test_other_weights_are_another_network():

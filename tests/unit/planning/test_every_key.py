@@ -16,6 +16,7 @@ from flowpose.errors import InputError
 from flowpose.settings import merge
 from planning import threedpw
 from planning.configuration import Variant
+from planning.graph import Graph
 from planning.views.configuration import Config, SequenceEntry
 from planning.views.dataset import Dataset
 
@@ -195,12 +196,13 @@ def list_keys_of_results(values):
     paths = [f"{dataset.folder}/{name}.csv" for name in ("table", "ablation")]
     for name in dataset.reported:
         paths += [f"{dataset.folder}/{name}/{file}" for file in ("figure.png", "whole_flow/flo")]
+    graph = Graph(dataset)
     while paths:
-        if job := dataset.job(paths.pop()):
+        if job := graph.job(paths.pop()):
             job = job.same_as or job
             name = Path(job.outputs[0]).name.partition(".")[0]
             if (place := (job.sequence and job.sequence.title, name)) not in keys:
-                keys[place] = dataset.keys.key(job)
+                keys[place] = graph.keys.key(job)
                 paths += job.files.values()
     return keys
 

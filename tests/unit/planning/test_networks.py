@@ -12,6 +12,7 @@ from flowpose.settings import Settings
 from planning import networks
 from planning.code_digest import SCRIPTS
 from planning.dataset import Dataset
+from planning.graph import Graph
 
 FOLDER, MODULE = "folder:flows/{sequence}", "my.py:build"
 
@@ -121,8 +122,8 @@ def test_the_files_of_a_users_network_count_however_they_are_imported(tmp_path, 
         Path(name).write_text(text)
 
     def compute_key():
-        dataset = Dataset({"video": "a.mp4", "flow": {"model": "repo/my.py:build"}})
-        return dataset.keys.key(dataset.sequence("a").job("flow_0.h5"))
+        graph = Graph(Dataset({"video": "a.mp4", "flow": {"model": "repo/my.py:build"}}))
+        return graph.keys.key(graph.job("results/video/a/cache/flow_0.h5"))
 
     before = compute_key()
     if code in LOADS:
@@ -141,7 +142,7 @@ def test_a_named_checkpoint_of_ptlflow_is_fetched_like_other_weights():
     config = {"video": "a.mp4", "flow": {"model": "ptlflow:gma", "weights": "things"}}
     dataset, file = Dataset(config), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
     assert file in dataset.downloads()
-    assert dataset.sequence("a").job("flow_0.h5").inputs["weights"] == file
+    assert Graph(dataset).job("results/video/a/cache/flow_0.h5").inputs["weights"] == file
 
 
 def test_the_version_of_ptlflow_is_in_the_keys_of_its_jobs(monkeypatch):
@@ -152,8 +153,7 @@ def test_the_version_of_ptlflow_is_in_the_keys_of_its_jobs(monkeypatch):
     }
     keys = []
     for version in ("0.4.2", "0.4.3"):
-        monkeypatch.setattr(networks, "_find_ptlflow_version", lambda _, found=version: found)
-        dataset = Dataset(config)
-        jobs = map(dataset.sequence("a").job, ("frames.h5", "flow_0.h5", "weights_1.pt"))
-        keys.append(list(map(dataset.keys.key, jobs)))
+        monkeypatch.setattr(networks, "_find_version", lambda *_, found=version: found)
+        graph, names = Graph(Dataset(config)), ("frames.h5", "flow_0.h5", "weights_1.pt")
+        keys.append([graph.keys.key(graph.job(f"results/video/a/cache/{name}")) for name in names])
     assert [old == new for old, new in zip(*keys, strict=True)] == [True, False, False]

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from flowpose.errors import InputError, check
+from flowpose.pipeline import select_estimator
 from flowpose.settings import merge, without
 from planning.configuration import Config, Variant
 from planning.names import name_estimator, name_network
@@ -157,9 +158,7 @@ def _changes_only_parts(variant: Variant | None) -> bool:
 
 def _select_first_estimate(paper: Config) -> dict[str, Any]:
     """Select the keys that give our method the frames and the first flow of the paper's."""
-    keys = {"model", "weights", "iterations", "precision"} if paper.flow.is_network else {"model"}
-    frames = {"jpeg": True} if paper.frames.jpeg else {}
-    return {"frames": frames, "flow": paper.flow.model_dump(include=keys)}
+    return {"frames": {"jpeg": True} if paper.frames.jpeg else {}} | select_estimator(paper.flow)
 
 
 def _get_network(config: Config) -> dict[str, Any]:

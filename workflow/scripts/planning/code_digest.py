@@ -12,16 +12,16 @@ from functools import cache
 from pathlib import Path
 
 SCRIPTS = Path(__file__).parents[1]
-# Raise this if an edit outside TRACKED_MODULES changes the results of those rules. That repeats all
-# finetunings. tests/unit/planning/test_version.py fails if the results change and this does not.
+# Raise this if an edit outside TRACKED_MODULES changes the results of those stages. That repeats
+# all finetunings. test_version.py fails if the results change and this does not.
 VERSION = 3
 VERSION_DIGEST = {"flowpose's VERSION": str(VERSION)}
-# The modules of the library that count for a script, beside its stage and its network.
+# For the stages that can take days: the only modules that count, beside the stage and its network.
 TRACKED_MODULES = {
-    "finetune.py": ("flow/finetuning.py",),
-    "paper_finetune.py": ("flow/finetuning.py", "paper/targets.py"),
-    "paper_estimate_flow.py": ("paper/compact_flow.py",),
-    "paper_refine_pose.py": ("paper/energy.py", "paper/refine.py", "paper/sampling.py"),
+    "finetune": ("flow.finetuning",),
+    "paper_finetune": ("flow.finetuning", "paper.targets"),
+    "paper_estimate_flow": ("paper.compact_flow",),
+    "paper_refine_pose": ("paper.energy", "paper.refine", "paper.sampling"),
 }
 # These files change no result. They only log, check and define types, or their values are among a
 # job's parameters. They are ignored, and so is what only they import.
@@ -34,7 +34,7 @@ _IGNORED_FILES = (
     "flowpose/settings/*.py",
     "flowpose/storage/provenance.py",
     "flowpose/storage/atomic.py",
-    # Only the scripts of TRACKED_MODULES run these.
+    # Only the stages of TRACKED_MODULES run these.
     "flowpose/flow/disk_cache.py",
     "flowpose/flow/forward_pass.py",
     "flowpose/flow/raft/training.py",
@@ -49,9 +49,19 @@ def digest_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> di
 
     Comments, docstrings and formatting do not count.
     """
-    files = list_code(script, *modules, without=without)
-    digests = {path.relative_to(SCRIPTS).as_posix(): _digest_module(path) for path in files}
-    return digests | (VERSION_DIGEST if script in TRACKED_MODULES else {})
+    return _digest_files(list_code(script, *modules, without=without))
+
+
+@cache
+def digest_tracked_code(stage: str, *modules: str) -> dict[str, str]:
+    """Hash a stage of TRACKED_MODULES, these modules, and further ones such as `flow.network`."""
+    names = f"stages.{stage}", *TRACKED_MODULES[stage], *modules
+    files = sorted(find_module(f"flowpose.{name}", SCRIPTS)[-1] for name in names)
+    return _digest_files(files) | VERSION_DIGEST
+
+
+def _digest_files(files: list[Path]) -> dict[str, str]:
+    return {path.relative_to(SCRIPTS).as_posix(): _digest_module(path) for path in files}
 
 
 def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list[Path]:
@@ -64,13 +74,9 @@ def list_code(script: str, *modules: str, without: tuple[str, ...] = ()) -> list
             They are left out, and so is what only they import.
 
     Returns:
-        The sorted files. For a script of TRACKED_MODULES, only its stage and the named modules.
+        The sorted files.
     """
     files = [file for module in modules for file in find_module(module, SCRIPTS)]
-    if script in TRACKED_MODULES:
-        names = f"stages/{script}", *TRACKED_MODULES[script]
-        own = {file for file in files if file.name != "__init__.py"}
-        return sorted(own | {SCRIPTS / "flowpose" / name for name in names})
     ignored = {file for pattern in _IGNORED_FILES for file in SCRIPTS.glob(pattern)}
     ignored |= {SCRIPTS.joinpath(*module.split(".")).with_suffix(".py") for module in without}
     visited, frontier = set[Path](), {SCRIPTS / script, *files} - ignored

@@ -28,6 +28,7 @@ from flowpose.settings import (
     key,
     merge,
 )
+from flowpose.settings.presets import Preset
 from planning.code_digest import SCRIPTS
 from planning.human36m import PAPER_ESTIMATES
 from planning.named_videos import (
@@ -35,6 +36,16 @@ from planning.named_videos import (
     sequence_name,
     sequences_from_folder,
     sequences_from_table,
+)
+
+_DEMO_FILES = "resources/demo"
+_VIDEO_PRESET = Preset(
+    {"preset": "video"},
+    {
+        "dataset": "video",
+        "cache_folder": "cache",
+        "exports": ["pose.npz", "pose.csv", "page.html", "motion.csv", "overlay.mp4"],
+    },
 )
 
 
@@ -202,6 +213,7 @@ class Config(Settings):
 
     # The keys that name videos. A config has one of them.
     SOURCES: ClassVar[tuple[str, ...]] = ("video", "videos", "sequences", "human36m", "threedpw")
+    PRESETS: ClassVar[tuple[Preset, ...]] = (*Settings.PRESETS, _VIDEO_PRESET)
 
     mode: Literal["ours", "paper", "both"] = key(
         "ours",
@@ -220,10 +232,9 @@ class Config(Settings):
         "results", "folder for all results"
     )
     # The rules know the names, and check them.
-    exports: list[Text] | None = key(
-        None,
-        "the [files](../docs/exports.md) that a run without a target makes. The default is "
-        "`[table.csv, figure.png]`, or with `preset: video` [these](../docs/own-video.md#results)",
+    exports: list[Text] = key(
+        ["table.csv", "figure.png"],
+        "the [files](../docs/exports.md) that a run without a target makes",
     )
     cache_folder: _matching(r"^[\w-]+$", "the name of a folder") | None = key(
         None, "a subfolder of each sequence for its HDF5 files and logs"
@@ -235,7 +246,7 @@ class Config(Settings):
     )
     allow_long_run: bool = key(
         False,
-        "`true` starts a run that would take [more than a day on a CPU]"
+        "`true` starts a run that [may take days without a GPU]"
         "(../docs/cluster.md#the-cost-of-a-run)",
     )
     allow_full_disk: bool = key(False, "`true` starts a run that would not fit on the disk")
@@ -329,14 +340,6 @@ class Config(Settings):
         """Name a row of a table of sequences after its video."""
         return sequence_name(cells.get("video", ""))
 
-    @classmethod
-    def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
-        """Add the defaults that the preset has for the workflow."""
-        defaults = super().choose_defaults(values)
-        if values.get("preset") == "video":
-            defaults |= {"dataset": "video", "cache_folder": "cache"}
-        return defaults
-
     def find_unused_keys(self) -> dict[str, str]:
         """Add the keys that have no effect in the chosen method, or with this data set."""
         unused = super().find_unused_keys()
@@ -394,3 +397,11 @@ class Config(Settings):
         """The keys of each download, also of those that every config has."""
         own = {name: item.model_dump(exclude_none=True) for name, item in self.downloads.items()}
         return DEFAULT_DOWNLOADS | own
+
+
+def locate_demo_files(values: Any, home: Path) -> Any:
+    """Copy a config, with the demo's files in flowpose's own folder if they are not in this one."""
+    if isinstance(values, Mapping):
+        return {name: locate_demo_files(value, home) for name, value in values.items()}
+    is_of_demo = isinstance(values, str) and values.startswith(f"{_DEMO_FILES}/")
+    return str(home / values) if is_of_demo and not Path(_DEMO_FILES).exists() else values

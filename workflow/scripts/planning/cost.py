@@ -1,14 +1,14 @@
-"""What a run will cost in training steps, disk and time, before it starts.
+"""What a run will cost in flows, training steps and disk space, before it starts.
 
-The constants were measured on a real video with frames of 1000 x 1000 px, on a Xeon of 2 GHz.
-tests/workflow/test_cost.py compares them with real files.
+The sizes were measured on a real video with frames of 1000 x 1000 px. tests/workflow/test_cost.py
+compares them with real files.
 """
 
 import math
 import shutil
 import sys
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
@@ -17,41 +17,37 @@ from pathlib import Path
 
 from flowpose.errors import FlowposeError, InputError
 from flowpose.flow.pairs import select_held_out, select_pairs
-from flowpose.settings import FinetuningMode, FinetuningSettings, FlowSettings, Settings
+from flowpose.settings import Settings
 from flowpose.video.file_names import is_image_file
 from planning.dataset import Dataset
 from planning.job import Job
-from planning.memory import TYPICAL_ITERATIONS
 from planning.options import Capacity
 from planning.reruns import count
-from planning.sequence import Sequence
 
 # Bytes for each pixel of a frame, or of a pair of frames.
 _FRAME_BYTES = 1.3
 _JPEG_BYTES = 0.08
-_FLOW_BYTES = {"raft": 1.0, "dis": 1.6, "paper": 0.9, "float32": 6.3, "uncompressed": 8.0}
+_FLOW_BYTES = {"network": 1.0, "other": 1.6, "paper": 0.9, "float32": 6.3, "uncompressed": 8.0}
 # A finetuning keeps these in a temporary file: RAFT's encoded frames, or the flows of BatchNorm's
 # training mode.
 _ENCODED_BYTES, _OWN_FLOW_BYTES = 16.0, 8.0
 # The finetuned weights, and their last checkpoint.
 _WEIGHTS_BYTES = 2 * 21e6
-# Seconds of one core for the flow of a pair. RAFT takes the first number for each iteration and
-# megapixel, and its encoders count as five iterations. Its correlation takes the second number for
-# each megapixel squared.
-_RAFT_S = {"paper": (1.0, 10.0), "int8": (0.22, 4.6), "float32": (1.7, 14.0)}
-_ENCODER_ITERATIONS = 5
-_DIS_S_PER_MEGAPIXEL = 0.35
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
 _CROP_FRACTION = 1 / 3
-# A training step takes as long as this many estimates. RAFT's fast step takes less.
-_ESTIMATES_PER_STEP, _ESTIMATES_PER_FAST_STEP = 3.5, 0.3
-# A guess, which assumes 0.75 s for an exact step on a megapixel.
-_CORES_PER_GPU = 165
-
-_MAX_CPU_S = 24 * 3600
+# Without a GPU, a run needs `allow_long_run` if its networks process more pixels than this.
+_MAX_CPU_PX = 2e9
 # The threads of the rules with a network.
 _THREADS = 4
-_IMAGES = ("extract_frames", "extract_crops")
+_IMAGE_RULES = ("extract_frames", "extract_crops")
+_LARGE_RULES = (
+    *_IMAGE_RULES,
+    "estimate_flow",
+    "import_flow",
+    "adapt_flow",
+    "finetune",
+    "export_flow",
+)
 
 
 @dataclass(frozen=True)
@@ -75,13 +71,15 @@ class Work:
 
     Attributes:
         steps: Its training steps.
-        core_s: Its time on one core of a CPU, s.
+        flows: The flows that a network estimates for it.
+        network_px: The pixels that a network processes in these steps and flows.
         output_bytes: The size of its large outputs.
         scratch_bytes: The size of a file that it needs only while it runs.
     """
 
     steps: int = 0
-    core_s: float = 0
+    flows: int = 0
+    network_px: float = 0
     output_bytes: float = 0
     scratch_bytes: float = 0
 
@@ -106,38 +104,19 @@ class Cost:
     def __init__(
         self, dataset: Dataset, jobs: Iterable[Job], capacity: Capacity, has_gpu: bool
     ) -> None:
-        self._dataset, self._capacity, self._has_gpu = dataset, capacity, has_gpu
+        self._dataset, self._capacity = dataset, capacity
         self.pairs: dict[str, int] = {}
         self.work: dict[Job, Work] = {}
-        # What the finetunings would cost in each mode.
-        self._finetunings: dict[FinetuningMode, dict[Job, Work]] = {"exact": {}, "fast": {}}
-        self._chosen_modes: set[FinetuningMode] = set()
-        self._on_gpu: set[Job] = set()
         # The job that joins windows stands for them.
-        jobs = (job.same_as if job.script == "join_flow" else job for job in jobs)
-        large = [job for job in jobs if _is_large(job) and "window" not in job.options]
+        jobs = (job.same_as if job.rule == "join_flow" else job for job in jobs)
+        large = [job for job in jobs if job.rule in _LARGE_RULES and "window" not in job.options]
         self.is_unknown = bool(large) and find_spec("av") is None
         for job in large:
             if extent := measure_frames(job.sequence.entry["video"], job.sequence.settings):
                 self.pairs[job.sequence.name] = extent.n_pairs
-                self._add(job, extent)
-
-    def _add(self, job: Job, extent: Extent) -> None:
-        """Estimate the cost of a job."""
-        if self._has_gpu and job.runs_network:
-            self._on_gpu.add(job)
-        if not job.is_finetuning:
-            self.work[job] = _estimate_work(job, extent)
-            return
-        for mode, work in self._finetunings.items():
-            work[job] = _estimate_finetuning(job.sequence, extent, mode)
-        self._chosen_modes.add(job.sequence.settings.finetuning.mode)
-        self.work[job] = self._finetunings[job.sequence.settings.finetuning.mode][job]
-
-    @property
-    def steps(self) -> int:
-        """The training steps of all finetunings."""
-        return sum(work.steps for work in self.work.values())
+                estimate = _estimate_finetuning if job.is_finetuning else _estimate_work
+                self.work[job] = estimate(job, extent)
+        self._on_gpu = has_gpu and any(job.runs_network for job in self.work)
 
     @property
     def disk_bytes(self) -> float:
@@ -148,7 +127,7 @@ class Cost:
         for job, work in self.work.items():
             sequence, output = job.sequence, Path(job.outputs[0])
             # While the networks wait for the GPU, the frames of all videos are extracted.
-            runs_ahead = job.script in _IMAGES and self._on_gpu and not self._is_cluster
+            runs_ahead = job.rule in _IMAGE_RULES and self._on_gpu and not self._is_cluster
             if not self._dataset.keeps(output.stem) and not runs_ahead:
                 # The variants of an ablation work on a sequence together.
                 temporary[sequence.name] += work.output_bytes
@@ -166,61 +145,28 @@ class Cost:
         folder = Path(self._dataset.folder).resolve()
         return shutil.disk_usage(next(filter(Path.exists, [folder, *folder.parents]))).free
 
-    @property
-    def cpu_s(self) -> float:
-        """The time until the jobs that have no GPU are finished, s."""
-        return self._time_on_cpus(
-            {item: self.work[item] for item in self.work.keys() - self._on_gpu}
-        )
-
-    def _time_on_cpus(self, work: Mapping[Job, Work]) -> float:
-        """Estimate the time for some results on the cores of this run, s."""
-        by_sequence = defaultdict[str, float](float)
-        for job, item in work.items():
-            windows = 1 if job.is_finetuning else self._dataset.config["windows"]
-            by_sequence[job.sequence.folder] += item.core_s / windows
-        cores = self._capacity.cores * (self._capacity.cluster_jobs or 1)
-        # The jobs of a sequence mostly wait for each other. Only its windows do not.
-        longest_s = max(by_sequence.values(), default=0) / self._threads
-        return max(sum(item.core_s for item in work.values()) / cores, longest_s)
-
     def describe(self) -> str:
-        """Say what the run costs, and what its finetunings cost in both modes."""
-        cores = "the cluster's CPUs" if self._is_cluster else count(self._capacity.cores, "core")
-        time = f"about {_format_time(self.cpu_s)} for flows and finetunings, on {cores}"
-        if self._on_gpu:
-            time = "it depends on the GPU, and the progress bar of the first job will tell"
+        """Say what the run costs."""
+        steps = sum(work.steps for work in self.work.values())
+        flows = sum(work.flows for work in self.work.values())
         lines = [
             f"Work: {count(len(self.pairs), 'sequence')}, {sum(self.pairs.values()):,} pairs of "
-            f"frames, {self.steps:,} training steps",
+            f"frames, {flows:,} flows of a network, {steps:,} training steps",
             f"Disk: about {_format_gb(self.disk_bytes)} at the peak, "
             f"and {_format_gb(self.free_bytes)} are free",
-            f"Time: {time}",
         ]
-        kinds = {network.kind for network in self._dataset.networks()}
-        if kinds - {"raft"} and not self._on_gpu:
-            lines[-1] += ", if your network is as fast as RAFT"
-        for mode, work in self._finetunings.items() if self._chosen_modes else ():
-            chosen = " (chosen)" if self._chosen_modes == {mode} else ""
-            gpu_s = sum(item.core_s for item in work.values()) / _CORES_PER_GPU
-            scratch_bytes = max(item.scratch_bytes for item in work.values())
-            lines.append(
-                f"  finetuning.mode: {mode}{chosen} trains for about "
-                f"{_format_time(self._time_on_cpus(work))} on {cores}, or perhaps "
-                f"{_format_time(gpu_s)} on a GPU, "
-                f"with {_format_gb(scratch_bytes)} of temporary disk"
-            )
-        if any(map(has_checkpoint, self._finetunings["exact"])):
-            lines.append("  Steps of earlier runs are not repeated if their inputs are the same.")
+        if any(map(has_checkpoint, self.work)):
+            lines.append("Training steps of earlier runs are reused if their inputs are unchanged.")
         return "\n".join(lines)
 
     def find_obstacles(self) -> list[str]:
         """Say why the run should not start, and what allows it."""
         config, obstacles = self._dataset.config, []
-        if self.cpu_s > _MAX_CPU_S and not config["allow_long_run"]:
+        is_long = sum(work.network_px for work in self.work.values()) > _MAX_CPU_PX
+        if is_long and not (self._on_gpu or config["allow_long_run"]):
             obstacles.append(
-                f"This run would take about {_format_time(self.cpu_s)}, as it has no GPU. "
-                "Use a GPU or more cores, or try a part with frames.count. "
+                "This run has no GPU, so it may take days (docs/cluster.md, The cost of a run). "
+                "Use a GPU, or try a part with frames.count. "
                 "To start it anyway, add allow_long_run=true to --config."
             )
         is_limited = not (config["allow_full_disk"] or self._dataset.has_storage)
@@ -242,15 +188,10 @@ class Cost:
         return self._capacity.cluster_jobs is not None
 
     @property
-    def _threads(self) -> int:
-        """The cores that a job with a network gets."""
-        return min(_THREADS, self._capacity.cores)
-
-    @property
     def _n_parallel(self) -> int:
         """The number of sequences that are worked on at the same time."""
         capacity = self._capacity
-        local = capacity.gpus if self._on_gpu else max(1, capacity.cores // self._threads)
+        local = capacity.gpus if self._on_gpu else max(1, capacity.cores // _THREADS)
         return capacity.cluster_jobs or local
 
 
@@ -328,71 +269,40 @@ def has_checkpoint(job: Job) -> bool:
     return job.is_finetuning and Path(job.outputs[0].replace(".new.pt", ".checkpoint")).exists()
 
 
-def _is_large(job: Job) -> bool:
-    """Whether a job makes frames, crops, a flow, an export of it, or weights."""
-    is_export = job.script in ("export_flow", "export_whole_flow")
-    return job.script in _IMAGES or is_export or bool(job.flow and job.script != "compile_raft")
-
-
 def _estimate_work(job: Job, extent: Extent) -> Work:
     """Estimate the cost of frames, crops, a flow or its export."""
     sequence, name = job.sequence, Path(job.outputs[0]).name
     n_pairs = len(select_pairs(extent.n_pairs, held_out=name.startswith("network_")))
-    total_px = n_pairs * extent.frame_px
     input_px: float = extent.frame_px
-    if job.script in ("extract_crops", "adapt_flow"):
+    if job.rule in ("extract_crops", "adapt_flow"):
         input_px = min(extent.frame_px, _CROP_FRACTION * extent.video_px)
-    if job.script in _IMAGES:
+    if job.rule in _IMAGE_RULES:
         is_jpeg = sequence.settings.frames.jpeg and not Path(sequence.entry["video"]).is_dir()
-        bytes_per_px = _JPEG_BYTES if is_jpeg and job.script == "extract_frames" else _FRAME_BYTES
+        bytes_per_px = _JPEG_BYTES if is_jpeg and job.rule == "extract_frames" else _FRAME_BYTES
         return Work(output_bytes=(n_pairs + 1) * input_px * bytes_per_px)
-    if job.flow is None:
-        kind = "uncompressed" if name == "flo" else "dis"
-        return Work(output_bytes=total_px * _FLOW_BYTES[kind])
 
-    is_paper = sequence.is_paper or sequence.dataset.config["with_paper"]
-    core_s = n_pairs * _estimate_pair_s(job.flow, input_px / 1e6, is_paper)
-    kind = "dis" if sequence.settings.flow.model == "dis" else "raft"
-    if job.script == "paper_estimate_flow":
+    if job.rule == "export_flow":
+        kind = "uncompressed" if name == "flo" else "other"
+    elif job.options["stage"] == "paper_estimate_flow":
         kind = "float32" if sequence.has_true_flow else "paper"
-    return Work(0, core_s, total_px * _FLOW_BYTES[kind])
+    else:
+        kind = "network" if sequence.settings.flow.is_network else "other"
+    flows = n_pairs if job.runs_network else 0
+    return Work(0, flows, flows * input_px, n_pairs * extent.frame_px * _FLOW_BYTES[kind])
 
 
-def _estimate_finetuning(sequence: Sequence, extent: Extent, mode: FinetuningMode) -> Work:
-    """Estimate the cost of a finetuning. A mode that is not the chosen one has its defaults."""
-    flow, settings = sequence.settings.flow, sequence.settings.finetuning
-    settings = settings if settings.mode == mode else FinetuningSettings(mode=mode)
-    n_pairs = extent.n_pairs - (0 if sequence.is_paper else len(select_held_out(extent.n_pairs)))
-    is_encoded = mode == "fast" and flow.kind == "raft"
-    has_own_flows = sequence.is_paper and settings.batch_norm == "train"
-    per_step = _ESTIMATES_PER_FAST_STEP if is_encoded else _ESTIMATES_PER_STEP
-    pair_s = _estimate_pair_s(flow, extent.frame_px / 1e6, is_paper=True)
-    core_s = n_pairs * pair_s * (has_own_flows + settings.epochs * per_step)
-    bytes_per_px = _ENCODED_BYTES * is_encoded + _OWN_FLOW_BYTES * has_own_flows
-    scratch_bytes = n_pairs * extent.frame_px * bytes_per_px
-    return Work(settings.epochs * n_pairs, core_s, _WEIGHTS_BYTES, scratch_bytes)
-
-
-def _estimate_pair_s(flow: FlowSettings, megapixels: float, is_paper: bool) -> float:
-    """Estimate the time of one core for the flow of a pair of images, s."""
-    if not flow.is_network:
-        return _DIS_S_PER_MEGAPIXEL * megapixels
-    kind = "paper" if is_paper else "float32" if flow.precision == "exact" else "int8"
-    iterations = flow.iterations or TYPICAL_ITERATIONS
-    update_s, correlation_s = _RAFT_S[kind]
-    return (
-        _ENCODER_ITERATIONS + iterations
-    ) * update_s * megapixels + correlation_s * megapixels**2
-
-
-def _format_time(seconds: float) -> str:
-    """Write a time in minutes, hours or days."""
-    if seconds < 120:
-        return f"{math.ceil(seconds)} s"
-    if seconds < 2 * 3600:
-        return f"{seconds / 60:.0f} minutes"
-    hours = f"{seconds / 3600:,.0f} hours"
-    return hours if seconds < 3 * _MAX_CPU_S else f"{hours} ({seconds / _MAX_CPU_S:.0f} days)"
+def _estimate_finetuning(job: Job, extent: Extent) -> Work:
+    """Estimate the cost of a finetuning."""
+    settings, n_pairs = job.sequence.settings.finetuning, extent.n_pairs
+    if job.options["stage"] == "finetune":
+        n_pairs -= len(select_held_out(n_pairs))
+    is_encoded = settings.mode == "fast" and job.flow.kind.is_optimised
+    # Without a flow among its inputs, it estimates its own.
+    flows = 0 if "flow" in job.inputs else n_pairs
+    steps = settings.epochs * n_pairs
+    scratch_bytes = _ENCODED_BYTES * n_pairs * is_encoded + _OWN_FLOW_BYTES * flows
+    network_px = (steps + flows) * extent.frame_px
+    return Work(steps, flows, network_px, _WEIGHTS_BYTES, scratch_bytes * extent.frame_px)
 
 
 def _format_gb(n_bytes: float) -> str:

@@ -1,39 +1,30 @@
 """The data set of a config: its sequences, and the files that it names."""
 
-import os
 import re
-import sys
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import product
 from pathlib import Path
 from typing import Any
 
-from snakemake.io import ancient, local
-
 from flowpose.errors import InputError, check
-from flowpose.exports.writers import POSE_WRITERS
-from flowpose.formats import Source, find_formats
-from flowpose.pipeline import name_method
+from flowpose.formats import Source
+from flowpose.pipeline import make_plan, name_method
 from flowpose.settings import DETECTOR, DOWNLOADS, EstimateSettings, FlowSettings, Settings
-from flowpose.storage.manifest import FOLDER_MANIFEST
+from flowpose.settings.merging import flatten
 from planning.ablation import PAPER, expand_variants, locate_control
 from planning.configuration import Config
-from planning.dataset_jobs import DATASET_JOBS
 from planning.failures import recall_failures
-from planning.given_files import suggest_path, was_read
+from planning.given_files import was_read
 from planning.human36m import (
     choose_downloads,
     find_missing_videos,
     find_unknown_actions,
     human36m_sequences,
 )
-from planning.job import Job
-from planning.keys import Keys, flatten
 from planning.names import name_estimator, name_network
 from planning.networks import CHECKPOINTS, locate_weights
 from planning.placeholders import fill_placeholders, is_named_by
-from planning.sequence import Sequence
-from planning.sequence_jobs import SEQUENCE_JOBS
+from planning.sequence import Sequence, locate_dataset
 from planning.threedpw import ABOUT_JOINTS, threedpw_sequences
 
 # The inputs of a sequence that have a format.
@@ -50,14 +41,11 @@ class Dataset:
         uses_conda: Whether jobs get their packages from conda, and not from this Python.
 
     Attributes:
-        keys: The key of each of its jobs.
-        windows: What the parts of a flow have in their names, as in flow_0.2_of_9.h5.
-        writers: The formats of a pose. An application may add some.
         variants: The config of each variant by its folder; "" is the config itself.
         methods: The variants that the table has: the config itself, and before it the paper's
             method of `mode: both`.
         controls: The variant that is the control of each of these, if it has one.
-        config: The config itself as a dictionary, with all defaults.
+        config: The config itself as a dictionary, with all defaults and a few facts of the run.
         cache: What is appended to the folder of a sequence for its HDF5 files and logs.
         labels: The folder for the labels that are made from the original files of Human3.6M.
         sequences: The keys that each sequence sets, by its name.
@@ -83,11 +71,8 @@ class Dataset:
         self.config = config = base.model_dump(mode="json") | {"downloads": base.list_downloads()}
         config["with_paper"] = PAPER in self.methods
         config["has_network"] = base.flow.network is not None
-        self.folder = os.path.normpath(f"{base.results}/{base.dataset}")
-        self.keys, self.writers = Keys(self), dict(POSE_WRITERS)
-        self.windows = [
-            f".{n + 1}_of_{base.windows}" for n in range(base.windows) if base.windows > 1
-        ]
+        config["uses_conda"] = uses_conda
+        self.folder = locate_dataset(config)
         self.cache = f"/{base.cache_folder}" if base.cache_folder else ""
         self.labels = f"{self.folder}/labels"
         config["sequences"] = {
@@ -97,8 +82,6 @@ class Dataset:
         self.left_out: dict[str, str] = {}
         self.missing: dict[str, str] = {}
         self._settings: dict[tuple[str, str], Settings] = {}
-        self._jobs: dict[str, Job | None] = {}
-        self._inputs: dict[str, str] = {}
         self._by_wildcard: dict[str, Sequence] = {}
         self._downloaded: dict[str, str] = {}
         if base.human36m:
@@ -136,36 +119,9 @@ class Dataset:
         """Get the sequence for a value of `{sequence}`, such as `cam01` or `paper/cam01`."""
         wildcard = wildcard.lstrip("/")
         if wildcard not in self._by_wildcard:
-            self._by_wildcard[wildcard] = self._make_sequence(wildcard)
+            variant, _, name = wildcard.rpartition("/")
+            self._by_wildcard[wildcard] = self._make_sequence(name, variant)
         return self._by_wildcard[wildcard]
-
-    def job(self, path: str) -> Job | None:
-        """Get the job that makes a file. It is None for a user's file, and for a download."""
-        if path not in self._jobs:
-            path = os.path.normpath(path)
-        if path not in self._jobs:
-            if job := self._find_job(path):
-                self._jobs |= {path: job for path in job.outputs if path not in self._jobs}
-            self._jobs.setdefault(path, None)
-        return self._jobs[path]
-
-    def _find_job(self, path: str) -> Job | None:
-        folder, name = os.path.split(path)
-        if (folder or ".") == self.config["results"]:
-            return DATASET_JOBS.find(self, f"../{name}")
-        if not path.startswith(f"{self.folder}/"):
-            return None
-        path = path.removeprefix(f"{self.folder}/")
-        for prefix in (f"{variant}/".lstrip("/") for variant in reversed(self.variants)):
-            name, _, file = path.removeprefix(prefix).partition("/")
-            if path.startswith(prefix) and file and self.entry(name):
-                sequence = self.sequence(prefix + name)
-                if job := SEQUENCE_JOBS.find(
-                    sequence, f"/{file}".removeprefix(f"{self.cache}/").lstrip("/")
-                ):
-                    job.sequence = sequence
-                return job
-        return DATASET_JOBS.find(self, path)
 
     def settings(self, name: str, variant: str = "") -> Settings:
         """Get the settings of a sequence. Their `estimates` have the paths of this sequence.
@@ -195,50 +151,27 @@ class Dataset:
         if kind in ("pose", "keypoints"):
             own = {"format": "people", "file": f"{self.folder}/{name}{self.cache}/people.h5"}
             return getattr(self.settings(name, variant).estimates, kind) or own
-        return self.sequences[name].get(kind) or ({"format": "none"} if kind == "truth" else None)
+        return self.entry(name).get(kind) or ({"format": "none"} if kind == "truth" else None)
 
-    def source_files(self, name: str, *kinds: str, variant: str = "") -> dict[str, str]:
-        """List the paths that a sequence's inputs name, by kind and key, such as `pose_file`."""
-        paths = {}
-        for kind in kinds:
-            source = self.source(name, kind, variant) or {}
-            key_types = find_formats()[kind][source["format"]].keys if source else {}
-            for key, path in source.items():
-                # Snakemake downloads files, not folders: the manifest represents the folder.
-                if key_types.get(key) == "Folder" and Path(path).is_relative_to(DOWNLOADS):
-                    paths[f"{kind}_{key}"] = f"{path}/{FOLDER_MANIFEST}"
-                elif key_types.get(key) in ("File", "Folder"):
-                    paths[f"{kind}_{key}"] = path
-        return paths
+    def may_fetch(self, path: str) -> bool:
+        """Tell whether the workflow downloads a file, or may find it in a storage."""
+        downloads = [f"{DOWNLOADS}/{name}" for name in self.config["downloads"]]
+        if Path(path).is_relative_to(DOWNLOADS):
+            return any(map(Path(path).is_relative_to, [*downloads, CHECKPOINTS]))
+        return self.has_storage
 
-    def as_input(self, path: str) -> str:
-        """Turn a path into the input of a rule."""
-        if path not in self._inputs:
-            file = path
-            # Downloads, and the user's files that are here, are not in a default storage.
-            if path.startswith(f"{DOWNLOADS}/"):
-                file = local(path)
-            elif not self.job(path) and Path(path).exists():
-                # Its content counts, and not its date. But in a module, a rule may make it again.
-                file = local(path) if self.is_module else ancient(local(path))
-            self._inputs[path] = file
-        return self._inputs[path]
-
-    def require_file(self, path: str) -> None:
-        """End the run if a user's file is missing."""
-        if not (self.job(path) or Path(path).exists() or self._may_appear(path)):
-            sys.exit(
-                f"{self._find_key(path)}: {path}: no such file or folder ({suggest_path(path)})"
-            )
-
-    def flow_folder(self, name: str, variant: str) -> str:
-        """Locate the flows of a sequence. The result is empty unless `flow.model` is a folder.
-
-        Raises:
-            InputError: The sequence has no value for a placeholder.
-        """
-        path, key = self.variants[variant].flow.folder, self._name_key(variant, "flow.model")
-        return fill_placeholders(path, name, self.sequences[name], key)
+    def find_key(self, path: str) -> str:
+        """Find the key that names a path or its folder, such as `sequences.walk.video`."""
+        texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(self.config))
+        keys = {text: key for key, text in texts if is_named_by(path, text)}
+        key = keys[max(keys, key=len)]
+        # `video` and the like have been turned into sequences.
+        sources = [name for name in self.config_class.SOURCES if self.config[name]]
+        return (
+            sources[0]
+            if key.startswith("sequences.") and sources[0] not in ("videos", "sequences")
+            else key
+        )
 
     def networks(self) -> list[FlowSettings]:
         """List the flow network of each variant that runs one."""
@@ -257,10 +190,18 @@ class Dataset:
             paths += [DETECTOR, self.config["mediapipe_model"]]
         return [path for path in dict.fromkeys(paths) if Path(path).is_relative_to(DOWNLOADS)]
 
-    def sequence_pattern(self, *modes: str) -> str:
-        """Make a regular expression for the wildcard `{sequence}` in the variants of some modes."""
+    def sequence_pattern(self, stage: str | None = None) -> str:
+        """Make a regular expression for the wildcard `{sequence}`.
+
+        Args:
+            stage: If given, it matches only in the variants that have this stage.
+        """
+        names = [
+            name
+            for name, config in self.variants.items()
+            if not stage or stage in (step.stage for step in make_plan(config).steps.values())
+        ]
         # Each variant has a folder of sequences. A list of all sequences would slow down planning.
-        names = [name for name, config in self.variants.items() if config.mode in modes]
         return f"(?:{any_of(f'{name}/' if name else '' for name in names)})[^/]+"
 
     def describe_tables(self) -> dict[str, Any]:
@@ -309,7 +250,7 @@ class Dataset:
             labels = human36m["raw"].values() or [human36m["labels_3d"], human36m["labels_2d"]]
             missing += [path for path in labels if self._is_missing(path, self.folder)]
             for name in self.sequences:
-                paths = self.source_files(name, "pose", "keypoints").values()
+                paths = self.sequence(name).source_files("pose", "keypoints").values()
                 missing += [
                     path for path in paths if self._is_missing(path, f"{self.folder}/{name}")
                 ]
@@ -334,9 +275,25 @@ class Dataset:
             return threedpw_sequences(threedpw, results=self.folder, cache=self.cache)
         return dict(self.config["sequences"])
 
-    def _make_sequence(self, wildcard: str) -> Sequence:
-        """Make the result of `sequence`."""
-        return Sequence(self, wildcard)
+    def _make_sequence(self, name: str, variant: str) -> Sequence:
+        """Collect what the config says of a sequence.
+
+        Raises:
+            InputError: The sequence has no value for a placeholder.
+        """
+        folder, entry = str(Path(self.folder, variant, name)), self.entry(name)
+        flows, where = self.variants[variant].flow.folder, self._name_key(variant, "flow.model")
+        return Sequence(
+            name=name,
+            variant=variant,
+            folder=folder,
+            cache=folder + self.cache,
+            entry=entry,
+            settings=self.settings(name, variant),
+            all_sources={kind: self.source(name, kind, variant) for kind in KINDS},
+            flow_folder=fill_placeholders(flows, name, entry, where) if entry else "",
+            config=self.config,
+        )
 
     def _find_missing_videos(self) -> list[str]:
         """List the videos of Human3.6M that should exist, and do not."""
@@ -389,7 +346,7 @@ class Dataset:
     def _check_flow_folders(self) -> None:
         """Refuse unknown placeholders, and one folder of flows for several sequences."""
         for variant in (name for name, config in self.variants.items() if config.flow.folder):
-            folders = {self.flow_folder(name, variant) for name in self.sequences}
+            folders = {self.sequence(f"{variant}/{name}").flow_folder for name in self.sequences}
             problem = "several sequences would have the same folder"
             where = self._name_key(variant, "flow.model")
             check(
@@ -405,8 +362,8 @@ class Dataset:
         """List the files and folders of a sequence in all variants."""
         paths = [self.sequences[name]["video"]]
         for variant in self.variants:
-            paths += self.source_files(name, *KINDS, variant=variant).values()
-            paths.append(self.flow_folder(name, variant))
+            sequence = self.sequence(f"{variant}/{name}")
+            paths += [*sequence.source_files(*KINDS).values(), sequence.flow_folder]
         return list(filter(None, dict.fromkeys(paths)))
 
     def _find_missing(self) -> dict[str, str]:
@@ -427,27 +384,9 @@ class Dataset:
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
-        return not (self._may_appear(path) or Path(path).exists() or was_read(path, results))
-
-    def _may_appear(self, path: str) -> bool:
-        """Whether the workflow makes or downloads a file, or may find it in a storage."""
-        downloads = [f"{DOWNLOADS}/{name}" for name in self.config["downloads"]]
-        if Path(path).is_relative_to(DOWNLOADS):
-            return any(map(Path(path).is_relative_to, [*downloads, CHECKPOINTS]))
-        return self.has_storage or self.job(path) is not None
-
-    def _find_key(self, path: str) -> str:
-        """The key that names a path or its folder, such as `sequences.walk.video`."""
-        texts = ((key, text.removeprefix("folder:")) for key, text in _iter_texts(self.config))
-        keys = {text: key for key, text in texts if is_named_by(path, text)}
-        key = keys[max(keys, key=len)]
-        # `video` and the like have been turned into sequences.
-        sources = [name for name in self.config_class.SOURCES if self.config[name]]
-        return (
-            sources[0]
-            if key.startswith("sequences.") and sources[0] not in ("videos", "sequences")
-            else key
-        )
+        is_result = Path(path).is_relative_to(self.folder)
+        is_there = is_result or self.may_fetch(path) or Path(path).exists()
+        return not (is_there or was_read(path, results))
 
 
 def _iter_texts(section: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

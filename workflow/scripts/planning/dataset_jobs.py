@@ -2,19 +2,16 @@
 
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from flowpose.pipeline import name_method
 from planning.ablation import CONTROL
 from planning.code_digest import digest_code
+from planning.dataset import Dataset
 from planning.given_files import digest_file, exit_on_input_error
 from planning.human36m import compare_with_test_set, locate_raw_positions
 from planning.job import Job, JobTable
 from planning.sequence import ASSEMBLY_KEYS
 from planning.sequence_jobs import plan_compilation
-
-if TYPE_CHECKING:
-    from planning.dataset import Dataset
 
 DATASET_JOBS = JobTable()
 makes = DATASET_JOBS.makes
@@ -23,7 +20,7 @@ _FORMATS = (".csv", ".md", ".tex")
 
 
 @makes(r"labels/data_(?:3d_h36m|2d_h36m_gt)\.npz")
-def make_labels(dataset: "Dataset") -> Job | None:
+def make_labels(dataset: Dataset) -> Job | None:
     """It reads the 3D positions of each subject."""
     human36m = dataset.config["human36m"]
     if not (human36m and human36m["raw"]):
@@ -35,7 +32,7 @@ def make_labels(dataset: "Dataset") -> Job | None:
 
 
 @makes(r"check\.(?:csv|md)")
-def check_data(dataset: "Dataset") -> Job:
+def check_data(dataset: Dataset) -> Job:
     """It reads all videos. The other files of sequence n are `pose<n>_file` and so on."""
     config, kinds = dataset.config, ("pose", "keypoints", "truth")
     if not config["human36m"]:
@@ -69,7 +66,7 @@ def check_data(dataset: "Dataset") -> Job:
 
 
 @makes(r"(weights_0\.\w+\.int8\.h5)")
-def compile_raft(dataset: "Dataset", name: str) -> Job | None:
+def compile_raft(dataset: Dataset, name: str) -> Job | None:
     """For the `flow.weights` of the config, or of a variant."""
     output = f"{dataset.folder}/{name}"
     for variant in dataset.variants:
@@ -80,7 +77,7 @@ def compile_raft(dataset: "Dataset", name: str) -> Job | None:
 
 
 @makes(r"(?:table|summary|by_action)\.(?:csv|md|tex)")
-def make_tables(dataset: "Dataset") -> Job:
+def make_tables(dataset: Dataset) -> Job:
     """It reads the scores of all methods, sequences and cycles."""
     stems = ["summary", "by_action"] if dataset.config["human36m"] else ["summary"]
     names = ["table.csv", "table.md", *(stem + suffix for stem in stems for suffix in _FORMATS)]
@@ -95,7 +92,7 @@ def make_tables(dataset: "Dataset") -> Job:
 
 
 @makes(r"ablation\.(?:csv|md|tex)")
-def ablation(dataset: "Dataset") -> Job | None:
+def ablation(dataset: Dataset) -> Job | None:
     """It reads the scores of all sequences of a row, then those of the next one."""
     if not dataset.config["ablation"]:
         return None
@@ -105,8 +102,7 @@ def ablation(dataset: "Dataset") -> Job | None:
             sequence = dataset.sequence(f"{row.variant}/{name}")
             inputs["poses"].append(sequence.pose_scores)
             if row.variant != CONTROL:
-                first = sequence.file("flow_scores_0")
-                inputs["flows"] += [first, sequence.flow_scores[row.cycle] if row.cycle else first]
+                inputs["flows"] += [sequence.flow_scores[0], sequence.flow_scores[row.cycle]]
         fields = {name: value for name, value in vars(row).items() if name != "variant"}
         method = name_method(dataset.variants[row.variant])
         rows.append(fields | {"method": method, "is_control": row.variant == CONTROL})
@@ -116,7 +112,7 @@ def ablation(dataset: "Dataset") -> Job | None:
 
 
 @makes(r"figure\.(?:png|pdf)")
-def draw_methods(dataset: "Dataset") -> Job | None:
+def draw_methods(dataset: Dataset) -> Job | None:
     """The example is the first sequence: before the paper's method, and after each method."""
     if len(dataset.methods) < 2 or not dataset.reported:
         return None
@@ -133,7 +129,7 @@ def draw_methods(dataset: "Dataset") -> Job | None:
 
 
 @makes(r"\.\./(?:table|all_runs)\.(?:csv|md)")
-def all_runs(dataset: "Dataset") -> Job:
+def all_runs(dataset: Dataset) -> Job:
     """The tables of other data sets are no inputs, as this config could not make them again."""
     results, name = Path(dataset.config["results"]), dataset.config["dataset"]
     names = ("table.csv", "table.md", "all_runs.csv", "all_runs.md")
@@ -145,7 +141,7 @@ def all_runs(dataset: "Dataset") -> Job:
     return job
 
 
-def _list_scores(dataset: "Dataset") -> dict[str, list[str]]:
+def _list_scores(dataset: Dataset) -> dict[str, list[str]]:
     """List the scores of each sequence of the first method, then those of the second."""
     names = (f"{variant}/{name}" for variant in dataset.methods for name in dataset.reported)
     sequences = list(map(dataset.sequence, names))
@@ -155,7 +151,7 @@ def _list_scores(dataset: "Dataset") -> dict[str, list[str]]:
     }
 
 
-def _list_check(dataset: "Dataset") -> dict[str, str]:
+def _list_check(dataset: Dataset) -> dict[str, str]:
     """List the check of Human3.6M as an input, unless it would have to wait for MediaPipe."""
     if not dataset.config["human36m"]:
         return {}
@@ -164,7 +160,7 @@ def _list_check(dataset: "Dataset") -> dict[str, str]:
     return {} if is_tracked else {"check": f"{dataset.folder}/check.csv"}
 
 
-def _require_human36m(dataset: "Dataset") -> None:
+def _require_human36m(dataset: Dataset) -> None:
     """End the run if files of Human3.6M are missing, and name all of them."""
     if not dataset.config["allow_missing"]:
         with exit_on_input_error():

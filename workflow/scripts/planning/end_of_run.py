@@ -4,27 +4,29 @@ import shlex
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from flowpose.errors import FlowposeError
 from flowpose.settings import DOWNLOADS
 from planning.dataset import Dataset
 from planning.failures import read_errors, recall_failures, record_failures
 from planning.job import Job
+from planning.sequence import locate_dataset
 
 _SILENT = "has not finished, and has logged no error"
 
 
-def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
+def list_further_targets(config: dict[str, Any], sequence: str) -> dict[str, str]:
     """List the results that are made only on request, if the config's `exports` lack the table.
 
     Returns:
         What each result is, by its path, which is quoted for a shell.
     """
-    if "table.csv" in dataset.config["exports"]:
+    if "table.csv" in config["exports"]:
         return {}
-    folder = f"{dataset.folder}/{sequence}"
+    folder = f"{locate_dataset(config)}/{sequence}"
     targets = {
-        f"{dataset.config['results']}/table.csv": "scores of the pose and the flow",
+        f"{config['results']}/table.csv": "scores of the pose and the flow",
         f"{folder}/figure.png": "figures of both",
         f"{folder}/flow/flo": "the dense flow, adapted to the pose",
     }
@@ -34,7 +36,7 @@ def list_further_targets(dataset: Dataset, sequence: str) -> dict[str, str]:
 def describe_results(dataset: Dataset, since: float) -> str:
     """Say where the results of the run that began at this time are, and how to get more."""
     lines = [f"Results: {dataset.folder} (what is what: docs/results.md)"]
-    further = list_further_targets(dataset, next(iter(dataset.reported), ""))
+    further = list_further_targets(dataset.config, next(iter(dataset.reported), ""))
     table = Path(dataset.folder, "table.csv")
     if further and not (table.exists() and table.stat().st_mtime >= since):
         lines.append("For more, put one of these into the same command, before --config:")
@@ -72,11 +74,11 @@ def report_failures(dataset: Dataset, unfinished: Iterable[Job], since: float) -
             reasons[name] = error
     silent = [job for job in unfinished if job.sequence and job.sequence.name not in reasons]
     if silent:
-        example = f"{silent[0].outputs[0]}: {silent[0].script} {_SILENT}"
+        example = f"{silent[0].outputs[0]}: {silent[0].rule} {_SILENT}"
         lines.append(example + (f"; the same for {len(silent) - 1} more" if silent[1:] else ""))
     # They may only have been interrupted. So they are skipped only if the user asks for that anew.
     if not config["skip_failed"]:
-        reasons |= {job.sequence.name: f"{job.script} {_SILENT}" for job in silent}
+        reasons |= {job.sequence.name: f"{job.rule} {_SILENT}" for job in silent}
     if reasons and set(dataset.reported) - dataset.find_affected(reasons).keys():
         # A full disk must not hide the errors of the jobs.
         with suppress(FlowposeError):

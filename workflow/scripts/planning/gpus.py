@@ -12,7 +12,7 @@ _MIN_CAPABILITY = 7.5
 
 
 def has_gpu(device: str, *, uses_conda: bool) -> bool:
-    """Decide whether RAFT runs on a GPU. If `auto` finds one that does not work, say why.
+    """Decide whether the networks run on a GPU. If `auto` finds one that does not work, say why.
 
     Args:
         uses_conda: Whether jobs have their own PyTorch, which may not be installed yet.

@@ -8,6 +8,7 @@ from typing import Any
 
 from flowpose.settings import FlowSettings
 from planning.code_digest import digest_code
+from planning.sequence import Sequence
 
 
 @dataclass(eq=False)
@@ -15,7 +16,7 @@ class Job:
     """All that decides the results of a job. `planning.keys` computes its key from this.
 
     Attributes:
-        script: The name of its script, without `.py`.
+        rule: The name of its rule, and of its script.
         outputs: Its results.
         inputs: Earlier results and the user's files, by their role. An empty list stands for none.
         settings: The keys of the config on which its results depend.
@@ -28,7 +29,7 @@ class Job:
         sequence: Its `Sequence`, unless it is a job of the whole data set.
     """
 
-    script: str
+    rule: str
     outputs: list[str]
     inputs: dict[str, str | list[str]]
     settings: dict[str, Any] = field(default_factory=dict)
@@ -38,12 +39,12 @@ class Job:
     environment: str = "base"
     package: str | None = None
     same_as: "Job | None" = None
-    sequence: Any = None
+    sequence: Sequence | None = None
 
     def __post_init__(self) -> None:
-        self.code = self.code or digest_code(f"{self.script}.py")
+        self.code = self.code or digest_code(f"{self.rule}.py")
 
-    @cached_property
+    @property
     def files(self) -> dict[str, str]:
         """Its inputs one by one. Those of a list have roles such as `poses.0`."""
         files = {}
@@ -60,10 +61,9 @@ class Job:
         return FlowSettings(**self.settings["flow"]) if "flow" in self.settings else None
 
     @property
-    def network_file(self) -> str | None:
-        """The file of the user's network, if it runs one."""
-        is_users = self.flow and self.flow.kind == "function"
-        return self.flow.model.rpartition(":")[0] if is_users else None
+    def network_file(self) -> str:
+        """The file of the user's network. It is empty unless the job runs one."""
+        return self.flow.file if self.flow else ""
 
     @property
     def runs_network(self) -> bool:
@@ -73,7 +73,7 @@ class Job:
     @property
     def is_finetuning(self) -> bool:
         """Whether it trains a network."""
-        return self.script.endswith("finetune")
+        return self.rule == "finetune"
 
 
 class JobTable:

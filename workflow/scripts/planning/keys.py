@@ -8,30 +8,33 @@ stay current when they are copied to another machine.
 import hashlib
 import json
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable
 from operator import attrgetter
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from flowpose.errors import check
 from flowpose.settings import DOWNLOADS
+from flowpose.settings.merging import flatten
 from flowpose.storage.provenance import locate_record, read_record
+from planning.dataset import Dataset
 from planning.given_files import STATE_FOLDER, describe_state, digest_file, recall_files
 from planning.job import Job
 from planning.network_code import digest_network
-
-if TYPE_CHECKING:
-    from planning.dataset import Dataset
 
 # These decide which jobs there are. A record has them only to say why a job's inputs are others.
 _LAYOUT_KEYS = ("mode", "cycles", "flow.adaptation")
 
 
 class Keys:
-    """Computes the keys of a data set's jobs, each one once."""
+    """Computes the keys of a data set's jobs, each one once.
 
-    def __init__(self, dataset: "Dataset") -> None:
-        self._dataset = dataset
+    Args:
+        find_job: Gives the job that makes a file, or None for a user's file.
+    """
+
+    def __init__(self, dataset: Dataset, find_job: Callable[[str], Job | None]) -> None:
+        self._dataset, self._find_job = dataset, find_job
         self._recipes: dict[Job, dict[str, Any]] = {}
         self._started: set[Job] = set()
         self._digests: dict[str, str] = {}
@@ -84,12 +87,12 @@ class Keys:
     def locate_notes(self, job: Job) -> str:
         """Locate the folder in which a job notes further files of its network."""
         folder = STATE_FOLDER if self._dataset.has_storage else f"{self._dataset.folder}/.records"
-        return f"{folder}/files of {Path(job.network_file or '').name}"
+        return f"{folder}/files of {Path(job.network_file).name}"
 
     def _make_recipe(self, job: Job) -> dict[str, Any]:
         inputs, files = {}, {}
         for role, path in job.files.items():
-            if maker := self._dataset.job(path):
+            if maker := self._find_job(path):
                 # A job may have several outputs.
                 inputs[role] = f"{self.key(maker)}/{maker.outputs.index(os.path.normpath(path))}"
             else:
@@ -98,7 +101,7 @@ class Keys:
         code = job.code | (network := self.digest_network(job))
         digests = sorted((name.rpartition("/")[2], code[name]) for name in code if code[name])
         recipe = {
-            "settings": _without_paths(dict(flatten(job.settings))),
+            "settings": _list_settings(job),
             "options": dict(flatten(job.options)),
             "code_digest": compute_key(digests)[:12],
             "inputs": inputs,
@@ -142,20 +145,12 @@ def compute_key(value: Any) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:32]
 
 
-def flatten(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the name and the value of each key in a section, such as `flow.model`."""
-    for name, value in section.items():
-        if isinstance(value, dict):
-            yield from flatten(value, f"{prefix}{name}.")
-        else:
-            yield prefix + name, value
-
-
-def _without_paths(settings: dict[str, Any]) -> dict[str, Any]:
-    """Remove the paths from settings. The contents of these files enter a key as inputs or code."""
+def _list_settings(job: Job) -> dict[str, Any]:
+    """List a job's settings without paths. The contents of these files enter as inputs or code."""
+    settings = dict(flatten(job.settings))
     settings.pop("flow.weights", None)
     if isinstance(settings.get("pose.network"), str):
         settings["pose.network"] = "a file"
-    if model := settings.get("flow.model"):
-        settings["flow.model"] = "folder" if model.startswith("folder:") else Path(model).name
+    if job.flow:
+        settings["flow.model"] = "folder" if job.flow.folder else Path(job.flow.model).name
     return settings

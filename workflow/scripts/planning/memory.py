@@ -8,7 +8,7 @@ from flowpose.settings import Settings
 from planning.job import Job
 
 # Another network is assumed to cost as much as RAFT with this many iterations.
-TYPICAL_ITERATIONS = 12
+_TYPICAL_ITERATIONS = 12
 # If a training step needs more than this to store all activations, the job reserves only what it
 # needs to recompute them. That takes 1.3 to 1.4 times as long.
 _MAX_STORED_MB = 4000
@@ -50,11 +50,11 @@ def flow_job_mb(frames: str, finetuning: Settings | None = None, *, gpu: bool) -
 def _estimate_step_mb(shape: tuple[int, int], settings: Settings) -> float:
     """Estimate the memory of the tensors in a training step, if it exceeds that of an estimate."""
     # A fast step of RAFT needs less than its encoders do for an estimate.
-    if settings.flow.kind == "raft" and settings.finetuning.mode == "fast":
+    if settings.flow.kind.is_optimised and settings.finetuning.mode == "fast":
         return 0
-    iterations = settings.flow.iterations or TYPICAL_ITERATIONS
+    iterations = settings.flow.iterations or _TYPICAL_ITERATIONS
     stored_mb = estimate_training_mb(*shape, iterations=iterations, recompute=False)
-    if settings.flow.kind == "raft" and stored_mb > _MAX_STORED_MB:
+    if settings.flow.kind.is_optimised and stored_mb > _MAX_STORED_MB:
         return estimate_training_mb(*shape, iterations=iterations, recompute=True)
     return stored_mb
 

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from flowpose.motion.exports.writers import MOTION_WRITERS
 from planning.code_digest import digest_code
 from planning.dataset import Dataset
 from planning.dataset_jobs import DATASET_JOBS
@@ -9,9 +10,10 @@ from planning.end_of_run import list_further_targets
 from planning.given_files import digest_file
 from planning.job import Job
 from planning.sequence import Sequence
-from planning.sequence_jobs import SEQUENCE_JOBS, before_and_after, first_and_last
+from planning.sequence_jobs import SEQUENCE_JOBS, WRITERS, before_and_after, first_and_last
 
 _PAGE = ("page.html", "overlay.mp4")
+WRITERS.update(MOTION_WRITERS)
 
 
 def list_joined(exports: list[str]) -> list[str]:
@@ -27,11 +29,11 @@ def list_joined(exports: list[str]) -> list[str]:
 @SEQUENCE_JOBS.makes(r"(motion\.csv|motion\.md|pose\.npz|pose\.csv|page\.html|overlay\.mp4)")
 def measure_motion(sequence: Sequence, name: str) -> Job | None:
     """Also `draw_page`, if this job does not make the page."""
-    joined = list_joined(sequence.dataset.config["exports"] or [])
+    joined = list_joined(sequence.config["exports"])
     names = ["motion.csv", "motion.md", *joined]
     if name not in names:
         return _draw_page(sequence) if name in _PAGE else None
-    writers = [sequence.dataset.writers[name] for name in joined if name not in _PAGE]
+    writers = [WRITERS[name] for name in joined if name not in _PAGE]
     outputs = [f"{sequence.folder}/{name}" for name in names]
     job = Job("measure_motion", outputs, before_and_after(sequence))
     job.options = {"title": sequence.title, "writers": [writer.function for writer in writers]}
@@ -41,7 +43,7 @@ def measure_motion(sequence: Sequence, name: str) -> Job | None:
 
 def _draw_page(sequence: Sequence) -> Job:
     inputs = before_and_after(sequence) | {"flows": []}
-    if "table.csv" in sequence.dataset.config["exports"]:
+    if "table.csv" in sequence.config["exports"]:
         inputs |= {
             "truth": sequence.file("truth"),
             "pose_scores": sequence.pose_scores,
@@ -57,7 +59,7 @@ def _with_videos(job: Job, sequence: Sequence) -> Job:
     """Add what a job needs for the page and the overlay."""
     job.inputs["videos"] = [recording.video() for recording in sequence.recordings]
     job.options["fps"] = [recording.settings.fps for recording in sequence.recordings]
-    job.paths["further_targets"] = list_further_targets(sequence.dataset, sequence.title)
+    job.paths["further_targets"] = list_further_targets(sequence.config, sequence.title)
     return job
 
 

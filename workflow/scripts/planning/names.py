@@ -7,7 +7,6 @@ from typing import Any
 from flowpose.settings import EstimateSettings
 from planning.configuration import Config
 
-_NETWORKS = {"raft_large": "RAFT", "raft_small": "RAFT-small", "dis": "DIS"}
 # By format. Any tool may have written the other formats.
 _ESTIMATORS = {
     "mediapipe": "MediaPipe",
@@ -24,11 +23,8 @@ _ESTIMATORS = {
 
 def name_network(config: Config) -> str:
     """Name `flow.model`, and then `flow.crop_model` if that is another one."""
-    models = dict.fromkeys([config.flow.model, config.flow.for_crops.model])
-    paths = (model.removeprefix("ptlflow:").removeprefix("folder:") for model in models)
-    return " + ".join(
-        _NETWORKS.get(path) or _name_path(path.partition(".py:")[0]) for path in paths
-    )
+    flows = {flow.model: flow for flow in (config.flow, config.flow.for_crops)}
+    return " + ".join(flow.kind.title or _name_path(flow.name) for flow in flows.values())
 
 
 def name_estimator(config: Config) -> str:

@@ -14,8 +14,8 @@ from typing import Any
 from snakemake.io import ancient, local
 
 from flowpose.storage.provenance import Record, locate_record, read_record
-from planning.dataset import Dataset
 from planning.given_files import STATE_FOLDER, digest_file
+from planning.graph import Graph
 from planning.job import Job
 
 # An input of every job. It is `ancient`, unless the job's results are out of date. Then Snakemake
@@ -35,8 +35,9 @@ class Reruns:
         wanted: The jobs that lead to the targets of this run, be they finished or not.
     """
 
-    def __init__(self, dataset: Dataset, has_rule: Callable[[str], bool]) -> None:
-        self._dataset, self._keys, self._has_rule = dataset, dataset.keys, has_rule
+    def __init__(self, graph: Graph, has_rule: Callable[[str], bool]) -> None:
+        self._graph, self._dataset, self._keys = graph, graph.dataset, graph.keys
+        self._has_rule = has_rule
         self.wanted: dict[Job, dict[str, Any]] = {}
         self._read_record = cache(lambda path: read_record(locate_record(path)))
         # These call themselves for earlier jobs, which many jobs share.
@@ -53,8 +54,8 @@ class Reruns:
         if self._dataset.has_storage:
             return []
         if job.is_finetuning:
-            # The draft of a run that has failed does not matter if the weights are current.
-            final = self._dataset.job(job.outputs[0].replace(".new.pt", ".pt"))
+            # The new weights of a run that has failed do not matter if the old ones are current.
+            final = self._graph.job(job.outputs[0].replace(".new.pt", ".pt"))
             if self.is_finished(final) and all(map(os.path.exists, final.outputs)):
                 return []
         return [
@@ -66,11 +67,11 @@ class Reruns:
         if not record or record.key != self._keys.key(job):
             return False
         # If this job fails at its very end, Snakemake puts the earlier weights back.
-        return job.script != "replace_weights" or digest_file(path) in (None, record.sha256)
+        return job.rule != "replace_weights" or digest_file(path) in (None, record.sha256)
 
     def _list_makers(self, job: Job) -> dict[str, Job]:
         """List the job that makes each input, apart from the user's files."""
-        return {path: maker for path in job.files.values() if (maker := self._dataset.job(path))}
+        return {path: maker for path in job.files.values() if (maker := self._graph.job(path))}
 
     # --- Making Snakemake run these jobs, and no others ---
 
@@ -82,7 +83,7 @@ class Reruns:
                 self._require_inputs(job)
             if not outdated and any(map(os.path.exists, job.outputs)):
                 self._update_dates(job)
-            as_input = self._dataset.as_input
+            as_input = self._graph.as_input
             self.wanted[job] = {
                 role: as_input(paths) if isinstance(paths, str) else list(map(as_input, paths))
                 for role, paths in job.inputs.items()
@@ -120,7 +121,7 @@ class Reruns:
                 self._require_inputs(maker)
         for path in job.files.values():
             if not (self._dataset.is_module and self._has_rule(path)):
-                self._dataset.require_file(path)
+                self._graph.require_file(path)
 
     def _update_dates(self, job: Job) -> int:
         """Give a job's results the date of its newest input, if they are older, as after a copy.
@@ -132,10 +133,10 @@ class Reruns:
         """
         dates = [0]
         for path in job.files.values():
-            maker = self._dataset.job(path)
+            maker = self._graph.job(path)
             if maker and not self.list_outdated(maker):
                 dates.append(self._update_dates(maker))
-            if not getattr(self._dataset.as_input(path), "flags", {}).get("ancient"):
+            if not getattr(self._graph.as_input(path), "flags", {}).get("ancient"):
                 dates.append(_read_date(path))
         newest, files = max(dates), list(job.outputs)
         if job.sequence:
@@ -159,7 +160,7 @@ class Reruns:
             for maker in self._list_makers(job).values():
                 readers[maker].append(job)
         targets = [*targets, *(job.outputs[0] for job in self.wanted if job not in readers)]
-        due = [self._dataset.job(path) for path in targets if not Path(path).exists()]
+        due = [self._graph.job(path) for path in targets if not Path(path).exists()]
         due += filter(self.list_outdated, self.wanted)
         pending = set()
         while due:
@@ -234,7 +235,7 @@ class Reruns:
         results, verdicts = self._dataset.config["results"], {}
         paths = [*map(str, Path(results).glob("*.*")), *self._walk(self._dataset.folder)]
         for path in paths:
-            job, record = self._dataset.job(path), self._read_record(path)
+            job, record = self._graph.job(path), self._read_record(path)
             # results/table.csv is the table of the data set that has run last.
             name = self._dataset.config["dataset"]
             if job and not (record and record.recipe["settings"].get("dataset", name) != name):
@@ -245,7 +246,7 @@ class Reruns:
         """Yield what is in a folder, but not the files within a result."""
         for path in Path(folder).glob("[!.]*"):
             yield str(path)
-            if path.is_dir() and path.name != "logs" and not self._dataset.job(str(path)):
+            if path.is_dir() and path.name != "logs" and not self._graph.job(str(path)):
                 yield from self._walk(str(path))
 
 

@@ -1,49 +1,55 @@
 """The settings of one sequence, and where its files are."""
 
 import hashlib
+import os
+from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
-from flowpose.formats import Format, find_formats
+from flowpose.formats import Format, Source, find_formats
 from flowpose.pipeline import Plan, make_plan
-from flowpose.settings import Settings
+from flowpose.settings import DOWNLOADS, Settings
+from flowpose.storage.manifest import FOLDER_MANIFEST
 from planning.given_files import check_same_video, exit_on_input_error
-from planning.job import Job
 from planning.named_videos import sequence_name
 from planning.networks import locate_weights
-
-if TYPE_CHECKING:
-    from planning.dataset import Dataset
 
 # The settings on which the frames depend, and those of the first estimate.
 FRAME_KEYS = ("fps", "frames", "crop", "person")
 ASSEMBLY_KEYS = (*FRAME_KEYS, "focal_length", "intrinsics")
 
 
+@dataclass(eq=False)
 class Sequence:
     """The sequence that a value of the wildcard `{sequence}` stands for.
 
-    Args:
-        wildcard: A value such as `cam01`, or `ablation/no-repair/cam01` for a variant.
-
     Attributes:
-        name: The name of the sequence, without the variant.
-        variant: The folder of its variant.
-        title: The value of the wildcard.
+        name: The name of the sequence, such as `cam01`.
+        variant: The folder of its variant, such as `ablation/no-repair`. It may be empty.
         folder: The folder of its results.
         cache: That of its HDF5 files, which may be the same one.
         entry: The keys that it sets in the config's `sequences`.
         settings: The settings of the method, with the changes of its variant.
-        is_paper: Whether its mode is `paper`.
+        all_sources: The format and the files of each kind of input; see `Dataset.source`.
+        flow_folder: The folder of its flows, if `flow.model` names one.
+        config: The config of its data set; see `Dataset.config`.
     """
 
-    def __init__(self, dataset: "Dataset", wildcard: str) -> None:
-        self.variant, _, self.name = wildcard.rpartition("/")
-        self.dataset, self.title, self.entry = dataset, wildcard, dataset.entry(self.name)
-        self.folder = f"{dataset.folder}/{wildcard}"
-        self.cache = self.folder + dataset.cache
-        self.settings: Settings = dataset.settings(self.name, self.variant)
-        self.is_paper = self.settings.mode == "paper"
+    name: str
+    variant: str
+    folder: str
+    cache: str
+    entry: dict[str, Any]
+    settings: Settings
+    all_sources: dict[str, Source | None]
+    flow_folder: str
+    config: dict[str, Any]
+
+    @property
+    def title(self) -> str:
+        """The value of the wildcard."""
+        return f"{self.variant}/{self.name}".lstrip("/")
 
     # --- Its results ---
 
@@ -57,21 +63,8 @@ class Sequence:
         """The sequences of the videos that show its pose."""
         return [self]
 
-    def job(self, name: str) -> Job | None:
-        """Get its own job for a file in its cache, such as `pose_1.h5`, if the config has one."""
-        return self.dataset.job(f"{self.cache}/{name}")
-
-    def maker(self, name: str) -> "Sequence":
-        """Find the first variant in which a file has the same key. Only it makes the file."""
-        variants, key = list(self.dataset.variants), self.dataset.keys.key
-        for variant in variants[: variants.index(self.variant)]:
-            other = self.dataset.sequence(f"{variant}/{self.name}")
-            if (job := other.job(name)) and key(job) == key(self.job(name)):
-                return other
-        return self
-
     def file(self, result: str) -> Any:
-        """Locate a result.
+        """Locate a result. If an earlier variant has the same one, `Graph.share` takes that.
 
         Args:
             result: A name in the plan, or that of another HDF5 file, such as `frames`.
@@ -81,8 +74,7 @@ class Sequence:
         """
         if result == "weights_0":
             return locate_weights(self.settings.flow) or []
-        name = result + (".pt" if result.startswith("weights_") else ".h5")
-        return f"{self.maker(name).cache}/{name}"
+        return f"{self.cache}/{result}{'.pt' if result.startswith('weights_') else '.h5'}"
 
     @cached_property
     def poses(self) -> list[str]:
@@ -123,7 +115,7 @@ class Sequence:
             return self.file(checkpoint).removesuffix(".pt") + ".int8.h5"
         # The variants of an ablation may have other weights.
         digest = hashlib.sha256(self.settings.flow.weights.encode()).hexdigest()[:8]
-        return f"{self.dataset.folder}/weights_0.{digest}.int8.h5"
+        return f"{locate_dataset(self.config)}/weights_0.{digest}.int8.h5"
 
     # --- The user's files ---
 
@@ -137,7 +129,17 @@ class Sequence:
 
     def source_files(self, *kinds: str) -> dict[str, str]:
         """List the files of some kinds of input, with the names that `jobs.get_source` expects."""
-        return self.dataset.source_files(self.name, *kinds, variant=self.variant)
+        paths = {}
+        for kind in kinds:
+            source = self.all_sources[kind] or {}
+            key_types = find_formats()[kind][source["format"]].keys if source else {}
+            for key, path in source.items():
+                # Snakemake downloads files, not folders: the manifest represents the folder.
+                if key_types.get(key) == "Folder" and Path(path).is_relative_to(DOWNLOADS):
+                    paths[f"{kind}_{key}"] = f"{path}/{FOLDER_MANIFEST}"
+                elif key_types.get(key) in ("File", "Folder"):
+                    paths[f"{kind}_{key}"] = path
+        return paths
 
     def sources(self, *kinds: str) -> dict[str, dict[str, Any]]:
         """List the formats of some kinds of input, with those of their keys that are not files."""
@@ -145,7 +147,7 @@ class Sequence:
         return {
             kind: {key: source[key] for key in source if f"{kind}_{key}" not in files}
             for kind in kinds
-            if (source := self.dataset.source(self.name, kind, self.variant))
+            if (source := self.all_sources[kind])
         }
 
     def formats(self, *kinds: str) -> list[Format]:
@@ -174,7 +176,9 @@ class Sequence:
     def allows_nobody(self) -> bool:
         """Whether it can be evaluated even if MediaPipe finds nobody: that needs a true flow."""
         are_tracked = self.settings.estimates.are_tracked
-        return self.has_true_flow and are_tracked and not (self.is_paper or self.crops_to_person)
+        return (
+            self.has_true_flow and are_tracked and not (self.plan.as_paper or self.crops_to_person)
+        )
 
     @property
     def sources_of_frames(self) -> list[str]:
@@ -191,10 +195,6 @@ class Sequence:
         """Get the values of some top-level settings."""
         return self.settings.model_dump(mode="json", include=set(keys))
 
-    def flow_folder(self) -> str:
-        """Locate the flows that `flow.model` names."""
-        return self.dataset.flow_folder(self.name, self.variant)
-
     def depth_network(self) -> Any:
         """Locate the weights of the network for the depth. An empty list stands for ours."""
         network = self.settings.pose.network
@@ -207,8 +207,19 @@ class Sequence:
         is_lifted = self.sources("pose")["pose"]["format"] == "none"
         is_used = {
             "flowpose.pose.person_crop": self.crops_to_person,
-            "flowpose.pose.lifting": is_lifted and not self.is_paper,
-            "flowpose.pose.feet": not self.is_paper,
-            "flowpose.pose.sparse_flow": not self.is_paper,
+            "flowpose.pose.lifting": is_lifted and not self.plan.as_paper,
+            "flowpose.pose.feet": not self.plan.as_paper,
+            "flowpose.pose.sparse_flow": not self.plan.as_paper,
         }
         return tuple(module for module, used in is_used.items() if not used)
+
+
+def locate_dataset(config: dict[str, Any]) -> str:
+    """Locate the results of a config's data set."""
+    return os.path.normpath(f"{config['results']}/{config['dataset']}")
+
+
+def name_windows(config: dict[str, Any]) -> list[str]:
+    """List what the parts of a flow have in their names, as in flow_0.2_of_9.h5."""
+    total = config["windows"]
+    return [f".{n + 1}_of_{total}" for n in range(total) if total > 1]

@@ -1,19 +1,22 @@
 """What each job of a sequence reads and writes. A function has the name of its rule.
 
-`sequence.file(name)` locates an earlier result, which variants of an ablation may share.
-`sequence.cache` and `sequence.folder` are where its own results go.
+`sequence.file("flow_1")` is the path of a result. `sequence.cache` is the folder of the HDF5 files,
+and `sequence.folder` that of the files for people.
 """
 
 from dataclasses import replace
 
+from flowpose.exports.writers import POSE_WRITERS
 from flowpose.settings import DETECTOR
 from planning.code_digest import digest_code
 from planning.job import Job, JobTable
-from planning.networks import choose_environment, digest_step_code
-from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS, Sequence
+from planning.networks import digest_step_code
+from planning.sequence import ASSEMBLY_KEYS, FRAME_KEYS, Sequence, name_windows
 
 SEQUENCE_JOBS = JobTable()
 makes = SEQUENCE_JOBS.makes
+# The formats of a pose. An application may add some.
+WRITERS = dict(POSE_WRITERS)
 
 
 # --- inputs.smk ---
@@ -64,21 +67,28 @@ def assemble_estimates(sequence: Sequence) -> Job:
     job = Job("assemble_estimates", outputs, images, sequence.select(*ASSEMBLY_KEYS))
     job.options = {
         "fixed_crop": sequence.has_fixed_crop,
-        "as_paper": sequence.is_paper,
+        "as_paper": sequence.plan.as_paper,
         # Only known for Human3.6M, whose videos some users have scaled.
         "calibrated_size": sequence.entry.get("calibrated_size"),
     }
     return _with_sources(job, sequence, "pose", "keypoints")
 
 
-@makes(r"(truth|true_flow)\.h5")
-def assemble_truth(sequence: Sequence, kind: str) -> Job | None:
+@makes(r"truth\.h5")
+def assemble_truth(sequence: Sequence) -> Job:
+    """The frames say which times are used."""
+    inputs = {"frames": sequence.file("frames")}
+    job = Job("assemble_truth", [f"{sequence.cache}/truth.h5"], inputs)
+    return _with_sources(job, sequence, "truth")
+
+
+@makes(r"true_flow\.h5")
+def assemble_true_flow(sequence: Sequence) -> Job | None:
     """A true flow without masks needs to know where the person is."""
-    if kind == "true_flow" and not sequence.has_true_flow:
+    if not sequence.has_true_flow:
         return None
-    inputs = {"frames": sequence.file("frames")} if kind == "truth" else _first_estimate(sequence)
-    job = Job(f"assemble_{kind}", [f"{sequence.cache}/{kind}.h5"], inputs)
-    return _with_sources(job, sequence, kind)
+    job = Job("assemble_true_flow", [f"{sequence.cache}/true_flow.h5"], _first_estimate(sequence))
+    return _with_sources(job, sequence, "true_flow")
 
 
 def _with_sources(job: Job, sequence: Sequence, *kinds: str) -> Job:
@@ -87,7 +97,7 @@ def _with_sources(job: Job, sequence: Sequence, *kinds: str) -> Job:
     readers = (item.module for item in formats)
     job.inputs |= sequence.source_files(*kinds)
     job.options["sources"] = sequence.sources(*kinds)
-    job.code = digest_code(f"{job.script}.py", *readers, without=sequence.unused_modules)
+    job.code = digest_code(f"{job.rule}.py", *readers, without=sequence.unused_modules)
     job.environment = "torch" if any(item.needs_torch for item in formats) else "base"
     return job
 
@@ -99,40 +109,43 @@ def _plan_step(sequence: Sequence, result: str, outputs: list[str]) -> Job:
     """Describe a step of `flowpose.pipeline`, with the flows, poses and weights that it reads."""
     step = sequence.plan.steps[result]
     inputs = {role: sequence.file(name) for role, name in step.inputs.items()}
-    job = Job(step.stage, outputs, inputs, step.settings, sequence=sequence)
-    job.code = digest_step_code(step.stage, job.flow, sequence.dataset.uses_conda)
-    job.environment = choose_environment(job.flow, sequence.is_paper)
+    # A rule runs our stage or the paper's.
+    rule, options = step.stage.removeprefix("paper_"), {"stage": step.stage} | step.options
+    job = Job(rule, outputs, inputs, step.settings, options, sequence=sequence)
+    job.code = digest_step_code(step.stage, job.flow, sequence.config["uses_conda"])
+    if job.flow:
+        job.environment = job.flow.kind.environment
+    elif step.stage == "paper_refine_pose":
+        job.environment = "torch"
     return job
 
 
 def _plan_flow(sequence: Sequence, result: str) -> Job:
-    """Describe `estimate_flow` or `adapt_flow` for all pairs of frames."""
+    """Describe `estimate_flow`, `import_flow` or `adapt_flow` for all pairs of frames."""
+    step = sequence.plan.steps[result]
     job = _plan_step(sequence, result, [f"{sequence.cache}/{result}.h5"])
-    weights = sequence.plan.steps[result].inputs.get("weights")
-    # The paper's method never uses int8, and with `mode: both`, ours has the same first flow.
-    may_be_int8 = not (sequence.is_paper or sequence.dataset.config["with_paper"])
+    if step.stage == "import_flow":
+        job.inputs |= {"estimate": sequence.file("pose_0"), "folder": sequence.flow_folder}
+        return job
+    # With `mode: both`, our method has the first flow of the paper's.
+    allows_int8 = sequence.plan.allows_int8 and not sequence.config["with_paper"]
     # A GPU does not use them. They are an input anyway, so that the key is the same everywhere.
-    is_compiled = weights and job.flow.precision != "exact" and may_be_int8
-    job.inputs["int8"] = sequence.int8_file(weights) if is_compiled else []
-    if job.script == "adapt_flow":
+    is_compiled = allows_int8 and "weights" in step.inputs and job.flow.precision != "exact"
+    job.inputs["int8"] = sequence.int8_file(step.inputs["weights"]) if is_compiled else []
+    if step.stage == "adapt_flow":
         job.inputs |= {"estimate": sequence.file("pose_0"), "crops": sequence.file("crops")}
         return job
     job.inputs["frames"] = sequence.file("frames")
-    if job.script == "import_flow":
-        job.inputs |= {"estimate": sequence.file("pose_0"), "folder": sequence.flow_folder()}
-    elif job.script == "paper_estimate_flow":
+    if step.stage == "paper_estimate_flow":
         job.inputs |= _first_estimate(sequence)
         job.options["has_true_flow"] = sequence.has_true_flow
-    else:
-        # The paper's method needs no backward flow, but ours may share its first flow.
-        job.options["backward"] = not sequence.is_paper or result == "flow_0"
     return job
 
 
 @makes(r"((?:network_)?flow_\d+)(\.\d+_of_\d+)?\.h5")
 def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | None:
-    """Also `adapt_flow` and `join_flow`. A flow has the same key with any number of windows."""
-    windows = sequence.dataset.windows
+    """Also the other rules of a flow. It has the same key with any number of windows."""
+    windows = name_windows(sequence.config)
     if result not in sequence.plan.steps or (window and window not in windows):
         return None
     whole = _plan_flow(sequence, result)
@@ -147,7 +160,7 @@ def estimate_flow(sequence: Sequence, result: str, window: str | None) -> Job | 
 
 @makes(r"(weights_\d+)\.new\.(?:pt|h5)")
 def finetune(sequence: Sequence, result: str) -> Job | None:
-    """It reads the frames, the weights of the cycle before, and the flow and pose of its target."""
+    """Beside the frames, it reads what the docstring of its rule lists."""
     if result not in sequence.plan.steps:
         return None
     outputs = [f"{sequence.cache}/{result}.new.pt", f"{sequence.cache}/{result}.new.h5"]
@@ -159,7 +172,7 @@ def finetune(sequence: Sequence, result: str) -> Job | None:
 @makes(r"(weights_\d+)\.(?:pt|h5)")
 def replace_weights(sequence: Sequence, result: str) -> Job | None:
     """Its results are copies, so they have the key of the finetuning."""
-    if not (finetuning := sequence.job(f"{result}.new.pt")):
+    if not (finetuning := finetune(sequence, result)):
         return None
     inputs = dict(zip(("weights", "loss"), finetuning.outputs, strict=True))
     outputs = [f"{sequence.cache}/{result}.pt", f"{sequence.cache}/{result}.h5"]
@@ -224,7 +237,7 @@ def score_flow(sequence: Sequence, cycle: str) -> Job | None:
         "true_flow": sequence.true_flow,
         "frames": sequence.file("frames"),
     }
-    options = {"as_paper": sequence.is_paper}
+    options = {"as_paper": sequence.plan.as_paper}
     return Job("score_flow", [sequence.flow_scores[k]], inputs, options=options)
 
 
@@ -252,7 +265,7 @@ def draw_figures(sequence: Sequence) -> Job:
 @makes(r"(pose\.[\w.]+)")
 def export_pose(sequence: Sequence, name: str) -> Job | None:
     """Some formats need another file beside them."""
-    if not (writer := sequence.dataset.writers.get(name)):
+    if not (writer := WRITERS.get(name)):
         return None
     inputs = before_and_after(sequence)
     inputs["companion"] = f"{sequence.folder}/{writer.companion}" if writer.companion else []
@@ -263,15 +276,19 @@ def export_pose(sequence: Sequence, name: str) -> Job | None:
     return job
 
 
-@makes(r"(openpose|(?:whole_)?flow/(?:flo|kitti))")
-def export_folder(sequence: Sequence, name: str) -> Job:
+@makes("openpose")
+def export_openpose(sequence: Sequence) -> Job:
+    """Its result is a folder."""
+    return Job("export_openpose", [f"{sequence.folder}/openpose"], before_and_after(sequence))
+
+
+@makes(r"(flow|whole_flow)/(flo|kitti)")
+def export_flow(sequence: Sequence, extent: str, file_format: str) -> Job:
     """The first pose has the numbers of the frames, as frames.h5 may be deleted."""
-    kind, _, file_format = name.partition("/")
-    job = Job(f"export_{kind}", [f"{sequence.folder}/{name}"], before_and_after(sequence))
-    if kind != "openpose":
-        job.inputs = {"before": sequence.file("pose_0"), "flow": sequence.flows[-1]}
-        job.options = {"format": file_format}
-    if kind == "whole_flow":
+    inputs = {"before": sequence.file("pose_0"), "flow": sequence.flows[-1], "video": []}
+    job = Job("export_flow", [f"{sequence.folder}/{extent}/{file_format}"], inputs)
+    job.options = {"format": file_format}
+    if extent == "whole_flow":
         job.inputs["video"], job.settings = sequence.video(), sequence.select("fps")
     return job
 

@@ -11,6 +11,7 @@ from flowpose._utils.streams import LazyStream
 from flowpose.api.networks import count_threads, locate_file
 from flowpose.arrays import File, Frames, Progress
 from flowpose.errors import check
+from flowpose.pipeline import make_plan
 from flowpose.pose.estimation.mediapipe_pose import MediaPipe
 from flowpose.pose.sources import Sources, read_sources
 from flowpose.settings import (
@@ -93,7 +94,7 @@ def estimate_pose(video: File, **settings: Any) -> Clip:
     """
     # Before the search for people, which takes long.
     config = Settings.parse({"preset": "video"} | settings)
-    estimates, as_paper = config.estimates, config.mode == "paper"
+    estimates, as_paper = config.estimates, make_plan(config).as_paper
 
     sources = read_sources(estimates.pose, estimates.keypoints)
     tracks = None

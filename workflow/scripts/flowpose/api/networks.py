@@ -48,8 +48,8 @@ def load_estimator(
         check(
             network is None, f"flow.{name}", f"it is {flow.model}, but a network was given", remedy
         )
-        check(flow.kind != "folder", "flow.crop_model", "must be set, as flow.model is a folder")
-    elif flow.precision != "exact" and settings.mode != "paper" and not uses_gpu(device):
+        check(not flow.folder, "flow.crop_model", "must be set, as flow.model is a folder")
+    elif flow.precision != "exact" and make_plan(settings).allows_int8 and not uses_gpu(device):
         int8 = _compile_raft(weights, flow.model)
     return open_estimator(flow, weights, int8, device, count_threads())
 

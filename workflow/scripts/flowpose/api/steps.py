@@ -39,7 +39,7 @@ def estimate_flow(clip: Clip, network: Module | None = None) -> list[FlowResult]
     if folder := clip.settings.flow.folder:
         check(network is None, "flow.model", "it is a folder, but a network was given")
         return [FlowResult(flow) for flow in import_flow(folder, clip.header)]
-    if clip.settings.mode == "paper" and clip.settings.finetuning.mode == "exact":
+    if make_plan(clip.settings).steps["flow_0"].stage == "paper_estimate_flow":
         from flowpose.stages.paper_estimate_flow import paper_estimate_flow
 
         with load_network(clip.settings, "flow_0", network) as loaded:
@@ -116,7 +116,7 @@ def finetune(
 
     Args:
         clip: The result of `estimate_pose`, with `mode: paper` or `flow.adaptation: finetune`.
-        teacher: With `mode: paper`, the pose whose motion RAFT learns (docs/paper.md), such as
+        teacher: With `mode: paper`, the pose whose motion it learns (docs/paper.md), such as
             `clip.pose`. Otherwise, the result of `adapt_flow` (docs/method.md).
         network: The network to start from, in place of `flow.weights`. It is not changed.
         flows: With `mode: paper`, the result of `estimate_flow` for this network, if you have it.
@@ -136,19 +136,18 @@ def finetune(
         >>> type(network).__name__
         'RAFT'
     """
-    settings = clip.settings
+    settings, step = clip.settings, make_plan(clip.settings).steps.get("weights_1")
     remedy = "use mode: paper, or flow.model: raft_large with flow.adaptation: finetune"
-    check(
-        "weights_1" in make_plan(settings).steps, "clip", "its settings have no finetuning", remedy
-    )
-    expected = "a pose" if settings.mode == "paper" else "the result of adapt_flow"
-    is_expected = isinstance(teacher, Pose) == (settings.mode == "paper")
+    check(step, "clip", "its settings have no finetuning", remedy)
+    assert step is not None
+    expected = "a pose" if "pose" in step.inputs else "the result of adapt_flow"
+    is_expected = isinstance(teacher, Pose) == ("pose" in step.inputs)
     check(is_expected, "teacher", f"expected {expected} with mode: {settings.mode}")
     from flowpose.flow.checkpoints import TrainingOptions
     from flowpose.stages.finetune import finetune as finetune_stage
     from flowpose.stages.paper_finetune import paper_finetune
 
-    if flows is None and "flow" in make_plan(settings).steps["weights_1"].inputs:
+    if flows is None and {"pose", "flow"} <= step.inputs.keys():
         flows = estimate_flow(clip, network)
     options = TrainingOptions(progress=make_progress_bar("finetune"))
     with load_network(settings, "weights_1", network) as loaded:
@@ -170,7 +169,7 @@ def chain_stages(clip: Clip) -> Callable[[str], Any]:
         "import_flow": lambda: estimate_flow(clip),
         "refine_pose": lambda flow=None: refine_pose(clip, flow),
         "adapt_flow": lambda flow, pose, weights=None: adapt_flow(clip, flow, pose, weights),
-        "finetune": lambda weights, teacher: finetune(clip, teacher, weights),
+        "finetune": lambda weights, flow: finetune(clip, flow, weights),
         "paper_estimate_flow": lambda weights: estimate_flow(clip, weights),
         "paper_refine_pose": lambda flow: refine_pose(clip, flow),
         "paper_finetune": lambda weights, pose, flow=None: finetune(clip, pose, weights, flow),
@@ -195,7 +194,7 @@ def refine_with_repairs(clip: Clip, flows: Sequence[FlowResult] | None) -> Refin
         fields = _list_fields(clip, flows)
         errors = [result.fb_error for result in flows if result.fb_error is not None]
         fb_errors = errors if len(errors) == len(flows) else None
-    if settings.mode == "paper":
+    if make_plan(settings).as_paper:
         from flowpose.stages.paper_refine_pose import paper_refine_pose
 
         check(fields, "flows", "mode: paper needs them", "use the result of estimate_flow")

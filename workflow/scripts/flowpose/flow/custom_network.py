@@ -35,8 +35,8 @@ _DEFAULT_STRIDE_PX = 64
 class CustomNetwork(Network):
     """The module that a user's function returns.
 
-    Its `forward` takes two `Images`, and returns `Flows`. It may also have the parameters `iterations`
-    and `initial_flow`, and the module may have the attribute `stride`.
+    Its `forward` takes two `Images`, and returns `Flows`. It may also have the parameters
+    `iterations` and `initial_flow`, and the module may have the attribute `stride`.
     """
 
     @classmethod

@@ -8,6 +8,7 @@ import logging
 import shutil
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
+from pkgutil import resolve_name
 from typing import Any, Literal
 
 from flowpose.arrays import File
@@ -31,17 +32,8 @@ def open_network(
     Raises:
         FlowposeError: The network cannot be loaded, or the device cannot be used.
     """
-    if settings.kind == "raft":
-        from flowpose.flow.raft.network import RaftNetwork
-
-        return RaftNetwork.open(settings, weights, device, threads)
-    if settings.kind == "ptlflow":
-        from flowpose.flow.ptlflow_network import PtlflowNetwork
-
-        return PtlflowNetwork.open(settings, weights, device, threads)
-    from flowpose.flow.custom_network import CustomNetwork
-
-    return CustomNetwork.open(settings, weights, device, threads)
+    network_class = resolve_name(f"flowpose.flow.{settings.kind.network_class}")
+    return network_class.open(settings, weights, device, threads)
 
 
 @contextmanager
@@ -64,7 +56,7 @@ def open_estimator(
     Raises:
         FlowposeError: The network cannot be loaded, or the device cannot be used.
     """
-    if settings.kind == "dis":
+    if not settings.is_network:
         from flowpose.flow.dis import DenseInverseSearch
 
         yield DenseInverseSearch(threads)

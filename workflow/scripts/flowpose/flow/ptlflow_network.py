@@ -11,7 +11,8 @@ from flowpose.flow.custom_network import CustomNetwork, Flows, Images
 from flowpose.flow.padding import CELL_PX
 from flowpose.flow.ptlflow_models import build_model, download_checkpoint
 from flowpose.flow.weight_files import read_checkpoint, set_weights
-from flowpose.settings import PTLFLOW_RAFTS, is_checkpoint_name
+from flowpose.settings import is_checkpoint_name
+from flowpose.settings.flow_kinds import PTLFLOW_RAFT, parse_model
 
 # What ptlflow restores from a checkpoint beside the weights. Some networks compute with these.
 _HYPERPARAMETERS = ("train_size", "train_avg_length", "extra_params")
@@ -24,7 +25,7 @@ class PtlflowNetwork(CustomNetwork):
     def load(cls, name: str, weights: File | None) -> nn.Module:
         """Build a model such as `ptlflow:sea_raft_m`, with a file or the name of a checkpoint."""
         assert weights is not None
-        model_name = name.removeprefix("ptlflow:")
+        model_name = parse_model(name)[1]
         if is_checkpoint_name(weights):
             weights = download_checkpoint(model_name, str(weights))
         model = build_model(model_name)
@@ -40,9 +41,9 @@ class PtlflowNetwork(CustomNetwork):
 
     def takes(self, option: str) -> bool:
         """Say whether the model takes `iterations` or `initial_flow`."""
-        return (
-            hasattr(self.model, "iters") if option == "iterations" else self.name in PTLFLOW_RAFTS
-        )
+        if option == "iterations":
+            return hasattr(self.model, "iters")
+        return parse_model(self.name)[0] is PTLFLOW_RAFT
 
     @property
     def _stride_px(self) -> int:

@@ -9,7 +9,7 @@ from flowpose.flow.padding import locate_image, pad
 
 
 def pad_image(image: Shaped[np.ndarray, "H W c"], device: torch.device) -> Shaped[Tensor, "c h w"]:
-    """Pad a frame or a flow for RAFT, and copy it to a device with channels first.
+    """Pad a frame or a flow for a network, and copy it to a device with channels first.
 
     Its border is repeated until its sides are multiples of 8 px, and at least 128 px.
     """

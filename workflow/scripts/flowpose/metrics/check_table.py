@@ -102,7 +102,7 @@ def _judge(pooled: Mapping[str, float], difference: str) -> str:
     )
     verdict = (
         f"MPJPE / PA-MPJPE of the first estimates are {found} mm, but METRO's published result is "
-        f"{published} mm. Check the labels and the estimates before you spend days on RAFT: "
+        f"{published} mm. Check the labels and the estimates before the long finetuning: "
         "check.md shows which sequences have large errors."
     )
     _log.warning("%s", verdict)

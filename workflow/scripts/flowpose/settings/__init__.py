@@ -12,7 +12,6 @@ from flowpose.settings.downloads import DEFAULT_DOWNLOADS, DETECTOR, DOWNLOADS
 from flowpose.settings.estimates import EstimateSettings, SourceOf
 from flowpose.settings.fields import Count, File, Folder, Positive, Text, key
 from flowpose.settings.flow import (
-    PTLFLOW_RAFTS,
     FinetuningMode,
     FinetuningSettings,
     FlowSettings,
@@ -28,7 +27,6 @@ __all__ = [
     "DEFAULT_DOWNLOADS",
     "DETECTOR",
     "DOWNLOADS",
-    "PTLFLOW_RAFTS",
     "Count",
     "EnergySettings",
     "EstimateSettings",

@@ -2,27 +2,27 @@
 
 from typing import Annotated, Literal, Self
 
-from pydantic import (
-    Field,
-    model_validator,
-)
+from pydantic import Field, model_validator
 
 from flowpose._utils.validation import Model, expects
 from flowpose.settings.downloads import DOWNLOADS
 from flowpose.settings.fields import Count, File, Positive, Width, key
+from flowpose.settings.flow_kinds import (
+    CUSTOM,
+    FLOW_FORMS,
+    FLOW_KINDS,
+    FOLDER,
+    FlowKind,
+    parse_model,
+)
 
-RAFTS = ("raft_large", "raft_small")
-PTLFLOW_RAFTS = ("ptlflow:raft", "ptlflow:raft_small")
 _AUTHORS = {"epochs": 8, "learning_rate": 1e-5, "batch_norm": "train"}
 
 FlowModel = Annotated[
     str,
-    Field(
-        pattern=r"^(raft_large|raft_small|dis|ptlflow:\w+|[^{}]+\.py:\w+|folder:([^{}]|\{\w+\})+)$"
-    ),
-    expects("raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH"),
+    Field(pattern=f"^({'|'.join(kind.pattern for kind in FLOW_KINDS)})$"),
+    expects(FLOW_FORMS),
 ]
-FlowKind = Literal["dis", "folder", "raft", "ptlflow", "function"]
 FinetuningMode = Literal["fast", "exact"]
 
 
@@ -47,8 +47,8 @@ class FlowSettings(Model):
     )
     iterations: Count | None = key(
         6,
-        "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Other networks "
-        "keep their own number, unless this is set",
+        "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Other "
+        "networks keep their own number, unless this is set",
     )
     precision: Literal["auto", "exact", "fast"] = key(
         "auto",
@@ -71,17 +71,27 @@ class FlowSettings(Model):
     @property
     def kind(self) -> FlowKind:
         """What `model` names."""
-        return classify_model(self.model)
+        return parse_model(self.model)[0]
+
+    @property
+    def name(self) -> str:
+        """The name or the path in `model`, such as `gma` for `ptlflow:gma`."""
+        return parse_model(self.model)[1]
 
     @property
     def folder(self) -> str:
         """The path of the flows, if `model` is a folder. Otherwise it is empty."""
-        return self.model.removeprefix("folder:") if self.kind == "folder" else ""
+        return self.name if self.kind is FOLDER else ""
+
+    @property
+    def file(self) -> str:
+        """The Python file of a custom network. For any other `model`, it is empty."""
+        return self.name if self.kind is CUSTOM else ""
 
     @property
     def is_network(self) -> bool:
         """Whether `model` is a network in PyTorch."""
-        return self.kind not in ("dis", "folder")
+        return self.kind.network_class is not None
 
     @property
     def network(self) -> Self | None:
@@ -94,19 +104,8 @@ class FlowSettings(Model):
         """The file of the network's weights, unless it finds them by itself."""
         if not (self.network and self.weights):
             return None
-        is_name = self.network.kind == "ptlflow" and is_checkpoint_name(self.weights)
+        is_name = self.network.kind.has_named_checkpoints and is_checkpoint_name(self.weights)
         return None if is_name else self.weights
-
-
-def classify_model(model: str) -> FlowKind:
-    """Say what a value of `flow.model` names."""
-    if model in RAFTS:
-        return "raft"
-    if model == "dis":
-        return "dis"
-    if model.startswith("folder:"):
-        return "folder"
-    return "ptlflow" if model.startswith("ptlflow:") else "function"
 
 
 def is_checkpoint_name(weights: object) -> bool:

@@ -1,26 +1,19 @@
-"""All settings together: the defaults of presets and modes, and which keys fit each other."""
+"""All settings together: how they are validated, and which keys fit each other."""
 
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Literal, Self
+from typing import Any, ClassVar, Literal, Self
 
-from pydantic import (
-    Field,
-)
+from pydantic import Field
 
 from flowpose.errors import InputError
 from flowpose.settings.downloads import MEDIAPIPE
 from flowpose.settings.estimates import EstimateSettings
 from flowpose.settings.fields import File, Index, key
-from flowpose.settings.flow import (
-    PTLFLOW_RAFTS,
-    RAFTS,
-    FinetuningSettings,
-    FlowSettings,
-    classify_model,
-)
+from flowpose.settings.flow import FinetuningSettings, FlowSettings
 from flowpose.settings.merging import fill_in_step, get_value, merge, without
 from flowpose.settings.pose import PaperSettings, PoseSettings
+from flowpose.settings.presets import PRESETS, Preset, choose_defaults, find_network_kind
 from flowpose.settings.video import VideoSettings
 
 
@@ -35,6 +28,8 @@ class Settings(VideoSettings):
         Traceback (most recent call last):
         flowpose.errors.InputError: height: no effect in mode: paper
     """
+
+    PRESETS: ClassVar[tuple[Preset, ...]] = PRESETS
 
     preset: Literal["video", "none"] = key(
         "none",
@@ -100,9 +95,8 @@ class Settings(VideoSettings):
         Raises:
             InputError: Changed keys are unknown or have no effect, or values are not allowed.
         """
-        if classify_model(_find_network(merge(values, changes))) != classify_model(
-            _find_network(values)
-        ):
+        old, new = find_network_kind(values), find_network_kind(merge(values, changes))
+        if old.network_class != new.network_class:
             values = without(values, ["flow.weights", "flow.iterations"])
         # Wrong changes are reported below, together with those that have no effect.
         with suppress(InputError):
@@ -125,35 +119,7 @@ class Settings(VideoSettings):
         # With null, a config undoes the section of the file that it is added to.
         if values.get("finetuning", {}) in (None, "null"):
             values = without(values, ["finetuning"])
-        return super().parse(fill_in_step(merge(cls.choose_defaults(values), values)))
-
-    @classmethod
-    def choose_defaults(cls, values: Mapping[str, Any]) -> dict[str, Any]:
-        """Choose the defaults that depend on other keys.
-
-        Args:
-            values: The keys as a user has written them.
-
-        Returns:
-            The defaults that replace those of the fields.
-        """
-        defaults: dict[str, Any] = {}
-        is_video = values.get("preset") == "video"
-        if is_video:
-            # Steps and jumps are short, so they need a high rate.
-            defaults = {"crop": "person", "frames": {"first": 0, "rate": 30, "max_side": 320}}
-        is_exact = get_value(values, "finetuning.mode") == "exact"
-        if values.get("mode") == "paper":
-            flow = {"iterations": 20} | ({"precision": "exact"} if is_exact else {})
-            defaults = merge(defaults, {"cycles": 2, "flow": flow, "frames": {"jpeg": is_exact}})
-        elif is_video:
-            # Fast, and without PyTorch.
-            defaults |= {"flow": {"model": "dis"}, "pose": {"flow": "sparse"}}
-        if get_value(values, "flow.adaptation") == "finetune":
-            # Its target is more accurate than the paper's.
-            learning_rate = {"learning_rate": 2.5e-5} if is_exact else {}
-            defaults |= {"finetuning": {"loss": "l1"} | learning_rate}
-        return merge(defaults, _choose_network_defaults(values))
+        return super().parse(fill_in_step(merge(choose_defaults(values, cls.PRESETS), values)))
 
     def find_unused_keys(self) -> dict[str, str]:
         """List the keys that have no effect in the chosen method.
@@ -182,7 +148,7 @@ class Settings(VideoSettings):
         if network is None:
             names = ["flow.weights", "flow.iterations", "flow.precision"]
             return dict.fromkeys(names, f"no effect with flow.model: {self.flow.model}")
-        if network.kind != "raft" and self.flow.precision != "exact":
+        if not network.kind.is_optimised and self.flow.precision != "exact":
             return {"flow.precision": f"{network.model} offers only exact"}
         return {}
 
@@ -220,23 +186,23 @@ class Settings(VideoSettings):
         """Say which keys do not fit the others."""
         flow, network, is_paper = self.flow, self.flow.network, self.mode == "paper"
         no_network = f"needs a network, but flow.model is {flow.model}"
-        if flow.crop_model and flow.for_crops.kind == "folder":
+        if flow.crop_model and flow.for_crops.folder:
             return {"flow.crop_model": "cannot be a folder, as flowpose chooses the crops"}
-        if is_paper and not flow.is_network and (self.cycles or flow.kind == "dis"):
-            remedy = "; or only score its flows, with cycles: 0" if flow.kind == "folder" else ""
+        if is_paper and not flow.is_network and (self.cycles or not flow.folder):
+            remedy = "; or only score its flows, with cycles: 0" if flow.folder else ""
             return {"flow.model": f"the finetuning of mode: paper {no_network}{remedy}"}
         if flow.adaptation == "finetune" and not flow.is_network:
             return {"flow.adaptation": f"finetune {no_network}"}
-        if flow.adaptation == "fuse" and flow.for_crops.kind == "folder" and not is_paper:
+        if flow.adaptation == "fuse" and flow.for_crops.folder and not is_paper:
             return {"flow.adaptation": f"fuse {no_network}; set flow.crop_model, such as to dis"}
         if network is None:
             return {}
         if flow.for_crops.is_network and flow.for_crops.model != network.model:
             return {"flow.crop_model": "must be dis or flow.model, as there is one flow.weights"}
-        if network.kind != "function" and not flow.weights:
-            names = ", or the name of a checkpoint" if network.kind == "ptlflow" else ""
+        if not (network.file or flow.weights):
+            names = ", or the name of a checkpoint" if network.kind.has_named_checkpoints else ""
             return {"flow.weights": f"must be set for {network.model}: a file{names}"}
-        if network.kind == "raft" and not flow.iterations:
+        if network.kind.is_optimised and not flow.iterations:
             return {"flow.iterations": f"must be set for {network.model}"}
         return {}
 
@@ -245,26 +211,3 @@ def raise_problems(problems: Mapping[str, str]) -> None:
     """Raise an InputError with a line for each key, if there are any."""
     if problems:
         raise InputError("\n".join(f"{name}: {text}" for name, text in sorted(problems.items())))
-
-
-def _find_network(values: Mapping[str, Any]) -> str:
-    """Name the network among keys that are not validated yet. Without one, it is the default."""
-    names = (str(get_value(values, f"flow.{key}") or "dis") for key in ("model", "crop_model"))
-    networks = (name for name in names if classify_model(name) not in ("dis", "folder"))
-    return next(networks, "raft_large")
-
-
-def _choose_network_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Replace the defaults that are only right for `raft_large`."""
-    network = _find_network(values)
-    defaults: dict[str, Any] = {"flow": {}}
-    if network != "raft_large":
-        defaults["flow"]["weights"] = None
-    if network not in (*RAFTS, *PTLFLOW_RAFTS):
-        defaults["flow"]["iterations"] = None
-    if network not in RAFTS:
-        defaults["flow"]["precision"] = "exact"
-    is_folder = classify_model(str(get_value(values, "flow.model"))) == "folder"
-    if is_folder and not get_value(values, "flow.crop_model") and values.get("mode") != "paper":
-        defaults["flow"]["adaptation"] = "none"
-    return defaults

@@ -109,8 +109,8 @@ def _fetch_from_archives(
         try:
             with TemporaryDirectory(dir=path.parent) as folder:
                 (archive,) = fetch(Path(folder), **source)
-                for file in unzip(archive, Path(folder), lambda member: member.name == path.name):
-                    if atomic.sha256(file) == sha256:
+                for file in unzip(archive, Path(folder, "extracted")):
+                    if file.name == path.name and atomic.sha256(file) == sha256:
                         return file.replace(path)
             failures.append(f"{source}: no {path.name} with the SHA-256 {sha256}")
         except FlowposeError as error:

@@ -99,7 +99,7 @@ def write_flows(
         units = []
         for n, item in enumerate(flows):
             flow, fb_error = item if isinstance(item, tuple) else FlowResult(item)
-            remedy = "if RAFT was finetuned, the training has diverged"
+            remedy = "if the network was finetuned, the training has diverged"
             check(np.isfinite(flow).all(), path, f"the flow of pair {n} is not finite", remedy)
             unit = 1.0 if lossless else choose_flow_unit(flow)
             units.append(unit)

@@ -1,10 +1,15 @@
-"""Listing, checking and unpacking downloads. `sha256sum --check` can read the manifests."""
+"""Listing, checking and unpacking downloads.
+
+`sha256sum --check` can read the manifests. Pooch's registry would not do: it splits names at their
+spaces, and those of Human3.6M have some.
+"""
 
 import shutil
 import zipfile
 import zlib
-from collections.abc import Callable, Iterable
-from pathlib import Path, PurePath
+from collections.abc import Iterable
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from flowpose.errors import FlowposeError, check
 from flowpose.storage.atomic import sha256, write_text
@@ -76,34 +81,37 @@ def extract_member(manifest: Path, member: str, target: Path) -> list[Path]:
         FlowposeError: The member is missing, or an archive is damaged.
     """
     copies = []
-    for file in _read_manifest(manifest):
-        name = file.relative_to(manifest.parent)
-        if file.suffix in (".zip", ".whl"):
-            copies += unzip(file, target, lambda name: name.is_relative_to(member))
-        elif name.is_relative_to(member):
-            (target / name).parent.mkdir(parents=True, exist_ok=True)
-            copies.append(Path(shutil.copyfile(file, target / name)))
+    target.mkdir(parents=True, exist_ok=True)
+    with TemporaryDirectory(dir=target) as scratch:
+        for file in _read_manifest(manifest):
+            is_archive = file.suffix in (".zip", ".whl")
+            folder = Path(scratch, file.name).resolve() if is_archive else manifest.parent
+            for source in unzip(file, folder, member) if is_archive else [file]:
+                if (name := source.relative_to(folder)).is_relative_to(member):
+                    (target / name).parent.mkdir(parents=True, exist_ok=True)
+                    copies.append(Path(shutil.copyfile(source, target / name)))
     check(copies, manifest.parent, f"no file or folder {member} in this download")
     return copies
 
 
-def unzip(archive: Path, target: Path, should_extract: Callable[[PurePath], bool]) -> list[Path]:
-    """Extract files from a zip archive. This creates no links, and nothing outside the target.
+def unzip(archive: Path, folder: Path, member: str = ".") -> list[Path]:
+    """Extract a zip archive into a new folder. This creates no links, and nothing outside it.
 
     Args:
-        should_extract: Selects files by their path in the archive.
+        member: Only paths that begin with this are extracted. `.` is everything.
 
     Returns:
-        The extracted files.
+        The extracted files, with absolute paths.
 
     Raises:
         FlowposeError: The archive is damaged, or is not a zip file.
     """
+    # All jobs import this module, and few need Pooch.
+    from pooch import Unzip
+
+    extract = Unzip(None if member == "." else [member], str(folder.resolve()))
     try:
-        with zipfile.ZipFile(archive) as zipped:
-            files = (name for name in zipped.namelist() if not name.endswith("/"))
-            selected = [name for name in files if should_extract(PurePath(name))]
-            return [Path(zipped.extract(name, target)) for name in selected]
+        return sorted(map(Path, extract(str(archive), "download", None)))
     except (zipfile.BadZipFile, zlib.error) as error:
         raise FlowposeError(
             f"{archive}: damaged, or not a zip archive: {error} "

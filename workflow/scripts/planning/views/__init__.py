@@ -1,1 +1,1 @@
-"""What Snakemake needs to plan sequences with several views. It extends the package `planning`."""
+"""The planning of sequences with several views. It extends the other modules of `planning`."""

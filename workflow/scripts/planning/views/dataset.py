@@ -7,7 +7,7 @@ pose. Its frames, flows and ground truth are those of its first view.
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -72,9 +72,12 @@ class Dataset(dataset.Dataset):
         self.fused = {name: entry for name, entry in sequences.items() if entry.get("views")}
         return {name: entry for name, entry in sequences.items() if name not in self.fused}
 
-    def _make_sequence(self, wildcard: str) -> Sequence:
-        is_fused = wildcard.rpartition("/")[2] in self.fused
-        return FusedSequence(self, wildcard) if is_fused else Sequence(self, wildcard)
+    def _make_sequence(self, name: str, variant: str) -> Sequence:
+        sequence = super()._make_sequence(name, variant)
+        if name not in self.fused:
+            return sequence
+        views = [self.sequence(f"{variant}/{view}") for view in sequence.entry["views"]]
+        return FusedSequence(**vars(sequence), views=views)
 
     def _find_missing_videos(self) -> list[str]:
         return super()._find_missing_videos() or list(self._missing_views.values())
@@ -99,13 +102,16 @@ class Dataset(dataset.Dataset):
             self.sequences.pop(name, None)
 
 
+@dataclass(eq=False)
 class FusedSequence(Sequence):
-    """A sequence with several views."""
+    """A sequence with several views, which are in the same variant."""
 
-    @cached_property
+    views: list[Sequence]
+
+    @property
     def recordings(self) -> list[Sequence]:
-        """Its views, in the same variant."""
-        return [self.dataset.sequence(f"{self.variant}/{name}") for name in self.entry["views"]]
+        """Its views."""
+        return self.views
 
     @cached_property
     def plan(self) -> Plan:
@@ -113,11 +119,9 @@ class FusedSequence(Sequence):
         plan = self.recordings[0].plan
         return replace(plan, poses=[*plan.poses[:-1], FUSED_POSE])
 
-    def maker(self, name: str) -> Sequence:
-        """Find the sequence that makes a file."""
-        if name.startswith("flow_scores"):
-            return super().maker(name)
-        return self if name == f"{FUSED_POSE}.h5" else self.recordings[0].maker(name)
+    def file(self, result: str) -> Any:
+        """Locate the fused pose, or a result of the first view."""
+        return super().file(result) if result == FUSED_POSE else self.views[0].file(result)
 
     def video(self) -> str:
         """Locate the video of its first view."""

@@ -22,8 +22,8 @@ from flowpose.flow.raft.correlation import build_pyramid, look_up
 from flowpose.flow.raft.recomputation import call, should_recompute
 from flowpose.flow.tensors import as_images, pad_image, unpad, upload
 
-# A fast step that starts from the network's own flow takes only this many iterations. The last one has
-# a gradient, and those before it fill the hidden state.
+# A fast step that starts from the network's own flow takes only this many iterations. The last one
+# has a gradient, and those before it fill the hidden state.
 _ITERATIONS_FROM_START = 3
 # In a fast step that starts from zero, this many of the last iterations have a gradient.
 _TRAINED_FROM_ZERO = 4

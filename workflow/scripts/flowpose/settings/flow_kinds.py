@@ -1,0 +1,89 @@
+"""The kinds of `flow.model`: how each is written, what runs it, and what it offers."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+
+@dataclass(frozen=True, eq=False)
+class FlowKind:
+    """A kind of `flow.model`. Its modules are named relative to `flowpose.flow`.
+
+    Attributes:
+        pattern: A regular expression for the value. Its group is the name or the path in it.
+        title: Its name in tables. If it is empty, they take the name or the path.
+        network_class: Its subclass of `Network`, as `module:class`. None if it has no network.
+        environment: The conda environment of its jobs.
+        package: The package that it needs beside PyTorch. Its version is part of the keys.
+        imported_modules: The modules that are imported only if this kind runs.
+        tracked_modules: The modules whose edits repeat its finetunings. They have no messages.
+        defaults: The keys of `flow` whose defaults differ from those of `raft_large`.
+        is_optimised: Whether it has our own implementation of RAFT: bfloat16, int8, a fast training
+            step, and recomputed activations.
+        has_named_checkpoints: Whether `flow.weights` may be a name, such as `things`.
+    """
+
+    pattern: str
+    title: str = ""
+    network_class: str | None = None
+    environment: str = "base"
+    package: str | None = None
+    imported_modules: tuple[str, ...] = ()
+    tracked_modules: tuple[str, ...] = ()
+    defaults: Mapping[str, Any] = field(default_factory=dict)
+    is_optimised: bool = False
+    has_named_checkpoints: bool = False
+
+
+_OF_ALL_NETWORKS = ("network", "forward_pass", "padding", "tensors")
+
+DIS = FlowKind("(dis)", title="DIS", imported_modules=("dis",))
+FOLDER = FlowKind(r"folder:((?:[^{}]|\{\w+\})+)")
+RAFT = FlowKind(
+    "(raft_large)",
+    title="RAFT",
+    network_class="raft.network:RaftNetwork",
+    environment="torch",
+    imported_modules=("raft.network", "raft.openvino_estimator"),
+    tracked_modules=(*_OF_ALL_NETWORKS, "raft.network", "raft.training", "raft.correlation"),
+    is_optimised=True,
+)
+RAFT_SMALL = replace(RAFT, pattern="(raft_small)", title="RAFT-small", defaults={"weights": None})
+CUSTOM = FlowKind(
+    r"([^{}]+\.py):\w+",
+    network_class="custom_network:CustomNetwork",
+    environment="torch",
+    imported_modules=("dis", "custom_network"),
+    tracked_modules=(*_OF_ALL_NETWORKS, "custom_network"),
+    defaults={"weights": None, "iterations": None, "precision": "exact"},
+)
+PTLFLOW = replace(
+    CUSTOM,
+    pattern=r"ptlflow:(\w+)",
+    network_class="ptlflow_network:PtlflowNetwork",
+    environment="ptlflow",
+    package="ptlflow",
+    imported_modules=(*CUSTOM.imported_modules, "ptlflow_network"),
+    tracked_modules=(*CUSTOM.tracked_modules, "ptlflow_network"),
+    has_named_checkpoints=True,
+)
+# It takes as many iterations as our RAFT, and an initial flow.
+PTLFLOW_RAFT = replace(
+    PTLFLOW, pattern="ptlflow:(raft|raft_small)", defaults={"weights": None, "precision": "exact"}
+)
+
+# The first one that matches counts.
+FLOW_KINDS = (RAFT, RAFT_SMALL, DIS, FOLDER, PTLFLOW_RAFT, PTLFLOW, CUSTOM)
+FLOW_FORMS = "raft_large, raft_small, dis, ptlflow:MODEL, FILE.py:FUNCTION or folder:PATH"
+
+
+def parse_model(model: str) -> tuple[FlowKind, str]:
+    """Split a value of `flow.model` into its kind, and the name or the path in it.
+
+    A value that is not valid counts as a custom network. The validation refuses it.
+    """
+    for kind in FLOW_KINDS:
+        if match := re.fullmatch(kind.pattern, model):
+            return kind, match[1]
+    return CUSTOM, model
