@@ -16,6 +16,7 @@ from walker import captured
 
 from flowpose.geometry.skeletons import ANKLES, KNEES
 from flowpose.motion.doubts import Doubt, drop_explained
+from flowpose.motion.gait import Walk
 from flowpose.motion.jumps import find_cut_flights, find_jumps
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.report import write_motion
@@ -54,6 +55,13 @@ def assert_exact(jumps, time_s, height_m):
 def test_jumps_have_their_times_and_heights_with_and_without_feet(fps, n_joints):
     joints, time = jumping(*HEIGHTS, fps=fps)
     assert_exact(find(joints[:, :n_joints], time), 0.03, 0.03)
+
+
+def test_within_a_run_a_low_flight_is_a_step_and_a_high_one_a_jump():
+    joints, time = jumping(*HEIGHTS)
+    run = Walk([], slice(0, len(time)), 170.0, 3.0, True, False, True)
+    jumps = find_jumps(joints * Y_UP, time, np.isfinite(time), np.isfinite(time), [run])
+    assert [jump.height for jump in jumps] == pytest.approx(HEIGHTS[1:], abs=0.03)
 
 
 def test_jumps_survive_the_errors_of_a_detector_and_the_refinement():

@@ -13,7 +13,7 @@ from true_steps import read_recordings, to_joints
 
 from flowpose.errors import InputError
 from flowpose.geometry.skeletons import MIRRORED
-from flowpose.views.evidence import Features
+from flowpose.views.evidence import Features, measure_evidence
 from flowpose.views.matching import align_views, match_view
 from flowpose.views.view_pose import ViewPose
 
@@ -44,6 +44,11 @@ def boxing():
 def test_views_of_one_take_are_matched_without_a_doubt(boxing):
     found = match(*boxing)
     assert (found.start.offset, found.doubt) == (pytest.approx(1, abs=0.02), "")
+
+
+@pytest.mark.parametrize("error_s", [-0.1, 0.1])
+def test_the_evidence_corrects_an_offset_that_is_nearly_right(boxing, error_s):
+    assert measure_evidence(*boxing, 1 + error_s).offset == pytest.approx(1, abs=0.04)
 
 
 @pytest.mark.parametrize("known", [{}, {"offset": 0.0}, {"sound_offset": 0.0}])

@@ -4,32 +4,9 @@ import os
 import shutil
 import time
 
-import numpy as np
 import pytest
+from toy_jobs import ALL_POSES, EDITS, FINETUNING, OF_ONE_ESTIMATE
 
-TABLES = {"make_tables": 1, "all_runs": 1}
-# The jobs of one cycle for each of the two sequences. The flow is that of the finetuned RAFT.
-FINETUNING = ("finetune", "replace_weights", "estimate_flow")
-LAST_CYCLE = dict.fromkeys(("refine_pose", "adapt_flow", *FINETUNING), 2)
-CYCLES = dict.fromkeys(LAST_CYCLE, 4)
-# Jobs that depend on the estimates of one sequence.
-OF_ONE_ESTIMATE = {
-    "assemble_estimates": 1,
-    "extract_crops": 1,
-    **dict.fromkeys(CYCLES, 2),
-    "score_poses": 1,
-    # This includes the first flow, because it is compared with the estimated pose.
-    "score_flow": 3,
-    **TABLES,
-}
-ALL_SCORES = {"score_poses": 2, "score_flow": 6, **TABLES}
-# All metrics except those of the first flow.
-LATER_SCORES = {"score_poses": 2, "score_flow": 4, **TABLES}
-ALL_FLOWS = CYCLES | {"estimate_flow": 6} | ALL_SCORES
-# All jobs from the first refinement of the pose.
-ALL_POSES = CYCLES | LATER_SCORES
-# All jobs from the first adaptation of the flow.
-ALL_ADAPTED = ALL_POSES | {"refine_pose": 2}
 LIBRARY = "workflow/scripts/flowpose"
 
 
@@ -43,84 +20,13 @@ def set_key(project, path: str, value) -> None:
     project.write_config(config)
 
 
-@pytest.mark.parametrize(
-    ("key", "value", "jobs"),
-    [
-        ("pose.follow_flow", False, ALL_POSES),
-        ("pose.energy.sigma_bone_m", 0.02, ALL_POSES),
-        # The second pose is refined against the first adapted flow, which has the old weights.
-        (
-            "finetuning.epochs",
-            3,
-            dict.fromkeys(FINETUNING, 4) | {"adapt_flow": 2, "score_flow": 4, **TABLES},
-        ),
-        ("flow.iterations", 3, ALL_FLOWS),
-        ("cycles", 3, LAST_CYCLE | {"score_poses": 2, "score_flow": 2, **TABLES}),
-    ],
-)
-def test_changed_key(project, key, value, jobs):
-    set_key(project, key, value)
-    assert project.planned() == jobs
-
-
-# Edits (file, old text, new text), and the jobs that they re-run.
-EDITS = [
-    ("pose/refinement/energy.py", "from dataclasses", "import os\nfrom dataclasses", ALL_POSES),
-    (
-        "metrics/pose.py",
-        "_PCK_MM = 150",
-        "_PCK_MM = 100",
-        {"score_poses": 2, **TABLES},
-    ),
-    (
-        "metrics/flow.py",
-        "PAPER_N_JOINTS = 32",
-        "PAPER_N_JOINTS = 17",
-        {"score_flow": 6, **TABLES},
-    ),
-    ("metrics/sequence_table.py", '"Frames that are used."', '"Frames used."', TABLES),
-    (
-        "flow/limbs.py",
-        "POINTS_PER_LIMB = 22",
-        "POINTS_PER_LIMB = 23",
-        # The photometric error of every flow is measured on the limbs.
-        ALL_ADAPTED | ALL_SCORES,
-    ),
-    (
-        "flow/guidance.py",
-        "_FADE_M = 0.05",
-        "_FADE_M = 0.06",
-        ALL_ADAPTED,
-    ),
-    (
-        "datasets/joint_labels.py",
-        "_M_PER_MM = 1e-3",
-        "_M_PER_MM = 2e-3",
-        {"assemble_truth": 2, **ALL_SCORES},
-    ),
-    # Readers: only the sequence that uses them.
-    (
-        "readers/poses.py",
-        "len(MEDIAPIPE_33), 3)",
-        "len(MEDIAPIPE_33), 3) * 2",
-        OF_ONE_ESTIMATE,
-    ),
-    (
-        "readers/paper.py",
-        "return array.reshape(shape)",
-        "return 1.1 * array.reshape(shape)",
-        OF_ONE_ESTIMATE,
-    ),
-    ("datasets/h36m_names.py", '"Photo"', '"Picture"', TABLES),
-]
-
-
-@pytest.mark.parametrize(
-    ("file", "old", "new", "jobs"), EDITS, ids=[file.rpartition("/")[2] for file, *_ in EDITS]
-)
-def test_edited_code(project, file, old, new, jobs):
-    project.edit(f"{LIBRARY}/{file}", old, new)
-    assert project.planned() == jobs
+def test_the_jobs_with_new_keys_run(project):
+    """Here the code, and an input with an old date. test_changes.py has all other changes."""
+    project.edit(f"{LIBRARY}/metrics/pose.py", "_PCK_MM = 150", "_PCK_MM = 100")
+    with (path := project.folder / "inputs/estimates.npz").open("ab") as stream:
+        stream.write(b"\0")
+    os.utime(path, (1e9, 1e9))
+    assert project.planned() == OF_ONE_ESTIMATE | {"score_poses": 2}
 
 
 def test_edits_that_change_no_result(project):
@@ -163,38 +69,6 @@ def test_edits_that_change_no_result(project):
     assert project.planned() == {}
 
 
-def test_plot_style(project):
-    project.edit(f"{LIBRARY}/viz/figures.py", "_MIN_RANGE_DEG = 30", "_MIN_RANGE_DEG = 40")
-    assert project.planned(target="all") == {"all": 1, "draw_figures": 2}
-
-
-def replace_array(path, name, change):
-    arrays = dict(np.load(path))
-    arrays[name] = change(arrays[name])
-    np.savez(path, **arrays)
-
-
-@pytest.mark.parametrize(
-    ("file", "jobs"),
-    [
-        (
-            "right.avi",
-            OF_ONE_ESTIMATE | {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3},
-        ),
-        ("truth.npz", {"assemble_truth": 2, **ALL_SCORES}),
-        ("estimates.npz", OF_ONE_ESTIMATE),
-        ("raft.pth", ALL_FLOWS),
-    ],
-)
-def test_an_input_replaced_by_an_older_file(project, file, jobs):
-    """mv, cp -p, rsync -a and unzip keep the old date of a file."""
-    path = project.folder / "inputs" / file
-    with path.open("ab") as stream:
-        stream.write(b"\0")
-    os.utime(path, (1e9, 1e9))
-    assert project.planned() == jobs
-
-
 def test_a_copy_with_other_dates_is_as_the_original(project):
     """The copy includes the folder .snakemake."""
     files = [path for name in ("inputs", "results") for path in (project.folder / name).rglob("*")]
@@ -220,13 +94,6 @@ def test_inputs_beside_the_results(project):
     set_key(project, "sequences.right.truth.file", "results/inputs/thruth.npz")
     run = project.snakemake("--dry-run")
     assert "thruth.npz: no such file or folder (did you mean results/inputs/truth.npz?)" in run.text
-
-
-def test_replaced_estimates_of_one_sequence(project):
-    shutil.copy(project.folder / "inputs" / "estimates.npz", project.folder / "inputs" / "new.npz")
-    replace_array(project.folder / "inputs" / "new.npz", "world_m", lambda x: x * 1.01)
-    set_key(project, "sequences.right.estimates.file", "inputs/new.npz")
-    assert project.planned() == OF_ONE_ESTIMATE
 
 
 def test_touched_but_unchanged_files(project):
@@ -257,14 +124,6 @@ def test_a_mistyped_path_is_an_error_also_if_there_are_results(project, key, pat
     assert f": {path}: no such file or folder (" in run.text
 
 
-def test_a_video_counts_by_its_content_and_not_by_its_name(project):
-    shutil.copy(project.folder / "inputs" / "right.avi", project.folder / "inputs" / "other.avi")
-    set_key(project, "sequences.right.video", "inputs/other.avi")
-    assert project.planned() == {}
-    set_key(project, "sequences.right.video", "inputs/Walking 1.60457274.avi")
-    assert project.planned()["extract_frames"] == 1
-
-
 def test_results_outlive_the_video_they_came_from(project):
     (project.folder / "inputs" / "right.avi").unlink()
     assert project.planned() == {}
@@ -288,14 +147,6 @@ def test_removed_file_that_is_needed_again(project):
     planned = project.planned()
     # The first flow, and those of the four finetuned networks.
     assert (planned["assemble_truth"], planned["estimate_flow"]) == (1, 5)
-
-
-def test_added_sequence(project):
-    config = project.config
-    config["sequences"]["again"] = config["sequences"]["right"]
-    project.write_config(config)
-    first = {"extract_frames": 1, "assemble_truth": 1, "estimate_flow": 3}
-    assert project.planned() == OF_ONE_ESTIMATE | first
 
 
 def test_a_config_file_replaces_the_demo(project):

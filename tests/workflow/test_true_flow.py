@@ -37,7 +37,7 @@ def test_adding_a_true_flow_only_repeats_the_scores_of_flows(project):
     run = project.snakemake()
     assert run.ok, run.text
     assert run.jobs() == {
-        "assemble_truth": 1,
+        "assemble_true_flow": 1,
         "score_flow": 3,
         "make_tables": 1,
         "all_runs": 1,
@@ -57,7 +57,7 @@ def test_a_file_that_comes_into_the_folder_is_noticed_and_is_one_too_many(projec
     extra = project.folder / "inputs" / "dense" / "flow" / "999.flo"
     cv2.writeOpticalFlow(str(extra), np.zeros((SIDE, SIDE, 2), np.float32))
     assert project.planned() == {
-        "assemble_truth": 1,
+        "assemble_true_flow": 1,
         "score_flow": 3,
         "make_tables": 1,
         "all_runs": 1,

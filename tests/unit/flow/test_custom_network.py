@@ -60,10 +60,26 @@ def test_a_module_gets_padded_rgb_from_0_to_1_and_its_padding_is_removed(stride,
 
     module = Function(red_and_next_blue)
     module.stride = stride
-    expected = np.dstack([SCENE.frames[0, ..., 0], SCENE.frames[1, ..., 2]]) / 255
-    np.testing.assert_allclose(estimate(module), expected, atol=1e-6)
-    flow, _ = paper_estimate_flow(SCENE.frames, CustomNetwork(module))
-    np.testing.assert_allclose(flow, expected, atol=1e-6)
+    expected = np.stack([SCENE.frames[:-1, ..., 0], SCENE.frames[1:, ..., 2]], axis=-1) / 255
+    np.testing.assert_allclose(estimate(module), expected[0], atol=1e-6)
+    flows = list(paper_estimate_flow(SCENE.frames, CustomNetwork(module)))
+    np.testing.assert_allclose(flows, expected, atol=1e-6)
+
+
+@pytest.mark.parametrize("mode", ["fast", "exact"])
+def test_each_step_trains_on_the_frames_and_the_target_of_its_own_pair(mode):
+    """Frame t has the grey level t, and the target of pair t is 10 t. Pair 1 is held out."""
+    frames = np.uint8(np.arange(5)[:, None, None, None] * np.ones((64, 64, 3)))
+    targets, seen = np.float32(10 * frames[:-1, ..., :2]), []
+
+    def record(layer, images, next_images):
+        seen.append([round(255 * item.mean().item()) for item in (images, next_images)])
+        return layer(images) * 1e-6
+
+    settings = FinetuningSettings(mode=mode, epochs=2, loss="l1")
+    losses = finetune(frames, targets, CustomNetwork(Function(record)), settings, TrainingOptions())
+    assert seen == [[0, 1], [2, 3], [3, 4]] * 2
+    np.testing.assert_allclose(losses, [[0, 20, 30]] * 2, atol=1e-3)
 
 
 def test_of_a_list_of_flows_the_last_is_the_result():
