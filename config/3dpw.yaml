@@ -3,7 +3,7 @@
 # The errors are those of SMPL's joints, which published tables do not use. No real file of 3DPW has been tried.
 # docs/benchmarks.md explains both, and config/README.md all keys.
 dataset: 3dpw
-# As for an own video: MediaPipe finds the people, and the frames follow the person.
+# As for your own videos: MediaPipe finds the people, and the frames follow the person.
 preset: video
 exports: [table.csv]
 

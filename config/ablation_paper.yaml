@@ -3,7 +3,7 @@
 # Each row costs up to as much as the experiment itself, so delete those that you do not need.
 mode: paper
 ablation:
-  # RAFT is finetuned only once. This row costs nothing.
+  # The network is finetuned only once. This row costs nothing.
   one cycle: {cycles: 1}
 
   # These share the first finetuning and its flow. Each refines its own pose, and repeats the second finetuning.

@@ -11,7 +11,7 @@ sequences:
   cam04:
     video: resources/downloads/pose2sim/Pose2Sim/Demo_SinglePerson/videos/cam04.mp4
     truth: {file: resources/demo/multiview.npz, camera: cam04}
-  # flowpose is told neither where the cameras are, nor when they start.
+  # flowpose is not given the cameras' positions or start times.
   cam01+cam04:
     views: [cam01, cam04]
 

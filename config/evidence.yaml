@@ -1,4 +1,4 @@
-# How good the pose is with the settings for own videos: six clips of three people, with ground truth.
+# Pose accuracy with the video preset: six clips of three people, with ground truth.
 #     snakemake --cores 2 ablation --configfile config/evidence.yaml
 # `make results-clips` also writes the results into docs/method.md, docs/motion.md and docs/exports.md.
 # "walk" and "stool" come from OpenCap's visualizer (Apache License 2.0). They show participants of a study: use
@@ -49,7 +49,7 @@ downloads:
   pose2sim:
     requirement: pose2sim==0.10.49
     sha256: 403e0dc4065898ba6a595e72a8970950310979253d60e24c2e00b16b36bf21e1
-  # The commit in these addresses fixes the content of the files.
+  # The commit in these URLs pins the content of the files.
   walk_video:
     url: https://raw.githubusercontent.com/Seeeeeyo/opencap-visualizer/795d1ef1080c2633c918448ff59190477cbee34f/public/samples/walk/video.mp4
     sha256: 925e49337833edf588e9b067ada53020fd45330a60f3e9d8ce16b780c0dacd55

@@ -11,6 +11,6 @@ human36m:
 # The paper uses METRO and DCPose for one camera, so MediaPipe estimates the poses of all four.
 estimates: {pose: null, keypoints: null}
 
-# The views share their sparse flow. The table also scores a dense flow, for which the fastest will do.
+# The views share their sparse flow. The table also scores a dense flow, for which the fastest model is enough.
 pose: {flow: sparse}
 flow: {model: dis, adaptation: none}

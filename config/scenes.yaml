@@ -79,7 +79,7 @@ sequences:
       occlusions: data/scenes/turn/occlusions
       persons: data/scenes/turn/persons
 
-# Every frame in its own size.
+# Every frame at its original resolution.
 fps: 30
 focal_length: 560 px
 frames: {first: 0, step: 1}

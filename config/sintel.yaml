@@ -28,7 +28,7 @@ sequences:
 #     true_flow: {folder: data/mhof/test/1/flow}
 #     frames: {first: 20, count: 10}
 
-# Every frame in its own size, as in the benchmark.
+# Every frame at its original resolution, as in the benchmark.
 fps: 24
 frames: {first: 0, step: 1}
 
