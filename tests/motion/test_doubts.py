@@ -122,7 +122,8 @@ def test_a_track_that_ends_among_other_people_leaves_the_count_open():
     assert not measure_motion(pose).doubts
     motion = measure_motion(replace(pose, ends_at_crossing=True))
     assert (
-        "The track ends at 5.6 s, because the person cannot be told" in describe_motion(motion)[0]
+        "The track ends at 5.6 s, because the person cannot be distinguished"
+        in describe_motion(motion)[0]
     )
     totals = compute_totals(motion)
     assert (totals["steps uncertain"], totals["repetitions uncertain"]) == (1, 0)

@@ -88,7 +88,7 @@ def test_slow_motion_is_named_and_keeps_the_height_of_the_hips():
 def test_a_jump_onto_a_box_is_marked_and_keeps_the_height_of_the_hips():
     (jump,) = find(*jumping(0.5, box=0.4))
     assert jump.height == pytest.approx(0.5, abs=0.03) and jump.height_from_time < 0.3
-    assert "another level" in jump.doubt
+    assert "different heights" in jump.doubt
 
 
 def test_a_wrong_scale_is_marked():
@@ -103,7 +103,7 @@ def test_tucked_legs_do_not_add_to_the_height():
 def test_a_jump_next_to_a_gap_is_marked_and_one_that_is_cut_off_is_left_out():
     joints, time = jumping(0.3, 0.3)
     jumps = find(joints, time, seen=(time < 0.3) | (time > 0.6))
-    assert [jump.doubt for jump in jumps] == ["the feet are not always seen", ""]
+    assert [jump.doubt for jump in jumps] == ["the feet are not always visible", ""]
     assert len(find(joints[time < 3.4], time[time < 3.4])) == 1
 
 
@@ -174,7 +174,7 @@ def test_a_jump_that_is_lost_in_the_air_marks_the_count():
 @pytest.mark.parametrize("start", [2.85, 3.2, 3.35])
 def test_a_short_gap_in_a_flight_marks_that_jump(start):
     first, second = measure_with_gap(*jumping(0.3, 0.3), start, start + 0.2).jumps
-    assert not first.doubt and "not seen" in second.doubt
+    assert not first.doubt and "not visible" in second.doubt
 
 
 def test_hidden_legs_mark_the_count_of_jumps():

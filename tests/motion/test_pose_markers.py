@@ -125,7 +125,7 @@ def test_missing_joints_that_a_format_needs_are_named(
     tmp_path, exported, write, missing_joints, named
 ):
     exported.after.joints_3d[:, missing_joints] = np.nan
-    message = rf"pose\.x: the 3D positions of {named} are not known, but needed \(export pose\.csv"
+    message = rf"pose\.x: the 3D positions of {named} are required but missing \(export pose\.csv"
     with pytest.raises(InputError, match=message):
         write(tmp_path / "pose.x", exported)
 

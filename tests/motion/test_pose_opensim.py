@@ -100,5 +100,5 @@ def test_abduction_has_the_same_sign_on_both_sides(tmp_path):
 
 def test_a_missing_package_is_named(pose, tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "opensim", None)
-    with pytest.raises(InputError, match=r"pose\.mot: needs the package opensim \(type pip"):
+    with pytest.raises(InputError, match=r"pose\.mot: needs the package opensim \(run pip"):
         export_pose(tmp_path / "pose.mot", pose)

@@ -130,7 +130,7 @@ def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
 @pytest.mark.parametrize(
     ("name", "values", "allowed"),
     [
-        ("frames.step", [0, 6.0, "three", True], "a whole number from 1"),
+        ("frames.step", [0, 6.0, "three", True], "an integer of at least 1"),
         (
             "flow.model",
             ["raft"],
@@ -144,7 +144,7 @@ def test_a_variant_drops_the_keys_that_have_no_effect_in_it():
             [[1, 2, 3], [1, 2, 0, 4], "people"],
             "[x, y, width, height] in whole px, or person",
         ),
-        ("person", ["smallest", 0], "largest, or a number from 1"),
+        ("person", ["smallest", 0], "largest, or a number of at least 1"),
         ("intrinsics", [[1500, 960, 540], [0, 1, 2, 3], "1500 px"], "[fx, fy, cx, cy] in px"),
         (
             "focal_length",
@@ -187,7 +187,7 @@ def test_texts_and_python_values_are_converted(name, given, expected):
 
 def test_all_errors_are_named_at_once_and_unknown_keys_with_those_allowed():
     assert problems(cycles="-1", finetuning={"stpes": 1}) == [
-        "cycles: expected a whole number from 0, found -1",
+        "cycles: expected an integer of at least 0, found -1",
         "finetuning.stpes: unknown key; allowed: mode, epochs, learning_rate, batch_norm, loss, "
         "limb_width",
     ]

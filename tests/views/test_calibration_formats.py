@@ -147,7 +147,7 @@ def test_two_videos_cannot_share_a_camera(tmp_path):
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        ("name =", "name", "not a calibration of Anipose or Pose2Sim"),
+        ("name =", "name", "not an Anipose or Pose2Sim calibration"),
         ("matrix", "K", "no table has a camera `matrix`"),
         ("rotation", "R", "int_cam01_img.rotation: this key is missing"),
         ("0.3, 0.9,", "0.3,", "translation: expected 3 numbers"),

@@ -103,7 +103,7 @@ def test_the_summary_has_the_offset_the_angle_and_each_error(views, fused):
     assert f"side begins {-side.offset:.3f} s before front" in summary
     assert f"at an angle of {side.angle:.0f} degrees" in summary
     assert all(f"{view.reprojection_error_px:.1f} px" in summary for view in fused.views)
-    assert "gains little" not in summary
+    assert "improves little" not in summary
 
 
 def test_the_file_keeps_the_pose_and_the_views(fused, tmp_path, provenance):
@@ -311,8 +311,8 @@ def test_somebody_who_stands_still_needs_an_offset():
         (SIDE, "jacks", None, "front.mp4 and side.mp4: .* different takes or of different people"),
         (SIDE, "jacks", 0.0, "not show the same motion at the offset 0 s"),
         (replace(SIDE, start=4.1, duration=2), "box", None, "may not overlap in time"),
-        (SIDE, "box", 2.5, "with the offset 2.5 s, they share less than 1 s"),
-        (replace(SIDE, duration=0.8), "box", None, r"side.mp4: the person is seen for 0\.8 s"),
+        (SIDE, "box", 2.5, "with the offset 2.5 s, they overlap by less than 1 s"),
+        (replace(SIDE, duration=0.8), "box", None, r"side.mp4: the person is visible for 0\.8 s"),
     ],
 )
 def test_views_of_different_things_are_refused(views, other, motion, offset, message):
@@ -322,7 +322,7 @@ def test_views_of_different_things_are_refused(views, other, motion, offset, mes
 
 @pytest.mark.parametrize(
     ("motion", "degrees", "message"),
-    [("turns", 5, "side.mp4: the camera turns by up to 2.5"), ("travels", 0, "travels or zooms")],
+    [("turns", 5, "side.mp4: the camera rotates by up to 2.5"), ("travels", 0, "moves or zooms")],
 )
 def test_a_moving_camera_is_refused(views, motion, degrees, message):
     side, angles = views["side"], np.linspace(0, degrees, len(SIDE.time))[:, None]

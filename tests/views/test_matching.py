@@ -63,7 +63,7 @@ def test_a_calibration_does_not_make_two_walkers_one():
 def test_a_sound_that_contradicts_the_only_offset_gives_a_doubt(boxing):
     found = match(*boxing, sound_offset=-0.5)
     assert found.start.offset == pytest.approx(1, abs=0.02)
-    assert "sounds agree at another offset, -0.50 s" in found.doubt
+    assert "audio tracks match at another offset, -0.50 s" in found.doubt
     assert match(*boxing, sound_offset=1.03)[2:] == ("sound", "")
 
 

@@ -104,7 +104,9 @@ def test_the_views_keep_their_own_poses_if_they_do_not_fit(project):
     keys = ["views=[cam04.mp4, cam01.mp4]", CONFIG[2], "offset=1.5"]
     run = project.snakemake("--config", *keys, target="all")
     assert not run.ok
-    assert "cam04.mp4 and cam01.mp4: with the offset 1.5 s, they share less than 1 s" in run.text
+    assert (
+        "cam04.mp4 and cam01.mp4: with the offset 1.5 s, they overlap by less than 1 s" in run.text
+    )
     assert own.read_bytes() == before
 
 

@@ -178,7 +178,7 @@ assert len(adapt_flow(clip, flows, refine_pose(clip, flows))) == 4
             lambda demo: demo["clip"].with_settings(flow={"iterations": 3}),
             "flow.iterations: no effect",
         ),
-        (lambda demo: demo["clip"].with_settings(crop=None), "crop: it decides the first estimate"),
+        (lambda demo: demo["clip"].with_settings(crop=None), "crop: it affects the first estimate"),
         (lambda demo: flowpose.refine_pose(demo["clip"], demo["flows"][1:]), "expected 4 flows"),
         (
             lambda demo: flowpose.finetune(demo["clip"], demo["flows"]),

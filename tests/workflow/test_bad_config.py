@@ -9,7 +9,7 @@ import pytest
 CONFIGS = {
     "keys and values": [
         ("cycels", 2, "cycels: unknown key; allowed: "),
-        ("cycles", -1, "cycles: expected a whole number from 0, found -1"),
+        ("cycles", -1, "cycles: expected an integer of at least 0, found -1"),
         ("sequences.right.video", ..., "sequences.right.video: this key must be set"),
     ],
     "a download": [

@@ -89,7 +89,7 @@ def test_a_sequence_whose_job_has_left_no_log_can_be_skipped(project):
         "assert 'right' not in snakemake.log[0]\nfrom jobs",
     )
     run = project.snakemake()
-    assert not run.ok and "right/pose_scores.h5: score_poses has not finished" in run.text
+    assert not run.ok and "right/pose_scores.h5: score_poses did not finish" in run.text
     assert project.snakemake("--config", "skip_failed=true").ok
     assert "INCOMPLETE, without right" in (project.folder / TABLE).read_text()
 
@@ -130,8 +130,8 @@ def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
 @pytest.mark.parametrize(
     ("signal", "message"),
     [
-        (9, "killed, probably because the machine had no memory"),
-        (15, "assemble_truth right: stopped, by"),
+        (9, "killed, probably because the machine ran out of memory"),
+        (15, "assemble_truth right: terminated by"),
     ],
 )
 def test_a_killed_job_is_named(project, signal, message):

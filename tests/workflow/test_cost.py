@@ -61,7 +61,7 @@ def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m
     both_cores = ["--set-threads", "finetune=2"]
     run = h36m.snakemake(*both_cores, "--config", "device=cpu", "allow_full_disk=true")
     steps, n_bytes = read_cost(run.text)
-    assert "Work: 59 sequences, 27,100 pairs of frames, 135,500 flows of a network" in run.text
+    assert "Work: 59 sequences, 27,100 pairs of frames, 135,500 network flows" in run.text
     assert steps == 2 * 8 * N_PAIRS and 70e9 < n_bytes < 100e9
     assert not run.ok and not run.jobs() and not list(h36m.folder.glob("results/**/*.*"))
     assert re.search(r"has no GPU, so it may take days.*allow_long_run=true", run.text)
@@ -108,7 +108,7 @@ def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
 def test_a_flow_costs_the_same_in_any_number_of_windows(h36m):
     part = ["human36m={subjects: [S9], actions: [Discussion 1]}", "device=cpu", "windows=16"]
     run = Project(h36m.folder, [*PAPER, "config/h36m_ours.yaml"]).snakemake("-n", "--config", *part)
-    assert f"{2 * LONGEST_PAIRS:,} flows of a network, 0 training steps" in run.text
+    assert f"{2 * LONGEST_PAIRS:,} network flows, 0 training steps" in run.text
 
 
 def test_a_finished_run_costs_nothing(project):

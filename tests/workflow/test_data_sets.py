@@ -93,7 +93,7 @@ def test_a_table_that_is_none_is_named(two, tmp_path):
     project = two.copy(tmp_path / "project")
     (project.folder / "results" / "another" / "table.csv").write_text("a,b\n1,2\n")
     run = project.snakemake(target=ALL_RUNS)
-    assert run.ok and "results/another/table.csv: not a table of flowpose" in run.text
+    assert run.ok and "results/another/table.csv: not a flowpose table" in run.text
     assert set(pd.read_csv(project.folder / ALL_RUNS)["dataset"]) == {"toy"}
 
 

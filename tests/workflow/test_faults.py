@@ -135,7 +135,7 @@ def test_an_interrupted_finetuning_continues(project, tmp_path):
     assert [(folder / name).read_bytes() for name in made] == earlier
     again = project.snakemake(target=target)
     assert again.ok, again.text
-    message = r"continues after step \d+, where it was interrupted"
+    message = r"resuming interrupted training after step \d+"
     assert re.search(f"finetune right 1: {message}", again.text)
     assert re.search(message, (folder / "logs" / "finetune.1.log").read_text())
     for name in (*made, "weights_1.loss.csv"):

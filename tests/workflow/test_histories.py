@@ -164,7 +164,7 @@ def test_a_failed_finetuning_leaves_the_earlier_weights_and_what_was_made_from_t
     assert history.run("--dry-run").jobs() == {"all_runs": 1}
     # The checkpoint of the earlier settings is still there, too.
     (history.folder / WEIGHTS).unlink()
-    assert "is not trained again" in history.run(WEIGHTS).text
+    assert "reusing checkpoint" in history.run(WEIGHTS).text
     assert history.read_results() == before
 
 

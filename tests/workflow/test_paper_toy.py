@@ -107,11 +107,11 @@ def test_earlier_steps_that_give_the_same_arrays_repeat_no_training(paper, tmp_p
     project.edit(f"{LIBRARY}/storage/hdf5.py", "no such dataset", "the dataset is missing")
     run = project.snakemake()
     assert run.ok and run.jobs()["extract_frames"] == 1, run.text
-    assert run.text.count("is not trained again") == 2
+    assert run.text.count("reusing checkpoint") == 2
     assert (project.folder / TABLE).read_text() == table
     # Another pose is the input of the second finetuning only.
     run = project.snakemake("--config", "paper={steps: 2}", target=f"{RESULTS}/weights_2.pt")
-    assert run.jobs()["finetune"] == 1 and "is not trained again" not in run.text
+    assert run.jobs()["finetune"] == 1 and "reusing checkpoint" not in run.text
 
 
 @pytest.mark.slow

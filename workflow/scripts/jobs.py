@@ -161,7 +161,7 @@ def progress(snakemake, unit: str, n_items: int | None = None) -> Callable[[Iter
 
 def _raise_on_sigterm(*_: object) -> None:
     """End a job that was told to stop. If it is killed instead, its log has no end."""
-    raise FlowposeError("stopped, by somebody or at the time limit of a cluster")
+    raise FlowposeError("terminated by a user or by the cluster's time limit")
 
 
 def _stop_if_failed(logs: Iterable[str]) -> None:
@@ -221,9 +221,9 @@ def _check_inputs(recipe: Mapping[str, Any], checksums: Mapping[str, str]) -> No
     for path, key in recipe.get("results", {}).items():
         record = read_record(locate_record(path))
         problem = "out of date: it was made with other settings, code or inputs"
-        remedy = "run the same command again; if that does not help, ask for this file"
+        remedy = "run the same command again; if that does not help, request this file as a target"
         check(record and record.key == key, path, problem, remedy)
-        problem = "damaged: its content is not what was written"
+        problem = "damaged: its content has changed since it was written"
         remedy = "delete it, and run the workflow to make it again"
         check(record.sha256 == checksums[path], path, problem, remedy)
 
@@ -237,6 +237,6 @@ def _wait_for_same_job(log: Path) -> FileLock:
         try:
             lock.acquire(blocking=False)
         except Timeout:
-            print(f"{log}: waits for the same job of an earlier run", file=sys.stderr)
+            print(f"{log}: waiting for the same job from an earlier run", file=sys.stderr)
             lock.acquire(poll_interval=0.5)
     return lock

@@ -50,13 +50,13 @@ def test_keypoints_with_confidence_0_are_not_annotated(read):
             r"joints_2d: expected .* \(frames, 3, 2\), .* \(5, 2, 2\)",
         ),
         ({"joints_2d": np.full((F, 3, 2), "9")}, "joints_2d: expected numbers .*, found <U1"),
-        ({"joints_2d": np.full((F, 3, 2), np.nan)}, "joints_2d: no joint is known"),
+        ({"joints_2d": np.full((F, 3, 2), np.nan)}, "joints_2d: all joints are missing"),
         ({"joints_2d": np.full((F, 3, 2), 0.9)}, "fractions of the image.* Multiply x by"),
         (
             {"confidence": np.ones(3)},
             r"confidence: expected numbers of shape \(5, 3\)",
         ),
-        ({"joints": np.array(["a", "head", "a"])}, "joints: a name exists twice"),
+        ({"joints": np.array(["a", "head", "a"])}, "joints: duplicate name"),
         (
             {"joints": np.array(["a", "b", "c"])},
             "none of r_ankle, .* is among a, b, c",

@@ -197,7 +197,9 @@ def test_sparse_files_belong_to_the_pair_whose_first_image_has_their_name(sparse
 def test_a_sparse_flow_without_its_mask_is_refused(tmp_path, sparse_folders, mask):
     (tmp_path / mask / "image_5.png").unlink()
     flow_files = read_true_flow(*sparse_folders)
-    with pytest.raises(InputError, match=r"image_5\.flo: no mask has its name .*for every flow"):
+    with pytest.raises(
+        InputError, match=r"image_5\.flo: no mask with the same name .*for every flow"
+    ):
         list(flow_files.iter_pairs(header(range(N_VIDEO), filenames=IMAGE_NAMES)))
 
 
@@ -260,10 +262,10 @@ def test_an_image_without_flow_is_refused(tmp_path):
 
 
 def test_folders_without_files_or_with_two_formats_are_refused(tmp_path, folder, flows):
-    with pytest.raises(InputError, match=r"none: no files of flow"):
+    with pytest.raises(InputError, match=r"none: no flow files"):
         read_true_flow(tmp_path / "none")
     root = folder(flows)
-    with pytest.raises(InputError, match=r"person: no files of masks"):
+    with pytest.raises(InputError, match=r"person: no mask files"):
         read_true_flow(root / "flow", root / "person")
     files.write_kitti_flow(root / "flow" / "more.png", flows[0])
     with pytest.raises(InputError, match=r"flow: flows both as .flo and as .png"):

@@ -125,7 +125,7 @@ def test_labels_under_the_videos_name_are_found(tmp_path, key):
         ("Walking", WALKING - WALKING[:, :1], "relative to it"),
         ("Walking", 1000 * WALKING, "joints span 1.51e.03 m"),
         ("Walking", WALKING + np.float32([0, 0, 20]), r"pelvis is mostly at \(.*, 20.9\)"),
-        ("Walking", np.full_like(WALKING, np.nan), r"no joint is known"),
+        ("Walking", np.full_like(WALKING, np.nan), r"all joints are missing"),
         ("Walking", WALKING[:, :17], r"shape \(frames, 32, 3\), found float32 of shape \(9, 17, 3"),
         ("Walking", "a word", "found 'a word'"),
     ],
@@ -187,7 +187,7 @@ def test_malicious_pickles_are_refused_and_nothing_runs(tmp_path, container):
     command = Command(tmp_path / "ran")
     payload = np.array([command], object) if container == "array" else command
     path = save(tmp_path / "3d.npz", positions_3d={"S9": {"Walking": payload}})
-    with pytest.raises(InputError, match=r"3d.npz: refused: the file names \w+\.system"):
+    with pytest.raises(InputError, match=r"3d.npz: refused: the file references \w+\.system"):
         _read_labels_3d(path, "S9", "Walking", CAMERA)
     assert not (tmp_path / "ran").exists()
 

@@ -146,9 +146,9 @@ def test_a_folder_without_positions_and_a_missing_one_are_named(tmp_path):
 
 def test_files_of_another_subject_are_refused(tmp_path):
     folder = write_subject(tmp_path / "S9", ".cdf")
-    with pytest.raises(InputError, match="expected files of S11, these are of S9"):
+    with pytest.raises(InputError, match="expected files of S11, found files of S9"):
         read_raw(folder, "S11")
-    with pytest.raises(InputError, match=r"a.tgz: .*expected files of S11, these are of S9"):
+    with pytest.raises(InputError, match=r"a.tgz: .*expected files of S11, found files of S9"):
         read_raw(write_tgz(tmp_path / "a.tgz", folder), "S11")
 
 

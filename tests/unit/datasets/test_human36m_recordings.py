@@ -101,7 +101,7 @@ def test_cameras_in_another_order_are_refused_by_name(files, form, order):
         save(files[0], positions_3d={"S9": BY_CAMERA})
     save(files[1], positions_2d={"S9": {"Walking": [VIEWS[i] for i in order]}})
     actual = CAMERAS[order[3]]
-    message = rf"2d.npz: S9 Walking: .*place of camera 60457274 are those of {actual}"
+    message = rf"2d.npz: S9 Walking: .*listed for camera 60457274 belong to {actual}"
     with pytest.raises(InputError, match=message):
         read(files)
 

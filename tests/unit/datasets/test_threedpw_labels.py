@@ -75,7 +75,7 @@ def test_a_copy_that_python_3_has_written_is_the_same(write, tmp_path):
         ),
         ({"campose_valid": [np.ones(40), np.ones(39)]}, "campose_valid: not a list with an array"),
         ({"cam_intrinsics": np.eye(3)}, "cam_intrinsics: expected fx, fy, cx and cy above 0"),
-        ({"texture_maps": SimpleNamespace}, "refused: the file names types.SimpleNamespace"),
+        ({"texture_maps": SimpleNamespace}, "refused: the file references types.SimpleNamespace"),
     ],
 )
 def test_errors_name_the_file_and_the_key(write, changes, message):
@@ -84,7 +84,7 @@ def test_errors_name_the_file_and_the_key(write, changes, message):
 
 
 def test_a_person_who_is_not_labelled_is_named(write):
-    with pytest.raises(InputError, match="no person_id 2: it has 2, from 0"):
+    with pytest.raises(InputError, match="no person_id 2: it has 2, numbered from 0"):
         read_labels(write(), 2)
 
 

@@ -107,7 +107,7 @@ def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
         run(Steps(interrupted=3))
     torch.set_num_threads(1)
     assert run(remaining := Steps()).size == 6 and remaining.n == 4
-    assert "continues after step 2" in caplog.text
+    assert "resuming interrupted training after step 2" in caplog.text
 
 
 def test_one_fingerprint_is_of_settings_code_and_arrays_and_the_other_of_the_key():
@@ -242,7 +242,7 @@ def test_the_finetuning_continues_if_a_checkpoint_cannot_be_saved(
 
     monkeypatch.setattr(checkpoints.torch, "save", refuse)
     file.write(checkpoint)
-    assert "an interruption would lose the steps so far" in caplog.text
+    assert "an interruption would lose all progress" in caplog.text
     # The previous checkpoint is still there.
     assert file.read().losses == checkpoint.losses
     assert list(checkpoint_path.parent.iterdir()) == [checkpoint_path]

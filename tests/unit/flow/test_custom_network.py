@@ -124,7 +124,7 @@ def test_a_wrong_flow_is_explained(function, problem, use):
 def test_a_training_that_reaches_hardly_any_weights_is_refused(function, n_trained):
     module = Function(function)
     module.unused = nn.Parameter(torch.zeros(992))
-    with pytest.raises(InputError, match=f"the training reaches {n_trained} of its 1,000 weights"):
+    with pytest.raises(InputError, match=f"only {n_trained} of 1,000 parameters received a"):
         train(module)
 
 
@@ -132,7 +132,7 @@ def test_a_module_without_weights_estimates_but_is_not_trained():
     module = Function(lambda _, images, __: images[:, :2])
     module.layer = None
     assert estimate(module).shape == (100, 150, 2)
-    with pytest.raises(InputError, match="it has no weights"):
+    with pytest.raises(InputError, match="it has no parameters"):
         train(module)
 
 

@@ -77,7 +77,7 @@ def test_a_thread_is_alone_in_its_first_call_of_each_network(int8):
 
 @pytest.mark.parametrize(
     ("offset_px", "factor", "problem"),
-    [(1, 1, "px off"), (np.nan, 1, "px off"), (0, 100, "slower")],
+    [(1, 1, "int8 deviates by"), (np.nan, 1, "int8 deviates by"), (0, 100, "slower")],
 )
 def test_an_int8_that_is_off_or_slower_is_not_used(
     model, int8, monkeypatch, caplog, tmp_path, provenance, offset_px, factor, problem

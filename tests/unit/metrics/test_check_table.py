@@ -64,9 +64,9 @@ def test_a_bad_sequence_is_named_and_fails_the_target(paths, caplog, capsys):
     ("human36m", "frames", "n_sequences", "reason"),
     [
         ({"subjects": ["S11", "S9"]}, {"width": 200}, 59, ""),
-        ({}, {}, 56, "that has 59 sequences, and here are 56"),
-        ({}, {"count": 9}, 59, "that has every fifth frame of the whole videos"),
-        ({"cameras": ["54138969"]}, {}, 59, "that has S9 and S11, and camera 60457274"),
+        ({}, {}, 56, "the test set has 59 sequences, but this run has 56"),
+        ({}, {"count": 9}, 59, "the test set has every fifth frame of the whole videos"),
+        ({"cameras": ["54138969"]}, {}, 59, "the test set has S9 and S11, and camera 60457274"),
     ],
 )
 def test_what_the_complete_test_set_is(human36m, frames, n_sequences, reason):

@@ -86,7 +86,9 @@ def test_a_truth_for_images_of_another_size_is_refused(truth, evaluate, scale):
     if scale == 1:
         evaluate(truth.joints_3d, detections=keypoints)
         return
-    with pytest.raises(InputError, match=f"truth: .* true person is {scale:.2g} times as large"):
+    with pytest.raises(
+        InputError, match=f"truth: .* ground-truth person is {scale:.2g} times as large"
+    ):
         evaluate(truth.joints_3d, detections=keypoints)
 
 

@@ -168,7 +168,7 @@ DRIVE = {"gdrive": "1" * 33}
         ({"a": DRIVE | {"url": "https://a.org/b.zip"}}, "a: expected url, with"),
         ({"a": {"requirement": "a==1"}}, "a: expected url, with"),
         ({"a": {"file": "a.pth", "sha256": "0" * 64}}, "a: expected url, with"),
-        ({"a": {"url": "https://a.org/b/"}}, "a.url: expected the http or https address of a file"),
+        ({"a": {"url": "https://a.org/b/"}}, "a.url: expected the http or https URL of a file"),
         ({"a": {"url": "file:///a/b"}}, "a.url: expected the http"),
         ({"logs": DRIVE}, "logs: expected a name"),
         ({"a/b": DRIVE}, "a/b: expected a name"),

@@ -83,7 +83,7 @@ def test_missing_and_broken_code_is_found_before_the_first_job(tmp_path, monkeyp
     for model, message in (
         ("mien.py:build", r"no such file \(did you mean mine.py"),
         ("mine.py:build", "mine.py, line 2: "),
-        ("ptlflow:gma", r"needs ptlflow \(type make ptlflow\)"),
+        ("ptlflow:gma", r"needs ptlflow \(run make ptlflow\)"),
     ):
         flow = parse({"model": model, "weights": "things"}).flow
         with pytest.raises(InputError, match=f"^flow.model: {model}: {message}"):

@@ -154,10 +154,10 @@ def test_a_row_of_a_table_is_a_sequence_and_an_empty_cell_no_key(table, encoding
             [["video", "crop"], ["a.mp4", "[1, 2"]],
             "sequences.a.crop: expected [x, y, width, height]",
         ),
-        ([["video"], ["x/a.mp4"], [], ["y/a.mov"]], "clips.tsv, line 4: a second sequence 'a'"),
-        ([["video"], ["a.mp4", "x"]], "clips.tsv, line 2: more cells than the first line has"),
+        ([["video"], ["x/a.mp4"], [], ["y/a.mov"]], "clips.tsv, line 4: duplicate sequence 'a'"),
+        ([["video"], ["a.mp4", "x"]], "clips.tsv, line 2: more cells than the header has"),
         ([["video,crop"], ["a.mp4,null"]], "clips.tsv: no column video (save it as text in UTF-8"),
-        ([["video"]], "clips.tsv: a table without sequences"),
+        ([["video"]], "clips.tsv: the table has no sequences"),
     ],
 )
 def test_errors_in_a_table_are_named(table, rows, expected):

@@ -212,7 +212,7 @@ def test_half_of_the_frames_will_do(metro_joints, detections):
 
 def test_joints_out_of_order_are_refused(metro_joints, detections):
     frames = np.array([0, 1, 2, 3, 4, 5, 6, 7, 8, 8])
-    with pytest.raises(InputError, match=r"p.npz: the numbers of the frames do not increase"):
+    with pytest.raises(InputError, match=r"p.npz: the frame numbers do not increase"):
         assemble(replace(metro_joints, frames=frames), detections, header())
 
 
@@ -223,7 +223,7 @@ def without(joint):
 
 def test_joints_missing_in_the_pose_are_named(metro_joints, detections):
     with pytest.raises(
-        InputError, match=r"p.npz: all 14 joints are needed, but \['l_knee'\] are not known"
+        InputError, match=r"p.npz: all 14 joints are needed, but \['l_knee'\] are missing"
     ):
         assemble(replace(metro_joints, skeleton=without("l_knee")), detections, header())
 
@@ -310,7 +310,7 @@ def test_the_person_nearest_to_the_pose_is_used(metro_joints, detections):
 
 
 def test_several_people_are_refused_without_a_camera(joints, detections):
-    message = r"d.json: several people in frames \[1, 4, 7\], and the pose does not show whose"
+    message = r"d.json: several people in frames \[1, 4, 7\], and the pose cannot be matched"
     with pytest.raises(InputError, match=message):
         assemble(joints, add_bystander(detections), header())
 
@@ -456,7 +456,7 @@ def test_a_folder_whose_last_files_are_missing_gives_a_warning(metro_joints, det
 
 def test_fractions_of_the_image_are_refused(joints, detections):
     fractions = replace(detections, points=detections.points / SIZE)
-    message = r"p.npz: the person is 0.\d px large in frames of 200 x 200 px, .*fractions"
+    message = r"p.npz: the person is 0.\d px in size in frames of 200 x 200 px, .*fractions"
     with pytest.raises(InputError, match=message):
         assemble(joints, fractions, header())
 
@@ -478,7 +478,7 @@ def test_detections_of_somebody_elsewhere_are_refused(metro_joints, detections):
 @pytest.mark.parametrize("which", ["joints", "metro_joints", "joints_with_2d"])
 def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, request):
     estimates = request.getfixturevalue(which)
-    with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm where m are needed"):
+    with pytest.raises(InputError, match=r"p.npz: .* .are the joints in mm instead of m"):
         assemble(replace(estimates, points=1000 * estimates.points), detections, header())
 
 
@@ -499,7 +499,7 @@ def test_a_pose_in_other_axes_is_rotated_to_those_of_the_camera(
     rotated = np.stack(axes(*np.moveaxis(estimates.points, -1, 0)), -1)
     pose, _ = assemble(replace(estimates, points=rotated), detections, header())
     np.testing.assert_allclose(pose.joints_camera, estimates.points[USED] + TRANSLATION, atol=0.01)
-    assert f"p.npz: other axes than the camera's, rotated by {degrees} degrees" in caplog.text
+    assert f"p.npz: the axes differ from the camera's, rotated by {degrees} degrees" in caplog.text
 
 
 @pytest.mark.parametrize("source", ["p.npz", "d.json"])
@@ -521,7 +521,9 @@ def test_estimates_that_change_to_another_person_are_refused(metro_joints, detec
 def test_a_pose_that_is_not_that_of_the_image_is_refused(joints, detections):
     points = detections.points.copy()
     points[4] = 2 * CENTRE - points[4]
-    message = "p.npz and d.json: no position in front of the camera shows the pose .* in frame 4 "
+    message = (
+        "p.npz and d.json: no position in front of the camera projects the pose .* in frame 4 "
+    )
     with pytest.raises(InputError, match=message):
         assemble(joints, replace(detections, points=points), header())
 

@@ -211,7 +211,7 @@ def test_a_start_beyond_the_end_is_refused(video):
 
 
 def test_a_crop_beyond_the_image_is_refused(video):
-    with pytest.raises(InputError, match=r"walk.mkv: the crop reaches to \(330, 240\)"):
+    with pytest.raises(InputError, match=r"walk.mkv: the crop extends to \(330, 240\)"):
         track_people(video(WALK), NETWORKS, crop=(300, 0, 30, 240), frames=EVERY_FRAME)
 
 

@@ -60,7 +60,7 @@ def test_2d_joints_at_the_corner_are_not_known(labels):
 
 
 def test_labels_in_mm_are_refused(labels):
-    with pytest.raises(InputError, match=r"m.npz: .* .are the joints in mm where m are needed"):
+    with pytest.raises(InputError, match=r"m.npz: .* .are the joints in mm instead of m"):
         assemble_truth(replace(labels, joints_3d=1000 * labels.joints_3d), header(0, 2, 5))
 
 

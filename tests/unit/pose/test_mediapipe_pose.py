@@ -127,7 +127,7 @@ def test_other_files_are_refused(files, tmp_path):
     ):
         MediaPipe(detector, detector)
     (tmp_path / "text.tflite").write_text("text")
-    with pytest.raises(InputError, match=r"text.tflite: not a network of TensorFlow Lite"):
+    with pytest.raises(InputError, match=r"text.tflite: not a TensorFlow Lite model"):
         MediaPipe(detector, tmp_path / "text.tflite")
 
 

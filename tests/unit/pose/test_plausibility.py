@@ -59,13 +59,16 @@ def test_people_of_any_height_and_posture_are_accepted(moving, height):
 @pytest.mark.parametrize(
     ("factor", "length", "question"),
     [
-        (1000, r"3\d\d m", "in mm where m are needed?"),
-        (0.001, r"0\.0003\d+ m", "in m where mm are needed?"),
+        (1000, r"3\d\d m", "in mm instead of m?"),
+        (0.001, r"0\.0003\d+ m", "in m instead of mm?"),
         (3.28, r"1\.\d+ m", "in m?"),
     ],
 )
 def test_joints_in_other_units_are_refused(moving, factor, length, question):
-    message = rf"p.npz: joints_3d: .* limbs are {length} long, an adult's 0.35 m \(are the joints "
+    message = (
+        rf"p.npz: joints_3d: .* limb bones are {length} long, "
+        r"but an adult's are 0.35 m \(are the joints "
+    )
     with pytest.raises(InputError, match=message + re.escape(question)):
         check_size(moving * factor, "p.npz: joints_3d")
 
@@ -78,13 +81,13 @@ def test_joints_that_are_fractions_of_the_persons_height_give_a_warning(moving, 
         check_size(1.07 * moving / height, "p.npz")
         assert not caplog.text
         check_size(moving / height, "p.npz")
-        assert re.search("WARNING .* p.npz: .* as in units of the height", caplog.text)
+        assert re.search("WARNING .* p.npz: .* normalised by height", caplog.text)
 
 
 def test_limbs_that_are_not_known_do_not_count(moving):
     moving[:, 6:] = np.nan
     check_size(moving, "t.npz")
-    with pytest.raises(InputError, match="in mm where m are needed"):
+    with pytest.raises(InputError, match="in mm instead of m"):
         check_size(1000 * moving, "t.npz")
     check_size(np.full((3, 14, 3), np.nan), "t.npz")
 
@@ -141,7 +144,7 @@ def test_real_estimates_are_accepted(camera, step, caplog):
     )
     detections = read_mediapipe_detections(DEMO, camera)
     pose, _ = assemble_pose(joints, detections, used, PinholeCamera.from_header(used))
-    assert pose.missing == () and "other axes" not in caplog.text
+    assert pose.missing == () and "axes differ" not in caplog.text
 
 
 ESTIMATES = Joints(

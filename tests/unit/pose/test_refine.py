@@ -471,7 +471,7 @@ def test_few_frames_are_enough(noise, n):
 @pytest.mark.parametrize("smooth", [None, "gaussian"])
 def test_frames_whose_rate_is_not_known_are_refused(walk, smooth):
     unknown = replace(walk, time=np.zeros(T))
-    with pytest.raises(InputError, match="times are not known"):
+    with pytest.raises(InputError, match="timestamps are missing"):
         unknown.refined(walk.estimate(), smooth=smooth)
 
 
@@ -481,7 +481,7 @@ def test_flows_of_too_few_frames_are_refused(walk, name):
         "flow": JointFlow(walker(range(0, 50, 5)).pixels),
         "fb_errors": np.zeros((9, 15, 20), np.float32),
     }
-    with pytest.raises(InputError, match=f"{name}s?: there are 9, for 19 pairs"):
+    with pytest.raises(InputError, match=f"{name}s?: found 9 for 19 frame pairs"):
         walk.refined(walk.estimate(), **{name: too_short[name]})
 
 

@@ -60,5 +60,5 @@ def test_a_file_without_detections_has_no_rows(tmp_path):
 )
 def test_a_file_that_is_not_a_result_is_named(tmp_path, text):
     (tmp_path / "d.json").write_text(text)
-    with pytest.raises(InputError, match=r"d\.json: not a result file of DCPose"):
+    with pytest.raises(InputError, match=r"d\.json: not a DCPose result file"):
         read_dcpose(tmp_path / "d.json")

@@ -128,7 +128,7 @@ def test_joint_names_of_other_tools_are_recognised():
     names = ["LeftHip", "rhip", "R_Knee", "left-knee", "ankle_l", "RAnkle", "HEAD", "Toe 2", "köpf"]
     expected = ("l_hip", "rhip", "r_knee", "l_knee", "l_ankle", "r_ankle", "head", "toe_2", "köpf")
     assert find_skeleton(names, "names").joints == expected
-    with pytest.raises(InputError, match="names: a name exists twice: left_hip, LHip"):
+    with pytest.raises(InputError, match="names: duplicate name: left_hip, LHip"):
         find_skeleton(["left_hip", "LHip"], "names")
 
 
@@ -136,20 +136,20 @@ def test_joint_names_of_other_tools_are_recognised():
     ("reader", "name", "content", "message"),
     [
         (read_ultralytics, "a_1.txt", "0 0.5 0.5 0.1 0.1", "expected 56 to 58 numbers .* found 5"),
-        (read_ultralytics, "a_1.txt", "a cat", "not a label file of Ultralytics"),
+        (read_ultralytics, "a_1.txt", "a cat", "not an Ultralytics label file"),
         (read_ultralytics, "a_1.txt", "", "nobody was detected in any of the 1 files"),
         (
             read_ultralytics,
             "a_1.json",
             '[{"name": "dog"}]',
-            "not a JSON file of Ultralytics: KeyErr",
+            "not an Ultralytics JSON file: KeyErr",
         ),
         (read_ultralytics, "a_1.csv", "", r"no files \*.txt or \*.json"),
         (
             read_mmpose,
             "a.json",
             '[{"keypoints": [[1, 2]]}]',
-            "not a JSON file of MMPose for a video: KeyError",
+            "not an MMPose JSON file for a video: KeyError",
         ),
         (read_mmpose, "a.json", "[]", "nobody was detected in any of the 0 frames"),
         (
@@ -161,19 +161,19 @@ def test_joint_names_of_other_tools_are_recognised():
         (read_coco, "a.json", '{"info": {}}', "not a JSON file of COCO keypoints: KeyError"),
         (read_coco, "a.json", "[]", "there are no people in it"),
         (read_coco, "a.json", '[{"image_id": 1, "keypoints": [1, 2]}]', "ValueError.* reshape"),
-        (read_movement, "a.nc", "CDF", "not a netCDF4 file of poses by movement"),
+        (read_movement, "a.nc", "CDF", "not a netCDF4 pose file from the movement package"),
         (read_phalp_detections, "a.pkl", "", "not a readable joblib file"),
         (
             read_phalp_detections,
             "a.pkl",
             pickle.dumps({"a": {"time": 0}}),
-            "not a result file of PHALP: KeyError",
+            "not a PHALP result file: KeyError",
         ),
         (
             read_phalp_detections,
             "a.pkl",
             pickle.dumps(Path("a")),
-            "refused: the file names pathlib",
+            "refused: the file references pathlib",
         ),
     ],
 )

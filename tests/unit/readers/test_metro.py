@@ -120,5 +120,5 @@ def test_a_file_without_frames_is_named(tmp_path):
 
 
 def test_records_that_are_not_by_frame_are_named(tmp_path, results):
-    with pytest.raises(InputError, match=r"by the number of their frame, found \['walk'\]"):
+    with pytest.raises(InputError, match=r"keyed by frame number, found \['walk'\]"):
         read(tmp_path, results | {"walk": results[0]})

@@ -119,7 +119,7 @@ def test_files_of_a_video_also_fit_its_extracted_images(frames):
     [
         (IMAGES, range(3, 7), (), "from 3 to 6, the video has 6 frames: is its first frame num"),
         (OPENPOSE, range(12), (), "files of 12 frames, but the video has 6 frames .*frame rate"),
-        ("{}_rgb_keypoints.json", range(6), (), "must end in the number of a frame, found 0_rgb"),
+        ("{}_rgb_keypoints.json", range(6), (), "must end in a frame number, found 0_rgb"),
         (
             IMAGES,
             range(6),
@@ -160,17 +160,22 @@ def test_normalized_coordinates_are_refused(tmp_path, scale):
     keypoints = person()
     keypoints[:, :2] = scale * keypoints[:, :2] / 250 - (scale - 1)
     write(tmp_path, 0, keypoints)
-    with pytest.raises(InputError, match=r"from -1 to 1, px are needed .*--keypoint_scale 0"):
+    with pytest.raises(
+        InputError, match=r"expected px, found coordinates from -1 to 1 .*--keypoint_scale 0"
+    ):
         read_openpose(tmp_path)
 
 
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("", "not a JSON file of OpenPose"),
-        ('{"persons": []}', "not a JSON file of OpenPose: KeyError"),
-        ('{"people": [{"pose_keypoints_2d": [1, 2]}]}', "not a JSON file of OpenPose: ValueError"),
-        ('{"people": [{"pose_keypoints_2d": [1, 2, 3]}]}', "people of 25, 18, 26 joints, found 1"),
+        ("", "not an OpenPose JSON file"),
+        ('{"persons": []}', "not an OpenPose JSON file: KeyError"),
+        ('{"people": [{"pose_keypoints_2d": [1, 2]}]}', "not an OpenPose JSON file: ValueError"),
+        (
+            '{"people": [{"pose_keypoints_2d": [1, 2, 3]}]}',
+            "people with 25, 18, 26 joints, found 1",
+        ),
     ],
 )
 def test_a_file_of_another_form_is_named(tmp_path, text, message):
@@ -190,5 +195,5 @@ def test_folders_without_what_is_needed_are_refused(tmp_path):
     with pytest.raises(InputError, match="nobody was detected in any of the 1 files"):
         read_openpose(tmp_path)
     write(tmp_path, 1, person(25), person(18))
-    with pytest.raises(InputError, match=r"people of \[18, 25\] joints"):
+    with pytest.raises(InputError, match=r"people with \[18, 25\] joints"):
         read_openpose(tmp_path)

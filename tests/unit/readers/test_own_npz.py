@@ -127,7 +127,7 @@ def test_a_joint_that_is_never_estimated_is_not_the_origin(write, arrays, origin
         ({"joints_2d": np.full((F, 15, 2), "a")}, "joints_2d: expected numbers of shape .* <U1 of"),
         ({"confidence": np.full((F, 15), 50)}, "confidence: expected .* from 0 to 1, found 50"),
         ({"confidence": np.full((F, 15), np.nan)}, "confidence: NaN where joints_2d are known"),
-        ({"joints": np.array(["nose"] * 15)}, "joints: a name exists twice: nose, nose"),
+        ({"joints": np.array(["nose"] * 15)}, "joints: duplicate name: nose, nose"),
         ({"joints": np.arange(15)}, "joints: none of r_ankle, .*, head is among 0, 1, 2"),
     ],
 )

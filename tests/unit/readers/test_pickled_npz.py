@@ -35,7 +35,7 @@ def test_arrays_tensors_and_containers_survive_a_round_trip(tmp_path):
 
 def test_a_command_is_refused_and_not_run(tmp_path):
     save(tmp_path / "evil.npz", {0: Command(tmp_path / "ran")})
-    with pytest.raises(InputError, match=r"evil.npz: refused: the file names \w+\.system"):
+    with pytest.raises(InputError, match=r"evil.npz: refused: the file references \w+\.system"):
         read_pickled(tmp_path / "evil.npz", "results")
     assert not (tmp_path / "ran").exists()
 

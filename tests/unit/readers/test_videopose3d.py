@@ -43,7 +43,7 @@ def test_a_name_selects_one_of_several(read):
         ({}, r"2 videos \(set the key video to one of a.mp4, b.mp4\)"),
         ({"video": "a"}, r"no video a \(set the key video"),
         ({"video": "b.mp4"}, r"b.mp4: expected numbers of shape \(frames, 17, 2\)"),
-        ({"format": "npz"}, "a file of VideoPose3D .*set format: videopose3d"),
+        ({"format": "npz"}, "a VideoPose3D file .*set format: videopose3d"),
     ],
 )
 def test_errors_say_what_to_set(read, keys, message):

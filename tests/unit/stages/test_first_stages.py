@@ -125,7 +125,7 @@ def test_nobody_is_an_error_unless_the_flow_can_be_scored_without_a_person(tmp_p
     ("change", "message"),
     [
         ({"person": 3}, r"person: 3: people.h5 has 2"),
-        ({"crop": [300, 0, 100, 100]}, r"the crop reaches to \(400, 100\)"),
+        ({"crop": [300, 0, 100, 100]}, r"the crop extends to \(400, 100\)"),
         ({"frames": {"start": 5}}, "60 frames, of which 0 are used"),
     ],
 )

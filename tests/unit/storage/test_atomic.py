@@ -207,7 +207,7 @@ def test_a_failing_disk_is_not_reported_as_a_damaged_file(tmp_path, monkeypatch,
 
 @pytest.mark.parametrize(
     ("code", "message"),
-    [(errno.ENOSPC, "the disk is full"), (errno.EDQUOT, "your quota is used up")],
+    [(errno.ENOSPC, "the disk is full"), (errno.EDQUOT, "your disk quota is exceeded")],
 )
 def test_a_full_disk_is_told_from_a_quota_that_is_used_up(tmp_path, code, message):
     with (

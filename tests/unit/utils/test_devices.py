@@ -74,7 +74,7 @@ def test_the_config_can_choose_the_cpu_although_a_gpu_is_reserved():
 @pytest.mark.parametrize(("name", "major"), [("Tesla V100", 7), ("Tesla P100", 6)])
 def test_a_gpu_without_kernels_is_an_error_unless_the_device_is_auto(two_gpus, name, major):
     vars(two_gpus[0]).update(name=name, major=major, minor=0)
-    message = rf"{name} has the compute capability {major}.0, .* at least 7.5 .* CUDA 12.6"
+    message = rf"{name} has compute capability {major}.0, .* at least 7.5 .* CUDA 12.6"
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         pass
     with compute_device("auto") as device:
@@ -99,7 +99,7 @@ def test_a_job_waits_until_a_killed_job_gives_its_gpu_back(two_gpus, monkeypatch
 
 
 def test_the_error_for_a_small_gpu_says_what_to_do(two_gpus):
-    message = r"memory is too small: Tried to allocate 9 GiB \(lower frames.width"
+    message = r"out of GPU memory: Tried to allocate 9 GiB \(lower frames.width"
     with pytest.raises(FlowposeError, match=message), compute_device("cuda"):
         raise torch.OutOfMemoryError("Tried to allocate 9 GiB\nand more")
 

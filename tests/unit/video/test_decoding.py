@@ -340,13 +340,13 @@ def test_damaged_images_are_named_in_the_log(tmp_path, caplog):
 
 def test_a_stream_without_times_is_refused(tmp_path):
     path = write_video(tmp_path / "raw.h264", moving_images(), "libx264")
-    with pytest.raises(InputError, match=r"raw.h264: a stream without times .*frame rate"):
+    with pytest.raises(InputError, match=r"raw.h264: the stream has no timestamps .*frame rate"):
         decode(path, ALL_FRAMES)
 
 
 def test_frames_that_all_have_the_same_time_are_refused(tmp_path):
     path = write_video(tmp_path / "still.mkv", moving_images(n=4), "ffv1", times_ms=[0] * 4)
-    with pytest.raises(InputError, match=r"still.mkv: a stream without times .*frame rate"):
+    with pytest.raises(InputError, match=r"still.mkv: the stream has no timestamps .*frame rate"):
         probe_video(path)
 
 
@@ -359,7 +359,9 @@ def test_a_video_that_changes_its_size_is_refused(tmp_path):
     later = copy_stream(later, tmp_path / "later.ts", later=Fraction(1))
     both = tmp_path / "both.ts"
     both.write_bytes(large.read_bytes() + later.read_bytes())
-    with pytest.raises(InputError, match=r"both.ts: frame 5 is 48 x 32 px, the first 96 x 64"):
+    with pytest.raises(
+        InputError, match=r"both.ts: frame 5 is 48 x 32 px, but the first is 96 x 64"
+    ):
         decode(both, range(10))
 
 
@@ -371,7 +373,7 @@ def test_a_video_that_changes_its_size_is_refused(tmp_path):
         (
             "titles.srt",
             "1\n00:00:00,4 --> 00:00:02,8\nHere\n",
-            "titles.srt: a file without a video",
+            "titles.srt: the file has no video stream",
         ),
     ],
 )

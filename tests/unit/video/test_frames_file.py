@@ -249,7 +249,7 @@ def test_a_video_of_too_few_frames_is_refused(extract, changes):
 
 @pytest.mark.parametrize("crop", [(0, 0, 65, 48), (0, 1, 64, 48)])
 def test_a_crop_that_is_larger_than_the_video_is_refused(extract, crop):
-    with pytest.raises(InputError, match=r"video.avi: the crop reaches to .* 64 x 48 px"):
+    with pytest.raises(InputError, match=r"video.avi: the crop extends to .* 64 x 48 px"):
         extract(crop=crop)
 
 

@@ -100,7 +100,7 @@ def make_16_bit(folder):
 @pytest.mark.parametrize(
     ("damage", "message"),
     [
-        (resize, r"9.png: 41 x 30 px, 1.png has 40 x 30 \(all images of a folder must be"),
+        (resize, r"9.png: 41 x 30 px, 1.png has 40 x 30 \(all images of a folder must have"),
         (replace_with_text, r"9.png: not a readable image"),
         (truncate, r"9.png: not a readable image"),
         (make_16_bit, r"9.png: grey levels of more than 8 bits \(mode I;16\) \(convert the imag"),
@@ -113,7 +113,7 @@ def test_an_invalid_image_is_named(folder, damage, message):
 
 
 def test_a_folder_needs_a_frame_rate(folder):
-    with pytest.raises(InputError, match=r"does not say its frame rate \(set fps, for example"):
+    with pytest.raises(InputError, match=r"has no frame rate \(set fps, for example"):
         open_video(folder).__enter__()
 
 

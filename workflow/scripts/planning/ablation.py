@@ -87,7 +87,7 @@ def expand_variants(
         folder = "ablation/" + re.sub(r"[^\w.-]+", "-", name).strip("-.")
         is_unique = folder not in {*configs, "ablation/"} and name not in rows
         check(is_unique, where, "another row has this name, or its folder", "take another")
-        check(variant.mode != "both", f"{where}.mode", "a row has one method: ours or paper")
+        check(variant.mode != "both", f"{where}.mode", "a row must have one method: ours or paper")
         changes = variant.model_dump(exclude_unset=True, exclude={"compared_with"})
         if parts := changes.pop("estimates", None):
             changes |= _change_estimates(base, parts)

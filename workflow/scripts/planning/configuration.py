@@ -91,9 +91,9 @@ class Download(Model):
     """Where a file or a folder is downloaded from (config/README.md, Downloads)."""
 
     file: _matching(r"^\w[\w.-]*$", "the name of a file, without its folder") | None = None
-    url: _matching(r"^https?://[^/]+/.*[^/]$", "the http or https address of a file") | None = None
+    url: _matching(r"^https?://[^/]+/.*[^/]$", "the http or https URL of a file") | None = None
     requirement: _matching(r"^[\w.-]+==[\w.+-]+$", "a package as name==version") | None = None
-    gdrive: _matching(r"^[\w-]{25,}$", "the last part of a Drive folder's address") | None = None
+    gdrive: _matching(r"^[\w-]{25,}$", "the last part of a Drive folder's URL") | None = None
     sha256: _matching(r"^[0-9a-f]{64}$", "64 hexadecimal digits") | None = None
 
     @model_validator(mode="after")
@@ -126,7 +126,7 @@ class Published(Model):
     mpjpe_mm: Annotated[list[Positive], Field(min_length=2, max_length=2)] | None = key(
         None, "the paper's MPJPE before and after, for the table of `mode: paper`"
     )
-    epe_px: list[Positive] | None = key(None, "its EPE in each cycle, from 0")
+    epe_px: list[Positive] | None = key(None, "the paper's EPE in each cycle, starting at cycle 0")
 
 
 class Human36m(Model):
@@ -136,7 +136,9 @@ class Human36m(Model):
     labels_3d: File = key("data/h36m/data_3d_h36m.npz", "VideoPose3D's 3D labels")
     labels_2d: File = key("data/h36m/data_2d_h36m_gt.npz", "its 2D labels")
     raw: dict[str, File] = key(
-        {}, "to make both label files, the folder or `.tgz` of each subject's `D3_Positions`"
+        {},
+        "the folder or `.tgz` of each subject's `D3_Positions`, from which both label files "
+        "are made",
     )
     joints_2d: Literal[17, 32] = key(17, "17 or 32 joints in labels made from `raw`")
     subjects: Annotated[list[Subject], Field(min_length=1)] = key(["S9", "S11"], "subjects to use")
@@ -168,10 +170,10 @@ class SequenceEntry(VideoSettings):
     video: File = key(..., "a video, or a folder of numbered images")
     truth: Annotated[dict[str, Any], SourceOf("truth", "multiview")] | None = key(
         None,
-        "ground truth of the joints, in one of [these formats](../docs/own-estimates.md#formats)",
+        "ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)",
     )
     true_flow: Annotated[dict[str, Any], SourceOf("true_flow", "files")] | None = key(
-        None, "ground truth of the flow"
+        None, "ground-truth flow"
     )
     subject: Text | None = key(None, "label for the table")
     action: Text | None = key(None, "label for the table")
@@ -203,7 +205,7 @@ class Variant(Model):
         if not self.model_fields_set:
             raise make_error([((), "expected the keys that this variant changes")])
         if "estimates" in self.model_fields_set and not self.estimates.model_fields_set:
-            problem = "expected pose, keypoints or both; null stands for MediaPipe"
+            problem = "expected pose, keypoints or both; null means MediaPipe"
             raise make_error([(("estimates",), problem)])
         return self
 
@@ -239,10 +241,10 @@ class Config(Settings):
     cache_folder: _matching(r"^[\w-]+$", "the name of a folder") | None = key(
         None, "a subfolder of each sequence for its HDF5 files and logs"
     )
-    windows: Count = key(1, "number of jobs among which the flow of a long video is divided")
-    allow_missing: bool = key(False, "`true` leaves out sequences whose files are missing")
+    windows: Count = key(1, "number of jobs that the flow estimation of a long video is split into")
+    allow_missing: bool = key(False, "`true` skips sequences whose files are missing")
     skip_failed: bool = key(
-        False, "`true` leaves out sequences that have failed. A run without it tries them again"
+        False, "`true` skips sequences that have failed. A run without it retries them"
     )
     allow_long_run: bool = key(
         False,
@@ -254,7 +256,7 @@ class Config(Settings):
     control: bool = key(
         False,
         '`true` adds [a row "without flow"](../docs/results.md#tables) to the tables. It shows '
-        "what the flow does for the pose",
+        "how much the flow contributes to the pose",
     )
     metrics: Annotated[list[MetricName], Field(min_length=1)] | None = key(
         None,

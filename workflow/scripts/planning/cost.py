@@ -151,7 +151,7 @@ class Cost:
         flows = sum(work.flows for work in self.work.values())
         lines = [
             f"Work: {count(len(self.pairs), 'sequence')}, {sum(self.pairs.values()):,} pairs of "
-            f"frames, {flows:,} flows of a network, {steps:,} training steps",
+            f"frames, {flows:,} network flows, {steps:,} training steps",
             f"Disk: about {_format_gb(self.disk_bytes)} at the peak, "
             f"and {_format_gb(self.free_bytes)} are free",
         ]

@@ -264,7 +264,7 @@ class Dataset:
         found = [entry["action"] for entry in self.sequences.values()]
         unknown = ", ".join(find_unknown_actions(human36m, found))
         problem = f"no video of {' or '.join(human36m['subjects'])} with labels shows {unknown}"
-        check(not unknown, "human36m.actions", problem, "take it out, or leave out its number")
+        check(not unknown, "human36m.actions", problem, "remove it, or omit its number")
 
     def _list_sequences(self) -> dict[str, dict[str, Any]]:
         """List the keys of each sequence: those of the config, or those of a benchmark."""

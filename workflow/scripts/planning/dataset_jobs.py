@@ -37,8 +37,8 @@ def check_data(dataset: Dataset) -> Job:
     config, kinds = dataset.config, ("pose", "keypoints", "truth")
     if not config["human36m"]:
         sys.exit(
-            "check: this target is for Human3.6M (add --configfile config/h36m.yaml; "
-            "to score other estimates, ask for results/table.csv with --config cycles=0)"
+            "check: this target is for Human3.6M (add --configfile config/h36m.yaml; to score "
+            "other estimates, request results/table.csv with --config cycles=0)"
         )
     _require_human36m(dataset)
     sequences = [dataset.sequence(name) for name in dataset.sequences]

@@ -13,7 +13,7 @@ from planning.failures import read_errors, recall_failures, record_failures
 from planning.job import Job
 from planning.sequence import locate_dataset
 
-_SILENT = "has not finished, and has logged no error"
+_SILENT = "did not finish and logged no error"
 
 
 def list_further_targets(config: dict[str, Any], sequence: str) -> dict[str, str]:
@@ -35,11 +35,11 @@ def list_further_targets(config: dict[str, Any], sequence: str) -> dict[str, str
 
 def describe_results(dataset: Dataset, since: float) -> str:
     """Say where the results of the run that began at this time are, and how to get more."""
-    lines = [f"Results: {dataset.folder} (what is what: docs/results.md)"]
+    lines = [f"Results: {dataset.folder} (see docs/results.md)"]
     further = list_further_targets(dataset.config, next(iter(dataset.reported), ""))
     table = Path(dataset.folder, "table.csv")
     if further and not (table.exists() and table.stat().st_mtime >= since):
-        lines.append("For more, put one of these into the same command, before --config:")
+        lines.append("For more, add one of these targets to the same command, before --config:")
         width = max(map(len, further))
         lines += [f"    {path:{width}}  {meaning}" for path, meaning in further.items()]
     return "\n".join(lines)

@@ -9,7 +9,7 @@ from flowpose.storage.atomic import write_text
 
 # The last lines of the log of a job that was not killed; see `jobs.job`.
 _LOG_END = re.compile(r"^\S+ \S+ (failed: (.*)|interrupted|finished)\s*\Z", re.M | re.S)
-_KILLED = "killed, probably because the machine had no memory left (try a smaller frames.max_side)"
+_KILLED = "killed, probably because the machine ran out of memory (try a smaller frames.max_side)"
 # The error of each sequence that has failed in the last run, for the key `skip_failed`.
 _FAILURES = "failed.json"
 

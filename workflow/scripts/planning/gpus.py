@@ -43,4 +43,4 @@ def _ask_driver() -> str:
         gpus = []
     if gpus and all(driver >= _MIN_DRIVER and chip >= _MIN_CAPABILITY for driver, chip in gpus):
         return ""
-    return f"PyTorch needs the driver {_MIN_DRIVER} and the compute capability {_MIN_CAPABILITY}"
+    return f"PyTorch needs driver {_MIN_DRIVER} and compute capability {_MIN_CAPABILITY}"

@@ -99,11 +99,11 @@ def compare_with_test_set(
     The text is empty for the complete test set.
     """
     if set(human36m["subjects"]) != _TEST_SUBJECTS or human36m["cameras"] != [_TEST_CAMERA]:
-        return f"that has S9 and S11, and camera {_TEST_CAMERA}"
+        return f"the test set has S9 and S11, and camera {_TEST_CAMERA}"
     if n_sequences != _N_TEST_SEQUENCES:
-        return f"that has {_N_TEST_SEQUENCES} sequences, and here are {n_sequences}"
+        return f"the test set has {_N_TEST_SEQUENCES} sequences, but this run has {n_sequences}"
     if frames.model_dump(exclude_none=True, exclude={"width", "max_side", "jpeg"}) != _TEST_FRAMES:
-        return "that has every fifth frame of the whole videos"
+        return "the test set has every fifth frame of the whole videos"
     return ""
 
 

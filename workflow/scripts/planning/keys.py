@@ -59,8 +59,8 @@ class Keys:
         """
         job = job.same_as or job
         if job not in self._recipes:
-            remedy = "give the config a copy of it"
-            check(job not in self._started, job.outputs[0], "it would be made from itself", remedy)
+            remedy = "use a copy of it in the config"
+            check(job not in self._started, job.outputs[0], "it would be its own input", remedy)
             self._started.add(job)
             self._recipes[job] = self._make_recipe(job)
             self._started.remove(job)

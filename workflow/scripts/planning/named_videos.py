@@ -71,16 +71,16 @@ def sequences_from_table(
         check(set(columns) & set(rows.fieldnames or ()), table, "no column video", remedy)
         for row in rows:
             where = f"{table}, line {rows.line_num}"
-            check(None not in row, where, "more cells than the first line has columns")
+            check(None not in row, where, "more cells than the header has columns")
             cells = {column: cell.strip() for column, cell in row.items() if cell and cell.strip()}
             if not cells:
                 continue
             name = cells.pop("sequence", "") or name_row(cells)
-            check(name not in sequences, where, f"a second sequence {name!r}", "rename one")
+            check(name not in sequences, where, f"duplicate sequence {name!r}", "rename one")
             sequences[name] = {}
             for column, cell in cells.items():
                 update_config(sequences[name], _nested(column, cell))
-    check(bool(sequences), table, "a table without sequences")
+    check(bool(sequences), table, "the table has no sequences")
     return sequences
 
 

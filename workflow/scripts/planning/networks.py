@@ -52,8 +52,8 @@ def check_networks(networks: Iterable[FlowSettings], uses_conda: bool) -> None:
         where = f"flow.model: {network.model}"
         if package := network.kind.package:
             is_there = uses_conda or find_spec(package)
-            check(is_there, where, f"needs {package}", f"type make {package}")
-        remedy = 'type make .venv/workflow; our method also runs with "flow={model: dis}" alone'
+            check(is_there, where, f"needs {package}", f"run make {package}")
+        remedy = 'run make .venv/workflow; our method also runs with "flow={model: dis}" alone'
         check(uses_conda or find_spec("torch"), where, "needs PyTorch", remedy)
         if file := network.file:
             if not Path(file).is_file():

@@ -113,7 +113,7 @@ class Reruns:
     def _require_inputs(self, job: Job) -> None:
         """End the run if a job lacks a file or a package. Snakemake would keep its old results."""
         if job.package and not (self._dataset.uses_conda or find_spec(job.package)):
-            remedy = f"type pip install {job.package}; see docs/exports.md"
+            remedy = f"run pip install {job.package}; see docs/exports.md"
             sys.exit(f"{Path(job.outputs[0]).name}: needs the package {job.package} ({remedy})")
         # Earlier jobs come first: a mistyped path there is why this job needs its files again.
         for path, maker in self._list_makers(job).items():
@@ -277,7 +277,7 @@ def _compare(record: Record, recipe: dict[str, Any]) -> tuple[list[str], list[st
         ("options", "other inputs"),
     ):
         if old[part].keys() != new[part].keys():
-            others.append(f"they have {text} now")
+            others.append(f"they now have {text}")
     return of_user, others[:1]
 
 

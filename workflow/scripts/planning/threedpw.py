@@ -34,7 +34,7 @@ def threedpw_sequences(
     remedy = "docs/benchmarks.md says how to get them"
     check(files, f"threedpw: {folder}", f"no .pkl files in {Path.cwd()}", remedy)
     unknown = [name for name in threedpw["videos"] or () if name not in files]
-    problem = f"{folder} has no {', '.join(unknown)}, but {', '.join(files)}"
+    problem = f"{folder} has no {', '.join(unknown)}; available: {', '.join(files)}"
     check(not unknown, "threedpw.videos", problem)
 
     sequences = {}
@@ -60,7 +60,7 @@ def _read_outline(labels: Path) -> tuple[int, tuple[float, ...] | None]:
         from flowpose.datasets.threedpw import read_recording
     except ModuleNotFoundError as error:
         problem = f"Snakemake needs the package {error.name} to list the people of 3DPW"
-        raise InputError(f"threedpw: {problem} (type make pose, and use .venv)") from error
+        raise InputError(f"threedpw: {problem} (run make pose, and use .venv)") from error
     try:
         recording = read_recording(labels)
     except InputError:

@@ -58,8 +58,8 @@ def compute_device(device: Device) -> Iterator[torch.device]:
                 yield torch.device("cuda", index)
         except torch.OutOfMemoryError as error:
             raise FlowposeError(
-                f"the GPU's memory is too small: {str(error).splitlines()[0]} "
-                "(lower frames.width, or crop the sequence)"
+                f"out of GPU memory: {str(error).splitlines()[0]} (lower frames.width, or crop "
+                "the sequence)"
             ) from error
 
 
@@ -72,7 +72,7 @@ def find_gpu_problem() -> str:
         if torch.version.cuda is None:
             return "PyTorch finds no GPU: it was built without CUDA (install a build with CUDA)"
         reason = f"there is none, or the driver is too old for CUDA {torch.version.cuda}"
-        remedy = f"see what nvidia-smi says, then update the driver or {_OLDER_BUILD_REMEDY}"
+        remedy = f"check nvidia-smi, then update the driver or {_OLDER_BUILD_REMEDY}"
         return f"PyTorch finds no GPU: {reason} ({remedy})"
     # Such as sm_75, for the compute capability 7.5. AMD's architectures have other names.
     supported = re.findall(r"sm_(\d+)", " ".join(torch.cuda.get_arch_list()))
@@ -80,7 +80,7 @@ def find_gpu_problem() -> str:
     for gpu in map(torch.cuda.get_device_properties, range(torch.cuda.device_count())):
         if 10 * gpu.major + gpu.minor < oldest:
             return (
-                f"{gpu.name} has the compute capability {gpu.major}.{gpu.minor}, and this build of "
+                f"{gpu.name} has compute capability {gpu.major}.{gpu.minor}, and this build of "
                 f"PyTorch needs at least {oldest / 10} (use a newer GPU, or {_OLDER_BUILD_REMEDY})"
             )
     return ""

@@ -66,7 +66,7 @@ class Clip(FirstEstimate):
             False
         """
         for name in sorted(FIXED_KEYS & changes.keys()):
-            check(False, name, "it decides the first estimate", "give it to estimate_pose")
+            check(False, name, "it affects the first estimate", "pass it to estimate_pose")
         values = self.settings.model_dump(exclude_unset=True)
         return replace(self, settings=Settings.parse_changed(values, changes))
 

@@ -212,12 +212,12 @@ def _list_fields(clip: Clip, flows: Sequence[FlowResult]) -> list[Flow]:
 
 def _check_pose(clip: Clip, pose: Pose) -> None:
     """Raise an InputError unless a pose has as many frames as the clip."""
-    check(len(pose.joints_2d) == len(clip.frames), "pose", "it is not of this clip")
+    check(len(pose.joints_2d) == len(clip.frames), "pose", "it does not belong to this clip")
 
 
 def _check_flows(clip: Clip, flows: Sequence[FlowResult]) -> None:
     """Raise an InputError unless there is a flow of the frames' size for each pair of frames."""
     expected = [(*clip.header.crop.size[::-1], 2)] * (len(clip.frames) - 1)
-    problem = f"expected {len(expected)} flows of the shape {expected[0]}"
+    problem = f"expected {len(expected)} flows of shape {expected[0]}"
     remedy = "use the result of estimate_flow for this clip"
     check([result.flow.shape for result in flows] == expected, "flows", problem, remedy)

@@ -84,8 +84,8 @@ def read_true_flow(
     """
     return FlowFiles(
         list_flows(folder),
-        persons=_list_files(persons, ("*.png",), "masks (.png)") if persons else None,
-        occlusions=_list_files(occlusions, ("*.png",), "masks (.png)") if occlusions else None,
+        persons=_list_files(persons, ("*.png",), "mask files (.png)") if persons else None,
+        occlusions=_list_files(occlusions, ("*.png",), "mask files (.png)") if occlusions else None,
     )
 
 
@@ -98,7 +98,7 @@ def list_flows(folder: Folder) -> list[Path]:
     Raises:
         InputError: There are none, or they have both formats.
     """
-    flows = _list_files(folder, ("*.flo", "*.png"), "flow (.flo or .png)")
+    flows = _list_files(folder, ("*.flo", "*.png"), "flow files (.flo or .png)")
     suffixes = {path.suffix for path in flows}
     check(len(suffixes) == 1, folder, "flows both as .flo and as .png", "keep those of one format")
     return flows
@@ -112,7 +112,7 @@ def read_flow(path: Path) -> Flow:
 def _list_files(folder: File, patterns: Sequence[str], description: str) -> list[Path]:
     """List the files that match any pattern, in natural order."""
     paths = [path for pattern in patterns for path in Path(folder).glob(pattern)]
-    check(paths, folder, f"no files of {description} in this folder")
+    check(paths, folder, f"no {description} in this folder")
     return sorted(paths, key=natural_sort_key)
 
 
@@ -143,8 +143,9 @@ def select_pair_files(files: Sequence[Path], header: FramesHeader) -> Sequence[P
         _is_consecutive(header) and len(files) in (n_video_pairs, n_video_pairs + 1),
         files[0].parent,
         f"{len(files)} files for {n_pairs} pairs of frames that are used",
-        f"give one for each; or for the {n_video_pairs} pairs of the video, with frames.step: 1. "
-        "If only some pairs have one, use a folder of images, and give it the image's name",
+        f"provide one file per pair, or one for each of the video's {n_video_pairs} pairs with "
+        "frames.step: 1. If only some pairs have a file, use a folder of images and name each "
+        "file after its image",
     )
     return [files[frame] for frame in header.index[:-1].tolist()]
 
@@ -177,7 +178,9 @@ def _load_flow(path: Path | None, header: FramesHeader) -> Flow:
 def _load_mask(path: Path | None, flow_path: Path | None, header: FramesHeader) -> Mask:
     """Read a mask at the size of the frames. Only a pair without a flow may lack its mask."""
     if path is None:
-        check(flow_path is None, flow_path, "no mask has its name", "give a mask for every flow")
+        check(
+            flow_path is None, flow_path, "no mask with the same name", "give a mask for every flow"
+        )
         return np.zeros(header.crop.at(0).size[::-1], bool)
     return _crop_and_resize(_read_image(path, cv2.IMREAD_GRAYSCALE), header, path) > 0
 

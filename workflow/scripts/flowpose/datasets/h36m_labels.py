@@ -109,14 +109,14 @@ def read_labels(file: File, file_2d: File, *, subject: str, action: str, camera:
             coordinates == "camera",
             where,
             f"neither camera {camera} nor another one projects the 3D labels to the 2D labels",
-            "are they of another subject, or in px of a video of another size?",
+            "are they from another subject, or in px of a different resolution?",
         )
         remarks.append("no camera of Human3.6M projects the 3D labels to the 2D labels")
     else:
         check(
             matching_camera.name == camera,
             where,
-            f"the 2D labels in the place of camera {camera} are those of {matching_camera.name}",
+            f"the 2D labels listed for camera {camera} belong to {matching_camera.name}",
             f"put the cameras in the order {', '.join(CAMERAS)}",
         )
     if (subject, action) in SHIFTED_RECORDINGS:
@@ -165,7 +165,7 @@ def infer_coordinate_frame(joints: Positions, where: object) -> CoordinateFrame:
     """
     joints = joints[is_finite(joints[:, _PELVIS])]
     pelvis = joints[:, _PELVIS]
-    check(len(pelvis) > 0, where, "the pelvis is known in no frame")
+    check(len(pelvis) > 0, where, "the pelvis is missing in every frame")
     check(
         float(np.abs(pelvis).max()) > _ROOT_RELATIVE_TOLERANCE_M,
         where,
@@ -267,5 +267,5 @@ def _validate_joints(
 ) -> Float[np.ndarray, "F K d"]:
     """Require an array of shape (F, *frame_shape) with at least one finite value."""
     joints = as_float_array(value, where, "frames", *frame_shape)
-    check(np.isfinite(joints).any(), where, "no joint is known")
+    check(np.isfinite(joints).any(), where, "all joints are missing")
     return joints

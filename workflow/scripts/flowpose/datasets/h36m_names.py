@@ -38,8 +38,8 @@ UNLABELLED_RECORDINGS = {
 }
 # The shifted labels of S9 are well known among users of the data set.
 _SHIFT_WARNING = (
-    "the labels are known to be some 200 mm off along the world's x axis: errors relative to the "
-    "hips do not notice, but in the image the joints are elsewhere"
+    "the labels are known to be some 200 mm off along the world's x axis: root-relative errors "
+    "are unaffected, but the projected joints are displaced"
 )
 SHIFTED_RECORDINGS = {
     ("S9", action): _SHIFT_WARNING for action in ("Greeting", "SittingDown 1", "Waiting 1")

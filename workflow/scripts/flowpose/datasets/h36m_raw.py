@@ -42,9 +42,7 @@ _OTHER_FEATURES = {64: "positions in the image (D2_Positions)", 78: "joint angle
 # Protects against decompression bombs. Real recordings have a few MB.
 _MAX_MEMBER_BYTES = 100 * 1024**2
 _DAMAGED_REMEDY = "truncated or damaged? download it again"
-_WRONG_FEATURE_REMEDY = (
-    "D3_Positions are needed, neither D2_Positions nor D3_Positions_mono nor angles"
-)
+_WRONG_FEATURE_REMEDY = "D3_Positions are needed, not D2_Positions, D3_Positions_mono or angles"
 
 # By the canonical name of the action: joints in world coordinates, m.
 Actions = dict[str, Positions]
@@ -209,7 +207,7 @@ def _check_member(member: tarfile.TarInfo, where: str) -> None:
 def _check_subject(folder_name: str, subject: str, where: object) -> None:
     """Refuse a folder that is named after another subject, whose cameras differ."""
     is_other_subject = re.fullmatch(r"S\d+", folder_name) and folder_name != subject
-    check(not is_other_subject, where, f"expected files of {subject}, these are of {folder_name}")
+    check(not is_other_subject, where, f"expected files of {subject}, found files of {folder_name}")
 
 
 def _read_positions(file: _RawFile) -> Float32[np.ndarray, "F 32 3"]:

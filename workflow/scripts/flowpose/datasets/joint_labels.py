@@ -53,7 +53,7 @@ def read_multiview(file: File, camera: str) -> Labels:
     world_mm = get_numbers(read_npz(file), file, "joints_world_mm", "frames", len(METRO_14), 3)
     world_mm = world_mm.astype(float)
     world_mm[(world_mm == 0).all(-1)] = np.nan
-    check(np.isfinite(world_mm).any(), source, "no joint is known")
+    check(np.isfinite(world_mm).any(), source, "all joints are missing")
     return _project_to_camera(world_mm, file, camera, source)
 
 
@@ -109,7 +109,7 @@ def read_annotated(file: File) -> Labels:
         confidence = get_numbers(arrays, file, "confidence", *points.shape[:2])
         points = mask_points(points, confidence > 0)
     annotated = is_finite(points)
-    check(annotated.any(), source, "no joint is known")
+    check(annotated.any(), source, "all joints are missing")
     check(
         (np.abs(points[annotated]) > _MAX_NORMALIZED_COORDINATE).any(),
         source,

@@ -139,8 +139,8 @@ def read_labelled_track(file: File, labels: File, person_id: int) -> Tracks:
     people, recording = read_people(file), _read_with_person(labels, person_id)
     check_row_count(str(labels), recording.keypoints.shape[1], people.header.video.n_frames)
     rows = select_labelled_rows(people, recording, person_id)
-    problem = f"nobody in {file} is where the labels have person {person_id}"
-    check(len(rows), labels, problem, "people.png shows whom MediaPipe has found")
+    problem = f"nobody in {file} matches the position of labelled person {person_id}"
+    check(len(rows), labels, problem, "people.png shows the people that MediaPipe detected")
     track = replace(people.select_rows(rows), numbers=np.ones(len(rows), int))
     return Tracks(track, str(file), person=1)
 
@@ -187,5 +187,7 @@ def _read_with_person(file: File, person_id: int) -> Recording:
     """Read a recording, and check that it has a person."""
     recording = read_recording(file)
     n_people = len(recording.joints_3d)
-    check(person_id < n_people, file, f"no person_id {person_id}: it has {n_people}, from 0")
+    check(
+        person_id < n_people, file, f"no person_id {person_id}: it has {n_people}, numbered from 0"
+    )
     return recording

@@ -30,7 +30,7 @@ class Writer:
     def check_package(self, path: Path | str) -> None:
         """Raise an InputError that names this export, if its package is missing."""
         is_there = self.package is None or find_spec(self.package)
-        remedy = f"type pip install {self.package}; see docs/exports.md"
+        remedy = f"run pip install {self.package}; see docs/exports.md"
         check(is_there, path, f"needs the package {self.package}", remedy)
 
 

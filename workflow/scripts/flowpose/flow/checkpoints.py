@@ -89,7 +89,7 @@ class CheckpointFile:
                     return checkpoint
                 logging.info("%s was made with other inputs, settings or code", path)
             except Exception as error:  # torch raises many types for damaged files
-                logging.warning("does not use %s, which is damaged: %s", path, error)
+                logging.warning("ignoring damaged checkpoint %s: %s", path, error)
         return None
 
     def write(self, checkpoint: Checkpoint) -> None:
@@ -107,7 +107,9 @@ class CheckpointFile:
             with atomic_write(path) as temporary:
                 torch.save(content, temporary)
         except (FlowposeError, OSError, RuntimeError) as error:
-            logging.warning("an interruption would lose the steps so far: %s", error)
+            logging.warning(
+                "cannot save the checkpoint, so an interruption would lose all progress: %s", error
+            )
             return False
         return True
 
@@ -178,9 +180,9 @@ def resumable_training(file: CheckpointFile, **options: Any) -> Iterator[Trainin
     """
     checkpoint = file.read()
     if checkpoint and checkpoint.optimizer:
-        logging.warning("continues after step %d, where it was interrupted", len(checkpoint.losses))
+        logging.warning("resuming interrupted training after step %d", len(checkpoint.losses))
     elif checkpoint:
-        logging.warning("is not trained again, as its inputs are the same as in %s", file.finished)
+        logging.warning("inputs unchanged; reusing checkpoint %s", file.finished)
     # On a cluster, many jobs run at once, and each node has a disk of its own for such files.
     beside = None if "SLURM_JOB_ID" in os.environ else file.output
     try:

@@ -97,7 +97,7 @@ class LossLog:
 
 def check_trainable(model: nn.Module) -> None:
     """Raise an InputError if a network has no weights."""
-    check(list(model.parameters()), "flow.model", "it has no weights, so it cannot be finetuned")
+    check(list(model.parameters()), "flow.model", "it has no parameters, so it cannot be finetuned")
 
 
 def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
@@ -109,7 +109,7 @@ def check_gradients(model: nn.Module, adam: torch.optim.Adam) -> None:
     n_all = sum(weights.numel() for weights in model.parameters())
     means = [state["exp_avg"] for state in adam.state.values()]
     n_trained = int(sum(mean.numel() * mean.any() for mean in means))
-    share = f"the training reaches {n_trained:,} of its {n_all:,} weights"
+    share = f"only {n_trained:,} of {n_all:,} parameters received a gradient"
     logging.info("flow.model: %s", share)
     remedy = (
         "look for requires_grad=False, no_grad, detach, rounding or cached weights in the network"

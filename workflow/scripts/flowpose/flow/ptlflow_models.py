@@ -47,7 +47,7 @@ def download_checkpoint(model: str, checkpoint: str, path: Path | None = None) -
             path.parent.mkdir(parents=True, exist_ok=True)
             torch.hub.download_url_to_file(url, str(path), digits and digits[1], progress=False)
         except (OSError, RuntimeError) as error:
-            remedy = f"download it by hand to {path}"
+            remedy = f"download it manually to {path}"
             raise InputError(f"{where}: cannot download {url}: {error} ({remedy})") from error
     return path
 
@@ -58,7 +58,7 @@ def _import_ptlflow(model: str) -> ModuleType:
         with silence_stderr(), redirect_stdout(io.StringIO()), warnings.catch_warnings():
             import ptlflow
     except ModuleNotFoundError as error:
-        problem = f"needs the package {error.name} (type make ptlflow)"
+        problem = f"needs the package {error.name} (run make ptlflow)"
         raise InputError(f"flow.model: {problem}") from error
     names = ptlflow.get_model_names()
     similar = ", ".join(get_close_matches(model, names, n=4) or names)

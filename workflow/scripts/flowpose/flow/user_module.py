@@ -25,7 +25,7 @@ def build_module(name: str) -> nn.Module:
     function = getattr(_import_file(Path(file).resolve()), function_name, None)
     check(callable(function), where, f"{file} has no function {function_name}")
     model = function()  # type: ignore[misc]
-    problem = f"expected that it returns a torch.nn.Module, found {type(model).__name__}"
+    problem = f"expected it to return a torch.nn.Module, found {type(model).__name__}"
     check(isinstance(model, nn.Module), where, problem)
     return model
 
@@ -39,7 +39,7 @@ def check_iterations(name: str, iterations: int | None, takes_iterations: bool) 
 def check_shape(name: str, flow: Any, expected: tuple[int, ...]) -> None:
     """Raise an InputError unless a network has returned a tensor of this shape."""
     found = tuple(flow.shape) if isinstance(flow, Tensor) else type(flow).__name__
-    problem = f"expected a flow of the shape {expected}, found {found}"
+    problem = f"expected a flow of shape {expected}, found {found}"
     remedy = "return a tensor with x and y in px, at the size of the images"
     check(found == expected, f"flow.model: {name}", problem, remedy)
 

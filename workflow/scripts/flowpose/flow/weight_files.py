@@ -85,7 +85,7 @@ def set_weights(model: nn.Module, state: dict[str, Tensor], path: File, name: st
         )
         check(False, path, problem, "change flow.weights or flow.model")
     model.load_state_dict(state)
-    remedy = "the file is damaged or from a training that diverged"
+    remedy = "the file is damaged or from a training run that diverged"
     check(is_finite(model), path, "weights that are not finite", remedy)
 
 

@@ -164,7 +164,7 @@ def find_skeleton(names: Sequence[str], where: str) -> Skeleton:
         InputError: A joint occurs twice, or none of the joints is in METRO_14.
     """
     joints = tuple(map(_normalize_name, names))
-    check(len(set(joints)) == len(joints), where, f"a name exists twice: {', '.join(names)}")
+    check(len(set(joints)) == len(joints), where, f"duplicate name: {', '.join(names)}")
     skeleton = Skeleton.with_midpoints(joints)
     problem = f"none of {', '.join(METRO_14.joints)} is among {', '.join(names)}"
     check(any(find_sources(skeleton, METRO_14)), where, problem)

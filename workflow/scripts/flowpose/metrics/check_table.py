@@ -92,7 +92,7 @@ def _pool(scores: Sequence[PoseScores]) -> dict[str, float]:
 def _judge(pooled: Mapping[str, float], difference: str) -> str:
     """Say whether the errors are METRO's. Warn if they should be, and are not."""
     if difference:
-        return f"These numbers need not agree, as this is not METRO's test set: {difference}."
+        return f"These numbers may differ, as this is not METRO's test set: {difference}."
     off_mm = np.max([abs(pooled[name] - value) for name, value in METRO_PUBLISHED.items()])
     if off_mm <= _TOLERANCE_MM:
         return f"Your files agree with METRO's result, within {_TOLERANCE_MM} mm."

@@ -332,7 +332,7 @@ def paper_end_point_errors(flows: Flows, joints: Points2D, as_paper: bool = Fals
             x, y = map(round, joints[t, joint].tolist())
             if as_paper:
                 problem = f"joint {joint} at ({x}, {y}) outside {width} x {height} px"
-                remedy = "the authors' code cannot count such a joint: use mode: ours"
+                remedy = "the authors' code cannot evaluate such a joint: use mode: ours"
                 check(-width <= x < width and -height <= y < height, "truth", problem, remedy)
             if as_paper or (0 <= x < width and 0 <= y < height):
                 true_flow[y % height, x % width] = displacements[joint]

@@ -342,7 +342,11 @@ def score_poses(
     for k, refined in enumerate(poses):
         pose, where = refined.pose, f"the pose of cycle {k}"
         shape, true_shape = pose.joints_3d.shape, truth.joints_3d.shape
-        check(shape == true_shape, where, f"its shape is {shape}, but the truth's {true_shape}")
+        check(
+            shape == true_shape,
+            where,
+            f"its shape is {shape}, but the ground truth's is {true_shape}",
+        )
         is_complete = is_finite(pose.joints_2d[estimated_2d]).all()
         is_complete &= is_finite(pose.joints_camera[estimated_3d]).all()
         check(is_complete, where, "it lacks joints that the first estimate has")
@@ -396,7 +400,9 @@ def _check_person_size(true: Points2D, keypoints: Points2D) -> None:
     in_both = is_finite(true + keypoints)
     true_height = person_height(mask_points(true, in_both))
     ratio = true_height / person_height(mask_points(keypoints, in_both))
-    problem = f"in the image, the true person is {ratio:.2g} times as large as the detected one"
-    remedy = "is it, or its calibration, for a smaller or larger copy of the video?"
+    problem = (
+        f"in the image, the ground-truth person is {ratio:.2g} times as large as the detected one"
+    )
+    remedy = "is the ground truth or its calibration for a different resolution?"
     is_plausible = np.isnan(ratio) or 1 / _MAX_SIZE_RATIO < ratio < _MAX_SIZE_RATIO
     check(is_plausible, "truth", problem, remedy)

@@ -119,7 +119,7 @@ def join_tables(paths: Sequence[File]) -> pd.DataFrame:
             # pandas would read a sequence named 007 as a number, and one named NA as missing.
             tables.append(pd.read_csv(path, converters=dict.fromkeys(_TEXT_COLUMNS, str)))
         lacking = [name for name in _KEY_COLUMNS if name not in tables[-1]]
-        problem = f"not a table of flowpose: it lacks the columns {', '.join(lacking)}"
+        problem = f"not a flowpose table: it lacks the columns {', '.join(lacking)}"
         check(not lacking, path, problem, "move it out of the results, or delete it")
     return _tidy(pd.concat(tables, ignore_index=True).replace({"missing": {"": None}}))
 

@@ -88,8 +88,9 @@ class Coverage:
             sentences.append(f"The person is not seen from {_list(self.gaps)}.")
         if self.ends_at_crossing:
             sentences.append(
-                f"The track ends at {self.end:.1f} s, because the person cannot be told from "
-                "somebody else after that. They may go on under another number in people.png."
+                f"The track ends at {self.end:.1f} s, because the person cannot be distinguished "
+                "from somebody else after that. They may continue under another number in "
+                "people.png."
             )
         if stretches := _find_stretches(self.lacks_legs, self.edges[1:-1]):
             sentences.append(f"The legs are not fully in the picture from {_list(stretches)}.")

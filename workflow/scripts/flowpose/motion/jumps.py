@@ -154,9 +154,9 @@ def find_jumps(
             if min(jump.take_off - time[run][0], time[run][-1] - jump.landing) < _MIN_CONTACT_S:
                 continue
             if not feet_seen[is_near([jump], time)].all():
-                jump = replace(jump, doubt="the feet are not always seen")
+                jump = replace(jump, doubt="the feet are not always visible")
             if not estimated[is_near([jump], time, _CONTACT_MARGIN_S)].all():
-                jump = replace(jump, doubt="the person is not seen in a part of the flight")
+                jump = replace(jump, doubt="the person is not visible during part of the flight")
             # Beyond the hips' neighbouring peaks, there may be a squat.
             start, end = max(jump.start, turn_times[n]), min(jump.end, turn_times[n + 4])
             jumps.append(replace(jump, start=start, end=end))
@@ -267,7 +267,7 @@ def _explain(gravity_fraction: float, step_m: float) -> str:
     if gravity_fraction < _MIN_GRAVITY_FRACTION:
         return "the hips fall too slowly; if this is slow motion, set fps to the recording's rate"
     if abs(step_m) > _OTHER_LEVEL_M:
-        return "the feet land at another level than they left"
+        return "the feet take off and land at different heights"
     return "the feet and the hips disagree, perhaps because of bent legs or a wrong body height"
 
 

@@ -133,7 +133,7 @@ def _describe_targets(targets: Mapping[str, str]) -> str:
     """Say in HTML how to ask for further results."""
     lines = (f"<code>{html.escape(path)}</code>: {meaning}" for path, meaning in targets.items())
     return (
-        "<h2>More results</h2><p>Put one of these into the same command of Snakemake, before "
+        "<h2>More results</h2><p>Add one of these targets to the same Snakemake command, before "
         f"<code>--config</code>:</p><p>{'<br>'.join(lines)}</p>"
     )
 

@@ -45,7 +45,7 @@ def back_project(joints: Joints, detections: Detections, video: VideoInfo) -> Jo
     keypoints = convert_joints(keypoints, detections.skeleton, METRO_14)
     # A scale needs two keypoints.
     rows = rows[is_finite(keypoints[rows]).sum(1) >= 2]
-    check(len(rows), where, "no frame has keypoints of the body", "are they of another video?")
+    check(len(rows), where, "no frame has keypoints of the body", "are they from another video?")
     points = convert_joints(joints.points[rows], joints.skeleton, METRO_14)
 
     scale, origin = _fit_to_keypoints(points[..., :2], keypoints[rows])

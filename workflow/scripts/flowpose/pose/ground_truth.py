@@ -49,7 +49,7 @@ def assemble_truth(labels: Labels, header: FramesHeader) -> GroundTruth:
             labels.source,
             f"labels from {first:.2f} to {last:.2f} s after the first frame of the video, but "
             f"frames are used from {header.time[0]:.2f} to {header.time[-1]:.2f} s",
-            "is it of another video, or does the video start at another time?",
+            "is it from another video, or does the video start at another time?",
         )
         label_times = labels.time
         frame_times = header.time

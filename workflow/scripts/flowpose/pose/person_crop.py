@@ -103,7 +103,7 @@ def find_person_box(detections: Detections, used: range, whole: FramesHeader) ->
         not crowded,
         detections.source,
         f"several people in frames {crowded[:3]}, so it is not clear whom to crop to",
-        "set the sequence's crop to [x, y, width, height], or to null for all of the image",
+        "set the sequence's crop to [x, y, width, height], or to null for the whole image",
     )
     if has_only_used:
         # Some detectors count frames from 1, so only differences between these times are valid.

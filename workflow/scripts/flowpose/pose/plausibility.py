@@ -34,7 +34,7 @@ ADULT_LIMB_M = 0.35
 _MIN_ADULT_LIMB_M = 0.3
 _MAX_ADULT_LIMB_M = 0.45
 # Common mistakes of units, by the factor that they cause.
-_UNIT_MISTAKES = {1000: "mm where m", 100: "cm where m", 0.001: "m where mm"}
+_UNIT_MISTAKES = {1000: "mm instead of m", 100: "cm instead of m", 0.001: "m instead of mm"}
 # Joints in units of the person's height have a height of 1, within this tolerance.
 _UNIT_HEIGHT_TOLERANCE = 0.03
 
@@ -86,14 +86,17 @@ def check_size(joints: Joints3D, where: str) -> None:
     check(
         _MIN_LIMB_M <= limb_m <= _MAX_LIMB_M,
         where,
-        f"the bones of the limbs are {limb_m:.3g} m long, an adult's {ADULT_LIMB_M} m",
-        f"are the joints in {mistakes[0]} are needed?" if mistakes else "are the joints in m?",
+        f"the limb bones are {limb_m:.3g} m long, but an adult's are {ADULT_LIMB_M} m",
+        f"are the joints in {mistakes[0]}?" if mistakes else "are the joints in m?",
     )
     height = person_height(joints[..., :2])
     # An adult who crouches may be 1 m high, too, but has longer limbs.
     has_unit_height = abs(height - 1) < _UNIT_HEIGHT_TOLERANCE and limb_m < _MIN_ADULT_LIMB_M
     if has_unit_height:
-        _warn_about_unit(where, f"the person is {height:.2f} high, as in units of the height")
+        _warn_about_unit(
+            where,
+            f"the person's height is {height:.2f}, which suggests coordinates normalised by height",
+        )
 
 
 def check_shape(joints: Joints3D, joints_2d: Joints2D, header: FramesHeader, where: str) -> None:
@@ -214,7 +217,7 @@ def _check_not_normalized(
 def _warn_about_unit(where: str, suspicion: str) -> None:
     """Warn about a unit that may be right by chance, as for a child."""
     _log.warning(
-        "%s: %s (they are taken to be in m; if they are not, scale them)", where, suspicion
+        "%s: %s (they are assumed to be in m; if they are not, scale them)", where, suspicion
     )
 
 

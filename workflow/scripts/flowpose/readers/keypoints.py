@@ -123,7 +123,7 @@ def read_mmpose(file: File) -> Detections:
     Raises:
         InputError: The file is malformed, has no people, or has another skeleton.
     """
-    with wrap_parse_errors(file, "a JSON file of MMPose for a video"):
+    with wrap_parse_errors(file, "an MMPose JSON file for a video"):
         content = json.loads(Path(file).read_text())
         # The demo scripts wrap the list of frames, and count from 1.
         is_demo = isinstance(content, dict)
@@ -149,7 +149,7 @@ def read_mmpose(file: File) -> Detections:
     skeleton = _MMPOSE_SKELETONS[points.shape[1]]
     # The scores of RTMW, which is the model `wholebody`, have no upper limit.
     confidence = confidence.clip(max=1)
-    with wrap_parse_errors(file, "a file of MMPose with a score for each joint"):
+    with wrap_parse_errors(file, "an MMPose file with a score for each joint"):
         keypoints = np.dstack([points[:, : len(skeleton)], confidence[:, : len(skeleton)]])
     detections = _make_detections(file, [t for t, _ in instances], skeleton, keypoints)
     return replace(detections, n_frames=len(frames))
@@ -170,7 +170,10 @@ def read_movement(file: File) -> Detections:
     Raises:
         InputError: The file is malformed, is not 2D, or has no keypoint with a known name.
     """
-    with wrap_parse_errors(file, "a netCDF4 file of poses by movement"), open_unlocked(file) as h5:
+    with (
+        wrap_parse_errors(file, "a netCDF4 pose file from the movement package"),
+        open_unlocked(file) as h5,
+    ):
         # Times are in seconds if the file has a frame rate, and in frames otherwise.
         frames = np.rint(h5["time"][()] * h5.attrs.get("fps", 1)).astype(int)
         names = h5["keypoint" if "keypoint" in h5 else "keypoints"].asstr()[()].tolist()
@@ -205,7 +208,7 @@ def read_openpose(folder: Folder) -> Detections:
     check(
         max_coordinate > 1,
         folder,
-        "coordinates from -1 to 1, px are needed",
+        "expected px, found coordinates from -1 to 1",
         "run OpenPose with --keypoint_scale 0",
     )
     names = tuple(name.removesuffix("_keypoints") for name in detections.files)
@@ -253,7 +256,7 @@ def read_videopose3d(file: File, video: str | None = None) -> Detections:
         InputError: The file is malformed, or lacks the video.
     """
     where = f"{file}: positions_2d"
-    with wrap_parse_errors(file, "a file of VideoPose3D's prepare_data_2d_custom.py"):
+    with wrap_parse_errors(file, "a file from VideoPose3D's prepare_data_2d_custom.py"):
         videos = {name: item["custom"] for name, item in read_pickled(file, "positions_2d").items()}
         name = next(iter(videos)) if video is None and len(videos) == 1 else video
         remedy = f"set the key video to one of {', '.join(videos)}"
@@ -285,7 +288,7 @@ def _parse_coco_skeleton(categories: list[dict], where: str) -> Skeleton:
 def _guess_coco_skeleton(n_joints: int, where: str) -> Skeleton:
     """Return the skeleton of the body in results, which do not name their joints."""
     problem = f"expected {', '.join(map(str, _COCO_SKELETONS))} joints, found {n_joints}"
-    check(n_joints in _COCO_SKELETONS, where, problem, "use a model of COCO or Halpe")
+    check(n_joints in _COCO_SKELETONS, where, problem, "use a COCO or Halpe model")
     return _COCO_SKELETONS[n_joints]
 
 
@@ -331,7 +334,7 @@ def _read_frame_files(
     instances = [(index, person) for index, path in enumerate(files) for person in parse(path)]
     check(instances, folder, f"nobody was detected in any of the {len(files)} files")
     counts = sorted({len(person) for _, person in instances})
-    check(len(counts) == 1, folder, f"people of {counts} joints", "made by several models?")
+    check(len(counts) == 1, folder, f"people with {counts} joints", "made by several models?")
     skeleton = (_OPENPOSE_SKELETONS | _MMPOSE_SKELETONS)[counts[0]]
     keypoints = np.stack([person for _, person in instances])
     detections = _make_detections(folder, [index for index, _ in instances], skeleton, keypoints)
@@ -340,7 +343,7 @@ def _read_frame_files(
 
 def _parse_openpose_json(path: Path) -> _FramePeople:
     """Parse the file of one frame, in px."""
-    with wrap_parse_errors(path, "a JSON file of OpenPose"):
+    with wrap_parse_errors(path, "an OpenPose JSON file"):
         entries = json.loads(path.read_text())["people"]
         flat_arrays = [np.array(entry["pose_keypoints_2d"], np.float64) for entry in entries]
         # Pose2Sim writes NaN for frames in which it failed.
@@ -350,7 +353,7 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
         check(
             len(keypoints) in _OPENPOSE_SKELETONS,
             path,
-            f"expected people of {supported} joints, found {len(keypoints)}",
+            f"expected people with {supported} joints, found {len(keypoints)}",
             "run OpenPose with --model_pose BODY_25 or COCO, Pose2Sim with Body_with_feet",
         )
     return people
@@ -358,7 +361,7 @@ def _parse_openpose_json(path: Path) -> _FramePeople:
 
 def _parse_yolo_labels(path: Path) -> _FramePeople:
     """Parse the text file of one frame, in normalized coordinates."""
-    with wrap_parse_errors(path, "a label file of Ultralytics"):
+    with wrap_parse_errors(path, "an Ultralytics label file"):
         rows = [np.array(line.split(), np.float64) for line in path.read_text().splitlines()]
     expected = f"{_YOLO_KEYPOINTS_END} to {_YOLO_MAX_COLUMNS} numbers per line"
     for row in rows:
@@ -373,11 +376,13 @@ def _parse_yolo_labels(path: Path) -> _FramePeople:
 
 def _parse_yolo_json(path: Path) -> _FramePeople:
     """Parse the JSON file of one frame, in px."""
-    with wrap_parse_errors(path, "a JSON file of Ultralytics"):
+    with wrap_parse_errors(path, "an Ultralytics JSON file"):
         entries = [entry["keypoints"] for entry in json.loads(path.read_text())]
         people = [
             np.array([entry["x"], entry["y"], entry["visible"]], np.float64).T for entry in entries
         ]
     other_counts = {len(keypoints) for keypoints in people} - {len(COCO_17)}
-    check(not other_counts, path, f"expected people of {len(COCO_17)} joints, found {other_counts}")
+    check(
+        not other_counts, path, f"expected people with {len(COCO_17)} joints, found {other_counts}"
+    )
     return people

@@ -39,7 +39,7 @@ def read_npz(path: File) -> Arrays:
         check(isinstance(data, np.lib.npyio.NpzFile), path, "a single array, not an npz file")
         with data:
             remedy = "for its keypoints of your own video, set format: videopose3d"
-            check("positions_2d" not in data, path, "a file of VideoPose3D", remedy)
+            check("positions_2d" not in data, path, "a VideoPose3D file", remedy)
             return dict(data)
 
 
@@ -248,7 +248,10 @@ class _Unpickler(pickle._Unpickler):
 
     def find_class(self, module: str, name: str) -> Any:
         """Return the safe replacement of a global that the pickle names."""
-        problem = f"refused: the file names {module}.{name}, which is no array and could run code"
+        problem = (
+            f"refused: the file references {module}.{name}, which is not an array and could run "
+            "code"
+        )
         check((module, name) in _ALLOWED, self._path, problem, "get it from a source you trust")
         return _ALLOWED[module, name]
 

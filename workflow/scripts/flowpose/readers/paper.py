@@ -65,7 +65,7 @@ def read_dcpose(file: File, numbering: str | None = None) -> Detections:
     """
     problem = f"expected video or used, found {numbering!r}"
     check(numbering in (None, "video", "used"), f"{file}: numbering", problem)
-    with wrap_parse_errors(file, "a result file of DCPose"):
+    with wrap_parse_errors(file, "a DCPose result file"):
         entries = json.loads(Path(file).read_text())["Info"]
         frames = [int(Path(entry["image_path"]).stem) for entry in entries]
         keypoints = np.array([entry["keypoints"] for entry in entries], np.float64)
@@ -102,7 +102,7 @@ def read_metro(file: File) -> Joints:
     if not isinstance(people_by_frame, dict) or not people_by_frame:
         raise InputError(f"{source}: expected a record for each frame, found none")
     bad_keys = [key for key in people_by_frame if not isinstance(key, Integral)]
-    problem = f"expected records by the number of their frame, found {reprlib.repr(bad_keys)}"
+    problem = f"expected records keyed by frame number, found {reprlib.repr(bad_keys)}"
     check(not bad_keys, source, problem)
 
     frames = sorted(people_by_frame)

@@ -250,7 +250,7 @@ def _read_phalp(file: File) -> tuple[Detections, Indices, Float[np.ndarray, "n 1
     """Read the 2D joints, the track id and the 3D joints (m) of each person in each frame."""
     results: Any = read_joblib(file)
     keys = ("tracked_time", "tid", "size", "2d_joints", "3d_joints")
-    with wrap_parse_errors(file, "a result file of PHALP"):
+    with wrap_parse_errors(file, "a PHALP result file"):
         rows = [
             (frame["time"], *person)
             for frame in results.values()

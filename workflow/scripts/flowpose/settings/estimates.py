@@ -77,8 +77,8 @@ class EstimateSettings(Model):
     )
     keypoints: Annotated[dict[str, Any], SourceOf("keypoints")] | None = key(
         None,
-        "the 2D keypoints. MediaPipe gives whichever of the two is `null`. With `human36m`, the "
-        "defaults are METRO and DCPose",
+        "the 2D keypoints. MediaPipe provides whichever of the two is `null`. With `human36m`, "
+        "the defaults are METRO and DCPose",
     )
 
     @model_validator(mode="before")

@@ -9,15 +9,15 @@ from pydantic import (
 
 from flowpose._utils.validation import expects
 
-Count = Annotated[int, Field(ge=1), expects("a whole number from 1")]
-Index = Annotated[int, Field(ge=0), expects("a whole number from 0")]
+Count = Annotated[int, Field(ge=1), expects("an integer of at least 1")]
+Index = Annotated[int, Field(ge=0), expects("an integer of at least 0")]
 Positive = Annotated[float, Field(gt=0), expects("a number above 0")]
 NonNegative = Annotated[float, Field(ge=0), expects("a number from 0")]
 Text = Annotated[str, Field(min_length=1), expects("a text")]
 # Snakemake would read braces as wildcards.
 File = Annotated[str, Field(pattern=r"^[^{}]+$"), expects("a path without braces")]
 Folder = Annotated[
-    str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder, without braces and a final slash")
+    str, Field(pattern=r"^[^{}]*[^{}/]$"), expects("a folder without braces or a trailing slash")
 ]
 # The workflow fills in their placeholders, such as {sequence}.
 FilePattern = Annotated[
@@ -28,10 +28,10 @@ FilePattern = Annotated[
 FolderPattern = Annotated[
     str,
     Field(pattern=r"^([^{}]|\{\w+\})*([^{}/]|\{\w+\})$"),
-    expects("a folder without a final slash, and with braces only around placeholders"),
+    expects("a folder without a trailing slash, and with braces only around placeholders"),
 ]
-Person = Annotated[Count | Literal["largest"], expects("largest, or a number from 1")]
-Side = Annotated[int, Field(ge=16), expects("a whole number from 16")]
+Person = Annotated[Count | Literal["largest"], expects("largest, or a number of at least 1")]
+Side = Annotated[int, Field(ge=16), expects("an integer of at least 16")]
 Height = Annotated[float, Field(ge=0.4, le=2.6), expects("a height in m, from 0.4 to 2.6")]
 _ABOVE_0 = r"(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*)"
 FocalLength = Annotated[

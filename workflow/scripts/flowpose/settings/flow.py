@@ -31,9 +31,9 @@ class FlowSettings(Model):
 
     model: FlowModel = key(
         "raft_large",
-        "the estimator for the frames: `raft_large`, `raft_small`, or `dis` (dense inverse "
-        "search), which is much faster and serves the pose nearly as well. Or [any other]"
-        "(../docs/own-network.md): `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`",
+        "the flow estimator for full frames: `raft_large`, `raft_small`, or `dis` (dense inverse "
+        "search), which is much faster and nearly as good for the pose. Or [any "
+        "other](../docs/own-network.md): `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`",
     )
     crop_model: FlowModel | None = key(
         None,
@@ -42,20 +42,20 @@ class FlowSettings(Model):
     )
     weights: File | None = key(
         f"{DOWNLOADS}/raft-sintel/raft-sintel.pth",
-        "a checkpoint of the network, such as that of a finetuning. The default is only for "
-        "`raft_large`. A model of ptlflow also takes the name of a checkpoint, such as `things`",
+        "a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default. "
+        "A ptlflow model also accepts a checkpoint name, such as `things`",
     )
     iterations: Count | None = key(
         6,
         "RAFT's iterations for each pair of frames; 20 with `mode: paper` or `both`. Other "
-        "networks keep their own number, unless this is set",
+        "networks use their own default unless this is set",
     )
     precision: Literal["auto", "exact", "fast"] = key(
         "auto",
-        "`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our method "
-        "estimates its flows in "
-        "[int8](../docs/method.md#raft-in-int8) instead, if that is faster and accurate. `auto` is "
-        "`fast` where the hardware supports it. The exact finetuning is always in float32",
+        "`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our "
+        "method estimates its flows in [int8](../docs/method.md#raft-in-int8) instead, if that "
+        "is faster and accurate. `auto` is `fast` where the hardware supports it. Exact "
+        "finetuning always uses float32",
     )
     adaptation: Literal["fuse", "finetune", "none"] = key(
         "fuse",
@@ -121,16 +121,14 @@ class FinetuningSettings(Model):
         "`exact` trains as the paper's authors do. [`fast`](../docs/paper.md#the-fast-finetuning) "
         "freezes BatchNorm and RAFT's encoders, and takes fewer steps",
     )
-    epochs: Count = key(
-        3, "passes over the pairs of frames, with one step for each; 8 in the exact mode"
-    )
+    epochs: Count = key(3, "number of epochs, with one step per frame pair; 8 in exact mode")
     learning_rate: Positive = key(
-        6e-5, "Adam's learning rate. In the exact mode, it is `1e-5`, or `2.5e-5` in our method"
+        6e-5, "Adam's learning rate. In exact mode, it is `1e-5`, or `2.5e-5` in our method"
     )
     batch_norm: Literal["frozen", "train"] = key(
         "frozen",
         "with `train`, BatchNorm uses the statistics of each single image, which [can raise the "
-        "error](../docs/paper.md#the-fast-finetuning). That is the default in the exact mode. Only "
+        "error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode. Only "
         "for `mode: paper`",
     )
     loss: Literal["smooth_l1", "l1", "l2"] = key(
@@ -138,8 +136,8 @@ class FinetuningSettings(Model):
     )
     limb_width: Width = key(
         "3 %",
-        "how wide `mode: paper` draws the limbs into the target, in % of the frame's longer side "
-        "or in px. The authors use `30 px` in frames of 1000 px",
+        "width of the limbs that `mode: paper` draws into the target flow, in % of the frame's "
+        "longer side or in px. The authors use `30 px` in frames of 1000 px",
     )
 
     @model_validator(mode="after")

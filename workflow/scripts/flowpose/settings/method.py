@@ -42,15 +42,16 @@ class Settings(VideoSettings):
     )
     cycles: Index = key(
         1,
-        "how often the flow is adapted and the pose refined; 0 only scores the first ones. With "
-        "`mode: paper` it is 2, and the last of several cycles keeps the pose, as in the paper",
+        "number of cycles of flow adaptation and pose refinement; 0 only evaluates the initial "
+        "estimates. With `mode: paper` it is 2, and the last of several cycles keeps the pose, "
+        "as in the paper",
     )
     device: Literal["auto", "cpu", "cuda"] = key(
         "auto", "`cpu`, `cuda`, or `auto` for a GPU if there is one"
     )
     mediapipe_model: File = key(
         f"{MEDIAPIPE}/pose_landmark/pose_landmark_full.tflite",
-        'MediaPipe\'s network for the joints. Its model "heavy" did not improve the refined poses',
+        'MediaPipe\'s landmark model. The "heavy" model did not improve the refined poses',
     )
     flow: FlowSettings = Field(default_factory=FlowSettings)
     finetuning: FinetuningSettings = Field(default_factory=FinetuningSettings)
@@ -194,11 +195,13 @@ class Settings(VideoSettings):
         if flow.adaptation == "finetune" and not flow.is_network:
             return {"flow.adaptation": f"finetune {no_network}"}
         if flow.adaptation == "fuse" and flow.for_crops.folder and not is_paper:
-            return {"flow.adaptation": f"fuse {no_network}; set flow.crop_model, such as to dis"}
+            return {
+                "flow.adaptation": f"fuse {no_network}; set flow.crop_model, for example to dis"
+            }
         if network is None:
             return {}
         if flow.for_crops.is_network and flow.for_crops.model != network.model:
-            return {"flow.crop_model": "must be dis or flow.model, as there is one flow.weights"}
+            return {"flow.crop_model": "must be dis or flow.model, as both share flow.weights"}
         if not (network.file or flow.weights):
             names = ", or the name of a checkpoint" if network.kind.has_named_checkpoints else ""
             return {"flow.weights": f"must be set for {network.model}: a file{names}"}

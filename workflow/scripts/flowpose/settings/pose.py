@@ -27,25 +27,31 @@ class EnergySettings(Model):
     sigma_flow_m: Positive = key(0.03, "difference between a projected joint's motion and the flow")
     sigma_flow_per_speed: Positive = key(
         0.2,
-        "fraction of the joint's speed that is added to that, as the flow's error grows with it",
+        "fraction of the joint's speed that is added to that sigma, as the flow's error grows "
+        "with it",
     )
-    sigma_bone_m: Positive = key(0.01, "rate at which the length of a bone changes")
-    sigma_trunk_m: Positive = key(0.05, "the same from hip to shoulder, where the back bends")
+    sigma_bone_m: Positive = key(0.01, "rate of change of a bone's length")
+    sigma_trunk_m: Positive = key(
+        0.05, "the same for the distance from hip to shoulder, where the back bends"
+    )
     sigma_contact_m: Positive = key(0.02, "speed of an ankle whose foot is on the ground")
     sigma_stance_m: Positive = key(0.004, "the same if the contact lasts for half a second")
     sigma_acceleration_m: Positive = key(
         0.05, "acceleration of a joint relative to the root; more where the estimate moves fast"
     )
     sigma_acceleration_per_speed: Positive = key(
-        0.3, "fraction of the joint's speed that is added to that, as fast limbs accelerate more"
+        0.3,
+        "fraction of the joint's speed that is added to that sigma, as fast limbs accelerate more",
     )
     sigma_root_xy_m: Positive = key(0.1, "acceleration of the root parallel to the image")
     sigma_root_z_m: Positive = key(
         0.004,
-        "acceleration of the root in depth. It is small, because errors of the person's size look "
-        "like motion. In a jump, it rises up to `sigma_root_xy_m`",
+        "acceleration of the root in depth. It is small, because errors in the person's scale "
+        "look like motion. In a jump, it rises up to `sigma_root_xy_m`",
     )
-    sigma_rotation_deg: Positive = key(12.0, "rotation of the whole estimate against the true pose")
+    sigma_rotation_deg: Positive = key(
+        12.0, "global rotation of the estimate relative to the true pose"
+    )
 
 
 class PoseSettings(Model):
@@ -78,7 +84,7 @@ class PaperWeights(Model):
         400.0, "weight of the estimate in [their energy](../docs/paper.md#5-pose-optimisation)"
     )
     temporal: NonNegative = key(300.0, "weight of the joints' motion")
-    bones: NonNegative = key(10000.0, "weight of changing bone lengths")
+    bones: NonNegative = key(10000.0, "weight of changes in bone length")
     camera: NonNegative = key(0.1, "weight of the camera's motion")
     keypoints: NonNegative = key(0.01, "weight of the keypoints")
     flow: NonNegative = key(0.01, "weight of the flow")
@@ -87,6 +93,6 @@ class PaperWeights(Model):
 class PaperSettings(Model):
     """How `mode: paper` refines the pose. The defaults are the authors'."""
 
-    steps: Count = key(1500, "maximum number of Adam's steps for the pose of `mode: paper`")
-    learning_rate: Positive = key(1e-3, "their learning rate")
+    steps: Count = key(1500, "maximum number of Adam steps for the pose of `mode: paper`")
+    learning_rate: Positive = key(1e-3, "learning rate of those steps")
     weights: PaperWeights = Field(default_factory=PaperWeights)

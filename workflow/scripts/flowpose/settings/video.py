@@ -33,13 +33,15 @@ class FrameSettings(Model):
     first: Index = key(1, "the first frame used, counted from 0 at `start`")
     step: Count | None = key(None, "use every n-th frame; 5 unless `rate` is set")
     rate: Positive | None = key(None, "instead of `step`, use about this many frames per second")
-    count: Annotated[int, Field(ge=3), expects("a whole number from 3")] | None = key(
+    count: Annotated[int, Field(ge=3), expects("an integer of at least 3")] | None = key(
         None, "use at most this many frames"
     )
     start: NonNegative | None = key(None, "start of the part to use, in seconds")
     end: NonNegative | None = key(None, "its end")
     width: Side | None = key(None, "scale the crop to this width in px")
-    max_side: Side | None = key(None, "instead of `width`, scale it down until no side is longer")
+    max_side: Side | None = key(
+        None, "instead of `width`, scale the crop down so that no side exceeds this length"
+    )
     jpeg: bool = key(
         False,
         "`true` compresses the frames of a video file after scaling, as the paper's authors do. "
@@ -74,7 +76,9 @@ class VideoSettings(Model):
         "`[fx, fy, cx, cy]` of a calibrated camera, in px of the video as in OpenCV. If set, "
         "`focal_length` is not used. Human3.6M and 3DPW have their own",
     )
-    height: Height | None = key(None, "the person's height in m, which scales joints and path")
+    height: Height | None = key(
+        None, "the person's height in m, which scales the joints and the trajectory"
+    )
     crop: Crop | None = key(
         None,
         "`[x, y, width, height]` in px of the video; `person` follows the person; `null` is the "

@@ -51,13 +51,15 @@ def compile_raft(weights: File | RAFT, model: str) -> Int8Raft:
             flow, seconds = _time_flow(estimator, pair)
         except Exception as error:  # RAFT can run without OpenVINO, whatever is wrong with that
             logging.info("the conversion has failed", exc_info=True)
-            remedy = "install the package openvino, and give Snakemake --forcerun compile_raft"
+            remedy = "install the package openvino, and run Snakemake with --forcerun compile_raft"
             return _refuse(f"OpenVINO does not work: {error!r:.200} ({remedy})")
 
     deviation_px = np.median(np.linalg.norm(flow - exact_flow, axis=-1))
-    logging.info("int8 is %.1f times as fast, and %.3f px off", exact_s / seconds, deviation_px)
+    logging.info(
+        "int8 is %.1f times as fast, and deviates by %.3f px", exact_s / seconds, deviation_px
+    )
     if not deviation_px <= _MAX_DEVIATION_PX:
-        return _refuse(f"int8 is {deviation_px:.2f} px off with these weights on this CPU")
+        return _refuse(f"int8 deviates by {deviation_px:.2f} px with these weights on this CPU")
     if seconds > exact_s:
         return _refuse("int8 is slower on this CPU")
     return Int8Raft(parts)

@@ -56,7 +56,7 @@ def refine_pose(
             `pose.network` does not have the network's weights.
     """
     estimate, time = first.pose, first.header.time
-    check((np.diff(time) > 0).all(), "frames", "their times are not known, or do not increase")
+    check((np.diff(time) > 0).all(), "frames", "their timestamps are missing or do not increase")
     if not estimate.estimated.any():
         return RefinedPose(estimate)
     if settings.smooth is not None:
@@ -122,7 +122,7 @@ def _get_joint_flow(
     n_pairs = len(first.header.time) - 1
     for name, stream in (("flows", flows), ("fb_errors", fb_errors)):
         if stream is not None:
-            check(len(stream) == n_pairs, name, f"there are {len(stream)}, for {n_pairs} pairs")
+            check(len(stream) == n_pairs, name, f"found {len(stream)} for {n_pairs} frame pairs")
     return sample_joint_flow(flows, first.keypoints.detected_joints(), fb_errors)
 
 

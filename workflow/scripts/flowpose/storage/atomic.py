@@ -85,7 +85,7 @@ def wrap_disk_full(path: Path) -> Iterator[None]:
         code = getattr(error, "errno", None)
         # HDF5 and PyTorch raise the same errors for a full disk as for other failures.
         if free_bytes < _MIN_FREE_BYTES or code in (ENOSPC, EDQUOT):
-            problem = "your quota is used up" if code == EDQUOT else "the disk is full"
+            problem = "your disk quota is exceeded" if code == EDQUOT else "the disk is full"
             remedy = "free some space, or set results to a folder on another disk"
             raise FlowposeError(f"{path}: {problem}: {remedy}; then run it again") from error
         raise

@@ -53,7 +53,7 @@ def fetch_download(manifest: Path, download: Mapping[str, str], record: Path) ->
         earlier = None
     write_manifest(manifest, fetch(manifest.parent, **download))
     if earlier and atomic.sha256(manifest) != earlier.sha256:
-        logging.warning("its files are not those of the first download: they have changed since")
+        logging.warning("its files have changed since the first download")
 
 
 def fetch(

@@ -109,7 +109,7 @@ def verify(folder: Path | str, outdated: Mapping[str, str]) -> tuple[str, bool]:
     verdicts = {path: f"out of date: {why}" if why else "current" for path, why in outdated.items()}
     for result, record in read_records(folder):
         if result.exists() and sha256(result) != record.sha256:
-            verdicts[str(result)] = "damaged: its content is not what was written"
+            verdicts[str(result)] = "damaged: its content has changed since it was written"
         elif result.exists():
             verdicts.setdefault(str(result), "intact, but not a result of this config")
     n_damaged, n_outdated = (
@@ -121,7 +121,7 @@ def verify(folder: Path | str, outdated: Mapping[str, str]) -> tuple[str, bool]:
     if n_damaged:
         lines.append("Delete the damaged files, and run the workflow to make them again.")
     elif n_outdated:
-        lines.append("Ask the workflow to make them again, or delete those that you do not need.")
+        lines.append("Run the workflow to make them again, or delete those that you do not need.")
     return "\n".join(lines) + "\n", not (n_damaged or n_outdated)
 
 

@@ -137,7 +137,7 @@ def align_to_video(estimates: _EstimatesT, video: VideoInfo) -> _EstimatesT:
     source = estimates.source
     size = estimates.image_size or video.size
     problem = "estimates of a video of {} x {} px, but this one has {} x {} px"
-    remedy = "are they of another video?"
+    remedy = "are they from another video?"
     check(size == video.size, source, problem.format(*size, *video.size), remedy)
 
     aligned = estimates
@@ -235,7 +235,7 @@ def check_row_count(
     """
     min_rows = 0 if may_end_early else n_frames - FRAME_COUNT_TOLERANCE
     problem = f"{n_rows} rows, but the video has {n_frames} frames"
-    remedy = "is it of another video or frame rate? Give a row for every frame, NaN if unknown"
+    remedy = "is it from another video or frame rate? Give a row for every frame, NaN if unknown"
     check(min_rows <= n_rows <= n_frames + FRAME_COUNT_TOLERANCE, source, problem, remedy)
 
 
@@ -296,11 +296,11 @@ def _match_files_by_number(
     """
     matches = [re.search(r"\d+$", name) for name in files]
     numbers = np.array([int(match[0]) for match in matches if match])
-    problem = f"file names must end in the number of a frame, found {files[0]}"
-    remedy = "or be those of the images, if the video is a folder of images"
+    problem = f"file names must end in a frame number, found {files[0]}"
+    remedy = "or match the image names, if the video is a folder of images"
     check(len(numbers) == len(files), source, problem, remedy)
     are_unique = len(set(numbers)) == len(files)
-    check(are_unique, source, "several files for one frame", "of several videos?")
+    check(are_unique, source, "several files for one frame", "are they from several videos?")
 
     first, last = int(numbers.min()), int(numbers.max())
     # Files from 1 to the number of frames count from 1, whichever tool has named them.

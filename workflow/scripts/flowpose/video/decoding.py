@@ -57,7 +57,7 @@ class Video:
     def __init__(
         self, path: File, container: InputContainer, threads: int, fps: float | None
     ) -> None:
-        check(bool(container.streams.video), path, "a file without a video")
+        check(bool(container.streams.video), path, "the file has no video stream")
         self._path = path
         self._container = container
         self._threads = threads
@@ -113,7 +113,8 @@ class Video:
         for index, frame in select(indices):
             width, height = _rotate_size((frame.width, frame.height), frame)
             problem = (
-                f"frame {index} is {width} x {height} px, the first {self.size[0]} x {self.size[1]}"
+                f"frame {index} is {width} x {height} px, but the first is {self.size[0]} x "
+                f"{self.size[1]}"
             )
             remedy = "cut the video where its size changes"
             check((width, height) == self.size, self._path, problem, remedy)
@@ -146,7 +147,7 @@ class Video:
         if len(distinct) == len(times):
             return times
         # Some cameras repeat a timestamp. Spread such frames evenly up to the next timestamp.
-        check(len(distinct) > 1, self._path, "a stream without times", _NO_TIMES_REMEDY)
+        check(len(distinct) > 1, self._path, "the stream has no timestamps", _NO_TIMES_REMEDY)
         end = times[-1] + np.median(np.diff(times[distinct]))
         return np.interp(np.arange(len(times)), [*distinct, len(times)], [*times[distinct], end])
 
@@ -211,7 +212,7 @@ class Video:
             last = self._timestamps[-1]
             interval = last - self._timestamps[-2] if len(self._timestamps) > 1 else 0
             return last + (interval or self._last_duration)
-        check(frame.pts is not None, self._path, "a stream without times", _NO_TIMES_REMEDY)
+        check(frame.pts is not None, self._path, "the stream has no timestamps", _NO_TIMES_REMEDY)
         return frame.pts or 0
 
     def _real_time_base(self) -> Fraction:
@@ -309,7 +310,7 @@ def open_video(
     """
     if Path(path).is_dir():
         remedy = "set fps, for example: --config fps=30"
-        check(fps is not None, path, "a folder of images does not say its frame rate", remedy)
+        check(fps is not None, path, "a folder of images has no frame rate", remedy)
         yield ImageFolder(path, fps or 0)
         return
     check(Path(path).is_file(), path, "no such video")

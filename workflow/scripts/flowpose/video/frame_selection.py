@@ -80,8 +80,8 @@ def select_frames(
         )
     check_crop(video, info.size, transform.at(0))
     if info.aspect != 1:
-        stretch = f"px are shown {info.aspect:.4g} times as wide as high"
-        _log.info("%s: %s; frames (%d x %d) have square px", video, stretch, *transform.size)
+        stretch = f"pixels are displayed {info.aspect:.4g} times as wide as high"
+        _log.info("%s: %s; frames (%d x %d) have square pixels", video, stretch, *transform.size)
     return FramesHeader(np.array(indices), whole.time[indices], info, transform)
 
 
@@ -106,7 +106,9 @@ def check_crop(video: File, size: Size, transform: CropTransform) -> None:
         InputError: The crop leaves the image, or a side of the frames is below 16 px.
     """
     x, y, width, height = transform.box
-    problem = f"the crop reaches to {x + width, y + height}, the video has {size[0]} x {size[1]} px"
+    problem = (
+        f"the crop extends to {x + width, y + height}, but the video has {size[0]} x {size[1]} px"
+    )
     remedy = "change the sequence's crop, or is it another video?"
     check(x + width <= size[0] and y + height <= size[1], video, problem, remedy)
     problem = f"frames would be {transform.size[0]} x {transform.size[1]} px"

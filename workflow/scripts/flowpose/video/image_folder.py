@@ -73,7 +73,7 @@ class ImageFolder:
             problem = (
                 f"{width} x {height} px, {self._files[0].name} has {self.size[0]} x {self.size[1]}"
             )
-            remedy = "all images of a folder must be of one size"
+            remedy = "all images of a folder must have the same size"
             check((width, height) == self.size, file, problem, remedy)
             if size:
                 image = np.array(Image.fromarray(image).resize(size))
@@ -85,7 +85,7 @@ def _read_image(path: Path) -> RgbImage:
     try:
         with Image.open(path) as image:
             problem = f"grey levels of more than 8 bits (mode {image.mode})"
-            remedy = "convert the images to 8 bits a channel"
+            remedy = "convert the images to 8 bits per channel"
             check(not image.mode.startswith(("I", "F")), path, problem, remedy)
             return np.asarray(ImageOps.exif_transpose(image).convert("RGB"))
     except (OSError, SyntaxError, ValueError) as error:

@@ -38,7 +38,7 @@ class VideoSource:
         Raises:
             InputError: The video is damaged, too short, or has another size than `info`.
         """
-        remedy = "is it another video than the pose is of?"
+        remedy = "was the pose estimated from a different video?"
         with open_video(self.file, self.threads, self.fps) as source:
             problem = "{} x {} px, expected {} x {}".format(*source.size, *info.size)
             check(source.size == info.size, self.file, problem, remedy)

@@ -103,11 +103,11 @@ def _find_id(words: list[str]) -> str | None:
 
 def _read_toml(path: File, videos: Sequence[str]) -> list[Calibration]:
     """Read a file of Anipose or Pose2Sim."""
-    with wrap_parse_errors(path, "a calibration of Anipose or Pose2Sim (.toml)"):
+    with wrap_parse_errors(path, "an Anipose or Pose2Sim calibration (.toml)"):
         tables = tomllib.loads(Path(path).read_text(encoding="utf-8-sig"))
     # Other tables have notes, or describe the board.
     keys = [key for key, table in tables.items() if isinstance(table, dict) and "matrix" in table]
-    check(keys, path, "no table has a camera `matrix`", "expected a file of Anipose or Pose2Sim")
+    check(keys, path, "no table has a camera `matrix`", "expected an Anipose or Pose2Sim file")
     names = {key: str(tables[key].get("name", key)) for key in keys}
     return [
         _parse_camera(tables[key], f"{path}: {key}") for key in _match_cameras(names, videos, path)

@@ -35,14 +35,14 @@ def check_camera_rests(pose: Pose, video: File) -> None:
     camera = pose.camera_estimate
     if camera is None:
         return
-    remedy = "with several views, each camera has to rest: use a tripod, or leave this view out"
-    check(camera.motion != "travels", video, "the camera travels or zooms", remedy)
+    remedy = "with several views, each camera must be static: use a tripod, or leave this view out"
+    check(camera.motion != "travels", video, "the camera moves or zooms", remedy)
     if camera.rotation is not None:
         rotations = Rotation.from_matrix(camera.rotation)
         usual = Rotation.from_rotvec(np.median(rotations.as_rotvec(), axis=0))
         angles = np.degrees((rotations * usual.inv()).magnitude())
         rests = np.percentile(angles, 100 - _SHAKING_PERCENT) <= _MAX_SHAKE_DEG
-        check(rests, video, f"the camera turns by up to {angles.max():.1f} degrees", remedy)
+        check(rests, video, f"the camera rotates by up to {angles.max():.1f} degrees", remedy)
 
 
 def fit_to_video(camera: Calibration, size: Size, where: str) -> Calibration:
@@ -53,7 +53,7 @@ def fit_to_video(camera: Calibration, size: Size, where: str) -> Calibration:
     """
     scales = np.divide(size, camera.size)
     problem = "it is for {} x {} px, but the video has {} x {}".format(*camera.size, *size)
-    remedy = "is the video rotated or cropped? Calibrate with the same settings as you film"
+    remedy = "is the video rotated or cropped? Calibrate with the settings that you record with"
     check(np.ptp(scales) <= _MAX_ASPECT_CHANGE * scales.max(), where, problem, remedy)
     scale = scales.max()
     # The edge of the image stays in place, and not the centre of its first pixel.
@@ -89,7 +89,7 @@ def check_unit(measured: float, given: float | None, guessed: float, calibration
     """
     factor = _MAX_HEIGHT_FACTOR if given else _MAX_GUESSED_HEIGHT_FACTOR
     is_wrong = abs(np.log(measured / (given or guessed))) > np.log(factor)
-    problem = f"with it, the person is {measured:.2f} m tall"
+    problem = f"with this calibration, the person is {measured:.2f} m tall"
     remedy = "its translations have to be in m, cm or mm"
     if given:
         problem += f", and not {given} m"

@@ -151,8 +151,8 @@ def _read_cameras(views: Sequence[View], calibration: File | None) -> Sequence[C
 def _convert(view: View, camera: Calibration | None) -> ViewPose:
     """Take the person whom a view's own stages have refined."""
     seen_s = view.refined.pose.estimated.sum() / view.first.header.fps
-    problem = f"the person is seen for {seen_s:.1f} s of the frames that are used"
-    remedy = f"views have to share at least {MIN_OVERLAP_S:g} s"
+    problem = f"the person is visible for {seen_s:.1f} s of the frames that are used"
+    remedy = f"views must overlap by at least {MIN_OVERLAP_S:g} s"
     check(round(seen_s, 2) >= MIN_OVERLAP_S, view.video, problem, remedy)
     pose = ViewPose.from_refined(view.first, view.refined, camera)
     if view.tracks is None:

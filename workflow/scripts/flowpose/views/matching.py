@@ -112,7 +112,7 @@ def match_view(
     model = read_model()
     if offset is not None:
         overlaps = any(correlate_postures(first, other).find_near(offset) for other in people)
-        problem = f"with the offset {offset:g} s, they share less than {MIN_OVERLAP_S:g} s"
+        problem = f"with the offset {offset:g} s, they overlap by less than {MIN_OVERLAP_S:g} s"
         remedy = "offset is the time in the first video at which the other one begins"
         check(overlaps, where, f"{problem} with the person", remedy)
     found = _rank_hypotheses(first, people, offset, sound_offset)
@@ -258,8 +258,9 @@ def _apply_calibration(
     factor = min(deviations) / _measure_deviation(free[0], free[1], _make_start(best.evidence))
     rotation = Rotation.from_matrix(best.evidence.rotation @ extrinsics[:3, :3].T)
     problem = (
-        f"their keypoints are {factor:.1f} times as far apart with it, and its rotation differs by "
-        f"{np.degrees(rotation.magnitude()):.0f} degrees from the estimated one"
+        f"their keypoints are {factor:.1f} times as far apart with the calibration, and its "
+        f"rotation differs by {np.degrees(rotation.magnitude()):.0f} degrees from the estimated "
+        "one"
     )
     remedy = "was a camera moved, or are the names mixed up?"
     if best.log_odds >= read_model().warn_below:
@@ -288,12 +289,14 @@ def _explain_refusal(offset: float | None, sound_offset: float | None) -> str:
     """Say that the motions differ."""
     when = f"for {MIN_OVERLAP_S:g} s or longer" if offset is None else f"at the offset {offset:g} s"
     heard = (
-        "" if sound_offset is None else f" Their sounds agree at the offset {sound_offset:.2f} s."
+        ""
+        if sound_offset is None
+        else f" Their audio tracks match at the offset {sound_offset:.2f} s."
     )
     return (
         f"the videos do not show the same motion {when}. They may be of different takes or of "
-        f"different people, or may not overlap in time.{heard} If they are of one take, check the "
-        "pose of each view alone."
+        f"different people, or may not overlap in time.{heard} If they show the same take, check "
+        "the pose of each view alone."
     )
 
 
@@ -306,17 +309,20 @@ def _explain_rivals(rivals: Sequence[_Hypothesis]) -> str:
             "with the key person of that view (docs/views.md)."
         )
     if not rivals[0].evidence.shows_time:
-        return f"the person moves too little to show the time, and no sound shows it. {set_offset}"
+        return (
+            "the person moves too little to synchronise the videos, and the audio does not give "
+            f"an offset. {set_offset}"
+        )
     offsets = abridge([f"{offset:.2f}" for offset in sorted(each.offset for each in rivals)])
     if rivals[0].log_odds < read_model().warn_below:
         return (
-            f"the poses do not show whether the videos are of one take. They are alike at the "
-            f"offsets {offsets} s, but clearly the same at none. Film with sound, or include a "
-            "motion that happens only once."
+            "the poses do not show whether the videos are from the same take. They are similar "
+            f"at the offsets {offsets} s, but none is a clear match. Film with sound, or include "
+            "a motion that happens only once."
         )
     return (
-        f"the motion repeats itself, so the offsets {offsets} s fit equally well, and no sound "
-        f"decides. {set_offset}"
+        f"the motion repeats itself, so the offsets {offsets} s fit equally well, and the audio "
+        f"does not resolve the ambiguity. {set_offset}"
     )
 
 
@@ -326,15 +332,19 @@ def _explain_doubt(
     """Say why the first of the rivals may be wrong. Without a doubt, this is empty."""
     winner, is_sure = rivals[0], rivals[0].log_odds >= read_model().warn_below
     if sound_offset is not None and not _is_near(winner.offset, sound_offset):
-        return f"their sounds agree at another offset, {sound_offset:.2f} s"
+        return f"their audio tracks match at another offset, {sound_offset:.2f} s"
     if mirrored_log_odds > winner.log_odds + _CLEAR_LOG_ODDS / 2:
         return "the mirror image of one fits better, as if it came from a selfie camera"
     if not is_sure and not winner.evidence.shows_time:
-        return "the person moves too little to show that"
+        return "the person moves too little to confirm it"
     if len(rivals) > 1 and rivals[1].log_odds > winner.log_odds + _CLEAR_LOG_ODDS:
         return f"the offset {rivals[1].offset:.2f} s fits clearly better than the given one"
     if len(rivals) > 1:
         return (
             f"the postures also fit at the offset {rivals[1].offset:.2f} s, as might another take"
         )
-    return "" if is_sure else "their motions are alike, but two takes can be as much alike"
+    return (
+        ""
+        if is_sure
+        else "their motions are similar, but two different takes can be just as similar"
+    )

@@ -7,8 +7,8 @@ from flowpose.types.views import FittedView
 # Cameras that are nearer than this to one line through the person see nearly the same.
 _MIN_ANGLE_DEG = 20
 _SOURCES = {
-    "postures": "found from the postures",
-    "sound": "found from the sound",
+    "postures": "estimated from the poses",
+    "sound": "estimated from the audio",
     "given": "refined from the given offset",
 }
 
@@ -47,7 +47,7 @@ def list_warnings(views: Sequence[FittedView], doubts: Sequence[str]) -> list[st
         for view, doubt in zip(others, doubts, strict=True)
         if doubt
     ]
-    advice = "so the depth gains little. Put them 60 to 120 degrees apart."
+    advice = "so the depth improves little. Put them 60 to 120 degrees apart."
     warnings += [
         f"The cameras of {first.name} and {view.name} are only {view.angle:.0f} degrees apart, "
         + advice

@@ -16,11 +16,11 @@ class ViewSettings(Model):
 
     offset: Offset | None = key(
         None,
-        "with `views`: the time in the first video at which the second one begins, in seconds. It "
-        "must be accurate to within 0.2 s. For more views, a list. `null` finds it",
+        "with `views`: the time in the first video at which the second one begins, in seconds. "
+        "It must be accurate to within 0.2 s. For more views, a list. `null` estimates it",
     )
     calibration: File | None = key(
-        None, "with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras"
+        None, "with `views`: a Pose2Sim or Anipose `.toml` file. `null` estimates the cameras"
     )
 
     def list_offsets(self, n_views: int, where: str = "offset") -> list[float | None]:
@@ -77,6 +77,6 @@ def name_views(videos: Sequence[Path | str]) -> list[str]:
     if len(set(names)) < len(names):
         names = [f"{p.parent.name} {name}".strip() for p, name in zip(paths, names, strict=True)]
     for path, name in zip(paths, names, strict=True):
-        remedy = "give each video only once, and give it a name of its own"
+        remedy = "give each video only once, and give it a unique name"
         check(names.count(name) == 1, f"views: {path}", "another view has this name", remedy)
     return names

@@ -23,7 +23,7 @@ class Human36m(configuration.Human36m):
     """Where the files of Human3.6M are, and which part is used."""
 
     as_views: bool = key(
-        False, "`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence"
+        False, "`true` uses the cameras as [views](../docs/views.md#human36m) of one sequence"
     )
 
     @model_validator(mode="after")
@@ -78,7 +78,7 @@ class Config(ViewSettings, configuration.Config):
     )
 
     views: Views | None = key(
-        None, "videos of one person from [several cameras](../docs/views.md) at rest"
+        None, "videos of one person from [several static cameras](../docs/views.md)"
     )
     sequences: dict[SequenceName, SequenceEntry] = configuration.Config.model_fields["sequences"]
     human36m: Human36m | None = None

@@ -34,7 +34,9 @@ def should_recompute(
         return False
     needed_mb = estimate_training_mb(*image_shape, iterations=iterations, recompute=False)
     if needed_mb > available_mb:
-        logging.info("recomputes activations: %.0f of %.0f MB are free", available_mb, needed_mb)
+        logging.info(
+            "using gradient checkpointing: %.0f of %.0f MB are free", available_mb, needed_mb
+        )
     return needed_mb > available_mb
 
 

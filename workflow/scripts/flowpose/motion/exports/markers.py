@@ -72,7 +72,8 @@ def write_c3d(path: File, pose: PoseComparison) -> None:
     check(
         last <= _MAX_C3D_FRAME,
         path,
-        f"the pose ends at frame {last}, but C3D counts only to {_MAX_C3D_FRAME}",
+        f"the pose ends at frame {last}, but C3D supports frame numbers only up to "
+        f"{_MAX_C3D_FRAME}",
         f"export pose.trc, or cut the video into files of at most {max_time_s:.0f} s",
     )
     markers_mm = 1000 * make_markers(pose, path)

@@ -32,7 +32,7 @@ def ground_aligned_joints(
     """
     joints = pose.joints_world
     missing = [METRO_14.joints[j] for j in required if not is_finite(joints[:, j]).all()]
-    problem = f"the 3D positions of {', '.join(missing)} are not known, but needed"
+    problem = f"the 3D positions of {', '.join(missing)} are required but missing"
     check(not missing, path, problem, "export pose.csv, pose.npz, pose.coco.json or openpose")
     return resample_cubic(joints, pose.header.time, uniform_times(pose))
 

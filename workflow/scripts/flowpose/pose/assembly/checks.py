@@ -35,7 +35,10 @@ def check_coverage(estimates: Estimates, n_covered: int, n_used: int) -> None:
     if n_covered >= (_MIN_COVERED_FRACTION * n_used if estimates.is_external else 1):
         return
     problem = f"estimates in {n_covered} of the {n_used} frames that are used, fewer than half"
-    remedy = "are they of another sequence? If not, use their part: frames.start and frames.end"
+    remedy = (
+        "are they from another sequence? If not, select their range with frames.start and "
+        "frames.end"
+    )
     # Keypoints with the video's own frame numbers cannot be of the wrong frames.
     is_certain = isinstance(estimates, Detections) and estimates.numbering == "video"
     check(is_certain and n_covered, estimates.source, problem, remedy)
@@ -51,7 +54,7 @@ def check_in_frames(pose: Pose, header: FramesHeader, where: str) -> None:
     check(
         person_px >= _MIN_PERSON_SIZE_PX,
         where,
-        f"the person is {person_px:.1f} px large in {frames}, less than {_MIN_PERSON_SIZE_PX} px",
+        f"the person is {person_px:.1f} px in size in {frames}, less than {_MIN_PERSON_SIZE_PX} px",
         "are joints in the image given in px of the video, and not as fractions of it?",
     )
     # The video may show only the upper body, so up to half of the joints may be outside it.
@@ -79,7 +82,7 @@ def check_same_person(keypoints: Keypoints, pose_2d: Joints2D, where: str) -> No
         fraction < MAX_DISTANCE_FRACTION,
         where,
         f"the distance between detections and pose is {fraction:.1f} times the person's size",
-        "are they of another sequence or person? For MediaPipe, the key person selects one",
+        "are they from another sequence or person? For MediaPipe, the key person selects one",
     )
 
 

@@ -84,14 +84,15 @@ def check_length(estimates: Estimates, header: FramesHeader) -> None:
             estimates.source,
             f"estimates of {n_frames} frames, but {n_used} are used"
             + (f" of {n_usable} with this step" if n_usable > n_used else ""),
-            "are they of another video, or do frames.first and frames.step differ from theirs?"
+            "are they from another video, or do frames.first and frames.step differ from theirs?"
             + (" If they have every frame, set numbering: video" if may_end_early else ""),
         )
     elif not may_end_early and n_frames + FRAME_COUNT_TOLERANCE <= header.index[-1]:
         # Only a folder with a file for each frame gets here. Its tool may have been stopped.
         _log.warning(
-            "%s: the files end at frame %d, but the video has %d frames. They are taken to be its "
-            "first frames. If they are of a later part, number them like the frames of the video",
+            "%s: the files end at frame %d, but the video has %d frames. They are assumed to be "
+            "its first frames. If they are from a later part, number them like the frames of the "
+            "video",
             estimates.source,
             n_frames - 1,
             header.video.n_frames,
@@ -107,7 +108,7 @@ def warn_of_unclear_numbering(detections: Detections, header: FramesHeader) -> N
     is_complete = any(abs(n_frames - end) <= FRAME_COUNT_TOLERANCE for end in ends)
     if not is_complete or n_frames >= header.video.n_frames - FRAME_COUNT_TOLERANCE:
         _log.warning(
-            "%s: its %d frames are taken to be those that are used, and not all frames of the "
+            "%s: its %d frames are assumed to be the selected frames, not all frames of the "
             "video. Set the key numbering of this file to used, or else to video",
             detections.source,
             n_frames,

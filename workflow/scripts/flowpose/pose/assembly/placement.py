@@ -69,7 +69,7 @@ def rotate_to_camera_axes(
     angle = np.degrees(rotation.magnitude())
     if angle < _MAX_CAMERA_ROTATION_DEG:
         return joints_3d
-    _log.warning("%s: other axes than the camera's, rotated by %.0f degrees", where, angle)
+    _log.warning("%s: the axes differ from the camera's, rotated by %.0f degrees", where, angle)
     return joints_3d @ rotation.as_matrix().T
 
 
@@ -87,7 +87,7 @@ def fit_root_translation(
     translation = solve_translation(joints_3d, joints_2d, weights, camera)
     solved = np.isfinite(translation).all(1)
     failed = header.index[~solved & ((weights > 0).sum(1) >= _MIN_KEYPOINTS_FOR_TRANSLATION)]
-    problem = "no position in front of the camera shows the pose where its joints were detected"
+    problem = "no position in front of the camera projects the pose onto its keypoints"
     if len(failed):
         problem += f" in frame {failed[0]}"
     check(

@@ -48,13 +48,13 @@ def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Frame
     """Make METRO_14 joints with a row for each used frame, and tell which rows are interpolated."""
     n_frames = len(header.index)
     source = joints.source
-    check((np.diff(joints.frames) > 0).all(), source, "the numbers of the frames do not increase")
+    check((np.diff(joints.frames) > 0).all(), source, "the frame numbers do not increase")
     used_index = index_in_used_frames(joints.frames, joints, header)
     is_used = used_index >= 0
     points = np.full((n_frames, len(METRO_14), 3), np.nan, joints.points.dtype)
     points[used_index[is_used]] = convert_joints(joints.points[is_used], joints.skeleton, METRO_14)
     if np.isnan(points[:, HEAD]).all():
-        _log.warning("%s: no head, it is placed above the neck", source)
+        _log.warning("%s: no head joint; placing it above the neck", source)
         points[:, HEAD] = points[:, NECK] + HEAD_ABOVE_NECK * root_relative(points)[:, NECK]
 
     has_joint = np.any(is_finite(points), axis=0)
@@ -66,7 +66,7 @@ def resample_joints(joints: Joints, header: FramesHeader) -> tuple[Joints, Frame
         level = logging.WARNING if joints.is_external else logging.INFO
         _log.log(level, message, source, len(missing_frames), n_frames, missing_frames)
     absent = list(compress(METRO_14.joints, ~has_joint))
-    check(not absent, source, f"all 14 joints are needed, but {absent} are not known")
+    check(not absent, source, f"all 14 joints are needed, but {absent} are missing")
 
     def resample(values: Samples) -> Series:
         return resample_linear(values[is_used], header.time[used_index[is_used]], header.time)
@@ -125,7 +125,7 @@ def select_person(
     check(
         pose_2d is not None or not crowded,
         detections.source,
-        f"several people in frames {crowded[:3]}, and the pose does not show whose it is",
+        f"several people in frames {crowded[:3]}, and the pose cannot be matched to one of them",
         "give detections of one person, or a pose estimate with a camera",
     )
     selected_points = np.full((n_frames, len(skeleton), 2), np.nan, points.dtype)

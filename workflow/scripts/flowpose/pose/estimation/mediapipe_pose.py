@@ -181,14 +181,14 @@ class _Network:
     """A TensorFlow Lite network that several threads can call at the same time."""
 
     def __init__(self, file: File, output_sizes: tuple[int, ...], threads: int) -> None:
-        with wrap_parse_errors(file, "a network of TensorFlow Lite"):
+        with wrap_parse_errors(file, "a TensorFlow Lite model"):
             outputs = Interpreter(str(file)).get_output_details()
         index_by_size = {int(np.prod(output["shape"])): output["index"] for output in outputs}
         check(
             index_by_size.keys() >= set(output_sizes),
             file,
-            f"not this network of MediaPipe Pose: it has {tuple(index_by_size)} outputs, "
-            f"not {output_sizes}",
+            f"not the expected MediaPipe Pose model: it has {tuple(index_by_size)} outputs, not "
+            f"{output_sizes}",
             "mediapipe_model can be pose_landmark_lite.tflite, or the full or heavy one",
         )
         self._outputs = [index_by_size[size] for size in output_sizes]

@@ -76,7 +76,7 @@ def track_people(
     check(
         len(people.frames) or allow_nobody,
         video,
-        f"MediaPipe finds nobody in {len(used)} frames, or only for a moment",
+        f"MediaPipe finds nobody in {len(used)} frames, except perhaps briefly",
         "is a person visible from head to hips, and large enough? If so, see docs/own-estimates.md",
     )
     return people

@@ -226,5 +226,8 @@ class Recorder:
             count = f"{len(frames)} of the {(last - first) // self._used.step + 1} frames"
             _log.info("person %d is seen in %s from %d to %d", number, count, first, last)
             if ends_at_crossing:
-                message = "person %d cannot be told from somebody else after %.1f s, and ends there"
+                message = (
+                    "person %d cannot be distinguished from somebody else after %.1f s, so the "
+                    "track ends there"
+                )
                 _log.warning(message, number, pieces[-1].time[-1])

@@ -89,7 +89,7 @@ def scale_pose(pose: Pose, height: float) -> Pose:
         np.isfinite(scale),
         "height",
         "the pose cannot be scaled, because a joint of the legs or the trunk was never detected",
-        "leave out either height or smooth",
+        "omit either height or smooth",
     )
     return replace(
         pose,
