@@ -5,16 +5,20 @@ PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadsco
 # The renderers start one process per core.
 RENDER := PYTHONPATH=.venv/scenes:workflow/scripts OMP_NUM_THREADS=1 $(BIN)/python
 
-.PHONY: test test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
+.PHONY: test test-shapes test-slow test-histories test-slurm test-browser test-pythons test-conda unit golden faults
 .PHONY: lint lint-python lint-workflow bench scenes takes docs api-docs lock
 .PHONY: results-demo results-paper results-clips results-scenes results-views
 
 test: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "not slow"
 
-# The large RAFT, ptlflow, the oldest Snakemake, random kills, a training of our network, and other long runs.
+# The same tests, while every call of the library checks its types and the shapes of its arrays.
+test-shapes: .venv/dev
+	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) -m "not slow"
+
+# Most runs of the workflow, the large RAFT, ptlflow, random kills, and a training of our network.
 test-slow: .venv/dev .venv/ptlflow
-	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not histories"
+	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) -m "slow and not histories"
 
 # Random histories of changes and failures. Each must end with the table of a clean run.
 HISTORIES ?= 200

@@ -36,8 +36,17 @@ settings.load_profile("flowpose")
 
 
 # The slowest test files, the slowest first. If they ran last, the other workers would be idle.
-# While one worker runs the shared toy project for `faults`, the other has work of its own.
-_LONGEST = ["paper", "demo", "faults", "paper_toy", "human36m_paper", "api", "sintel", "reruns"]
+_LONGEST = [
+    "paper",
+    "demo",
+    "faults",
+    "histories",
+    "paper_toy",
+    "human36m_paper",
+    "api",
+    "sintel",
+    "reruns",
+]
 
 # METRO_14 joints of a man who stands with his arms out, relative to the middle of his hips, mm.
 _BODY_MM = [

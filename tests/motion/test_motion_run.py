@@ -15,6 +15,7 @@ def spots(project):
     use_spots(project)
 
 
+@pytest.mark.slow
 def test_the_page_and_the_overlay_compare_before_and_after_if_there_is_a_table(project):
     folder, target = project.folder / "results/toy/right", "results/toy/right/page.html"
     found = []
@@ -34,6 +35,7 @@ def test_the_measures_alone_need_neither_the_video_nor_a_flow_of_their_own(proje
     assert not (project.folder / "results/toy/right/overlay.mp4").exists()
 
 
+@pytest.mark.slow
 def test_two_own_videos_have_a_page_each_and_a_table_together(project, spots):
     project, folder = replace(project, configfile=None), project.folder / "results" / "video"
     for name, hips in (("monday", 110), ("tuesday", 220)):
@@ -67,10 +69,11 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     counting = 'print("decoding", file=open("decoded.txt", "a")); damaged = []'
     project.edit("workflow/scripts/flowpose/video/decoding.py", "damaged = []", counting)
     project, folder = replace(project, configfile=None), project.folder / "results/video/a"
-    run = project.snakemake("--config", "video=a.mp4", target="all", fork_jobs=False)
-    assert run.ok and len(run.text.splitlines()) < 30, run.text
     per_video = ["find_people", "assemble_estimates", "refine_pose", "measure_motion"]
-    assert run.jobs() == dict.fromkeys([*per_video, "all_motions", "all"], 1)
+    planned = project.planned("--config", "video=a.mp4", target="all")
+    assert planned == dict.fromkeys([*per_video, "all_motions", "all"], 1)
+    run = project.snakemake("--quiet", "--config", "video=a.mp4", target="all", fork_jobs=False)
+    assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2
     for_people = (

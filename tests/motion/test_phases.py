@@ -75,6 +75,7 @@ def test_the_labels_are_the_footprints_of_a_doll():
     np.testing.assert_allclose([s.strike for s in swings], 0.85 + 0.6 * np.arange(8), atol=0.03)
 
 
+@pytest.mark.slow
 def test_counts_of_people_who_were_not_learned_are_right_or_marked():
     """This is benchmarks/check_counts.py, on the sample of the motion capture."""
     gaits = (r for r in read_recordings(MOCAP, "test") if set(r.activity.split(", ")) <= GAITS)

@@ -3,6 +3,7 @@
 import h5py
 import numpy as np
 import pandas as pd
+import pytest
 
 from flowpose.metrics.sequence import METRICS_BY_NAME
 from flowpose.pose.refinement.smoothing import filter_gaussian
@@ -23,6 +24,7 @@ ABLATION = {
 FPS = 25.0
 
 
+@pytest.mark.slow
 def test_the_rows_that_come_with_the_workflow(project):
     """config/ablation.yaml can be added to any config."""
     project.configfile = ["config/toy.yaml", "config/ablation.yaml"]
@@ -32,7 +34,8 @@ def test_the_rows_that_come_with_the_workflow(project):
     assert planned["assemble_estimates"] == 2 and "extract_frames" not in planned
     # It has another network, so its flow before the finetuning is scored, too.
     assert (planned["finetune"], planned["estimate_flow"]) == (4, 6)
-    assert planned["score_poses"] == 18
+    # One variant has the poses of the config itself, and so shares their scores.
+    assert planned["score_poses"] == 16
 
 
 def test_variants_are_compared(project):
@@ -44,7 +47,7 @@ def test_variants_are_compared(project):
     assert run.jobs() == {
         "adapt_flow": 1,
         "refine_pose": 1,
-        "score_poses": 3,
+        "score_poses": 2,
         "score_flow": 4,
         "ablation": 1,
     }
@@ -56,7 +59,6 @@ def test_variants_are_compared(project):
         # The config's own also has the scores of the network's flow.
         "flow_scores_0.h5",
         "flow_scores_2.h5",
-        "pose_scores.h5",
     ]
     estimate = read_pose(folder / "right" / "pose_0.h5")
     np.testing.assert_allclose(
@@ -91,6 +93,7 @@ def test_variants_are_compared(project):
     assert project.planned() == {"make_tables": 1, "all_runs": 1}
 
 
+@pytest.mark.slow
 def test_a_variant_goes_back_to_a_shared_file(project):
     """A variant uses the files of the config again if its settings no longer differ."""
     project.keep_only("right")

@@ -46,6 +46,7 @@ def demo(tmp_path_factory, downloads, shared_folder):
         yield names | {"clip": clip, "flows": flows, "pose": flowpose.refine_pose(clip, flows)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["api.clip", "api.steps", "motion.api", "views.api"])
 def test_the_examples_run(demo, name):
     module = import_module(f"flowpose.{name}")
@@ -73,6 +74,7 @@ def assert_same(result, folder: Path, cycle: int) -> None:
         np.testing.assert_array_equal([item.flow for item in result.flows], list(flows))
 
 
+@pytest.mark.slow
 def test_the_workflow_finds_the_same_in_an_own_video(demo):
     Path("my.mp4").symlink_to(demo["video"])
     project, folder = Project(Path.cwd(), configfile=None), Path("results/video/my/cache")
@@ -82,6 +84,7 @@ def test_the_workflow_finds_the_same_in_an_own_video(demo):
     assert_same(flowpose.process_video("my.mp4", height=1.7, frames=FRAMES), folder, 1)
 
 
+@pytest.mark.slow
 def test_the_workflow_finds_the_same_with_own_estimates_images_a_crop_and_raft(
     project, monkeypatch
 ):
@@ -155,6 +158,7 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
         result.save("calibration.toml")
 
 
+@pytest.mark.slow
 def test_the_steps_work_without_the_applications(demo):
     code = f"""
 import sys

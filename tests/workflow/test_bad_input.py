@@ -58,6 +58,7 @@ def test_messages_come_last_and_name_the_key_for_a_table_of_the_rest(spoilt, tmp
         assert message in table.loc[name, "missing"]
 
 
+@pytest.mark.slow
 def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(project):
     path = project.folder / "inputs" / "estimates.npz"
     data = dict(np.load(path))
@@ -82,6 +83,7 @@ def test_scores_of_earlier_inputs_are_not_in_the_table_of_what_is_complete(proje
     assert not [file for file in tables if "INCOMPLETE" in file.read_text()]
 
 
+@pytest.mark.slow
 def test_a_sequence_whose_job_has_left_no_log_can_be_skipped(project):
     project.edit(
         "workflow/scripts/score_poses.py",
@@ -111,6 +113,7 @@ def test_a_job_that_failed_with_new_settings_is_tried_again(project):
         assert (folder / kept).exists()
 
 
+@pytest.mark.slow
 def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
     """The cause of the failure goes away, and no file or setting changes."""
     script = "workflow/scripts/jobs.py"
@@ -127,6 +130,7 @@ def test_an_incomplete_table_does_not_pass_for_a_finished_one(project):
     assert project.planned("--config", "skip_failed=true") == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("signal", "message"),
     [
@@ -154,6 +158,7 @@ def test_only_good_sequences_continue(spoilt):
         assert {path.parent.name for path in results.glob(f"*/{made}")} == set(VIDEOS)
 
 
+@pytest.mark.slow
 def test_sequences_whose_files_are_missing_are_left_out_by_a_key(project):
     config = project.config
     right = config["sequences"]["right"]

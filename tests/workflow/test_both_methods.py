@@ -50,6 +50,7 @@ def test_both_methods_are_in_one_table_and_one_figure(project):
     assert "estimate_flow" not in project.planned(target="ablation")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])
 def test_the_profile_for_slurm_keeps_its_partition_and_time_limit(tmp_path, option):
     copy_sources(tmp_path)

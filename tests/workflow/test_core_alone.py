@@ -6,6 +6,8 @@ import pandas as pd
 import pytest
 from toy import CONFIG, TABLE, new_project, write_inputs
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def core(tmp_path_factory):

@@ -70,12 +70,14 @@ def test_the_papers_experiment_fits_into_100_gb_and_does_not_start_on_a_cpu(h36m
     assert f"{round(steps, -3):,} training steps" in page and f"{n_bytes / 1e9:.0f} GB" in page
 
 
+@pytest.mark.slow
 def test_with_keep_off_it_fits_into_20_gb_and_a_gpu_may_start(h36m):
     run = h36m.snakemake("--dry-run", "--quiet", "rules", "--config", "device=cuda", KEEP_NOTHING)
     assert run.ok and 10e9 < read_cost(run.text)[1] < 20e9
     assert "allow_long_run" not in run.text
 
 
+@pytest.mark.slow
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     """Five rows repeat the second finetuning, and four both. Two more rows need none."""
     project = Project(h36m.folder, [*PAPER, "config/ablation_paper.yaml"])
@@ -88,6 +90,7 @@ def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     assert planned["estimate_flow"] == n * (3 + 5 + 2 * 4) and planned["check_data"] == 1
 
 
+@pytest.mark.slow
 def test_an_action_without_a_video_is_named(h36m):
     run = h36m.snakemake("--dry-run", "--config", "human36m={actions: [Walking 3]}")
     assert not run.ok and "human36m.actions: no video of S9 or S11 with labels shows" in run.text
@@ -105,12 +108,14 @@ def test_a_run_that_would_fill_the_disk_names_the_key_that_allows_it(project):
     assert read_cost(allowed.text)[1] > 1e13 and "To start it anyway" not in allowed.text
 
 
+@pytest.mark.slow
 def test_a_flow_costs_the_same_in_any_number_of_windows(h36m):
     part = ["human36m={subjects: [S9], actions: [Discussion 1]}", "device=cpu", "windows=16"]
     run = Project(h36m.folder, [*PAPER, "config/h36m_ours.yaml"]).snakemake("-n", "--config", *part)
     assert f"{2 * LONGEST_PAIRS:,} network flows, 0 training steps" in run.text
 
 
+@pytest.mark.slow
 def test_a_finished_run_costs_nothing(project):
     assert "Disk:" not in project.snakemake("--dry-run", "--forcerun", "make_tables").text
 

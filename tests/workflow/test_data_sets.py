@@ -5,6 +5,8 @@ import pytest
 import yaml
 from toy import TABLE
 
+pytestmark = pytest.mark.slow
+
 ALL_RUNS = "results/all_runs.csv"
 
 

@@ -17,6 +17,8 @@ import psutil
 import pytest
 from toy import ONE_THREAD, TABLE
 
+pytestmark = pytest.mark.slow
+
 # The script of each stage, and an output. Tests delete the output, so that the stage runs again.
 STAGES = {
     "adapt_flow": "flow_2.h5",
@@ -91,7 +93,6 @@ def broken(finished, tmp_path_factory):
 
 
 @pytest.mark.parametrize("number", range(ROUNDS))
-@pytest.mark.slow
 def test_kill(broken, number):
     """After kill -9 of Snakemake or of a job at a random moment, the same command completes it."""
     rng = random.Random(number)

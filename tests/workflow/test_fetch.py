@@ -4,10 +4,13 @@ import re
 import shutil
 import zipfile
 
+import pytest
 from toy import CONFIG, Project, copy_sources, write_inputs
 from web import serving
 
 from flowpose.storage.atomic import sha256
+
+pytestmark = pytest.mark.slow
 
 DOWNLOADS = "resources/downloads"
 VIDEO = "Walking 1.60457274.avi"

@@ -13,6 +13,8 @@ from web import serving
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14, convert_joints
 from flowpose.readers.keypoints import BODY_25
 
+pytestmark = pytest.mark.slow
+
 POSE = "results/toy/right/pose_0.h5"
 CROPS = "results/toy/right/crops.h5"
 FOLDER = "inputs/openpose"

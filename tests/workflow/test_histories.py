@@ -142,6 +142,7 @@ def test_random_histories(store, worker):
     print(*(f"{n:5} {name}" for name, n in sorted(counts.items())), sep="\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_module", [False, True])
 def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history, is_module):
     history.is_module = is_module
@@ -152,6 +153,7 @@ def test_a_job_that_fails_without_a_log_does_not_leave_the_table_current(history
     history.check_table()
 
 
+@pytest.mark.slow
 def test_a_failed_finetuning_leaves_the_earlier_weights_and_what_was_made_from_them(history):
     assert history.run(dataset="b").ok
     before = history.read_results()
@@ -168,6 +170,7 @@ def test_a_failed_finetuning_leaves_the_earlier_weights_and_what_was_made_from_t
     assert history.read_results() == before
 
 
+@pytest.mark.slow
 def test_a_new_data_set_does_not_run_old_bytecode_of_a_file_that_its_plan_cannot_see(history):
     history.switch("shift")
     assert history.run("results/a/right/flow_0.h5").ok
@@ -182,6 +185,7 @@ def test_a_killed_job_that_only_makes_a_deleted_flow_again_takes_nothing_with_it
     assert history.run("--dry-run").jobs() == {}
 
 
+@pytest.mark.slow
 def test_results_that_are_copied_to_another_machine_are_current_until_something_changes(history):
     history.copy_elsewhere(seed=0)
     history.switch("device")
@@ -193,6 +197,7 @@ def test_results_that_are_copied_to_another_machine_are_current_until_something_
     history.check_table()
 
 
+@pytest.mark.slow
 def test_results_that_replace_those_of_an_earlier_run_are_current(history, store, tmp_path):
     """Snakemake's own records are still those of the earlier run."""
     cluster = History.finished(tmp_path / "cluster", store)
@@ -212,6 +217,7 @@ def test_no_table_is_made_from_an_outdated_result_that_snakemake_is_told_to_keep
     assert (history.folder / TABLE).exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_module", [False, True])
 def test_an_outdated_result_that_cannot_be_made_again_is_an_error(history, is_module):
     history.is_module = is_module
@@ -229,6 +235,7 @@ def test_weights_that_were_never_replaced_are_current_after_a_revert(history):
     assert history.run("--dry-run").jobs() == {}
 
 
+@pytest.mark.slow
 def test_a_video_that_a_rule_of_the_users_makes_counts_by_its_content(history):
     """It does not exist yet when the run is planned."""
     history.is_module = True

@@ -26,6 +26,8 @@ from flowpose.storage.frames_file import read_header
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.truth_file import read_truth
 
+pytestmark = pytest.mark.slow
+
 NAMES = ("S9 Walking 1", "S9 TakingPhoto 1", "S11 Directions", "S11 TakingPhoto")
 RECORDINGS = [r for r in mini.RECORDINGS if f"{r.subject} {r.action}" in NAMES]
 LABELS = "results/h36m/labels"
@@ -272,7 +274,6 @@ def test_a_bad_raw_file_is_named_and_its_action_left_out(project, finished_error
     assert [(spoilt.folder / stage).is_file() for stage in stages] == [False, True]
 
 
-@pytest.mark.slow
 def test_our_network_can_be_trained_and_used_instead_of_metro(project, finished_errors, tmp_path):
     project = project.copy(tmp_path / "project")
     labels, weights = tmp_path / "labels.npz", project.folder / "data/h36m/lifter.npz"

@@ -9,6 +9,8 @@ import pandas as pd
 import flowpose
 from flowpose.storage.flow_file import open_flows
 
+pytestmark = pytest.mark.slow
+
 WEIGHTS = {"weights": "inputs/raft.pth", "iterations": 2}
 
 

@@ -10,6 +10,8 @@ from toy import TABLE
 
 from flowpose.storage.pose_file import read_pose
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def lean(finished, tmp_path_factory):

@@ -6,6 +6,7 @@ import sys
 import zipfile
 from pathlib import Path
 
+import pytest
 import yaml
 from toy import CONFIG, ROOT, Project, Run
 
@@ -53,6 +54,7 @@ def elsewhere(folder: Path, *arguments: str | Path) -> Run:
     return Run(done.returncode == 0, done.stdout + done.stderr)
 
 
+@pytest.mark.slow
 def test_results_are_current_wherever_the_workflow_lies(finished, tmp_path):
     """Snakemake finds the default profile of the workflow from any folder."""
     folder = without_sources(finished, tmp_path / "data")
@@ -78,6 +80,7 @@ def test_results_are_current_in_a_module(finished, tmp_path):
     assert "Means over the sequences before and after" in page
 
 
+@pytest.mark.slow
 def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):
     """This works although the rule comes after the module."""
     folder = without_sources(finished, tmp_path / "user", "profiles")
@@ -96,6 +99,7 @@ def test_a_rule_of_the_users_may_make_a_video(finished, tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_the_demo_is_found_from_any_folder(tmp_path):
     run = elsewhere(tmp_path, "--", "results/table.csv")
     assert run.ok and f"{ROOT}/resources/demo/mediapipe.npz" in run.text, run.text

@@ -38,7 +38,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     target, *arguments = shlex.split(COMMANDS[0])
     arguments.append("paper={steps: 20}")
     run = demo.snakemake(*arguments, target=target)
-    assert run.ok and "if your network is as fast as RAFT" in run.text, run.text
+    assert run.ok and "24 training steps" in run.text, run.text
     assert set(pd.read_csv(demo.folder / TABLE)["method"]) == {"paper (fast)"}
     results = demo.folder / "results/mine/right"
     flow = read_pairs(results / "flow_0.h5", [0])[0]
@@ -56,6 +56,7 @@ def test_the_module_of_the_page_is_finetuned_and_its_code_decides_a_rerun(demo):
     assert "extract_frames" not in jobs
 
 
+@pytest.mark.slow
 def test_a_file_that_only_the_running_network_can_find_counts(demo):
     (demo.folder / "elsewhere").mkdir()
     (demo.folder / "elsewhere/blocks.py").touch()
@@ -78,6 +79,7 @@ def test_on_a_cluster_a_network_gets_a_gpu_also_without_a_file_of_weights(demo, 
     assert f"slurm_partition={partition}" in resources[1]
 
 
+@pytest.mark.slow
 def test_the_page_compares_two_networks_by_two_estimators(demo):
     raft = {name: value for name, value in CONFIG["flow"].items() if name != "adaptation"}
     # The toy has no person for the tracker, but it has METRO's poses.
@@ -104,6 +106,7 @@ def test_the_page_compares_two_networks_by_two_estimators(demo):
     assert "Trajectory error" in tex and "PA-MPJPE" not in tex
 
 
+@pytest.mark.slow
 def test_a_folder_of_flows_is_the_first_flow_of_both_methods(demo):
     arguments = ["--config", "flow={model: 'folder:flows/{sequence}'}"]
     run = demo.snakemake("-n", *arguments, "dataset=files")
@@ -116,10 +119,10 @@ def test_a_folder_of_flows_is_the_first_flow_of_both_methods(demo):
     run = demo.snakemake(*arguments, "windows=2")
     assert run.ok and "adapt_flow" not in run.jobs(), run.text
     assert (read_pairs(demo.folder / "results/toy/right/flow_0.h5", [3])[3] == MOTION).all()
-    assert demo.planned(*arguments, "mode=paper", "cycles=0", "dataset=a")["estimate_flow"] == 1
+    assert demo.planned(*arguments, "mode=paper", "cycles=0", "dataset=a")["import_flow"] == 1
     cv2.writeOpticalFlow(str(demo.folder / "flows/right/0.flo"), 2 * flow)
     assert demo.planned(*arguments, "windows=2").keys() >= {
-        "estimate_flow",
+        "import_flow",
         "join_flow",
         "refine_pose",
     }

@@ -15,6 +15,8 @@ from flowpose.pose.person_crop import find_person_box
 from flowpose.readers.poses import read_mediapipe_detections
 from flowpose.video.decoding import open_video
 
+pytestmark = pytest.mark.slow
+
 VIDEO = 'inputs/it\'s [a] "clip" #1 é.avi'
 NAME = "it_s _a_ _clip_ _1 é"
 FRAMES = [f"results/toy/{name}/frames.h5" for name in (NAME, "pictures")]

@@ -142,12 +142,14 @@ def lean(tmp_path_factory):
     return project, run
 
 
+@pytest.mark.slow
 def test_the_announced_steps_are_taken(lean):
     project, run = lean
     losses = [h5py.File(path)["loss"] for path in project.folder.glob("results/toy/*/weights_?.h5")]
     assert read_cost(run.text)[0] == sum(loss.size for loss in losses) == 2 * (2 + 4)
 
 
+@pytest.mark.slow
 def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean):
     project, _ = lean
     assert not list(project.folder.glob("results/toy/*/flow_?.h5"))
@@ -162,6 +164,7 @@ def test_with_keep_off_another_weight_does_not_repeat_the_first_finetuning(lean)
     }
 
 
+@pytest.mark.slow
 def test_the_table_begins_with_the_five_numbers_of_the_authors(lean):
     project, _ = lean
     table = pd.read_csv(project.folder / TABLE).set_index(["sequence", "cycle"])
@@ -179,6 +182,7 @@ def test_the_table_begins_with_the_five_numbers_of_the_authors(lean):
     assert text.index("EPE, cycle 2") < text.index("# Main errors")
 
 
+@pytest.mark.slow
 def test_without_cycles_nothing_is_finetuned(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     before = pd.read_csv(project.folder / TABLE).query("cycle == 0").reset_index(drop=True)

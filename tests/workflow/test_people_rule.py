@@ -11,6 +11,8 @@ from video_files import write_video
 from flowpose.storage.frames_file import read_header
 from flowpose.storage.people_file import read_people
 
+pytestmark = pytest.mark.slow
+
 FOLDER = "results/toy/right"
 
 
@@ -84,7 +86,6 @@ def test_everybody_in_a_video_can_be_computed(project, spots):
     assert project.planned(target="results/other/two/people.h5") == {"find_people": 1}
 
 
-@pytest.mark.slow
 def test_mediapipe_says_what_the_demo_ships(tmp_path):
     """This downloads the real networks."""
     copy_sources(tmp_path / "project")

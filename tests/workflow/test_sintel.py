@@ -17,6 +17,8 @@ from flowpose.storage.flow_file import open_flows
 from flowpose.storage.pose_file import read_pose
 from flowpose.storage.true_flow_file import open_true_flow
 
+pytestmark = pytest.mark.slow
+
 SCENE, N_FRAMES = "alley_2", 5
 # Of the frames that are used, the last does not show the person, as far as the estimates tell.
 FIRST, COUNT = 1, 4
@@ -106,7 +108,6 @@ def test_2d_joints_alone_give_a_pose_in_space(project):
     assert table.loc[0, "pose_detections_px"] < 1e-3 < table.loc[1, "pose_detections_px"]
 
 
-@pytest.mark.slow
 def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     """MediaPipe runs, and finds nobody in noise. Only the second pair has a true flow."""
     project = project.copy(tmp_path / "project")
@@ -131,7 +132,6 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
     np.testing.assert_allclose(table["epe_everywhere_px"], expected, rtol=1e-4)
 
 
-@pytest.mark.slow
 def test_the_paper_refines_2d_joints_with_its_own_weights(project):
     paper = yaml.safe_load((project.folder / "config" / "sintel_paper.yaml").read_text())
     config = project.config | {

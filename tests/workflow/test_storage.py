@@ -9,6 +9,8 @@ import pytest
 from toy import CONFIG, TABLE, new_project, use_spots, write_inputs
 from video_files import write_video
 
+pytestmark = pytest.mark.slow
+
 # The plugin copies with rsync, which not every machine has. Its last arguments are the two paths.
 RSYNC = """#!/bin/sh
 for path; do source=$target; target=$path; done

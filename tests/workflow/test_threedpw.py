@@ -9,6 +9,8 @@ from toy import TABLE, Project, copy_sources, use_spots
 from flowpose.geometry.skeletons import METRO_14
 from flowpose.storage.frames_file import read_header
 
+pytestmark = pytest.mark.slow
+
 CONFIGS = ["config/3dpw.yaml", "config/toy.yaml"]
 # The x and the side of each labelled person's spot. A bystander is larger than both.
 COUPLE, BYSTANDER = [(380, 10), (60, 12)], (220, 14)

@@ -6,6 +6,8 @@ import pandas as pd
 import pytest
 from toy import N_FRAMES, SIDE, STEP
 
+pytestmark = pytest.mark.slow
+
 DENSE = ["epe_person_px", "epe_border_px", "epe_background_px", "epe_everywhere_px"]
 PAIRS = N_FRAMES // STEP
 

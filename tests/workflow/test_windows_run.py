@@ -1,7 +1,10 @@
 """A sequence whose flow is divided into windows."""
 
 import pandas as pd
+import pytest
 from toy import TABLE
+
+pytestmark = pytest.mark.slow
 
 
 def test_windows_change_no_result(project):

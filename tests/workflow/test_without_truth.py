@@ -7,6 +7,8 @@ import pytest
 
 from flowpose.geometry.skeletons import METRO_14
 
+pytestmark = pytest.mark.slow
+
 COUNTS = ["dataset", "method", "sequence", "cycle", "n_frames", "n_scored"]
 PLAUSIBLE = ["pose_detections_px", "bone_sd_mm", "pose_accel_m_s2", "pose_jerk_m_s3"]
 PHOTOMETRIC = ["photometric_error", "network_photometric_error"]

@@ -15,7 +15,7 @@ rule export_pose:
     log:
         f"{LOGS}/export_pose.{{export}}.log",
     wildcard_constraints:
-        export=any_of(name for name in WRITERS if name not in JOINED),
+        export=any_of(name for name in WRITERS if name not in FOLDERS + JOINED),
     priority: POSE_PRIORITY
     conda:
         environment_of(EXPORT)

@@ -74,20 +74,20 @@ $defs:
         type: number
       sigma_flow_per_speed:
         default: 0.2
-        description: fraction of the joint's speed that is added to that, as the flow's error grows with
-          it
+        description: fraction of the joint's speed that is added to that sigma, as the flow's error grows
+          with it
         exclusiveMinimum: 0
         title: Sigma Flow Per Speed
         type: number
       sigma_bone_m:
         default: 0.01
-        description: rate at which the length of a bone changes
+        description: rate of change of a bone's length
         exclusiveMinimum: 0
         title: Sigma Bone M
         type: number
       sigma_trunk_m:
         default: 0.05
-        description: the same from hip to shoulder, where the back bends
+        description: the same for the distance from hip to shoulder, where the back bends
         exclusiveMinimum: 0
         title: Sigma Trunk M
         type: number
@@ -111,7 +111,8 @@ $defs:
         type: number
       sigma_acceleration_per_speed:
         default: 0.3
-        description: fraction of the joint's speed that is added to that, as fast limbs accelerate more
+        description: fraction of the joint's speed that is added to that sigma, as fast limbs accelerate
+          more
         exclusiveMinimum: 0
         title: Sigma Acceleration Per Speed
         type: number
@@ -123,14 +124,14 @@ $defs:
         type: number
       sigma_root_z_m:
         default: 0.004
-        description: acceleration of the root in depth. It is small, because errors of the person's size
+        description: acceleration of the root in depth. It is small, because errors in the person's scale
           look like motion. In a jump, it rises up to `sigma_root_xy_m`
         exclusiveMinimum: 0
         title: Sigma Root Z M
         type: number
       sigma_rotation_deg:
         default: 12.0
-        description: rotation of the whole estimate against the true pose
+        description: global rotation of the estimate relative to the true pose
         exclusiveMinimum: 0
         title: Sigma Rotation Deg
         type: number
@@ -531,7 +532,7 @@ $defs:
             type: object
           - type: 'null'
           default: null
-          description: the 2D keypoints. MediaPipe gives whichever of the two is `null`. With `human36m`,
+          description: the 2D keypoints. MediaPipe provides whichever of the two is `null`. With `human36m`,
             the defaults are METRO and DCPose
           title: Keypoints
       title: EstimateSettings
@@ -554,21 +555,21 @@ $defs:
         type: string
       epochs:
         default: 3
-        description: passes over the pairs of frames, with one step for each; 8 in the exact mode
+        description: number of epochs, with one step per frame pair; 8 in exact mode
         minimum: 1
         title: Epochs
         type: integer
       learning_rate:
         default: 6.0e-05
-        description: Adam's learning rate. In the exact mode, it is `1e-5`, or `2.5e-5` in our method
+        description: Adam's learning rate. In exact mode, it is `1e-5`, or `2.5e-5` in our method
         exclusiveMinimum: 0
         title: Learning Rate
         type: number
       batch_norm:
         default: frozen
         description: 'with `train`, BatchNorm uses the statistics of each single image, which [can raise
-          the error](../docs/paper.md#the-fast-finetuning). That is the default in the exact mode. Only
-          for `mode: paper`'
+          the error](../docs/paper.md#the-fast-finetuning). That is the default in exact mode. Only for
+          `mode: paper`'
         enum:
         - frozen
         - train
@@ -585,8 +586,8 @@ $defs:
         type: string
       limb_width:
         default: 3 %
-        description: 'how wide `mode: paper` draws the limbs into the target, in % of the frame''s longer
-          side or in px. The authors use `30 px` in frames of 1000 px'
+        description: 'width of the limbs that `mode: paper` draws into the target flow, in % of the frame''s
+          longer side or in px. The authors use `30 px` in frames of 1000 px'
         pattern: ^(0*[1-9][0-9]*(\.[0-9]+)?|0+\.0*[1-9][0-9]*) ?(px|%)$
         title: Limb Width
         type: string
@@ -598,8 +599,8 @@ $defs:
     properties:
       model:
         default: raft_large
-        description: 'the estimator for the frames: `raft_large`, `raft_small`, or `dis` (dense inverse
-          search), which is much faster and serves the pose nearly as well. Or [any other](../docs/own-network.md):
+        description: 'the flow estimator for full frames: `raft_large`, `raft_small`, or `dis` (dense
+          inverse search), which is much faster and nearly as good for the pose. Or [any other](../docs/own-network.md):
           `ptlflow:MODEL`, `FILE.py:FUNCTION`, or `folder:PATH`'
         pattern: ^((raft_large)|(raft_small)|(dis)|folder:((?:[^{}]|\{\w+\})+)|ptlflow:(raft|raft_small)|ptlflow:(\w+)|([^{}]+\.py):\w+)$
         title: Model
@@ -619,8 +620,8 @@ $defs:
           type: string
         - type: 'null'
         default: resources/downloads/raft-sintel/raft-sintel.pth
-        description: a checkpoint of the network, such as that of a finetuning. The default is only for
-          `raft_large`. A model of ptlflow also takes the name of a checkpoint, such as `things`
+        description: a checkpoint of the network, such as a finetuned one. Only `raft_large` has a default.
+          A ptlflow model also accepts a checkpoint name, such as `things`
         title: Weights
       iterations:
         anyOf:
@@ -629,14 +630,14 @@ $defs:
         - type: 'null'
         default: 6
         description: 'RAFT''s iterations for each pair of frames; 20 with `mode: paper` or `both`. Other
-          networks keep their own number, unless this is set'
+          networks use their own default unless this is set'
         title: Iterations
       precision:
         default: auto
         description: '`exact` is float32, and `fast` is bfloat16, which only RAFT offers. On a CPU, our
           method estimates its flows in [int8](../docs/method.md#raft-in-int8) instead, if that is faster
-          and accurate. `auto` is `fast` where the hardware supports it. The exact finetuning is always
-          in float32'
+          and accurate. `auto` is `fast` where the hardware supports it. Exact finetuning always uses
+          float32'
         enum:
         - auto
         - exact
@@ -719,7 +720,7 @@ $defs:
           type: integer
         - type: 'null'
         default: null
-        description: instead of `width`, scale it down until no side is longer
+        description: instead of `width`, scale the crop down so that no side exceeds this length
         title: Max Side
       jpeg:
         default: false
@@ -756,7 +757,8 @@ $defs:
           pattern: ^[^{}]+$
           type: string
         default: {}
-        description: to make both label files, the folder or `.tgz` of each subject's `D3_Positions`
+        description: the folder or `.tgz` of each subject's `D3_Positions`, from which both label files
+          are made
         title: Raw
         type: object
       joints_2d:
@@ -818,7 +820,7 @@ $defs:
         type: boolean
       as_views:
         default: false
-        description: '`true` takes the cameras as [views](../docs/views.md#human36m) of one sequence'
+        description: '`true` uses the cameras as [views](../docs/views.md#human36m) of one sequence'
         title: As Views
         type: boolean
     title: Human36m
@@ -846,13 +848,13 @@ $defs:
     properties:
       steps:
         default: 1500
-        description: 'maximum number of Adam''s steps for the pose of `mode: paper`'
+        description: 'maximum number of Adam steps for the pose of `mode: paper`'
         minimum: 1
         title: Steps
         type: integer
       learning_rate:
         default: 0.001
-        description: their learning rate
+        description: learning rate of those steps
         exclusiveMinimum: 0
         title: Learning Rate
         type: number
@@ -878,7 +880,7 @@ $defs:
         type: number
       bones:
         default: 10000.0
-        description: weight of changing bone lengths
+        description: weight of changes in bone length
         minimum: 0
         title: Bones
         type: number
@@ -973,7 +975,7 @@ $defs:
           type: array
         - type: 'null'
         default: null
-        description: its EPE in each cycle, from 0
+        description: the paper's EPE in each cycle, starting at cycle 0
         title: Epe Px
     title: Published
     type: object
@@ -1025,7 +1027,7 @@ $defs:
           type: number
         - type: 'null'
         default: null
-        description: the person's height in m, which scales joints and path
+        description: the person's height in m, which scales the joints and the trajectory
         title: Height
       crop:
         anyOf:
@@ -1198,7 +1200,7 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: ground truth of the joints, in one of [these formats](../docs/own-estimates.md#formats)
+        description: ground-truth joints, in one of [these formats](../docs/own-estimates.md#formats)
         title: Truth
       true_flow:
         anyOf:
@@ -1233,7 +1235,7 @@ $defs:
           type: object
         - type: 'null'
         default: null
-        description: ground truth of the flow
+        description: ground-truth flow
         title: True Flow
       subject:
         anyOf:
@@ -1262,7 +1264,7 @@ $defs:
         - type: 'null'
         default: null
         description: 'with `views`: the time in the first video at which the second one begins, in seconds.
-          It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
+          It must be accurate to within 0.2 s. For more views, a list. `null` estimates it'
         title: Offset
       calibration:
         anyOf:
@@ -1270,7 +1272,7 @@ $defs:
           type: string
         - type: 'null'
         default: null
-        description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
+        description: 'with `views`: a Pose2Sim or Anipose `.toml` file. `null` estimates the cameras'
         title: Calibration
       views:
         anyOf:
@@ -1398,7 +1400,7 @@ properties:
       type: number
     - type: 'null'
     default: null
-    description: the person's height in m, which scales joints and path
+    description: the person's height in m, which scales the joints and the trajectory
     title: Height
   crop:
     anyOf:
@@ -1455,8 +1457,9 @@ properties:
     type: string
   cycles:
     default: 1
-    description: 'how often the flow is adapted and the pose refined; 0 only scores the first ones. With
-      `mode: paper` it is 2, and the last of several cycles keeps the pose, as in the paper'
+    description: 'number of cycles of flow adaptation and pose refinement; 0 only evaluates the initial
+      estimates. With `mode: paper` it is 2, and the last of several cycles keeps the pose, as in the
+      paper'
     minimum: 0
     title: Cycles
     type: integer
@@ -1471,7 +1474,7 @@ properties:
     type: string
   mediapipe_model:
     default: resources/downloads/mediapipe/mediapipe/modules/pose_landmark/pose_landmark_full.tflite
-    description: MediaPipe's network for the joints. Its model "heavy" did not improve the refined poses
+    description: MediaPipe's landmark model. The "heavy" model did not improve the refined poses
     pattern: ^[^{}]+$
     title: Mediapipe Model
     type: string
@@ -1542,18 +1545,18 @@ properties:
     title: Cache Folder
   windows:
     default: 1
-    description: number of jobs among which the flow of a long video is divided
+    description: number of jobs that the flow estimation of a long video is split into
     minimum: 1
     title: Windows
     type: integer
   allow_missing:
     default: false
-    description: '`true` leaves out sequences whose files are missing'
+    description: '`true` skips sequences whose files are missing'
     title: Allow Missing
     type: boolean
   skip_failed:
     default: false
-    description: '`true` leaves out sequences that have failed. A run without it tries them again'
+    description: '`true` skips sequences that have failed. A run without it retries them'
     title: Skip Failed
     type: boolean
   allow_long_run:
@@ -1576,7 +1579,7 @@ properties:
   control:
     default: false
     description: '`true` adds [a row "without flow"](../docs/results.md#tables) to the tables. It shows
-      what the flow does for the pose'
+      how much the flow contributes to the pose'
     title: Control
     type: boolean
   metrics:
@@ -1624,7 +1627,7 @@ properties:
     - type: 'null'
     default: null
     description: 'with `views`: the time in the first video at which the second one begins, in seconds.
-      It must be accurate to within 0.2 s. For more views, a list. `null` finds it'
+      It must be accurate to within 0.2 s. For more views, a list. `null` estimates it'
     title: Offset
   calibration:
     anyOf:
@@ -1632,7 +1635,7 @@ properties:
       type: string
     - type: 'null'
     default: null
-    description: 'with `views`: a `.toml` of Pose2Sim or Anipose. `null` estimates the cameras'
+    description: 'with `views`: a Pose2Sim or Anipose `.toml` file. `null` estimates the cameras'
     title: Calibration
   views:
     anyOf:
@@ -1643,7 +1646,7 @@ properties:
       type: array
     - type: 'null'
     default: null
-    description: videos of one person from [several cameras](../docs/views.md) at rest
+    description: videos of one person from [several static cameras](../docs/views.md)
     title: Views
 title: Config
 type: object

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 import torch
 from guided_scene import make_scene
+from one_convolution import make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 
 from flowpose.flow import checkpoints
@@ -35,11 +36,10 @@ class InterruptionError(Exception):
     """Stands for a job that is killed."""
 
 
-def run_finetuning(mode, model, options, **keys):
+def run_finetuning(mode, network, options, **keys):
     """Take six steps, with a checkpoint after every second one. Returns the losses."""
     settings = FinetuningSettings(mode=mode, epochs=3, **keys)
-    raft = RaftNetwork(model, 1)
-    return paper_finetune(SCENE.frames, SCENE.pose, raft, settings, options, SCENE.true_flows)
+    return paper_finetune(SCENE.frames, SCENE.pose, network, settings, options, SCENE.true_flows)
 
 
 class Steps:
@@ -78,7 +78,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
         torch.manual_seed(0)
         model = build().eval().to(device)
         options = TrainingOptions(progress=steps, **options)
-        losses = run_finetuning(mode, model, options, batch_norm=batch_norm)
+        losses = run_finetuning(mode, RaftNetwork(model, 1), options, batch_norm=batch_norm)
         return model.state_dict(), losses
 
     whole = run(Steps())
@@ -99,9 +99,8 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build
 
 def test_a_checkpoint_resumes_with_other_threads(tmp_path, two_threads, caplog):
     def run(steps):
-        torch.manual_seed(0)
         with resumable_training(open_file(tmp_path), progress=steps) as options:
-            return run_finetuning("fast", raft_small(), options)
+            return run_finetuning("fast", make_network(), options)
 
     with pytest.raises(InterruptionError):
         run(Steps(interrupted=3))
@@ -151,8 +150,8 @@ def test_a_finished_checkpoint_stays_until_another_finetuning_is_finished(tmp_pa
 )
 def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broken, message):
     """It breaks in the second epoch, when there is a checkpoint already."""
-    model = raft_small()
-    bias = model.update_block.flow_head.conv2.bias
+    network = make_network()
+    bias = network.model.bias
 
     def break_second_step(steps):
         for step in steps:
@@ -162,12 +161,12 @@ def test_a_training_that_diverges_stops_and_leaves_no_checkpoint(tmp_path, broke
                 bias.register_hook(lambda gradient: gradient * np.nan)
             yield step
 
-    raft, settings = RaftNetwork(model, 1), FinetuningSettings(epochs=12)
+    settings = FinetuningSettings(epochs=12)
     with (
         pytest.raises(DivergenceError, match=rf"{message} \(lower finetuning.learning_rate"),
         resumable_training(open_file(tmp_path), progress=break_second_step) as options,
     ):
-        finetune(SCENE.frames, SCENE.true_flows, raft, settings, options)
+        finetune(SCENE.frames, SCENE.true_flows, network, settings, options)
     assert not list(tmp_path.iterdir())
 
 

@@ -12,12 +12,12 @@ import pytest
 import torch
 from exact_raft import estimate_flow as estimate_exactly
 from guided_scene import make_scene
+from one_convolution import make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 from tqdm import tqdm
 
 from flowpose._utils.streams import LazyStream
 from flowpose.flow.checkpoints import TrainingOptions
-from flowpose.flow.custom_network import CustomNetwork
 from flowpose.flow.disk_cache import DiskCache
 from flowpose.flow.raft import training
 from flowpose.flow.raft.network import RaftNetwork
@@ -39,11 +39,11 @@ def model(device):
 def run_finetuning(
     model, epochs, *, scene=SCENE, teacher=None, iterations=1, options=None, **settings
 ):
-    """Train toward the true flow. Returns the losses."""
+    """Train RAFT toward the true flow, or without a model one convolution. Returns the losses."""
     teacher = scene.true_flows if teacher is None else teacher
     settings = FinetuningSettings(**{"epochs": epochs, "learning_rate": 1e-4} | settings)
-    raft = RaftNetwork(model, iterations)
-    return finetune(scene.frames, teacher, raft, settings, options or TrainingOptions())
+    network = RaftNetwork(model, iterations) if model else make_network()
+    return finetune(scene.frames, teacher, network, settings, options or TrainingOptions())
 
 
 def estimate(model, pairs=range(2)):
@@ -76,10 +76,10 @@ def test_both_modes_learn_also_for_the_pair_that_is_held_out(
     assert errors[1].mean() < 0.75 * errors[0].mean()
 
 
-def test_the_held_out_pairs_are_never_read(model):
+def test_the_held_out_pairs_are_never_read():
     scene, read = make_scene(7), set()
     teacher = LazyStream(lambda t: read.add(t) or scene.true_flows[t], range(6))
-    run_finetuning(model, 1, scene=scene, teacher=teacher)
+    run_finetuning(None, 1, scene=scene, teacher=teacher)
     assert read == {0, 2, 3, 4}
 
 
@@ -139,13 +139,11 @@ def test_a_fast_step_has_rafts_flow_and_gradients_in_its_last_four_iterations(mo
 @pytest.mark.parametrize(("mode", "epochs", "rate"), [("exact", 8, 1e-5), ("fast", 3, 6e-5)])
 def test_each_mode_has_its_own_epochs_and_learning_rate(mode, epochs, rate):
     """The gradient of the L1 loss is constant, so each step of Adam is its learning rate."""
-    layer = torch.nn.Conv2d(3, 2, 1)
-    layer.bias.data.zero_()
-    module = type("Flow", (torch.nn.Sequential,), {"forward": lambda _, x, __: layer(x)})
+    network = make_network()
+    bias = network.model.bias.data.zero_()
     far, settings = np.full_like(SCENE.true_flows, 100), FinetuningSettings(mode=mode, loss="l1")
-    network = CustomNetwork(module(layer))
     assert len(finetune(SCENE.frames, far, network, settings, TrainingOptions())) == epochs
-    assert layer.bias.tolist() == pytest.approx([rate * epochs] * 2, rel=1e-3)
+    assert bias.tolist() == pytest.approx([rate * epochs] * 2, rel=1e-3)
 
 
 def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
@@ -171,14 +169,14 @@ def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model):
     assert {level.dtype for level in pyramid} == {torch.float32}
 
 
-def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(model, tmp_path):
+def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(tmp_path):
     csv, screen, n_lines = tmp_path / "loss.csv", io.StringIO(), []
     options = TrainingOptions(
         save=lambda _: n_lines.append(len(pd.read_csv(csv))),
         progress=lambda steps: tqdm(steps, file=screen),
         loss_csv=csv,
     )
-    losses = run_finetuning(model, 2, scene=make_scene(4), options=options).ravel()
+    losses = run_finetuning(None, 2, scene=make_scene(4), options=options).ravel()
     table = pd.read_csv(csv)
     assert n_lines == [2, 4] and f"loss={losses[2:].mean():.4g}" in screen.getvalue()
     assert table.iloc[:, :3].to_numpy().tolist() == [[1, 1, 0], [2, 1, 2], [3, 2, 0], [4, 2, 2]]

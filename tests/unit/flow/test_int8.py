@@ -105,6 +105,7 @@ def test_without_openvino_raft_runs_in_float32(model, monkeypatch):
     assert not int8.parts and "install the package openvino" in int8.problem
 
 
+@pytest.mark.slow
 def test_compiling_and_running_loads_no_telemetry_and_opens_no_connection(tmp_path):
     """The telemetry would also write files into the home folder. It is silent if CI is set."""
     code = """if True:

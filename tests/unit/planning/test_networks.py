@@ -71,7 +71,7 @@ def test_what_a_model_cannot_do_is_refused_by_name(flow, others, message):
 
 def test_two_sequences_cannot_have_one_folder_of_flows():
     config = {"dataset": "a", "sequences": {"a": {"video": "a.mp4"}, "b": {"video": "b.mp4"}}}
-    assert Dataset(config | {"flow": {"model": FOLDER}}).flow_folder("b", "") == "flows/b"
+    assert Dataset(config | {"flow": {"model": FOLDER}}).sequence("b").flow_folder == "flows/b"
     with pytest.raises(InputError, match=r"^flow.model: several sequences .*\{sequence\}"):
         Dataset(config | {"flow": {"model": "folder:flows"}})
 

@@ -5,6 +5,7 @@ import pytest
 from flowpose.errors import InputError
 from planning.configuration import Config
 from planning.dataset import Dataset
+from planning.graph import Graph
 from planning.named_videos import sequence_name
 
 REST = {"dataset": "mine"}
@@ -90,7 +91,7 @@ def test_errors_name_the_key_that_was_typed(tmp_path, monkeypatch):
         ({"sequences": {"walk": {"video": "my.mp4"}}}, "sequences.walk.video"),
     ):
         with pytest.raises(SystemExit, match=f"^{key}: my.mp4: no such file"):
-            Dataset(REST | config).require_file("my.mp4")
+            Graph(Dataset(REST | config)).require_file("my.mp4")
 
 
 def test_every_video_in_a_folder_is_a_sequence(tmp_path):

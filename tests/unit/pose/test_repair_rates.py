@@ -57,6 +57,7 @@ def counted() -> tuple[Counter, list[int]]:
     return count(SEEDS)
 
 
+@pytest.mark.slow
 def test_sequences_without_faults_are_never_repaired(counted):
     assert counted[1] == []
 

@@ -1,5 +1,6 @@
-"""Annotations, shapes included, are checked while the tests run: see tests/conftest.py."""
+"""Annotations, shapes included, are checked in `make test-shapes`: see tests/conftest.py."""
 
+import os
 import sys
 
 import numpy as np
@@ -7,6 +8,8 @@ import pytest
 from jaxtyping import TypeCheckError
 
 from flowpose.geometry.joint_angles import joint_angles
+
+pytestmark = pytest.mark.skipif("FLOWPOSE_SHAPES" not in os.environ, reason="make test-shapes")
 
 
 def test_an_array_of_another_shape_is_an_error():
