@@ -36,7 +36,9 @@ _WEIGHTS_BYTES = 2 * 21e6
 # The crop around a person has about this part of the video's pixels, but no more than a frame.
 _CROP_FRACTION = 1 / 3
 # Without a GPU, a run needs `allow_long_run` if its networks process more pixels than this.
-_MAX_CPU_PX = 2e9
+_MAX_CPU_PX = 1e10
+# A training step also has a backward pass, so its pixels count this many times.
+_STEP_WEIGHT = 4
 # The threads of the rules with a network.
 _THREADS = 4
 _IMAGE_RULES = ("extract_frames", "extract_crops")
@@ -301,7 +303,7 @@ def _estimate_finetuning(job: Job, extent: Extent) -> Work:
     flows = 0 if "flow" in job.inputs else n_pairs
     steps = settings.epochs * n_pairs
     scratch_bytes = _ENCODED_BYTES * n_pairs * is_encoded + _OWN_FLOW_BYTES * flows
-    network_px = (steps + flows) * extent.frame_px
+    network_px = (_STEP_WEIGHT * steps + flows) * extent.frame_px
     return Work(steps, flows, network_px, _WEIGHTS_BYTES, scratch_bytes * extent.frame_px)
 
 
