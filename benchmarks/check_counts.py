@@ -1,4 +1,4 @@
-"""How often a count of steps or repetitions is wrong without a mark, in filmed motion capture.
+"""How often a count of steps or repetitions is wrong, not flagged, in filmed motion capture.
 
     python benchmarks/check_counts.py FOLDER [--loss gaps|ends]
 
@@ -200,7 +200,7 @@ def summarise(counts: list[Count]) -> pd.DataFrame:
         kind: {
             "views": len(group),
             "wrong (%)": 100 * group.is_wrong.mean(),
-            "wrong without a mark (%)": 100 * (group.is_wrong & ~group.is_marked).mean(),
+            "wrong, not flagged (%)": 100 * (group.is_wrong & ~group.is_marked).mean(),
             "right ones with a mark (%)": 100 * group.is_marked[~group.is_wrong].mean(),
         }
         for kind, group in groups.items()

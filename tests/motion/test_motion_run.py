@@ -72,7 +72,7 @@ def test_an_own_video_is_decoded_once_for_its_pose_and_the_rest_is_made_on_reque
     per_video = ["find_people", "assemble_estimates", "refine_pose", "measure_motion"]
     planned = project.planned("--config", "video=a.mp4", target="all")
     assert planned == dict.fromkeys([*per_video, "all_motions", "all"], 1)
-    run = project.snakemake("--quiet", "--config", "video=a.mp4", target="all", fork_jobs=False)
+    run = project.snakemake("--quiet=all", "--config", "video=a.mp4", target="all", fork_jobs=False)
     assert run.ok and len(run.text.splitlines()) < 30, run.text
     # The second time is for the overlay.
     assert (project.folder / "decoded.txt").read_text() == "decoding\n" * 2

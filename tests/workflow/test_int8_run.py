@@ -5,6 +5,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pandas as pd
+import pytest
 
 import flowpose
 from flowpose.storage.flow_file import open_flows

@@ -1,6 +1,7 @@
 """A real run of the paper's method, and the edits that must not repeat its finetuning."""
 
 import re
+import shutil
 
 import h5py
 import numpy as np
@@ -21,17 +22,26 @@ RESULTS = f"results/toy/{SEQUENCE}"
 
 @pytest.fixture(scope="module")
 def paper(tmp_path_factory):
-    """The toy's sequence of METRO and DCPose. The jobs of its first cycle are real processes."""
+    """The toy's sequence of METRO and DCPose."""
     project = new_project(tmp_path_factory.mktemp("paper") / "project", PAPER_CONFIG)
     write_inputs(project.folder / "inputs")
     project.keep_only(SEQUENCE)
-    for target, fork_jobs in ((f"{RESULTS}/pose_1.h5", False), (TABLE, True)):
-        run = project.snakemake(target=target, fork_jobs=fork_jobs)
-        assert run.ok, run.text
+    run = project.snakemake()
+    assert run.ok, run.text
     return project
 
 
-def test_each_cycle_trains_raft_and_only_the_first_refines_the_pose(paper):
+@pytest.mark.slow
+def test_jobs_in_processes_of_their_own_give_the_same_pose(paper, tmp_path):
+    project, target = paper.copy(tmp_path / "project"), f"{RESULTS}/pose_1.h5"
+    shutil.rmtree(project.folder / "results")
+    run = project.snakemake(target=target, fork_jobs=False)
+    assert run.ok, run.text
+    own, forked = (read_pose(item.folder / target).joints_3d for item in (project, paper))
+    np.testing.assert_allclose(own, forked, atol=1e-6)
+
+
+def test_each_cycle_trains_the_network_and_only_the_first_refines_the_pose(paper):
     files = ("inputs/raft.pth", f"{RESULTS}/weights_1.pt", f"{RESULTS}/weights_2.pt")
     layers = [
         torch.load(paper.folder / file)["update_block.flow_head.conv2.bias"] for file in files
@@ -61,7 +71,7 @@ def test_the_api_finds_the_same_pose_and_flow(paper, monkeypatch):
         np.testing.assert_allclose([item.flow for item in result.flows], list(flows), atol=1e-4)
 
 
-def test_edits_of_other_code_repeat_nothing_of_raft(paper, tmp_path):
+def test_edits_of_other_code_repeat_no_job_of_the_network(paper, tmp_path):
     project = paper.copy(tmp_path / "project")
     library = project.folder / LIBRARY
     # Gait, pictures, exports, metrics, MediaPipe's tracker, and our own method with its networks.

@@ -2,12 +2,13 @@
 import time
 
 from flowpose.errors import check
+from flowpose.settings import DOWNLOADS
 from planning.dataset import any_of
 from planning.gpus import has_gpu
 from planning.graph import Graph
 from planning.memory import job_mb
 from planning.options import get_capacity
-from planning.reruns import Reruns
+from planning.reruns import Reruns, mark
 from planning.sequence import name_windows
 
 FOLDER = config["results"]
@@ -18,6 +19,8 @@ RESULTS = f"{TABLES}/{{sequence}}"
 # Its HDF5 files, which may be in a subfolder.
 CACHE = RESULTS + dataset.cache
 LOGS = f"{CACHE}/logs"
+# The list of the files in a download.
+MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 
 # The GPUs of a job with a flow network. On a cluster, the profile sets this resource.
 GPUS = int(
@@ -121,6 +124,30 @@ def key_and_settings(output):
         return get if name == "key" and dataset.has_storage else get_without_comparison
 
     return {name: define(name) for name in ("key", "settings", "options", "recipe")}
+
+
+# --- Downloads, which are not jobs of the plan ---
+
+
+def download_key(wildcards):
+    return graph.keys.download_key(MANIFEST.format(**wildcards))
+
+
+def marker_of(output):
+    """The input that repeats a download if the config has another source now."""
+
+    def get_marker(wildcards):
+        path = output.format(**wildcards)
+        return mark([path] if graph.keys.is_old_download(path) else [])
+
+    return get_marker
+
+
+def list_downloads(wildcards):
+    """The manifests of the config's own packages, and all downloaded files that it uses."""
+    packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
+    manifests = [MANIFEST.format(package=package) for package in sorted(packages)]
+    return [local(path) for path in manifests + dataset.downloads()]
 
 
 # --- Outputs and resources ---

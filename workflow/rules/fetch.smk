@@ -1,31 +1,7 @@
 # Downloads stay in this folder, also with a default storage provider.
-from flowpose.settings import DOWNLOADS
 from planning.networks import CHECKPOINTS
-from planning.reruns import mark
 
-MANIFEST = f"{DOWNLOADS}/{{package}}/fetched/VERIFIED.sha256"
 MEMBER = f"{DOWNLOADS}/{{package}}/{{member}}"
-
-
-def download_key(wildcards):
-    return graph.keys.download_key(MANIFEST.format(**wildcards))
-
-
-def marker_of(output):
-    """The input that repeats a download if the config has another source now."""
-
-    def get_marker(wildcards):
-        path = output.format(**wildcards)
-        return mark([path] if graph.keys.is_old_download(path) else [])
-
-    return get_marker
-
-
-def list_downloads(wildcards):
-    """The manifests of the config's own packages, and all downloaded files that it uses."""
-    packages = dataset.variants[""].downloads.keys() & config["downloads"].keys()
-    manifests = [MANIFEST.format(package=package) for package in sorted(packages)]
-    return [local(path) for path in manifests + dataset.downloads()]
 
 
 wildcard_constraints:

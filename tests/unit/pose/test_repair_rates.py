@@ -10,6 +10,8 @@ from flowpose.pose.refinement.flow_weights import sample_joint_flow
 from flowpose.pose.refinement.repair import detect_swaps_and_outliers
 from flowpose.types.pose import Repairs
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(200)
 FAULTS = Rates(swap_all=0.03, swap_legs=0.03, swap_arms=0.03, outlier=0.02, missing=0.03)
 NOISES = {"mediapipe": MEDIAPIPE_LIKE, "metro": METRO_LIKE}
@@ -57,7 +59,6 @@ def counted() -> tuple[Counter, list[int]]:
     return count(SEEDS)
 
 
-@pytest.mark.slow
 def test_sequences_without_faults_are_never_repaired(counted):
     assert counted[1] == []
 
