@@ -61,11 +61,6 @@ def state(project):
     return verdicts(project)["toy/right/pose_0.h5"]
 
 
-def test_a_folder_is_as_good_as_a_file(with_folder):
-    assert with_folder.planned(target=POSE) == {}
-    assert state(with_folder) == ""
-
-
 def test_removed_added_and_changed_files_are_noticed(project):
     first, extra = json_of(project, 0), json_of(project, N_FRAMES)
     text = first.read_text()

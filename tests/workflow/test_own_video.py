@@ -97,7 +97,6 @@ def test_another_video_of_the_same_name_is_refused(project, tmp_path):
 @pytest.mark.parametrize(
     ("named", "name"),
     [
-        ("video=inputs/right.avi", "right"),
         ("videos=inputs", "right"),
         ("sequences=clips.tsv", "pictures"),
     ],

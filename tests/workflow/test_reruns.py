@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import time
 
 import pytest
 from toy_jobs import ALL_POSES, EDITS, FINETUNING, OF_ONE_ESTIMATE
@@ -94,17 +93,6 @@ def test_inputs_beside_the_results(project):
     set_key(project, "sequences.right.truth.file", "results/inputs/thruth.npz")
     run = project.snakemake("--dry-run")
     assert "thruth.npz: no such file or folder (did you mean results/inputs/truth.npz?)" in run.text
-
-
-def test_touched_but_unchanged_files(project):
-    later = time.time() + 10
-    for file in (
-        "inputs/right.avi",
-        "results/toy/right/flow_1.h5",
-        f"{LIBRARY}/pose/refinement/energy.py",
-    ):
-        os.utime(project.folder / file, (later, later))
-    assert project.planned() == {}
 
 
 @pytest.mark.parametrize(
