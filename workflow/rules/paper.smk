@@ -12,8 +12,9 @@ replaced = str if dataset.has_storage else update
 rule estimate_flow:
     """The flow of `flow.model`, before or after a finetuning.
 
-    Reads frames.h5 and weights_k.pt. The exact mode also reads pose_0.h5 and keypoints.h5.
-    Writes flow_k.h5. Our method writes network_flow_k.h5 instead, as its flow_k.h5 is the adapted one.
+    Reads frames.h5 and weights_k.pt. The exact mode also reads pose_0.h5 and keypoints.h5,
+    to round the flow far from the person. It does not round if the sequence has a true flow.
+    Writes flow_k.h5. For k > 0, our method writes network_flow_k.h5, as its flow_k.h5 is the adapted one.
     Its settings are `model`, `iterations` and `precision` of the section `flow`.
     """
     input:
@@ -44,15 +45,15 @@ rule finetune:
     """Train the network on one sequence. `replace_weights` then gives the results their final names.
 
     Reads frames.h5 and weights_{k-1}.pt.
-    The paper's method also reads pose_{k-1}.h5, and flow_{k-1}.h5 unless BatchNorm is trained.
+    The paper's method also reads pose_{k-1}.h5, and flow_{k-1}.h5 if BatchNorm is frozen, as in the fast mode.
     Our method also reads flow_k.h5, which is the adapted flow.
     After each epoch, it saves a checkpoint beside its outputs, from which a killed job continues.
 
     It runs again if one of these changes:
-    - an input, such as the pose of cycle 2 after a change in the section `paper`;
+    - an input, such as pose_1.h5 for k = 2 after a change in the section `paper`;
     - the section `finetuning`, or `model`, `iterations` or `precision` of the section `flow`;
     - the code of its stage, of the training loop, of the paper's targets, or of the network.
-    Comments, messages, metrics and the ground truth do not count. If an earlier job runs again and gives
+    Comments, messages, metrics and the true joints do not count. If an earlier job runs again and gives
     the same arrays, this job only reads its checkpoint.
     """
     input:

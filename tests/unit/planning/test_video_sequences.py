@@ -170,3 +170,11 @@ def test_a_table_that_is_missing_is_refused(table):
     table(["video"], ["a.mp4"])
     (line,) = problems(REST | {"sequences": "clip.tsv"})
     assert line == "sequences: clip.tsv: no such file (did you mean clips.tsv?)"
+
+
+def test_a_missing_video_is_left_out_also_if_the_videos_are_beside_the_results(tmp_path):
+    (tmp_path / "walks").mkdir()
+    (tmp_path / "walks/a.mp4").touch()
+    sequences = {name: {"video": f"{tmp_path}/walks/{name}.mp4"} for name in "ab"}
+    config = {"results": str(tmp_path), "dataset": "walks", "allow_missing": True}
+    assert Dataset(config | {"sequences": sequences}).reported == ["a"]

@@ -384,7 +384,8 @@ class Dataset:
 
     def _is_missing(self, path: str, results: str) -> bool:
         """Whether a file does not exist, and is needed: it may be deleted after its use."""
-        is_result = Path(path).is_relative_to(self.folder)
+        is_people = Path(path).is_relative_to(self.folder) and Path(path).name == "people.h5"
+        is_result = is_people or Path(path).is_relative_to(self.labels)
         is_there = is_result or self.may_fetch(path) or Path(path).exists()
         return not (is_there or was_read(path, results))
 
