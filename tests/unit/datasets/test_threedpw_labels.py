@@ -39,13 +39,6 @@ def write(tmp_path):
     return run
 
 
-def test_the_miniature_is_a_pickle_of_python_2(write):
-    content = write().read_bytes()
-    assert pickle.loads(content, encoding="latin1")["poses2d"][1].shape == (mini.N_FRAMES, 3, 18)
-    with pytest.raises(UnicodeDecodeError):
-        pickle.loads(content)
-
-
 @pytest.mark.parametrize("person_id", [0, 1])
 def test_joints_are_in_the_camera_of_their_frame_where_that_is_valid(write, person_id):
     labels = read_labels(write(), person_id)

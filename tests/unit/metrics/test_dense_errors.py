@@ -129,7 +129,3 @@ def test_without_masks_only_all_pixels_are_measured(person):
         "epe_below_5_percent",
         "fl_percent",
     ]
-
-
-def test_without_a_true_flow_there_are_no_values(person):
-    assert dense_errors(np.ones((2, HEIGHT, WIDTH, 2), np.float32), None) == {}

@@ -137,11 +137,8 @@ STILL = pose_at(np.zeros((T, 14, 2)))
 
 
 @pytest.fixture
-def truth(rng):
-    """Joints that all move by (1, 0.5) px a frame, on the image."""
-    start = rng.uniform(5, 20, (14, 2))
-    joints_2d = start + np.arange(T)[:, None, None] * np.array([1, 0.5])
-    return GroundTruth(np.full((T, 14, 3), np.nan), joints_2d, METRO_14.joints, np.arange(T) / 10)
+def truth(joints):
+    return GroundTruth(np.full((T, 14, 3), np.nan), joints, METRO_14.joints, np.arange(T) / 10)
 
 
 @pytest.fixture

@@ -59,13 +59,6 @@ def test_pa_mpjpe_is_invariant_to_similarity_transforms(seed):
     assert pa_mpjpe(random_similarity(pose, rng), pose).max() < 1e-9
 
 
-@given(seeds)
-def test_pa_mpjpe_of_a_reflected_pose_is_not_zero(seed):
-    pose, rng = poses(seed)
-    mirrored = random_similarity(pose * [-1, 1, 1], rng)
-    assert pa_mpjpe(mirrored, pose).mean() > 10
-
-
 @given(seeds, st.booleans())
 def test_pa_mpjpe_is_that_after_the_best_rotation_and_scale(seed, mirrored):
     """As scipy finds the rotation; a mirrored pose is where reflections must be ruled out."""

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from test_settings import nested
 from toy import CONFIG, ROOT, TABLE, write_inputs
 from toy_jobs import (
     ALL_FLOWS,
@@ -84,11 +85,6 @@ def count_new(before, after):
     return Counter(rule for path, (rule, key) in after.items() if before.get(path) != (rule, key))
 
 
-def nest(key, value):
-    first, _, rest = key.partition(".")
-    return {first: nest(rest, value) if rest else value}
-
-
 @pytest.mark.parametrize(
     ("key", "value", "jobs"),
     [
@@ -105,7 +101,7 @@ def nest(key, value):
     ],
 )
 def test_changed_key(key, value, jobs):
-    assert count_new(list_keys(), list_keys(nest(key, value))) == jobs
+    assert count_new(list_keys(), list_keys(nested(key, value))) == jobs
 
 
 @pytest.mark.parametrize(("file", "old", "new", "jobs"), EDITS, ids=[file for file, *_ in EDITS])
@@ -143,17 +139,17 @@ def test_an_input_replaced_by_an_older_file(inputs, file, jobs):
 def test_replaced_estimates_of_one_sequence(inputs):
     arrays = dict(np.load(inputs / "estimates.npz"))
     np.savez(inputs / "new.npz", **arrays | {"world_m": arrays["world_m"] * 1.01})
-    changes = nest("sequences.right.estimates", {"file": "inputs/new.npz", "camera": "right"})
+    changes = nested("sequences.right.estimates", {"file": "inputs/new.npz", "camera": "right"})
     assert count_new(list_keys(), list_keys(changes)) == OF_ONE_ESTIMATE
 
 
 def test_a_video_counts_by_its_content_and_not_by_its_name(inputs):
     shutil.copy(inputs / "right.avi", inputs / "other.avi")
-    assert list_keys(nest("sequences.right.video", "inputs/other.avi")) == list_keys()
-    changes = nest("sequences.right.video", "inputs/Walking 1.60457274.avi")
+    assert list_keys(nested("sequences.right.video", "inputs/other.avi")) == list_keys()
+    changes = nested("sequences.right.video", "inputs/Walking 1.60457274.avi")
     assert count_new(list_keys(), list_keys(changes)) == NEW_VIDEO
 
 
 def test_added_sequence():
-    changes = nest("sequences.again", CONFIG["sequences"]["right"])
+    changes = nested("sequences.again", CONFIG["sequences"]["right"])
     assert count_new(list_keys(), list_keys(changes)) == NEW_VIDEO

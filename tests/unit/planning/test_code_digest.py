@@ -66,6 +66,7 @@ def test_comments_docstrings_and_layout_do_not_count(scripts):
     ("name", "old", "new"),
     [
         ("helper.py", "1", "2"),
+        ("helper.py", "one = 1", 'one = 1\n"""not a docstring"""'),
         ("library/tools.py", "2 * x", "2 + x"),
         ("library/__init__.py", '"""Library."""', "import helper"),
     ],
@@ -111,12 +112,6 @@ def test_modules_may_import_each_other(scripts):
     edit(scripts / "other.py", "two = 2", "import helper\ntwo = 2")
     before = digest()
     edit(scripts / "other.py", "two = 2", "two = 3")
-    assert digest() != before
-
-
-def test_a_string_that_is_not_a_docstring_changes_the_digest(scripts):
-    before = digest()
-    edit(scripts / "helper.py", "one = 1", 'one = 1\n"""text"""')
     assert digest() != before
 
 

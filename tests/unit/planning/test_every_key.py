@@ -11,6 +11,7 @@ from typing import Literal, get_args, get_origin
 import mini_3dpw
 import pytest
 from pydantic import BaseModel
+from test_settings import nested
 
 from flowpose.errors import InputError
 from flowpose.settings import merge
@@ -186,10 +187,6 @@ def list_places(values):
     yield "ablation.row.", values | row, of_row
 
 
-def nest(key, value):
-    return reduce(lambda inner, name: {name: inner}, reversed(key.split(".")), value)
-
-
 def list_keys_of_results(values):
     """Compute the key of each result that leads to a table, a figure or an export of the flow."""
     dataset, keys = Dataset(values), {}
@@ -212,7 +209,7 @@ def try_keys(values):
     for prefix, before, fields in list_places(values):
         dataset, keys = Dataset(before), list_keys_of_results(before)
         for key, field in fields.items():
-            after = merge(before, nest(prefix + key, choose_value(key, field, dataset)))
+            after = merge(before, nested(prefix + key, choose_value(key, field, dataset)))
             try:
                 yield prefix, key, keys, list_keys_of_results(after)
             except InputError:

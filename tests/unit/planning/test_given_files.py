@@ -20,22 +20,14 @@ def folder(tmp_path_factory, monkeypatch):
 def test_the_digest_is_of_the_content_whatever_the_date(tmp_path, size):
     path = tmp_path / "video.mp4"
     digests = []
-    for content in (bytes(size), b"1" + bytes(size - 1), bytes(size - 1) + b"1", bytes(size + 1)):
+    corrected = [bytes(n) + b"1" + bytes(size - 1 - n) for n in (0, size // 2, size - 1)]
+    for content in (bytes(size), *corrected, bytes(size + 1)):
         path.write_bytes(content)
         os.utime(path, (1e9, 1e9))
         digests.append(digest_file(path))
-    assert len(set(digests)) == 4
+    assert len(set(digests)) == 5
     path.write_bytes(bytes(size))
     assert digest_file(path) == digests[0]
-
-
-def test_a_correction_in_the_middle_of_a_video_changes_the_digest(tmp_path):
-    path, digests = tmp_path / "video.avi", []
-    for corrected in (b"0", b"1"):
-        path.write_bytes(bytes(500_000) + corrected + bytes(500_000))
-        os.utime(path, (1e9, 1e9))
-        digests.append(digest_file(path))
-    assert digests[0] != digests[1]
 
 
 def test_the_digest_of_a_folder_is_of_all_files_in_it(tmp_path):

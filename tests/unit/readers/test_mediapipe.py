@@ -48,26 +48,17 @@ def test_estimates_are_those_of_the_camera(read, arrays):
 
 
 @pytest.mark.parametrize(
-    ("name", "shape"),
+    ("name", "array", "shapes"),
     [
-        ("world_m", (2, F, 14, 3)),
-        ("visibility", (2, F)),
+        ("world_m", np.zeros((2, F, 14, 3)), r"\(2, 8, 33.* found .*\(2, "),
+        ("visibility", np.zeros((2, F)), r"\(2, 8, 33.* found .*\(2, "),
+        ("visibility", np.zeros((2, 7, 33)), r"\(2, 8, 33\), found .*\(2, 7, 33\)"),
+        ("image_size_px", np.zeros((1, 2), int), r"\(2, 2\), found .*\(1, 2"),
     ],
 )
-def test_arrays_of_another_shape_are_named(read, name, shape):
-    message = rf"mediapipe.npz: {name}: expected .*\(2, 8, 33.* found .*\({shape[0]}, "
-    with pytest.raises(InputError, match=message):
-        read(**{name: np.zeros(shape)})
-
-
-def test_image_sizes_of_another_shape_are_named(read):
-    with pytest.raises(InputError, match=r"image_size_px: expected .*\(2, 2\), found .*\(1, 2"):
-        read(image_size_px=np.zeros((1, 2), int))
-
-
-def test_arrays_of_unequal_length_are_refused(read):
-    with pytest.raises(InputError, match=r"visibility: .*\(2, 8, 33\), found .*\(2, 7, 33\)"):
-        read(visibility=np.zeros((2, 7, 33)))
+def test_arrays_of_another_shape_are_named(read, name, array, shapes):
+    with pytest.raises(InputError, match=f"mediapipe.npz: {name}: expected .*{shapes}"):
+        read(**{name: array})
 
 
 def test_a_frame_without_a_detection_is_left_out(read, arrays):

@@ -241,24 +241,19 @@ def test_a_video_without_frames_is_named(extract, tmp_path):
         extract(path)
 
 
-@pytest.mark.parametrize("changes", [{"first": 12, "step": 1}, {"first": 99}])
-def test_a_video_of_too_few_frames_is_refused(extract, changes):
-    with pytest.raises(InputError, match=r"video.avi: 14 frames, of which [012] are used"):
-        extract(**changes)
-
-
-@pytest.mark.parametrize("crop", [(0, 0, 65, 48), (0, 1, 64, 48)])
-def test_a_crop_that_is_larger_than_the_video_is_refused(extract, crop):
-    with pytest.raises(InputError, match=r"video.avi: the crop extends to .* 64 x 48 px"):
-        extract(crop=crop)
-
-
 @pytest.mark.parametrize(
-    ("changes", "size"),
-    [({"crop": (0, 0, 15, 48)}, "15 x 48"), ({"crop": (0, 0, 64, 20), "width": 32}, "32 x 10")],
+    ("changes", "message"),
+    [
+        ({"first": 12, "step": 1}, "14 frames, of which [012] are used"),
+        ({"first": 99}, "14 frames, of which [012] are used"),
+        ({"crop": (0, 0, 65, 48)}, "the crop extends to .* 64 x 48 px"),
+        ({"crop": (0, 1, 64, 48)}, "the crop extends to .* 64 x 48 px"),
+        ({"crop": (0, 0, 15, 48)}, "frames would be 15 x 48 px .*at least 16"),
+        ({"crop": (0, 0, 64, 20), "width": 32}, "frames would be 32 x 10 px .*at least 16"),
+    ],
 )
-def test_frames_too_small_for_raft_are_refused(extract, changes, size):
-    with pytest.raises(InputError, match=rf"video.avi: frames would be {size} px .*at least 16"):
+def test_settings_that_do_not_fit_the_video_or_raft_are_refused(extract, changes, message):
+    with pytest.raises(InputError, match=f"video.avi: {message}"):
         extract(**changes)
 
 
