@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 import torch
 from guided_scene import make_scene
+from malicious_pickle import Command
 from one_convolution import make_network
 from torchvision.models.optical_flow import raft_large, raft_small
 
@@ -220,11 +221,7 @@ def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
 
 
 def test_code_in_the_file_is_not_run(checkpoint_path, tmp_path, caplog):
-    class Evil:
-        def __reduce__(self):
-            return (tmp_path.joinpath("made").touch, ())
-
-    torch.save({"weights": Evil()}, checkpoint_path)
+    torch.save({"weights": Command(tmp_path / "made")}, checkpoint_path)
     assert open_file(checkpoint_path.parent).read() is None
     assert not (tmp_path / "made").exists()
 

@@ -3,6 +3,7 @@ import numpy as np
 import pytest
 import torch
 from exact_raft import estimate_flow as estimate_paper_flow
+from malicious_pickle import Command
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torchvision.models.optical_flow import raft as torchvision_raft
 from torchvision.models.optical_flow import raft_large, raft_small
@@ -98,18 +99,8 @@ def test_a_checkpoint_of_no_tensors_is_named(saved, content):
         load_raft(saved(content), "raft_large")
 
 
-class Malicious:
-    """Creates a file when it is unpickled."""
-
-    def __init__(self, path):
-        self.path = path
-
-    def __reduce__(self):
-        return open, (self.path, "w")
-
-
 def test_code_in_a_checkpoint_is_not_run(saved, tmp_path):
-    path = saved({"fnet.conv1.weight": Malicious(str(tmp_path / "run"))})
+    path = saved({"fnet.conv1.weight": Command(tmp_path / "run")})
     with pytest.raises(InputError, match=r"raft.pth: not a checkpoint that loads without running"):
         load_raft(path, "raft_large")
     assert not (tmp_path / "run").exists()

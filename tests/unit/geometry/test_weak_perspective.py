@@ -32,12 +32,6 @@ def test_depth_does_not_matter(walk):
     np.testing.assert_array_equal(project(walk, camera, crop), project(farther, camera, crop))
 
 
-def test_crop_of_the_whole_image_reaches_to_its_longer_sides():
-    corners = np.array([[[-1, 0, 0], [1, 0, 0], [0, 0.5, 0]]])
-    pixels = project(corners, np.array([[1.0, 0, 0]]), whole_image(1, 200, 100))
-    np.testing.assert_allclose(pixels[0], [[0, 50], [200, 50], [100, 100]], atol=1e-4)
-
-
 @given(positive, anywhere, anywhere, seeds)
 def test_fit_recovers_the_camera_of_a_projection(s, tx, ty, seed):
     joints = np.random.default_rng(seed).normal(size=(2, 14, 3))

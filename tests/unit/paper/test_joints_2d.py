@@ -7,9 +7,9 @@ import pytest
 import torch
 from refining import refine_as_authors, refine_pose
 from scipy.optimize import approx_fprime
+from video_files import all_frames
 
 from flowpose.geometry.camera import PinholeCamera
-from flowpose.geometry.frames import CropTransform, FramesHeader, VideoInfo
 from flowpose.geometry.skeletons import METRO_14, METRO_AND_NOSE
 from flowpose.paper.energy import PaperEnergy2D
 from flowpose.paper.targets import _draw_keypoint_target
@@ -155,10 +155,7 @@ def assemble(points, folder):
     ]
     (folder / "dcpose.json").write_text(json.dumps({"Info": info}))
     time = np.arange(5) / 10
-    video = VideoInfo((WIDTH, HEIGHT), 10, 5)
-    header = FramesHeader(
-        np.arange(5), time, video, CropTransform.from_video_size(video.size, None, None)
-    )
+    header = all_frames(time, (WIDTH, HEIGHT))
     camera = PinholeCamera.from_header(header)
     return (
         *assemble_pose(None, read_dcpose(folder / "dcpose.json"), header, camera),

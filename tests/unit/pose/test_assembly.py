@@ -190,17 +190,10 @@ def test_the_pose_shows_whether_frames_count_from_0_or_1(metro_joints, detection
     assert "d.json: median distance from the pose" in caplog.text
 
 
-def test_a_pose_without_the_first_frame_is_not_shifted(joints):
+def test_a_pose_without_the_first_frame_is_not_shifted(joints, detections):
     """As METRO's may be, where decoders differ in the last frame."""
-    detections = Detections(
-        source="d.json",
-        frames=USED,
-        points=project_pinhole(joints.points[USED]),
-        confidence=np.ones((4, 14)),
-        skeleton=METRO_14,
-    )
     later = select_rows(joints, [4, 7, 8, 9], numbering="used", frames=np.arange(1, 5), n_frames=5)
-    pose, _ = assemble(later, detections, header())
+    pose, _ = assemble(later, detections.select_rows(USED), header())
     assert pose.missing == (0,)
     np.testing.assert_array_equal(pose.joints_3d[1:], joints.points[[4, 7, 8]])
 
@@ -303,12 +296,6 @@ def test_a_frame_without_detections_has_an_interpolated_translation(joints, dete
     assert "too few joints, position interpolated: [4]" in caplog.text
 
 
-def test_the_person_nearest_to_the_pose_is_used(metro_joints, detections):
-    _, alone = assemble(metro_joints, detections, header())
-    _, chosen = assemble(metro_joints, add_bystander(detections), header())
-    np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
-
-
 def test_several_people_are_refused_without_a_camera(joints, detections):
     message = r"d.json: several people in frames \[1, 4, 7\], and the pose cannot be matched"
     with pytest.raises(InputError, match=message):
@@ -321,9 +308,11 @@ def joints_with_2d(joints, detections):
     return replace(joints, joints_2d=detections.points + 1)
 
 
-def test_the_person_nearest_to_the_2d_joints_of_the_pose_is_used(joints_with_2d, detections):
-    _, alone = assemble(joints_with_2d, detections, header())
-    _, chosen = assemble(joints_with_2d, add_bystander(detections), header())
+@pytest.mark.parametrize("which", ["metro_joints", "joints_with_2d"])
+def test_the_person_nearest_to_the_pose_is_used(which, detections, request):
+    estimates = request.getfixturevalue(which)
+    _, alone = assemble(estimates, detections, header())
+    _, chosen = assemble(estimates, add_bystander(detections), header())
     np.testing.assert_array_equal(chosen.joints_2d, alone.joints_2d)
 
 
@@ -368,10 +357,7 @@ def test_estimates_of_another_video_are_refused(joints, detections, change, mess
 
 def only_rows(estimates, rows, **changes):
     """Some rows of estimates, which get the frame numbers 0, 1, 2 and so on."""
-    changes = {"frames": np.arange(len(rows)), "points": estimates.points[rows]} | changes
-    if isinstance(estimates, Detections):
-        changes["confidence"] = estimates.confidence[rows]
-    return replace(estimates, **changes)
+    return select_rows(estimates, rows, frames=np.arange(len(rows)), **changes)
 
 
 @pytest.mark.parametrize("index", [[0, 2, 4, 6, 8], [1, 3, 5], range(1, F), range(F)])

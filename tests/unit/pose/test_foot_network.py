@@ -1,6 +1,5 @@
 """The network for the feet, on motion capture of people whom it has not seen, and on a puppet."""
 
-import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -18,8 +17,7 @@ from flowpose.pose.feet import add_feet
 from flowpose.pose.foot_network import estimate_foot_directions
 from flowpose.pose.perceptron import run_perceptron
 
-ROOT = Path(__file__).parents[3]
-MOCAP = ROOT / "resources" / "mocap"
+MOCAP = Path(__file__).parents[3] / "resources" / "mocap"
 
 
 def dorsiflexion(joints, feet):
@@ -128,8 +126,7 @@ def test_the_refinement_uses_it_only_for_a_lifted_pose(lifted, network, is_used)
     np.testing.assert_allclose(pose.feet, expected.feet, atol=4e-5)
 
 
-def test_the_weights_fit_the_examples_of_the_training_script(monkeypatch):
-    monkeypatch.setattr(sys, "path", [str(ROOT / "training"), *sys.path])
+def test_the_weights_fit_the_examples_of_the_training_script():
     import train_feet
 
     clips = train_feet.load_clips(MOCAP / "feet", held_out=True)

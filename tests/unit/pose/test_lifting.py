@@ -1,19 +1,14 @@
 """The network finds the poses of a person from whom it did not learn."""
 
-import sys
 from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
+from train_lifter import HELD_OUT_SUBJECT, Network, load_cmu_clips, make_examples
 
-ROOT = Path(__file__).parents[3]
-sys.path.insert(0, str(ROOT / "training"))
-
-from train_lifter import HELD_OUT_SUBJECT, Network, load_cmu_clips, make_examples  # noqa: E402
-
-from flowpose.pose import lifting  # noqa: E402
-from flowpose.pose.lifting import (  # noqa: E402
+from flowpose.pose import lifting
+from flowpose.pose.lifting import (
     AVERAGE_SIZE_M,
     MIRROR,
     _lift_rays,
@@ -21,7 +16,7 @@ from flowpose.pose.lifting import (  # noqa: E402
     project_to_virtual_camera,
 )
 
-MOCAP = ROOT / "resources" / "mocap" / "cmu.npz"
+MOCAP = Path(__file__).parents[3] / "resources" / "mocap" / "cmu.npz"
 RATE = 30
 L_WRIST = 11
 

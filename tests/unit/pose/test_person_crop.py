@@ -27,22 +27,21 @@ def make_detections(*shifts, **changes):
     return Detections(**fields | {"points": points, "confidence": confidence} | changes)
 
 
+def find_box(keypoints, used):
+    return find_person_box(keypoints, used, all_frames(TIMES, SIZE))
+
+
 def test_the_crop_contains_all_joints_with_a_margin():
     keypoints = make_detections((300, 200), (900, 20), (340.5, 199), (320, 210))
     # In frames 0 and 2, joints from (300, 199) to (390.5, 400), and 40 px around them.
-    crop = find_person_box(keypoints, range(0, 4, 2), all_frames(TIMES, SIZE))
+    crop = find_box(keypoints, range(0, 4, 2))
     assert crop == (260, 159, 172, 282)
     assert all(type(side) is int for side in crop)
-    assert find_person_box(keypoints, range(4), all_frames(TIMES, SIZE)) == (260, 0, 731, 451)
+    assert find_box(keypoints, range(4)) == (260, 0, 731, 451)
 
 
 def test_it_ends_where_the_image_does():
-    assert find_person_box(make_detections((-20, 780)), range(1), all_frames(TIMES, SIZE)) == (
-        0,
-        740,
-        71,
-        60,
-    )
+    assert find_box(make_detections((-20, 780)), range(1)) == (0, 740, 71, 60)
     whole = find_person_box(make_detections((10, 10)), range(1), all_frames(TIMES, (60, 100)))
     assert whole == (0, 0, 60, 100)
 
@@ -60,36 +59,25 @@ def test_joints_and_frames_that_were_not_found_do_not_count():
     keypoints.points[2, 1], keypoints.confidence[2, 1] = (990, 790), 0
     keypoints.points[0, 2] = np.nan
     # Sizes of 200 and 100 px.
-    assert find_person_box(keypoints, range(3), all_frames(TIMES, SIZE)) == (270, 170, 111, 261)
+    assert find_box(keypoints, range(3)) == (270, 170, 111, 261)
 
 
 def test_detections_that_count_the_frames_used_are_all_of_these():
     keypoints = make_detections((300, 200), (340, 200), (320, 200), numbering="used")
-    assert find_person_box(keypoints, range(100, 400, 100), all_frames(TIMES, SIZE)) == (
-        260,
-        160,
-        171,
-        281,
-    )
+    assert find_box(keypoints, range(100, 400, 100)) == (260, 160, 171, 281)
 
 
 def test_files_are_of_the_images_whose_names_they_have():
     keypoints = make_detections((300, 200), (900, 20), files=("0007", "0002"))
     pictures = ("0002", "0007", "0009")
-    assert find_person_box(
-        keypoints, range(1, 3), all_frames(TIMES[:3], SIZE, pictures=pictures)
-    ) == (
-        260,
-        160,
-        131,
-        281,
-    )
+    header = all_frames(TIMES[:3], SIZE, pictures=pictures)
+    assert find_person_box(keypoints, range(1, 3), header) == (260, 160, 131, 281)
 
 
 def test_joints_at_the_corner_were_not_found():
     keypoints = make_detections((300, 200), (300, 200))
     keypoints.points[1, 2] = 0
-    assert find_person_box(keypoints, range(2), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
+    assert find_box(keypoints, range(2)) == (260, 160, 131, 281)
 
 
 @pytest.mark.parametrize(
@@ -117,7 +105,7 @@ def test_joints_at_the_corner_were_not_found():
 )
 def test_errors_if_there_is_no_clear_person_to_crop_to(keypoints, message):
     with pytest.raises(InputError, match=message):
-        find_person_box(keypoints, range(2), all_frames(TIMES, SIZE))
+        find_box(keypoints, range(2))
 
 
 def make_standing(n, **changes):
@@ -128,41 +116,36 @@ def make_standing(n, **changes):
 def test_outliers_do_not_count():
     """As those of an estimator that has only begun to find the person, or of other joints."""
     keypoints = make_standing(20)
-    box = find_person_box(keypoints, range(20), all_frames(TIMES, SIZE))
+    box = find_box(keypoints, range(20))
     assert box == (260, 160, 131, 281)
     keypoints.points[0, 1] += (30, 150)
     keypoints.points[1] += (-90, 60)
     keypoints.points[8:11, 2] += 400
     keypoints.points[19, 0] -= 100
-    assert find_person_box(keypoints, range(20), all_frames(TIMES, SIZE)) == box
-    assert find_person_box(keypoints, range(0, 20, 2), all_frames(TIMES, SIZE)) == box
+    assert find_box(keypoints, range(20)) == box
+    assert find_box(keypoints, range(0, 20, 2)) == box
 
 
 def test_a_lasting_shift_is_no_outlier():
     keypoints = make_standing(18)
     keypoints.points[8:] += (400, 0)
-    assert find_person_box(keypoints, range(18), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
-    assert find_person_box(keypoints, range(0, 18, 6), all_frames(TIMES, SIZE)) == (
-        260,
-        160,
-        531,
-        281,
-    )
+    assert find_box(keypoints, range(18)) == (260, 160, 531, 281)
+    assert find_box(keypoints, range(0, 18, 6)) == (260, 160, 531, 281)
 
 
 def test_all_detections_count_if_there_are_few():
     keypoints = make_standing(4)
     keypoints.points[0] += (400, 0)
-    assert find_person_box(keypoints, range(4), all_frames(TIMES, SIZE)) == (260, 160, 531, 281)
+    assert find_box(keypoints, range(4)) == (260, 160, 531, 281)
 
 
 def test_where_ten_frames_a_second_are_detected_all_of_them_count():
     keypoints = make_standing(20, numbering="used")
     keypoints.points[0] += (200, 0)
     used = range(0, 60, 3)
-    assert find_person_box(keypoints, used, all_frames(TIMES, SIZE)) == (260, 160, 331, 281)
+    assert find_box(keypoints, used) == (260, 160, 331, 281)
     # The same at 30 a second: then the others tell.
-    assert find_person_box(keypoints, range(20), all_frames(TIMES, SIZE)) == (260, 160, 131, 281)
+    assert find_box(keypoints, range(20)) == (260, 160, 131, 281)
 
 
 def test_all_keypoints_count_if_all_are_outliers():
@@ -176,12 +159,7 @@ def test_others_in_the_image_of_frames_that_are_not_used_do_not_confirm_an_outli
     keypoints = make_standing(29, frames=np.concatenate([np.arange(20), np.repeat([1, 2, 3], 3)]))
     keypoints.points[20:] += (400, 0)
     keypoints.points[0] += (400, 0)
-    assert find_person_box(keypoints, range(0, 20, 4), all_frames(TIMES, SIZE)) == (
-        260,
-        160,
-        131,
-        281,
-    )
+    assert find_box(keypoints, range(0, 20, 4)) == (260, 160, 131, 281)
 
 
 @settings(max_examples=15)
