@@ -113,13 +113,14 @@ def plan_jobs(mode: str) -> list[tuple[str, list[str], list[str]]]:
     command = [sys.executable, "-m", "snakemake", "--dry-run", "--snakefile", ROOT / "Snakefile"]
     command += ["results/table.csv", "--configfile", "one_view.yaml"]
     config = yaml.safe_load((ROOT / "config/config.yaml").read_text()) | {"mode": mode}
+    config["control"] = False
     del config["sequences"]["cam04"]
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "one_view.yaml").write_text(yaml.safe_dump(config))
         plan = subprocess.check_output(command, cwd=folder, stderr=subprocess.STDOUT, text=True)
     jobs = re.findall(r"^(?:local)?rule (\w+):\n    input: (.*)\n    output: (.*)", plan, re.M)
     return [
-        (rule, inputs.split(", "), outputs.split(", "))
+        (rule, inputs.split(", "), outputs.replace(" (update)", "").split(", "))
         for rule, inputs, outputs in jobs
         if rule not in _HIDDEN_RULES
     ]
