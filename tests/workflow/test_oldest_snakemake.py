@@ -31,7 +31,7 @@ def test_the_lowest_version_that_is_allowed_works(project, tmp_path):
     changed = ["--config", "pose={repair: false}", "--", "results/table.csv"]
     plan = snakemake(*toy, "--dry-run", *changed)
     assert "refine_pose" in plan
-    assert "Work: 2 sequences, 8 pairs of frames, 20 flows of a network, 12 training steps" in plan
+    assert "Work: 2 sequences, 8 pairs of frames, 20 network flows, 12 training steps" in plan
     made = [f"results/toy/right/{stage}.h5" for stage in ("flow_0", "pose_1")]
     for path in made:
         (project.folder / path).unlink()

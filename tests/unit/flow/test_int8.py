@@ -142,4 +142,4 @@ def test_int8_does_not_overflow_on_a_cpu_without_vnni(downloads):
     command = [sys.executable, "-c", code, downloads(FlowSettings().weights)]
     environment = os.environ | {"ONEDNN_MAX_CPU_ISA": "AVX2"}
     log = subprocess.check_output(command, cwd=SCRIPTS, env=environment, text=True)
-    assert float(log.partition("as fast, and ")[2].split()[0]) < 0.1
+    assert float(log.partition("as fast, and deviates by ")[2].split()[0]) < 0.1

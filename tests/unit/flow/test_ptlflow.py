@@ -71,12 +71,12 @@ def test_a_network_learns_in_both_methods_and_ptlflow_loads_the_result(
         monkeypatch.setattr(module, "train", record)
         result = flowpose.process_video(inputs / "right.avi", **common, **settings)
         assert np.isfinite([pair.flow for pair in result.flows]).all()
-        assert type(result.raft).__module__.startswith("ptlflow.")
+        assert type(result.network).__module__.startswith("ptlflow.")
         by_epoch = losses[0].mean(1)
         assert by_epoch[-1] < by_epoch[0], (stage, by_epoch)
 
     frames = result.clip.frames[0], result.clip.frames[1]
-    with open_network(result.clip.settings.flow, result.raft, "cpu", threads=1) as network:
+    with open_network(result.clip.settings.flow, result.network, "cpu", threads=1) as network:
         network.save(weights)
         found = network.make_estimator().estimate_forward(*frames)
     expected = call_directly(ptlflow.get_model(name, ckpt_path=str(weights)), frames)
