@@ -153,3 +153,10 @@ def test_a_video_counts_by_its_content_and_not_by_its_name(inputs):
 def test_added_sequence():
     changes = nested("sequences.again", CONFIG["sequences"]["right"])
     assert count_new(list_keys(), list_keys(changes)) == NEW_VIDEO
+
+
+def test_two_results_of_one_job_are_different_inputs():
+    files = (f"results/toy/Walking 1/{name}" for name in ("pose_0.h5", "keypoints.h5"))
+    sources = ({"format": "npz", "file": file} for file in files)
+    before, after = (list_keys(nested("sequences.right.estimates", item)) for item in sources)
+    assert count_new(before, after) == OF_ONE_ESTIMATE
