@@ -86,7 +86,10 @@ def test_given_estimates_take_the_place_of_mediapipe(couple, tmp_path):
     ("key", "message"),
     [
         ("threedpw={split: train}", "data/3dpw/sequenceFiles/train: no .pkl files in"),
-        ("threedpw={videos: [flat]}", "has no flat; available: downtown_arguing_00, flat_guitar_01"),
+        (
+            "threedpw={videos: [flat]}",
+            "has no flat; available: downtown_arguing_00, flat_guitar_01",
+        ),
         ("person=2", "person: no effect with threedpw"),
     ],
 )

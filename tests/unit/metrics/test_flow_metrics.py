@@ -8,6 +8,7 @@ from flowpose.geometry.skeletons import METRO_14
 from flowpose.geometry.vectors import person_height
 from flowpose.metrics.flow import (
     FLOW_METRICS,
+    FlowCase,
     end_point_errors,
     paper_end_point_errors,
     score_flow,
@@ -267,3 +268,11 @@ def test_a_true_flow_gives_errors_for_regions_of_the_image(truth, evaluate, true
 def test_a_true_flow_of_another_length_is_refused(truth, evaluate, true_flow):
     with pytest.raises(InputError, match=r"true flow: 4 flow fields, but .* has 6 frames"):
         evaluate(truth, true_flow=true_flow(4))
+
+
+def test_the_photometric_error_of_a_pair_compares_its_own_frames():
+    frames = np.uint8(np.array([10, 12, 17])[:, None, None, None] * np.ones((16, 16, 3)))
+    flows, joints = np.zeros((2, 16, 16, 2), np.float32), np.zeros((3, 14, 2))
+    case = FlowCase(flows, joints, joints, frames, np.ones((2, 16, 16), bool))
+    errors = [case.compute_photometric_error(t, flow) for t, flow in enumerate(flows)]
+    assert errors == pytest.approx([2, 5], abs=1e-3)

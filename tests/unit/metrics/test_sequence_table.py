@@ -51,6 +51,12 @@ def test_there_is_a_row_per_sequence_and_cycle_and_their_mean(metric_files):
     assert set(table["dataset"]) == {"mine"}
 
 
+def test_the_mean_of_three_sequences_is_not_their_median(metric_files):
+    paths = {f"walk {n}": metric_files(f"walk {n}", poses=[n], flows=[n]) for n in (1, 2, 9)}
+    mean = build_table("mine", paths).iloc[-1]
+    assert (mean["mpjpe_mm"], mean["epe_px"]) == (4, 4)
+
+
 def test_a_mean_leaves_out_sequences_without_a_metric(metric_files):
     paths = {
         "walk": metric_files("walk", poses=[4], flows=[4]),
