@@ -10,10 +10,12 @@ import sys
 
 import pytest
 
+from flowpose.settings import FlowSettings
 from flowpose.settings.flow_kinds import FLOW_KINDS
-from planning.code_digest import SCRIPTS
+from planning.code_digest import SCRIPTS, TRACKED_MODULES, VERSION
 from planning.dataset import Dataset
 from planning.graph import Graph
+from planning.networks import digest_step_code
 
 METRO = {"format": "metro", "file": "metro.npz", "keypoints": "dcpose.json"}
 CONFIG = {"dataset": "a", "sequences": {"walk": {"video": "walk.mp4", "estimates": METRO}}}
@@ -93,6 +95,11 @@ def test_the_code_of_a_finetuning_has_no_messages(model):
     for module in list_modules("paper_finetune", flow=flow) | list_modules("finetune", flow=flow):
         text = (SCRIPTS / "flowpose" / f"{module.replace('.', '/')}.py").read_text()
         assert not re.search(r"^ +(check\(|raise |logging\.)", text, re.MULTILINE), module
+
+
+@pytest.mark.parametrize("stage", [*TRACKED_MODULES, "estimate_flow"])
+def test_the_version_stands_for_the_modules_that_a_stage_does_not_track(stage):
+    assert digest_step_code(stage, FlowSettings(), False)["flowpose's VERSION"] == str(VERSION)
 
 
 def test_the_jobs_before_the_papers_finetuning_use_nothing_of_our_method():
