@@ -85,8 +85,8 @@ def list_targets():
 
 
 # --- Inputs and parameters ---
-# For each rule, planning/sequence_jobs.py or dataset_jobs.py has a function of the same name that
-# lists its inputs and settings. A rule names its first output to get them.
+# planning/sequence_jobs.py and dataset_jobs.py list the inputs and settings of the job that makes
+# each file; motion and views have modules of their own. A rule names its first output to get them.
 
 
 def job_of(output, wildcards):
