@@ -1,15 +1,17 @@
 """How exact the flight times and heights of jumps are, in filmed motion capture.
 
-    python benchmarks/check_jumps.py FOLDER
+    python benchmarks/check_jumps.py FOLDER [--fault gap|cut|slow]
 
 FOLDER has motion capture like resources/mocap/feet. Each recording is filmed from a random side,
-gets the errors of a detector, and is lifted and refined. docs/motion.md says what to expect.
+gets the errors of a detector, and is lifted and refined. With a fault, only the recordings of jumps
+are used, and the fault hits their first jump. docs/motion.md says what to expect.
 """
 
 import argparse
 import sys
 import zlib
 from concurrent.futures import ProcessPoolExecutor
+from dataclasses import replace
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
@@ -31,11 +33,12 @@ from true_steps import Recording, read_recordings
 from flowpose.arrays import Points2D, Points3D
 from flowpose.geometry.camera import PinholeCamera, solve_translation
 from flowpose.geometry.frames import FramesHeader, VideoInfo
-from flowpose.geometry.interpolation import resample_cubic
-from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS
-from flowpose.geometry.vectors import norm
+from flowpose.geometry.interpolation import resample_cubic, resample_linear
+from flowpose.geometry.skeletons import ANKLE_OF, ANKLES, HIPS, WITH_FEET
+from flowpose.geometry.vectors import norm, normalize
 from flowpose.motion.jumps import Jump
-from flowpose.motion.measures import measure_motion
+from flowpose.motion.measures import Motion, measure_motion
+from flowpose.motion.tables import compute_totals
 from flowpose.pose.comparison import PoseComparison, compare_poses
 from flowpose.pose.refinement.initialisation import compute_height_scale
 from flowpose.settings import PoseSettings
@@ -44,6 +47,7 @@ from flowpose.types.first_estimate import FirstEstimate
 from flowpose.types.flow import TRACK_STEPS, JointFlow
 from flowpose.types.pose import Keypoints, Pose
 
+LOWER_LEG = "knee", "ankle", "heel", "toe"
 FOCAL_LENGTH_PX = 1000
 # The camera is this far from the nearest place of the person, and looks down by up to this angle.
 DISTANCE_M = 4
@@ -53,27 +57,45 @@ DRIFT_SIGMA_S = 0.3
 # The flow is off by this fraction of its length, and by so many px. It loses faster joints.
 FLOW_ERROR_FRACTION, FLOW_ERROR_PX = 0.1, 0.3
 MAX_FLOW_PX = 25
-# A foot is clearly in the air if it is this high.
-AIRBORNE_M = 0.03
+# A detected foot points by only this fraction of its true plantarflexion.
+POINTING_FRACTION = 0.25
+# A foot is in the air if it is this high. The toes are rigid, and rise while the real ones push.
+AIRBORNE_M = 0.02
+# Feet within this height are on the same floor. A rigid toe dips into it in a crouch.
+SAME_FLOOR_M = 0.04
 # A foot that is so much higher than the other one bears no weight.
 ONE_FOOT_M = 0.03
 # A true jump has at least this flight time, which is a height of 5 cm.
 MIN_FLIGHT_S = 0.2
-# Its hips fall with at least this acceleration in m/s², and its feet are at least this fast.
+# Its hips fall with at least this acceleration in m/s².
 MIN_GRAVITY = 0.7 * g
-MIN_FOOT_SPEED_M_S = 0.6
 # Recordings are cut to this length, to save time.
 MAX_DURATION_S = 8
+# A true flight has sharp ends if the feet cover the next AIRBORNE_M within this time.
+SHARP_S = 0.03
+# With a fault, this much is filmed before and after the flight.
+MARGIN_S = 1.2
+# A gap lasts between these times. A cut leaves at least the first of them of the flight.
+GAP_S = 0.1, 1.0
+SLOWDOWNS = 2, 3, 4, 6, 8
 
 
 def film(
-    joints: Points3D, rng: np.random.Generator, fps: float = FPS, *, feet: bool = True
+    joints: Points3D,
+    rng: np.random.Generator,
+    fps: float = FPS,
+    *,
+    feet: bool = True,
+    gap: tuple[float, float] = (0, 0),
 ) -> PoseComparison:
-    """Film WITH_FEET in m at 30 Hz, add the errors of a detector, and refine the pose."""
+    """Film WITH_FEET in m at 30 Hz, add the errors of a detector, and refine the pose.
+
+    The detector loses the person between the times of `gap`, in s.
+    """
     captured = np.arange(len(joints)) / FPS
     time = np.arange(0, captured[-1], 1 / fps)
     height = 1 / compute_height_scale(joints[:, :14], 1)
-    joints = resample_cubic(joints - joints[:, HIPS].mean((0, 1)), captured, time)
+    joints = resample_cubic(flatten_feet(joints) - joints[:, HIPS].mean((0, 1)), captured, time)
     joints = joints @ Rotation.from_euler("y", rng.uniform(0, 360), degrees=True).as_matrix()
     confidence = np.where(find_hidden(joints), 0.3, 0.95)
     pitch = Rotation.from_euler("x", rng.uniform(0, MAX_PITCH_DEG), degrees=True)
@@ -93,6 +115,8 @@ def film(
     errors = height_px * draw_errors(pixels.shape, noise.drift_2d, noise.jitter_2d)
     # Heels and toes share half of the variance of their errors with the ankles.
     errors[:, 14:] = (errors[:, 14:] + errors[:, ANKLE_OF]) / np.sqrt(2)
+    is_lost = (time > gap[0]) & (time < gap[1])
+    errors[is_lost], confidence[is_lost] = np.nan, 0
     detected = np.dstack([pixels + errors, confidence])
     keypoints = Keypoints(
         detected[:, :14, :2], confidence[:, :14], detected[:, 14:] if feet else None
@@ -100,10 +124,27 @@ def film(
     relative = joints[:, :14] - root[:, None]
     relative += draw_errors(relative.shape, noise.drift_m, noise.jitter_m)
     root = solve_translation(relative, keypoints.joints_2d, keypoints.confidence, camera)
-    estimate = Pose(relative, root, camera.project(relative + root[:, None]), needs_lifting=True)
+    relative, root = (resample_linear(x[~is_lost], time[~is_lost], time) for x in (relative, root))
+    missing = tuple(np.flatnonzero(is_lost).tolist())
+    projected = camera.project(relative + root[:, None])
+    estimate = Pose(relative, root, projected, missing, needs_lifting=True)
     flow = see_flow(pixels[:, :14], keypoints.joints_2d, rng)
     first = FirstEstimate(header, estimate, keypoints, flow)
     return compare_poses(estimate, refine_pose(first, PoseSettings(), height=height).pose, header)
+
+
+def flatten_feet(joints: Points3D) -> Points3D:
+    """Turn the feet of WITH_FEET back toward a right angle with the shank, as detectors do."""
+    joints = joints.copy()
+    for knee, ankle, heel, toe in np.transpose([WITH_FEET.sides(name) for name in LOWER_LEG]):
+        shank = normalize(joints[:, knee] - joints[:, ankle])
+        foot = normalize(joints[:, toe] - joints[:, heel])
+        plantarflexion = np.arcsin(np.clip(-np.vecdot(foot, shank), 0, 1))
+        angle = (1 - POINTING_FRACTION) * plantarflexion
+        rotation = Rotation.from_rotvec(angle[:, None] * normalize(np.cross(foot, shank)))
+        for end in (heel, toe):
+            joints[:, end] = joints[:, ankle] + rotation.apply(joints[:, end] - joints[:, ankle])
+    return joints
 
 
 def see_flow(pixels: Points2D, keypoints: Points2D, rng: np.random.Generator) -> JointFlow:
@@ -124,30 +165,35 @@ class Flight(NamedTuple):
     landing: float
     height: float
     kind: str  # "jump", "step" from one foot to the other, or "unclear" if brief or cut off
+    is_sharp: bool  # False if a foot creeps up or down, so that the true times are uncertain
 
 
 def find_true_flights(joints: Points3D) -> list[Flight]:
     """Find when both feet are in the air, in exact WITH_FEET in m at 30 Hz.
 
-    The floor is where the lowest heel or toe is when the hips are lowest, before and after a peak.
-    The toes are rigid, and creep up while the real ones still push. So the flight begins and ends
-    where the tangent to the clearly lifted foot meets the floor.
+    The floor is the usual height of the lowest heel or toe, on the level on which the person is
+    when the hips are lowest. That is before and after each peak, since a jump may lead onto a box.
     """
     captured = np.arange(len(joints)) / FPS
     time = np.arange(0, captured[-1], 0.001)
     heights = resample_cubic(joints[..., 1], captured, time)
     hips, lowest = heights[:, HIPS].mean(1), heights[:, 14:].min(1)
-    speed, left_is_higher = np.gradient(lowest, time), np.diff(heights[:, ANKLES])[:, 0]
+    left_is_higher = np.diff(heights[:, ANKLES])[:, 0]
     flights = []
     peaks = find_peaks(hips, prominence=0.02)[0]
     valleys = [a + hips[a:b].argmin() for a, b in pairwise([0, *peaks, len(time)])]
     for peak, (first, last) in zip(peaks, pairwise(valleys), strict=True):
-        if lowest[peak] < lowest[[first, last]].max() + AIRBORNE_M:
+        before, after = (
+            np.median(lowest[np.abs(lowest - lowest[valley]) < SAME_FLOOR_M])
+            for valley in (first, last)
+        )
+        if lowest[peak] < max(before, after) + 1.5 * AIRBORNE_M:
             continue
-        rise = peak - np.argmax(lowest[first : peak + 1][::-1] < lowest[first] + AIRBORNE_M)
-        fall = peak + np.argmax(lowest[peak : last + 1] < lowest[last] + AIRBORNE_M)
-        lags = AIRBORNE_M / np.maximum(np.abs(speed[[rise, fall]]), MIN_FOOT_SPEED_M_S)
-        start, end = time[[rise, fall]] + lags * [-1, 1]
+        rise = peak - np.argmax(lowest[: peak + 1][::-1] < before + AIRBORNE_M)
+        fall = peak + np.argmax(lowest[peak:] < after + AIRBORNE_M)
+        if not rise < peak < fall:
+            continue
+        start, end = time[[rise, fall]]
         during = (time >= start) & (time <= end)
         gravity = -2 * np.polyfit(time[during] - time[peak], hips[during], 2)[0]
         sides = left_is_higher[[first, last]]
@@ -155,32 +201,41 @@ def find_true_flights(joints: Points3D) -> list[Flight]:
         is_cut = first == 0 or last == len(time) - 1
         is_jump = end - start >= MIN_FLIGHT_S and gravity > MIN_GRAVITY and not is_cut
         kind = "step" if is_step else "jump" if is_jump else "unclear"
-        flights.append(Flight(start, end, hips[peak] - hips[during][0], kind))
+        lifts = np.interp([start + SHARP_S, end - SHARP_S], time, lowest) - lowest[[rise, fall]]
+        height = hips[peak] - hips[during][0]
+        flights.append(Flight(start, end, height, kind, bool(lifts.min() > AIRBORNE_M)))
     return flights
 
 
-def compare(recording: Recording, pose: PoseComparison) -> list[dict]:
-    """Return a row for each true jump and for each false one, and one for the recording."""
-    flights, jumps = find_true_flights(recording.joints), measure_motion(pose).jumps
-    rows: list[dict] = [{"minutes": len(recording.joints) / FPS / 60}]
+def compare(flights: list[Flight], motion: Motion, start: float, slowdown: int) -> list[dict]:
+    """Return a row for each true jump and for each false one.
+
+    The video begins at the time `start` of the flights, in s, and is slowed `slowdown` times.
+    """
+    is_flagged = bool(compute_totals(motion)["jumps uncertain"])
+    jumps = [
+        replace(j, take_off=start + j.take_off / slowdown, landing=start + j.landing / slowdown)
+        for j in motion.jumps
+    ]
+    rows: list[dict] = []
     for flight in flights:
         matches = [j for j in jumps if j.take_off < flight.landing and j.landing > flight.take_off]
         # Where the truth is unclear, a jump is neither missed nor false.
         if flight.kind != "step":
             jumps = [jump for jump in jumps if jump not in matches]
         if flight.kind == "jump":
-            rows.append({"missed": not matches} | (score(matches[0], flight) if matches else {}))
-    rows += [{"false": 1}] * len(jumps)
-    return [row | {"name": recording.name, "group": get_group(recording)} for row in rows]
+            row = {"jumps": 1, "missed": not matches, "not flagged": not (matches or is_flagged)}
+            rows.append(row | (score(matches[0], flight) if matches else {}))
+    return rows + [{"false": 1}] * len(jumps)
 
 
 def score(jump: Jump, flight: Flight) -> dict[str, float]:
-    """Return the errors of a jump, and whether it is marked."""
+    """Return the errors of a jump."""
     return {
         "take-off (ms)": 1000 * (jump.take_off - flight.take_off),
         "flight time (ms)": 1000 * (jump.flight_time - (flight.landing - flight.take_off)),
         "height (cm)": 100 * (jump.height - flight.height),
-        "marked": float(bool(jump.doubt)),
+        "sharp": flight.is_sharp,
     }
 
 
@@ -196,34 +251,71 @@ def get_group(recording: Recording) -> str:
     return ""
 
 
-def check(recording: Recording, fps: float, feet: bool) -> list[dict]:
-    """Film a recording, and compare its jumps with the true ones."""
+def check(recording: Recording, fps: float, feet: bool, fault: str | None = None) -> list[dict]:
+    """Film a recording. Return the rows of `compare`, and one for the whole recording."""
     rng = np.random.default_rng(zlib.crc32(recording.name.encode()))
-    recording = recording._replace(joints=recording.joints[: MAX_DURATION_S * FPS])
-    return compare(recording, film(recording.joints, rng, fps, feet=feet))
+    joints = recording.joints[: MAX_DURATION_S * FPS]
+    flights, time = find_true_flights(joints), np.arange(len(joints)) / FPS
+    start, end, gap, slowdown = 0, time[-1], (0, 0), 1
+    if fault:
+        jump = next((flight for flight in flights if flight.kind == "jump"), None)
+        if jump is None:
+            return []
+        start, end, gap, slowdown = draw_fault(fault, jump, time[-1], rng)
+        flights = [f if f is jump else f._replace(kind="unclear") for f in flights]
+        joints = resample_cubic(joints, time, np.arange(start, end, 1 / FPS / slowdown))
+    motion = measure_motion(film(joints, rng, fps, feet=feet, gap=gap))
+    whole = {
+        "recordings": 1,
+        "flagged": compute_totals(motion)["jumps uncertain"],
+        "taken for slow": motion.slowdown > 1,
+    }
+    rows = [whole, *compare(flights, motion, start, slowdown)]
+    return [row | {"group": get_group(recording)} for row in rows]
+
+
+def draw_fault(
+    fault: str, jump: Flight, duration: float, rng: np.random.Generator
+) -> tuple[float, float, tuple[float, float], int]:
+    """Return the start and end of a video in s, a gap in s after its start, and its slowdown."""
+    start, end = max(jump.take_off - MARGIN_S, 0), min(jump.landing + MARGIN_S, duration)
+    if fault == "slow":
+        return start, end, (0, 0), int(rng.choice(SLOWDOWNS))
+    if fault == "gap":
+        length = rng.uniform(*GAP_S)
+        lost = rng.uniform(jump.take_off, jump.landing) - rng.uniform(0, length) - start
+        return start, end, (max(lost, GAP_S[0]), min(lost + length, end - start - GAP_S[0])), 1
+    cut = rng.uniform(0, jump.landing - jump.take_off - GAP_S[0])
+    if rng.random() < 0.5:
+        return jump.take_off + cut, end, (0, 0), 1
+    return start, jump.landing - cut, (0, 0), 1
 
 
 def summarise(rows: list[dict]) -> str:
-    """Tabulate the missed and the false jumps of each group, and the errors of the others."""
+    """Tabulate the counts of each group, and the errors of the jumps that were found."""
     errors = ["take-off (ms)", "flight time (ms)", "height (cm)"]
-    counts = ["minutes", "missed", "marked", "false"]
-    table = pd.DataFrame(rows).reindex(columns=["group", *counts, *errors]).set_index("group")
-    groups = table.astype(float).groupby("group")
-    totals = groups[counts].sum().assign(jumps=groups["missed"].count())
-    found = table[errors].dropna()
-    means = {"mean": found.mean(), "mean absolute": found.abs().mean()}
-    means["median absolute"] = found.abs().median()
-    return f"{totals.round(1)}\n\n{pd.DataFrame(means).round(1)}"
+    counts = ["recordings", "flagged", "taken for slow", "jumps", "missed", "not flagged", "false"]
+    table = pd.DataFrame(rows).reindex(columns=["group", "sharp", *counts, *errors])
+    table = table.set_index("group").astype(float)
+    found, sharp = table[errors].dropna(), table.loc[table["sharp"] == 1, errors]
+    statistics = {
+        "mean": found.mean(),
+        "RMS": (found**2).mean() ** 0.5,
+        f"RMS of {len(sharp)} with a sharp truth": (sharp**2).mean() ** 0.5,
+    }
+    totals = table.groupby("group")[counts].sum().astype(int)
+    return f"{totals.to_string()}\n\n{pd.DataFrame(statistics).round(1).to_string()}"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
     splits = ["training", "validation", "test"]
-    parser.add_argument("--people", nargs="+", default=["training", "test"], choices=splits)
+    parser.add_argument("--people", nargs="+", default=splits, choices=splits)
     parser.add_argument("--fps", type=float, default=FPS)
     parser.add_argument("--no-feet", action="store_true", help="detect no heels and toes")
     parser.add_argument("--every", type=int, default=1, help="take every n-th other recording")
+    parser.add_argument("--fault", choices=["gap", "cut", "slow"])
     args = parser.parse_args()
     groups: dict[str, list[Recording]] = {}
     for split in args.people:
@@ -231,9 +323,11 @@ def main() -> None:
             groups.setdefault(get_group(recording), []).append(recording)
     groups.pop("", None)
     recordings = groups.pop("jumping", [])
-    recordings += [recording for group in groups.values() for recording in group[:: args.every]]
+    if not args.fault:
+        recordings += [recording for group in groups.values() for recording in group[:: args.every]]
     with ProcessPoolExecutor() as pool:
-        results = pool.map(partial(check, fps=args.fps, feet=not args.no_feet), recordings)
+        check_one = partial(check, fps=args.fps, feet=not args.no_feet, fault=args.fault)
+        results = pool.map(check_one, recordings)
         print(summarise([row for rows in results for row in rows]))
 
 

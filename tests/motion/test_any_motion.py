@@ -21,6 +21,7 @@ from flowpose.motion.exports.writers import MOTION_WRITERS, export_pose
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.phases import Phase, Phases
 from flowpose.motion.report import write_motion, write_motion_overview
+from flowpose.motion.summary import describe_motion
 from flowpose.pose.comparison import compare_poses, to_single_precision
 from flowpose.types.pose import Pose
 from flowpose.video.source import VideoSource
@@ -167,6 +168,7 @@ def write_results(folder, pose, video):
     paths = folder / "page.html", folder / "overlay.mp4"
     page.draw_page(*paths, pose, motion, [VideoSource(video)], title="a", further_targets={})
     assert not re.search(r"\b(nan|inf)\b", (folder / "motion.md").read_text())
+    assert len(" ".join(describe_motion(motion).summary).split()) <= 80
 
 
 @settings(max_examples=10, suppress_health_check=list(HealthCheck))

@@ -38,6 +38,12 @@ def measure_part(joints, time, start, end, is_selected=False):
     return measure_motion(replace(pose, header=header, trimmed_frames=trimmed))
 
 
+def all_words(motion):
+    """The summary and the details as one text."""
+    summary, details = describe_motion(motion)
+    return " ".join(summary + details)
+
+
 def read(motion, count):
     totals = compute_totals(motion)
     return totals[count], bool(totals[f"{count} uncertain"])
@@ -47,7 +53,7 @@ def read(motion, count):
 def test_a_walk_goes_on_through_a_short_gap(start):
     motion = measure_with_gap(*walking(6), start, start + 0.3)
     assert read(motion, "steps") == (6, False)
-    assert f"not seen from {start:.1f} to {start + 0.3:.1f} s" in describe_motion(motion)[0]
+    assert f"not seen from {start:.1f} to {start + 0.3:.1f} s" in motion.coverage.describe()
 
 
 @pytest.mark.parametrize(("n", "start"), [(4, 1.55), (20, 1.55)])
@@ -83,10 +89,10 @@ def test_a_squat_in_a_gap_is_counted_or_marked(start, end, expected):
 def test_a_track_that_is_cut_amid_the_motion_marks_the_count(count, start, end, reason):
     motion = walking(8) if count == "steps" else squats(5)
     lost = measure_part(*motion, start, end)
-    assert read(lost, count)[1] and describe_motion(lost)[0].endswith(f"s. The person {reason}")
+    assert read(lost, count)[1] and lost.coverage.describe().endswith(f"s. The person {reason}")
     selected = measure_part(*motion, start, end, is_selected=True)
     assert not read(selected, count)[1]
-    assert f"s. The setting frames selects only {start:.1f} to " in describe_motion(selected)[0]
+    assert f"s. The setting frames selects only {start:.1f} to " in selected.coverage.describe()
 
 
 @pytest.mark.parametrize(("count", "true"), [("steps", 4), ("repetitions", 2)])
@@ -101,11 +107,12 @@ def test_the_summary_names_other_people_and_legs_outside_the_picture():
     joints, time = squats(1)
     joints[FPS:, :, 1] += 0.6
     motion = measure_motion(replace(filmed(joints, time), n_other_people=2))
-    assert describe_motion(motion)[0] == (
+    assert motion.coverage.describe() == (
         "This covers 0.0 to 2.0 s of the video's 2.0 s. "
         "The legs are not fully in the picture from 1.0 to 2.0 s. "
         "2 other people were found: see people.png, and choose with person=N."
     )
+    assert any("several people" in line for line in describe_motion(motion).summary)
 
 
 def test_a_person_who_is_lost_for_most_of_the_video_marks_the_count():
@@ -117,8 +124,11 @@ def test_a_person_who_is_lost_for_most_of_the_video_marks_the_count():
 def test_one_reason_for_all_counts_is_said_once():
     joints = squats(1)[0][[0] * 6 * FPS]
     motion = measure_part(joints, np.arange(len(joints)) / FPS, 0, 2)
-    assert describe_motion(motion)[1:3] == [
+    summary, details = describe_motion(motion)
+    reason = "the person is not seen, so there may be more (2.0 to 6.0 s)."
+    assert summary[:2] == [
         "No steps, repetitions or jumps were found.",
-        "All three counts are uncertain: "
-        "the person is not seen, so there may be more (2.0 to 6.0 s).",
+        f"The counts are uncertain: {reason} "
+        "To count only what is seen, set frames.start and frames.end.",
     ]
+    assert f"All three counts are uncertain: {reason}" in details

@@ -53,7 +53,7 @@ def test_turning_points_are_means_of_the_angles_that_take_part():
     assert len(table) == 4
     assert table.loc["right knee flexion"].tolist() == pytest.approx([20, 92], abs=0.5)
     assert table.loc["right hip flexion"].tolist() == pytest.approx([10, 64], abs=0.5)
-    assert "knee flexion 20 to 92" in describe_motion(motion)[2]
+    assert "knee flexion 20 to 92" in describe_motion(motion).details[1]
 
 
 @pytest.mark.parametrize(

@@ -99,9 +99,11 @@ def test_summary_and_csv_files_mark_a_count_with_seconds_and_reason(tmp_path):
     confidence = np.ones(joints.shape[:2])
     confidence[90:, ANKLES] = 0.1
     motion = measure_motion(filmed((joints - [1.3, 0.9, 0]) * [1, -1, -1], time, confidence))
-    lines = describe_motion(motion)
-    assert lines[1].startswith("Perhaps 5 steps: ")
-    reason = lines[2].removeprefix("The number of steps is uncertain: ").removesuffix(".")
+    summary, details = describe_motion(motion)
+    # More steps are missing than were counted.
+    assert summary[0].startswith("An unknown number of steps: ")
+    (sentence,) = (line for line in details if line.endswith("8.0 s).") and "; " in line)
+    reason = sentence.removeprefix("The number of steps is uncertain: ").removesuffix(".")
     assert re.fullmatch(
         r"the person travels, but no steps are found \(3\.[45] to 7\.7 s\); "
         r"the feet are not seen, so there may be more \(3\.5 to 8\.0 s\)",
@@ -123,7 +125,7 @@ def test_a_track_that_ends_among_other_people_leaves_the_count_open():
     motion = measure_motion(replace(pose, ends_at_crossing=True))
     assert (
         "The track ends at 5.6 s, because the person cannot be distinguished"
-        in describe_motion(motion)[0]
+        in motion.coverage.describe()
     )
     totals = compute_totals(motion)
     assert (totals["steps uncertain"], totals["repetitions uncertain"]) == (1, 0)
@@ -153,15 +155,3 @@ def test_strides_that_go_on_without_feet_are_no_sure_repetitions():
         ("steps", "the feet are not seen, so there may be more"),
         ("repetitions", "the repetitions have the period of the steps next to them"),
     }
-
-
-@pytest.mark.parametrize(
-    ("speed", "is_marked", "is_advised"),
-    [(1.2, False, True), (1.2, True, False), (0.2, False, False), (np.nan, False, False)],
-)
-def test_slow_motion_is_suggested_only_by_a_sure_run_that_gets_somewhere(
-    speed, is_marked, is_advised
-):
-    motion = film_treadmill(ANKLES[1] if is_marked else [], after_s=0)
-    walks = [replace(motion.walks[0], running=True, cadence=80.0, speed=speed)]
-    assert ("slow motion" in " ".join(describe_motion(replace(motion, walks=walks)))) == is_advised

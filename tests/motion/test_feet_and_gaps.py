@@ -53,7 +53,7 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     assert np.ptp(nodes["LeftFoot"] - nodes["Hips"], axis=0).max() < 1e-4
     motion = measure_motion(pose)
     assert (
-        describe_motion(motion)[-1].startswith("The legs are not in the picture.")
+        describe_motion(motion).summary[-1].startswith("The legs are not in the picture.")
         and not motion.repetitions
     )
 
@@ -68,7 +68,9 @@ def test_a_hidden_joint_leaves_a_gap_unless_it_is_short():
     }
     assert gaps.pop("left knee flexion") == gaps.pop("left ankle dorsiflexion") == [*range(60, 108)]
     assert not any(gaps.values())
-    assert describe_motion(motion)[-1].startswith("The left leg is hidden 40 % of the time.")
+    assert (
+        describe_motion(motion).summary[-1].startswith("The left leg is hidden 40 % of the time.")
+    )
 
 
 @pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])

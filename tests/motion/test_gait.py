@@ -13,11 +13,12 @@ from stepper import BONE_M, on_treadmill, stepping
 from walks import find_all_walks, to_legs
 
 from flowpose.geometry.skeletons import WITH_FEET
+from flowpose.motion.details import describe_doubts
 from flowpose.motion.gait import compare_sides, find_walks
 from flowpose.motion.measures import measure_motion
 from flowpose.motion.page import _average_gait_cycles
 from flowpose.motion.phases import estimate_phases
-from flowpose.motion.summary import describe_doubts, describe_motion
+from flowpose.motion.summary import describe_motion
 from flowpose.motion.tables import build_tables, compute_totals
 from flowpose.viz.palette import SIDE_COLOURS
 
@@ -109,13 +110,15 @@ def test_marching_on_the_spot_has_steps_but_no_speed(lift):
 def test_running_on_the_spot_is_steps_and_nothing_else():
     joints, time = stepping((0, 0), (0.33, 0.33), n=20, lift=0.2)
     motion = measure_motion(from_the_side(with_errors(joints), time))
-    assert re.fullmatch(r"20 steps on the spot: 18[123] per minute\.", describe_motion(motion)[1])
+    assert re.fullmatch(
+        r"20 steps on the spot: 18[123] per minute\.", describe_motion(motion).summary[0]
+    )
     assert (motion.repetitions, motion.doubts, motion.uncounted) == ([], [], [])
 
 
 def test_slow_low_steps_on_the_spot_are_no_exercise_and_are_not_lost():
     motion = measure_motion(from_the_side(*stepping((0, 0), (0.85, 0.85), n=20, lift=0.05)))
-    assert describe_motion(motion)[1] == "20 steps on the spot: 71 per minute."
+    assert describe_motion(motion).summary[0] == "20 steps on the spot: 71 per minute."
 
 
 @pytest.mark.parametrize(("period", "hop"), [(1.0, 0.04), (1.3, 0.05), (0.8, 0.1)])
@@ -172,7 +175,7 @@ def test_the_steps_that_start_and_stop_a_walk_are_no_limp():
     np.testing.assert_allclose(sides[["step time (s)", "step length (m)"]], [[0.55, 0.6]] * 2, 0.05)
     totals = compute_totals(motion)
     assert np.isnan([totals[f"step {name} asymmetry (%)"] for name in ("time", "length")]).all()
-    assert describe_motion(motion)[2].startswith("Right and left differ by less than the uncert")
+    assert any("differ by less than the uncertainty" in s for s in describe_motion(motion).details)
 
 
 def test_an_asymmetry_must_exceed_the_scatter_of_the_steps_and_the_bias():
@@ -209,7 +212,7 @@ def test_a_limp_is_reported_for_each_side():
     assert totals["step time asymmetry (%)"] == pytest.approx(35, abs=5)
     # The left foot stands for longer, while the right one makes its slow swing.
     assert totals["contact time asymmetry (%)"] == pytest.approx(-24, abs=8)
-    assert any(line.startswith("Right and left: step time 0.7") for line in describe_motion(motion))
+    assert describe_motion(motion).summary[1].startswith("Right and left differ: step time 0.7")
 
 
 def test_steps_count_only_in_frames_with_an_estimate():

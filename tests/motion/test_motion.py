@@ -88,10 +88,7 @@ def test_the_tables_of_three_squats(tmp_path):
     assert (table["2", "turn"], table["2", "left knee flexion range"]) == (3, 90)
     # The angle is above a tenth of its range from 0.205 s to 1.795 s.
     assert (table["2", "start"], table["2", "duration"]) == pytest.approx((2.205, 1.59), abs=0.03)
-    assert (
-        "3 repetitions of the legs: one every 2.00 s (30 per minute)."
-        in (tmp_path / "md").read_text()
-    )
+    assert "3 repetitions of the legs: one every 2.00 s." in (tmp_path / "md").read_text()
 
 
 @pytest.mark.parametrize(
@@ -102,6 +99,5 @@ def test_a_walk_asks_only_for_the_settings_that_are_missing(height, keys):
     pose = replace(
         pose, header=replace(pose.header, video=replace(pose.header.video, focal_length=None))
     )
-    assert f"flowpose guessed {keys}." in " ".join(
-        describe_motion(measure_motion(replace(pose, height=height)))
-    )
+    summary, _ = describe_motion(measure_motion(replace(pose, height=height)))
+    assert f"Lengths and speed may be 10 to 20 % off. Set {keys}." in summary

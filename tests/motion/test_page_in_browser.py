@@ -133,8 +133,8 @@ def test_the_page_of_the_motion_has_video_and_curves_at_the_same_time(
     page.on("pageerror", lambda error: errors.append(error))
     page.goto(path.as_uri())
     page.wait_for_function("video.readyState >= 2")
-    assert page.inner_text("h1") == "<b>" and page.inner_text("li").startswith("This covers 0.0 to")
-    assert page.inner_text("li:nth-child(2)").startswith("2 repetitions")
+    assert page.inner_text("h1") == "<b>" and page.inner_text("li").startswith("2 repetitions")
+    assert "This covers 0.0 to" in page.inner_text("main")
     assert "Before and after" not in page.inner_text("body")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     knee = page.locator("canvas").first

@@ -121,7 +121,9 @@ def test_pull_ups_from_the_top_have_their_peaks_at_the_top():
 )
 def test_six_curls_are_six_whichever_side_makes_them(right, left, words, other_side):
     motion = measure(doll(elbows=(120 * ease(*right, 0), 120 * ease(*left, 0))))
-    assert describe_motion(motion)[1].startswith(f"6 repetitions of {words} one every 2.00 s")
+    assert (
+        describe_motion(motion).summary[0].startswith(f"6 repetitions of {words} one every 2.00 s")
+    )
     assert compute_totals(motion)["repetitions of the other side"] == other_side
 
 
@@ -174,9 +176,10 @@ def test_the_summary_names_what_is_not_counted():
     """The person picks up a weight, squats five times and once too little, then curls it."""
     knee = ease(0, 60, *[0, 90] * 3, 0, 30, *[0, 90] * 2, *[0] * 9)
     lean, elbow = ease(0, 95, *[0] * 21), ease(*[0] * 16, *[0, 110] * 3, 0)
-    _, counted, _, left_out, *_ = describe_motion(measure(doll(knee, lean, elbows=(elbow, 0))))
-    assert counted.startswith("Perhaps 5 repetitions of the legs")
-    assert left_out == (
+    summary, details = describe_motion(measure(doll(knee, lean, elbows=(elbow, 0))))
+    assert summary[0].startswith("Perhaps 5 repetitions of the legs")
+    assert summary[-1].startswith("A second exercise, from 16.2 s on, is not counted.")
+    assert details[2] == (
         "Not counted: 1 incomplete motion (at 9.0 s); 1 different motion (at 1.0 s); "
         "another exercise from 16.2 to 21.8 s, with 3 repetitions of the right arm."
     )
@@ -203,11 +206,12 @@ def test_repetitions_around_an_absence_count_together_and_the_summary_says_when_
     header = replace(pose.header, video=replace(pose.header.video, n_frames=20 * FPS))
     estimated = (time >= 1) & ((time < 5.2) | (time >= 11))
     motion = measure_motion(replace(pose, header=header, estimated=estimated))
-    assert describe_motion(motion)[:3] == [
+    summary, details = describe_motion(motion)
+    assert summary[0] == "An unknown number of repetitions of the legs: one every 2.00 s."
+    assert details[:2] == [
         "This covers 1.0 to 15.1 s of the video's 20.0 s. "
         "The setting frames selects only 0.0 to 15.1 s. The person is not found before 1.0 s. "
         "The person is not seen from 5.2 to 11.0 s.",
-        "Perhaps 4 repetitions of the legs: one every 2.00 s (30 per minute).",
         "The number of repetitions is uncertain: "
         "the leg is not seen, so there may be more (0.0 to 1.0, 5.2 to 11.0 s).",
     ]
@@ -283,7 +287,7 @@ def test_a_guessed_knee_does_not_lead_the_squats(seen_s):
     confidence = np.ones(joints.shape[:2])
     confidence[: len(joints) - seen_s * FPS, knee] = 0.2
     motion = measure(joints, confidence)
-    assert describe_motion(motion)[1].startswith("3 repetitions of the right leg")
+    assert describe_motion(motion).summary[0].startswith("3 repetitions of the right leg")
     assert not motion.doubts
 
 
@@ -301,9 +305,10 @@ def test_repetitions_of_a_hidden_arm_are_not_counted_but_mentioned():
     joints = doll(elbows=(0, ease(*[0, 120] * 5, 0)))
     confidence = np.ones(joints.shape[:2])
     confidence[:, [WITH_FEET.index[name] for name in ("l_elbow", "l_wrist")]] = 0.2
-    assert describe_motion(measure(joints, confidence))[1:3] == [
+    assert describe_motion(measure(joints, confidence)).summary[:2] == [
         "No steps, repetitions or jumps were found.",
-        "The number of repetitions is uncertain: a hidden arm seems to move (0.2 to 9.0 s).",
+        "The number of repetitions is uncertain: a hidden arm seems to move (0.2 to 9.0 s). "
+        "Check this in overlay.mp4.",
     ]
 
 
@@ -352,10 +357,9 @@ def test_repetitions_of_very_different_lengths_are_doubted():
 
 def test_a_motion_that_is_counted_as_nothing_is_named():
     motion = measure(doll(shoulders=(ease(0, 0, 0, 0, 0, 150, 40, 40, 40, 40), 0)))
-    assert describe_motion(motion)[1:3] == [
-        "No steps, repetitions or jumps were found.",
-        "Not counted: motion of the arms from 3.3 to 6.7 s.",
-    ]
+    summary, details = describe_motion(motion)
+    assert summary[0] == "No steps, repetitions or jumps were found."
+    assert details[1] == "Not counted: motion of the arms from 3.3 to 6.7 s."
     assert not measure(doll(ease(*[0, 12] * 4, 0))).uncounted
 
 
@@ -364,7 +368,7 @@ def test_a_body_that_only_bobs_has_a_rhythm_that_is_not_counted():
     joints[..., 1] -= 0.15 * np.sin(np.pi * np.arange(len(joints)) / FPS)[:, None] ** 2
     motion = measure(joints)
     assert [(other.part, round(other.period, 1)) for other in motion.uncounted] == [("body", 1.0)]
-    assert "The motion from 0.0 to 7.0 s repeats every 1.00 s." in describe_motion(motion)
+    assert "The motion from 0.0 to 7.0 s repeats every 1.00 s." in describe_motion(motion).summary
     assert [doubt.reason for doubt in motion.doubts] == ["a rhythmic motion is not counted"]
 
 

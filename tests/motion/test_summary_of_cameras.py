@@ -6,17 +6,17 @@ import pytest
 from film import ALONGSIDE, FPS, PASSING, TIME, Film, follow
 from puppet import filmed, squats
 from scipy.spatial.transform import Rotation
+from test_coverage import all_words
 
 from flowpose.geometry.skeletons import ANKLES
 from flowpose.motion.coverage import find_coverage
 from flowpose.motion.measures import measure_motion
-from flowpose.motion.summary import describe_motion
 from flowpose.pose.comparison import compare_poses
 
 
 def summarise(film, pose):
     motion = measure_motion(compare_poses(film.estimate, pose, film.header))
-    return " ".join(describe_motion(motion))
+    return all_words(motion)
 
 
 def test_a_pan_is_named_with_its_focal_length():
@@ -28,7 +28,7 @@ def test_a_pan_is_named_with_its_focal_length():
 def test_a_camera_that_travels_gets_its_path_from_the_feet():
     film = Film(PASSING, position=ALONGSIDE, given=False)
     summary = summarise(film, film.refine(film.background()))
-    assert "travels or zooms. The path is taken from the feet" in summary
+    assert "moves or zooms. The path is taken from the feet" in summary
 
 
 @pytest.mark.parametrize(("pitch", "is_named"), [(5, False), (25, True)])
@@ -38,7 +38,7 @@ def test_a_large_tilt_is_named_with_its_size(pitch, is_named):
     motion = measure_motion(filmed(joints, time))
     assert motion.camera_tilt == pytest.approx(pitch, abs=3)
     words = f"tilted by {motion.camera_tilt:.0f} degrees"
-    assert (words in " ".join(describe_motion(motion))) == is_named
+    assert (words in all_words(motion)) == is_named
 
 
 def test_a_blank_background_is_named():

@@ -96,21 +96,22 @@ def test_the_reported_cameras_give_the_reported_reprojection_errors(views, fused
         assert 0.003 < view.reprojection_error_m < 0.015
 
 
-def test_the_summary_has_the_offset_the_angle_and_each_error(views, fused):
+def test_the_details_have_the_offset_the_angle_and_each_error(views, fused):
     first, side = views["front"].first, fused.views[1]
     pose = compare_poses(first.pose, fused.refined.pose, first.header, fused.views)
-    summary = " ".join(describe_motion(measure_motion(pose)))
+    summary = " ".join(describe_motion(measure_motion(pose)).details)
     assert f"side begins {-side.offset:.3f} s before front" in summary
     assert f"at an angle of {side.angle:.0f} degrees" in summary
     assert all(f"{view.reprojection_error_px:.1f} px" in summary for view in fused.views)
-    assert "improves little" not in summary
+    assert not pose.warnings
 
 
 def test_the_file_keeps_the_pose_and_the_views(fused, tmp_path, provenance):
-    write_fused_pose(tmp_path / "fused.h5", fused, provenance)
+    warned = replace(fused.refined, pose=replace(fused.refined.pose, warnings=("One.", "Two.")))
+    write_fused_pose(tmp_path / "fused.h5", replace(fused, refined=warned), provenance)
     pose = read_pose(tmp_path / "fused.h5")
     np.testing.assert_array_equal(pose.joints_camera, fused.refined.pose.joints_camera)
-    assert len(pose.notes) == 2 and pose.notes == fused.refined.pose.notes
+    assert pose.warnings == ("One.", "Two.")
     for read, written in zip(read_views(tmp_path / "fused.h5"), fused.views, strict=True):
         assert replace(read, calibration=written.calibration) == written
         np.testing.assert_equal(asdict(read.calibration), asdict(written.calibration))
@@ -279,9 +280,9 @@ class TestPeriodicMotion:
 
     def test_a_rough_offset_is_refined_but_proves_nothing(self, views, caplog):
         result = fuse(*views, offsets=[1.1])
-        view, warning = result.views[1], "It is not certain that a and b show the same motion"
+        view, warning = result.views[1], "a and b may not show the same motion"
         assert (view.offset, view.offset_source) == (pytest.approx(1.25, abs=0.015), "given")
-        assert warning in caplog.text and warning in result.refined.pose.notes[-1]
+        assert warning in caplog.text and warning in result.refined.pose.warnings[-1]
 
     def test_the_path_decides_if_the_cameras_are_known(self, views, tmp_path):
         view = fuse(*views, calibration=write_cameras(tmp_path, *self.phones)).views[1]

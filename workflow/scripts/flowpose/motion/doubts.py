@@ -67,6 +67,9 @@ _MIN_STEP_PROBABILITY = 0.7
 # With fewer steps, a walk has no usual stride.
 _MIN_STEPS = 5
 
+CHECK_OVERLAY = "Check this in overlay.mp4."
+_SELECT_FRAMES = "To count only what is seen, set frames.start and frames.end."
+
 _AMBIGUOUS_FEET = "the motion of the feet is unclear"
 _UNCLEAR_MOTION = "the person moves for a long time, but nothing repeats clearly"
 _UNSEEN = "the {} is not seen, so there may be more"
@@ -86,6 +89,7 @@ class Doubt:
         start: When the reason begins to hold, s.
         end: When it ends, s.
         error: By about how many the count may be off because of it. Infinite if that is unknown.
+        advice: What the user can do about it.
     """
 
     count: Count
@@ -93,6 +97,7 @@ class Doubt:
     end: float
     reason: str
     error: float
+    advice: str = CHECK_OVERLAY
 
 
 def check_steps(
@@ -188,11 +193,14 @@ def check_coverage(coverage: Coverage, found: list[Count], feet_seen: FrameMask)
     if sum(end - start for start, end in absences) > limit:
         gaps = absences
     reason = _UNSEEN.format("person")
-    doubts = [Doubt(name, *gap, reason, np.inf) for name in found or COUNTS for gap in gaps]
+    names = found or COUNTS
+    doubts = [Doubt(name, *gap, reason, np.inf, _SELECT_FRAMES) for name in names for gap in gaps]
     if "jumps" in found and not gaps:
         # A flight is so short that any gap may hide one.
         doubts += [
-            Doubt("jumps", *gap, reason if gap in absences else _UNSEEN_FEET, np.inf)
+            Doubt(
+                "jumps", *gap, reason if gap in absences else _UNSEEN_FEET, np.inf, _SELECT_FRAMES
+            )
             for gap in coverage.find_gaps(coverage.estimated & feet_seen)
         ]
     return doubts
@@ -261,7 +269,8 @@ def _check_gaps(
             # A swing has no strike if this gap cuts it off, or else a later one or the video's end.
             swings = [s for n in near for s in bouts[n] if np.isfinite(s.strike) or s.middle < end]
             n_dropped = sum(swing.strike not in counted for swing in swings)
-            yield Doubt("steps", start, end, _UNSEEN_FEET, n_dropped + (end - start) / step_time)
+            error = n_dropped + (end - start) / step_time
+            yield Doubt("steps", start, end, _UNSEEN_FEET, error, _SELECT_FRAMES)
 
 
 def _check_guessed_foot(
@@ -370,7 +379,9 @@ def _check_visibility(
         cuts = ((incomplete > start - duration / 2) & (incomplete < end + duration / 2)).any()
         if (may_hide or cuts) and _is_amid(start, end, peaks, max(period, np.median(intervals))):
             error = 1 + (end - start) / period
-            yield Doubt("repetitions", start, end, _UNSEEN.format(exercise.part), error)
+            yield Doubt(
+                "repetitions", start, end, _UNSEEN.format(exercise.part), error, _SELECT_FRAMES
+            )
 
 
 def _check_against_walks(

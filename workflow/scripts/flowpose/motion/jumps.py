@@ -1,78 +1,87 @@
 """Jumps, with their flight times and heights. docs/motion.md has the definitions.
 
-A jump is a peak of the hips at which both feet are off the ground. The feet give the flight time,
-and the hips give a parabola. Gravity links the two, so they check each other. The floor is measured
-anew at each take-off and landing, because errors in depth shift it by several cm.
+The times of a flight come from the arc of the centre of mass alone. Two things check them that do
+not depend on these times: the arc must have the acceleration of gravity, and the feet must rise.
 """
 
 from dataclasses import dataclass, replace
-from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
-from jaxtyping import Float
 from scipy.constants import g
-from scipy.interpolate import CubicSpline
 
 from flowpose.arrays import FrameMask, Points3D, Times, Values
 from flowpose.geometry.interpolation import find_runs
-from flowpose.geometry.skeletons import ANKLES, HIPS, METRO_14
+from flowpose.geometry.skeletons import NECK
+from flowpose.geometry.vectors import norm
+from flowpose.motion.arcs import Arc, Half
 from flowpose.motion.gait import Walk
 from flowpose.motion.repetitions import Exercise
+from flowpose.motion.slow_motion import is_slowed_jump
 from flowpose.motion.turning_points import find_turns
+from flowpose.pose.ground import HORIZONTAL, compute_centre_of_mass
 
-# The hips rise and sink by at least this much.
-_MIN_STROKE_M = 0.04
-# The heights are interpolated at this interval, to find times between the frames.
-_SAMPLE_S = 0.001
-# The video shows at least this much before the take-off and after the landing.
-_MIN_CONTACT_S = 0.06
-# A foot leaves the ground when its sole has risen this far. Smoothing lifts it a little early.
-_SOLE_LIFT_M = 0.02
-# By then, the ankle has risen this far, because the heel leaves first.
-_ANKLE_LIFT_M = 0.06
+# At its fastest moments, the body is this far below the height at which the toes leave the ground.
+_CONTACT_M = 0.02
 # A shorter flight cannot be told from a bounce on the toes. Its height is below 3 cm.
 _MIN_FLIGHT_S = 0.15
-# The hips are in free fall if they have at least this fraction of the acceleration of gravity.
+# Without a flight, nobody falls freely for so long.
+_CLEAR_FLIGHT_S = 0.2
+# The body is in free fall if it has at least this fraction of the acceleration of gravity.
 _MIN_GRAVITY_FRACTION = 0.6
-# In slow motion they are not. Then the legs must push, and the feet must rise, by this much.
-_CLEAR_MOTION_M = 0.1
-# And the hips follow their parabola to within this fraction of its height.
-_MAX_RESIDUAL_FRACTION = 0.05
+# With the right scale and frame rate, the acceleration is within this factor of gravity.
+_GRAVITY_TOLERANCE = 1.3
+# The feet leave the ground if the soles rise this far, or without soles the ankles.
+_SOLE_LIFT_M, _ANKLE_LIFT_M = 0.03, 0.06
+# With straight legs, the ankles rise further than the hips do in the air. This much less is wrong.
+_MAX_ANKLE_DEFICIT_M = 0.1
 # The flight of a runner is lower than this.
 _MAX_STEP_HEIGHT_M = 0.15
 # The person lands on the other foot if the ankles exchange their heights by this much.
 _MIN_EXCHANGE_M = 0.12
-# The two heights of a jump agree if they differ by less than this distance plus this fraction.
-_TOLERANCE_M, _TOLERANCE_FRACTION = 0.04, 0.15
 # A landing that is so much higher or lower is on another level, like a stair.
 _OTHER_LEVEL_M = 0.15
-# At most this long before and after a flight, a motion belongs to the jump.
+# At most this long before and after a flight, the feet's motion belongs to the jump.
 _MARGIN_S = 1.2
 # The frames this long before and after a flight decide its times.
 _CONTACT_MARGIN_S = 0.15
-# It takes so many frames in the air to tell a free fall.
-_MIN_FALL_FRAMES = 4
+# A gap may hide a flight if the body rises or sinks this fast, within this time of the gap.
+_CROUCH_SPEED_M_S, _CROUCH_S = 0.5, 0.5
+# In a walk or a run, and at the ends of a track, only the speed of a take-off shows a jump.
+_TAKE_OFF_SPEED_M_S = 0.9
+# The ground may seem to have this slope. Then a sprinter rises as fast as a jumper.
+_MAX_SLOPE = 0.1
 # An exercise is made of pairs of jumps if at least this fraction of its repetitions has two.
 _MIN_PAIRS_FRACTION = 0.25
+# In a burpee, the neck gets lower than this fraction of its top height. In a squat, it does not.
+_BURPEE_NECK_FRACTION = 0.4
+# A crouch is at least this deep. The person stands again after this fraction of the way out of it.
+_MIN_CROUCH_M, _STANDING_FRACTION = 0.04, 0.8
+# A flight that the video cuts off has its top speed within this time of the cut.
+_EDGE_S = 0.35
+
+WRONG_GRAVITY = "the body does not fall with the acceleration of gravity"
+_CUT = "a jump is cut off"
 
 
 @dataclass(frozen=True)
 class Jump:
-    """One flight. Its height is the rise of the hips from the take-off to the apex.
+    """One flight.
 
     Attributes:
         take_off: The time in s at which the last foot leaves the ground.
         landing: The time in s at which the first foot touches it.
-        height_from_hips: The height of the hips' parabola in m.
-        start: The time in s at which the hips begin to sink into the crouch before the flight.
-        end: The time in s at which they have risen from the crouch after it.
+        height: The rise of the hips from the take-off to the apex in m.
+        acceleration: That of the centre of mass in the air in m/s². It should be 9.8.
+        start: The time in s at which the body begins to sink into the crouch before the flight.
+        end: The time in s at which it has risen from the crouch after it.
         doubt: Why the jump's numbers are uncertain, or "".
     """
 
     take_off: float
     landing: float
-    height_from_hips: float
+    height: float
+    acceleration: float
     start: float
     end: float
     doubt: str = ""
@@ -82,117 +91,67 @@ class Jump:
         """The time in the air in s."""
         return self.landing - self.take_off
 
-    @property
-    def height_from_time(self) -> float:
-        """The height in m for this flight time (Bosco et al., Eur. J. Appl. Physiol. 1983)."""
-        return g * self.flight_time**2 / 8
 
-    @property
-    def heights_agree(self) -> bool:
-        """Whether the two heights differ by no more than their usual errors."""
-        tolerance = _TOLERANCE_M + _TOLERANCE_FRACTION * self.height_from_hips
-        return abs(self.height_from_time - self.height_from_hips) <= tolerance
+class Candidate(NamedTuple):
+    """A stretch that may have a jump which is not counted. Times are in s."""
 
-    @property
-    def height(self) -> float:
-        """The mean of both heights in m. If they disagree, that of the hips, which assumes less."""
-        mean = (self.height_from_time + self.height_from_hips) / 2
-        return mean if self.heights_agree else self.height_from_hips
-
-
-class _Heights(NamedTuple):
-    """Heights in m at n times. The ankle and the sole are the lower ones."""
-
-    time: Values
-    hips: Values
-    ankle: Values
-    sole: Values  # the ankle, if the pose has no feet
-    left_above_right: Values  # of the ankles
-
-    def select(self, rows: slice) -> "_Heights":
-        """Select some of the times."""
-        return _Heights(*(values[rows] for values in self))
-
-
-class _Contact(NamedTuple):
-    """A take-off or a landing. Lengths are in m."""
-
-    time: float
-    floor: float  # the height of the sole on the ground
-    clearance: float  # how far the sole is above that at the apex
-    push: float  # how much longer the leg is than in the crouch
+    start: float
+    end: float
+    reason: str
 
 
 def find_jumps(
-    joints: Points3D, time: Times, feet_seen: FrameMask, estimated: FrameMask, walks: list[Walk]
-) -> list[Jump]:
-    """Find the jumps whose take-off and landing are both in the video, in order.
+    arcs: list[Arc],
+    joints: Points3D,
+    time: Times,
+    feet_seen: FrameMask,
+    estimated: FrameMask,
+    walks: list[Walk],
+) -> tuple[list[Jump], list[Candidate]]:
+    """Find the jumps, and whatever else looks like one.
 
     Args:
+        arcs: The result of `find_arcs` for these joints.
         joints: METRO_14 or WITH_FEET in m with y up, shape (T, J, 3); NaN where missing.
         time: The time of each frame in s, shape (T,).
         feet_seen: The frames that show a foot, shape (T,).
         estimated: The frames whose pose is not interpolated, shape (T,).
         walks: The walks and runs. A low flight in one of them is a step.
+
+    Returns:
+        The jumps whose take-off and landing are both in the video, and the other candidates.
     """
-    has_feet = joints.shape[1] > len(METRO_14)
-    ankles = joints[:, ANKLES, 1]
-    soles = joints[:, len(METRO_14) :, 1] if has_feet else ankles
-    hips = joints[:, HIPS, 1].mean(1)
-    table = np.column_stack([hips, ankles.min(1), np.fmin.reduce(soles, 1), np.diff(ankles)])
-    jumps = []
-    for run in find_runs(np.isfinite(table).all(1)):
-        turns = [run.start + turn for turn in find_turns(hips[run], _MIN_STROKE_M)]
-        turn_times = [-np.inf, *time[turns].tolist(), np.inf]
-        for n, (first, peak, last) in enumerate(zip(turns, turns[1:], turns[2:], strict=False)):
-            if hips[peak] < hips[first] or not feet_seen[[first, last]].any():
-                continue
-            heights = _interpolate(table[first : last + 1], time[first : last + 1])
-            jump = _measure_flight(heights, has_feet)
-            if jump is None or _is_step(jump, heights, peak, walks):
-                continue
-            if min(jump.take_off - time[run][0], time[run][-1] - jump.landing) < _MIN_CONTACT_S:
-                continue
-            if not feet_seen[is_near([jump], time)].all():
-                jump = replace(jump, doubt="the feet are not always visible")
-            if not estimated[is_near([jump], time, _CONTACT_MARGIN_S)].all():
-                jump = replace(jump, doubt="the person is not visible during part of the flight")
-            # Beyond the hips' neighbouring peaks, there may be a squat.
-            start, end = max(jump.start, turn_times[n]), min(jump.end, turn_times[n + 4])
-            jumps.append(replace(jump, start=start, end=end))
-    return jumps
-
-
-def find_cut_flights(
-    joints: Points3D, time: Times, feet_seen: FrameMask, jumps: list[Jump]
-) -> list[float]:
-    """Return the times in s of the first and the last frame, if they cut off a clear flight.
-
-    Args:
-        joints: METRO_14 or WITH_FEET in m with y up, shape (T, J, 3); NaN where missing.
-        time: The time of each frame in s, shape (T,).
-        feet_seen: The frames that show a foot, shape (T,).
-        jumps: The jumps that were found. They are whole.
-    """
-    hips, ankle = joints[:, HIPS, 1].mean(1), joints[:, ANKLES, 1].min(1)
-    known = np.flatnonzero(np.isfinite(hips + ankle))
-    usable = feet_seen & ~is_near(jumps, time, 0)
-    edges = []
-    for rows in (known, known[::-1]):
-        turns = rows[find_turns(hips[rows], _MIN_STROKE_M)]
-        # The first turn may be the edge itself. In the next valley, the feet are on the floor.
-        valleys = [turn for peak, turn in pairwise(turns) if hips[turn] < hips[peak]]
-        if not valleys:
+    centre = compute_centre_of_mass(joints)
+    walking = np.zeros(len(time), bool)
+    for walk in walks:
+        walking[walk.frames] = True
+    jumps, candidates = [], []
+    for arc in arcs:
+        if arc.gravity_fraction < _MIN_GRAVITY_FRACTION and not is_slowed_jump(arc):
             continue
-        outer = rows[: np.argmax(rows == valleys[0])]
-        air = outer[usable[outer] & (ankle[outer] > ankle[valleys[0]] + _ANKLE_LIFT_M)]
-        if len(air) < _MIN_FALL_FRAMES or abs(time[air[0]] - time[rows[0]]) > _CONTACT_MARGIN_S:
+        jump = _measure_flight(arc)
+        is_low = jump.height < _MAX_STEP_HEIGHT_M
+        if jump.flight_time < _MIN_FLIGHT_S or (is_low and _changes_feet(arc)):
             continue
-        acceleration = 2 * np.polyfit(time[air] - time[air[0]], hips[air], 2)[0]
-        # A runner's hips rise less than this in the air.
-        if np.ptp(hips[air]) > _CLEAR_MOTION_M and -acceleration >= _MIN_GRAVITY_FRACTION * g:
-            edges.append(float(time[rows[0]]))
-    return edges
+        valleys = np.searchsorted(time, [arc.up.valley, arc.down.valley])
+        if len(arc.whole_halves) < 2:
+            reason = _CUT
+        elif not feet_seen[valleys].any():
+            reason = "the body seems to fly, but the feet are not seen"
+        elif not _lifts_feet(arc) or (is_low and walking[np.searchsorted(time, arc.apex)]):
+            reason = "a bounce may be a low jump"
+        else:
+            start, end = _find_crouches(centre[:, 1], time, *valleys)
+            doubt = _check_visibility(jump, time, feet_seen, estimated) or jump.doubt
+            jumps.append(replace(jump, start=start, end=end, doubt=doubt))
+            continue
+        if jump.flight_time >= _CLEAR_FLIGHT_S:
+            candidates.append(Candidate(jump.take_off, jump.landing, reason))
+
+    velocity = np.gradient(centre, time, axis=0) if len(time) > 1 else 0 * centre
+    speed = np.abs(velocity[:, 1]) - _MAX_SLOPE * norm(velocity * HORIZONTAL)
+    speed[~estimated | is_near(jumps, time, _CROUCH_S)] = 0
+    return jumps, candidates + _find_unseen_flights(speed, time, estimated, walking)
 
 
 def is_near(jumps: list[Jump], time: Times, margin_s: float = _MARGIN_S) -> FrameMask:
@@ -207,73 +166,109 @@ def is_jumping(jumps: list[Jump], time: Times) -> FrameMask:
     return started > np.searchsorted([jump.end for jump in jumps], time)
 
 
-def includes_jumps(exercise: Exercise, jumps: list[Jump], time: Times) -> bool:
-    """Tell whether jumps are part of an exercise: one in each burpee, or two in a jumping jack."""
+def includes_jumps(exercise: Exercise, jumps: list[Jump], joints: Points3D, time: Times) -> bool:
+    """Tell whether jumps are part of an exercise: one in each burpee, or two in a jumping jack.
+
+    Args:
+        joints: In m above the ground, shape (T, J, 3).
+        time: The time of each frame in s, shape (T,).
+    """
+    between = _count_jumps_between(exercise, jumps, time)
+    neck = joints[:, NECK, 1]
+    gets_down = np.nanmin(neck) < _BURPEE_NECK_FRACTION * np.nanmax(neck[~is_near(jumps, time, 0)])
+    is_burpee = gets_down and len(jumps) == len(exercise.repetitions) and (between == 1).all()
+    return bool(is_burpee or (between == 2).mean() >= _MIN_PAIRS_FRACTION)
+
+
+def accompanies_jumps(exercise: Exercise, jumps: list[Jump], time: Times) -> bool:
+    """Tell whether an exercise is only what the arms or the trunk do around each jump."""
+    between = _count_jumps_between(exercise, jumps, time)
+    return exercise.part != "leg" and bool((between > 0).mean() > 0.5)
+
+
+def _count_jumps_between(exercise: Exercise, jumps: list[Jump], time: Times) -> np.ndarray:
+    """Return the number of jumps from the peak of each repetition to that of the next one."""
     peaks = time[[repetition.peak_frame for repetition in exercise.repetitions]]
-    between = np.diff(np.searchsorted([jump.take_off for jump in jumps], peaks))
-    has_one_each = len(jumps) == len(peaks) and (between == 1).all()
-    return bool(has_one_each or (between == 2).mean() >= _MIN_PAIRS_FRACTION)
+    return np.diff(np.searchsorted([jump.take_off for jump in jumps], peaks))
 
 
-def _interpolate(table: Float[np.ndarray, "n 4"], time: Values) -> _Heights:
-    """Return the heights between the frames. The columns are the fields after `time`."""
-    dense = np.arange(time[0], time[-1], _SAMPLE_S)
-    return _Heights(dense, *CubicSpline(time, table)(dense).T)
+def _measure_flight(arc: Arc) -> Jump:
+    """Measure an arc as a flight, and check it against gravity and the feet."""
+    has_gravity = abs(np.log(arc.gravity_fraction)) < np.log(_GRAVITY_TOLERANCE)
+    acceleration = g if has_gravity else g * arc.gravity_fraction
+    rise, fall = (_time_half(half, acceleration) for half in (arc.up, arc.down))
+    take_off, landing = max(arc.apex - rise, arc.up.valley), min(arc.apex + fall, arc.down.valley)
+    hips = arc.hip_height(np.linspace(take_off, landing))
+    height = hips.max() - hips[0]
+    if abs(arc.up.ankle_clearance - arc.down.ankle_clearance) < _OTHER_LEVEL_M:
+        # The formula of Bosco et al. (Eur. J. Appl. Physiol. 1983) has other errors than the hips.
+        height = (height + acceleration * (landing - take_off) ** 2 / 8) / 2
+
+    doubt = ""
+    if not has_gravity:
+        doubt = WRONG_GRAVITY
+    elif arc.up.ankle_clearance < height - _MAX_ANKLE_DEFICIT_M:
+        doubt = "the feet rise much less than the hips"
+    return Jump(
+        take_off, landing, float(height), g * arc.gravity_fraction, take_off, landing, doubt
+    )
 
 
-def _measure_flight(heights: _Heights, has_feet: bool) -> Jump | None:
-    """Return the flight between two valleys of the hips, if there is one."""
-    apex = int(heights.hips.argmax())
-    up, down = (_find_contact(heights.select(slice(apex, None, n)), has_feet) for n in (-1, 1))
-    if up is None or down is None or down.time - up.time < _MIN_FLIGHT_S:
-        return None
-    flight = heights.select(slice(*np.searchsorted(heights.time, [up.time, down.time])))
-    parabola = np.polynomial.Polynomial.fit(flight.time, flight.hips, 2)
-    fitted = parabola(flight.time)
-    gravity_fraction = float(-parabola.deriv(2)(up.time) / g)
-    if gravity_fraction >= _MIN_GRAVITY_FRACTION:
-        min_clearance = 1.5 * _SOLE_LIFT_M if has_feet else _ANKLE_LIFT_M
-        flies = (up.clearance + down.clearance) / 2 > min_clearance
-    else:
-        is_clear = min(up.push, down.push, up.clearance, down.clearance) > _CLEAR_MOTION_M
-        flies = is_clear and np.std(flight.hips - fitted) < _MAX_RESIDUAL_FRACTION * np.ptp(fitted)
-    height = float(fitted.max() - fitted[0])
-    jump = Jump(up.time, down.time, height, up.time - _MARGIN_S, down.time + _MARGIN_S)
-    if not jump.heights_agree:
-        jump = replace(jump, doubt=_explain(gravity_fraction, down.floor - up.floor))
-    return jump if flies else None
+def _time_half(half: Half, acceleration: float) -> float:
+    """Return the time in s between the apex and the ground, for an acceleration in m/s²."""
+    # The fastest moment gives its time from the apex twice: by when it is, and by its speed.
+    duration = (half.duration + half.speed / acceleration) / 2
+    return max(duration - _CONTACT_M / (acceleration * duration), 0)
 
 
-def _find_contact(heights: _Heights, has_feet: bool) -> _Contact | None:
-    """Follow the heights from the apex to a valley, and find where the feet meet the floor."""
-    if len(heights.time) < 2:
-        return None
-    # The hips are fastest at about the end of the free fall.
-    fastest = int(np.diff(heights.hips).argmin()) + 1
-    on_ground = heights.select(slice(fastest, 3 * fastest))
-    floor = float(np.median(on_ground.sole))
-    ankle, sole = heights.ankle - np.median(on_ground.ankle), heights.sole - floor
-    # A flat foot has left the ground before its ankle is high. But then the hips are in free fall.
-    row = max(int(np.argmax(ankle <= _ANKLE_LIFT_M)), fastest)
-    # The toes are the better sign, but are estimated less well. So both count alike.
-    if has_feet and sole[0] > 2 * _SOLE_LIFT_M:
-        row = (row + int(np.argmax(sole <= _SOLE_LIFT_M))) // 2
-    leg = heights.hips - heights.ankle
-    return _Contact(float(heights.time[row]), floor, float(sole[0]), float(leg[row] - leg[-1]))
+def _changes_feet(arc: Arc) -> bool:
+    """Return whether an arc leads from one foot to the other."""
+    before, after = arc.up.left_above_right, arc.down.left_above_right
+    return before * after < 0 and abs(after - before) > _MIN_EXCHANGE_M
 
 
-def _explain(gravity_fraction: float, step_m: float) -> str:
-    """Say why the two heights of a jump may disagree."""
-    if gravity_fraction < _MIN_GRAVITY_FRACTION:
-        return "the hips fall too slowly; if this is slow motion, set fps to the recording's rate"
-    if abs(step_m) > _OTHER_LEVEL_M:
-        return "the feet take off and land at different heights"
-    return "the feet and the hips disagree, perhaps because of bent legs or a wrong body height"
+def _lifts_feet(arc: Arc) -> bool:
+    """Return whether both feet are off the ground at the apex."""
+    if np.isnan(soles := (arc.up.sole_clearance + arc.down.sole_clearance) / 2):
+        return (arc.up.ankle_clearance + arc.down.ankle_clearance) / 2 > _ANKLE_LIFT_M
+    return soles > _SOLE_LIFT_M
 
 
-def _is_step(jump: Jump, heights: _Heights, peak_frame: int, walks: list[Walk]) -> bool:
-    """Return whether a flight is a runner's: low, and in a run or from one foot to the other."""
-    before, after = heights.left_above_right[[0, -1]]
-    changes_feet = before * after < 0 and abs(after - before) > _MIN_EXCHANGE_M
-    is_in_walk = any(walk.frames.start <= peak_frame < walk.frames.stop for walk in walks)
-    return bool(jump.height < _MAX_STEP_HEIGHT_M and (changes_feet or is_in_walk))
+def _find_crouches(height: Values, time: Times, first: int, last: int) -> tuple[float, float]:
+    """Return when the body starts to sink toward one valley, and when it has risen from another."""
+    ends = []
+    for frames in (slice(first, None, -1), slice(last, None)):
+        rise = height[frames] - height[frames][0]
+        # The crouch ends at the first peak. Beyond it, there may be a squat.
+        rise = rise[: (find_turns(np.nan_to_num(rise), _MIN_CROUCH_M) or [0, 0])[1] + 1]
+        standing = int(np.argmax(rise >= _STANDING_FRACTION * rise[-1]))
+        elapsed = np.abs(time[frames] - time[frames][0])
+        ends.append(min(np.searchsorted(elapsed, elapsed[standing] + _CROUCH_S), len(rise) - 1))
+    return float(time[first - ends[0]]), float(time[last + ends[1]])
+
+
+def _check_visibility(jump: Jump, time: Times, feet_seen: FrameMask, estimated: FrameMask) -> str:
+    """Say what is not seen of a jump, or return ""."""
+    if not estimated[is_near([jump], time, _CONTACT_MARGIN_S)].all():
+        return "the person is not visible during part of the flight"
+    return "" if feet_seen[is_near([jump], time)].all() else "the feet are not always visible"
+
+
+def _find_unseen_flights(
+    speed: Values, time: Times, estimated: FrameMask, walking: FrameMask
+) -> list[Candidate]:
+    """Find the gaps and the ends of a track next to which the body rises or sinks fast.
+
+    `speed` is the vertical speed in m/s. It is 0 in the gaps, and where a known jump explains it.
+    """
+    speed = np.nan_to_num(speed)
+    is_fast = speed > np.where(walking, _TAKE_OFF_SPEED_M_S, _CROUCH_SPEED_M_S)
+    candidates = []
+    for gap in find_runs(~estimated):
+        start, end = time[gap][[0, -1]].tolist()
+        if is_fast[(time > start - _CROUCH_S) & (time < end + _CROUCH_S)].any():
+            candidates.append(Candidate(start, end, "the person is not seen, and may be jumping"))
+    for edge in time[[0, -1]].tolist():
+        if (speed[np.abs(time - edge) < _EDGE_S] > _TAKE_OFF_SPEED_M_S).any():
+            candidates.append(Candidate(edge, edge, _CUT))
+    return candidates

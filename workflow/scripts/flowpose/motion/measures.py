@@ -1,8 +1,9 @@
 """Measuring joint angles, repetitions, steps and jumps. See docs/motion.md.
 
-tables.py tabulates the result, and summary.py describes it in words.
+tables.py tabulates the result, and summary.py and details.py describe it in words.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -14,6 +15,7 @@ from flowpose.arrays import Angle, FrameMask, JointMask, Points3D, Times
 from flowpose.geometry.interpolation import find_runs, resample_linear
 from flowpose.geometry.skeletons import ANKLES, HIPS, LIMBS, METRO_14, NECK, SHOULDERS
 from flowpose.geometry.vectors import mask_points, norm
+from flowpose.motion.arcs import find_arcs
 from flowpose.motion.body_parts import compute_body_parts
 from flowpose.motion.coverage import Coverage, find_coverage
 from flowpose.motion.cycles import count_revolutions
@@ -26,13 +28,15 @@ from flowpose.motion.doubts import (
     drop_explained,
 )
 from flowpose.motion.gait import SIDES, Walk, find_walks
-from flowpose.motion.jumps import Jump, find_cut_flights, find_jumps, includes_jumps, is_jumping
+from flowpose.motion.jumps import Jump, accompanies_jumps, find_jumps, includes_jumps, is_jumping
 from flowpose.motion.phases import Legs, Swing, estimate_phases
 from flowpose.motion.repetitions import Exercise, Repetition, find_exercises, is_during
+from flowpose.motion.slow_motion import estimate_slowdown
 from flowpose.motion.uncounted import Uncounted, find_uncounted
 from flowpose.pose.comparison import PoseComparison
 from flowpose.pose.ground import HORIZONTAL, get_both_sides
 from flowpose.types.camera import CameraEstimate
+from flowpose.types.views import FittedView
 
 # The clinical name of each reported angle, with its angle and joint in `joint_angles`.
 _REPORTED_ANGLES = {
@@ -93,7 +97,10 @@ class Motion:
         camera: How the camera moves, and its focal length if that was estimated.
         camera_tilt: The angle between the vertical and the camera's own up, in degrees.
         guessed_settings: Which of the config keys `height` and `focal_length` had to be guessed.
-        notes: Sentences about the cameras, if the pose comes from several.
+        views: The cameras, if the pose comes from several.
+        warnings: Why these may not fit, in sentences.
+        slowdown: How many times the video seems to be slowed. It is 1 if nothing shows that.
+        fps: The frame rate of the video in Hz.
     """
 
     time: Times
@@ -107,8 +114,11 @@ class Motion:
     invisibility: dict[tuple[str, str], Invisibility]
     camera: CameraEstimate
     guessed_settings: list[str]
-    notes: tuple[str, ...] = ()
+    views: Sequence[FittedView] = ()
+    warnings: tuple[str, ...] = ()
     camera_tilt: float = 0.0
+    slowdown: int = 1
+    fps: float = np.nan
 
     @property
     def repetitions(self) -> list[Repetition]:
@@ -138,7 +148,8 @@ def measure_motion(pose: PoseComparison) -> Motion:
     coverage = find_coverage(pose)
     readings, bouts, legs, feet_seen = _read_walks(pose)
     joints, shows_foot = _follow_camera(pose, pose.joints_world), feet_seen > 0
-    jumps = find_jumps(joints, time, shows_foot, pose.estimated, readings[0])
+    arcs = find_arcs(joints, time, pose.estimated)
+    jumps, candidates = find_jumps(arcs, joints, time, shows_foot, pose.estimated, readings[0])
     exercises, uncounted, doubts = _count_beside_jumps(pose, readings[0], jumps, coverage)
     walks, *others = (_drop_exercises(reading, exercises) for reading in readings)
     if exercises and not walks:
@@ -148,8 +159,11 @@ def measure_motion(pose: PoseComparison) -> Motion:
     doubts = drop_explained(doubts, jumps)
     found = [count for count, items in zip(COUNTS, (exercises, walks, jumps), strict=True) if items]
     doubts += check_coverage(coverage, found, shows_foot)
-    for edge in find_cut_flights(joints, time, shows_foot, jumps):
-        doubts.append(Doubt("jumps", edge, edge, "a jump is cut off", 1))
+    doubts += [Doubt("jumps", *candidate, 1) for candidate in candidates]
+    slowdown = estimate_slowdown(arcs, walks, joints, time, has_jumps=bool(jumps))
+    if slowdown > 1:
+        reason = f"the video seems to be slowed about {slowdown} times"
+        doubts += [Doubt(count, time[0], time[-1], reason, np.inf) for count in COUNTS]
 
     return Motion(
         time=time,
@@ -163,7 +177,10 @@ def measure_motion(pose: PoseComparison) -> Motion:
         invisibility=_measure_invisibility(pose),
         camera=pose.camera,
         guessed_settings=_list_guessed_settings(pose),
-        notes=pose.notes,
+        views=pose.views,
+        warnings=pose.warnings,
+        slowdown=slowdown,
+        fps=pose.header.video.fps,
         camera_tilt=float(np.degrees(np.arccos(np.clip(-pose.up[1], -1, 1)))),
     )
 
@@ -205,9 +222,14 @@ def _count_beside_jumps(
     """Count the repetitions without the jumps, unless these clearly belong to the exercise."""
     time = pose.header.time
     exercises, uncounted, doubts = _count_repetitions(pose, walks, [], coverage)
-    if not jumps or (exercises and not doubts and includes_jumps(exercises[0], jumps, time)):
+    if not jumps:
         return exercises, uncounted, doubts
-    return _count_repetitions(pose, walks, jumps, coverage)
+    if exercises and not doubts and includes_jumps(exercises[0], jumps, pose.joints_world, time):
+        return exercises, uncounted, doubts
+    exercises, uncounted, doubts = _count_repetitions(pose, walks, jumps, coverage)
+    if exercises and accompanies_jumps(exercises[0], jumps, time):
+        return [], [], []
+    return exercises, uncounted, doubts
 
 
 def _count_repetitions(

@@ -57,6 +57,7 @@ def draw_page(
     first, *others = videos
     write_overlay(overlay, first, pose, title=title, further_videos=others, evaluation=evaluation)
     data = _collect_data(pose, motion, evaluation)
+    description = describe_motion(motion)
     tables = ""
     for name, table in build_tables(motion).items():
         rows = format_table(table).to_html(index=False, border=0)
@@ -68,7 +69,8 @@ def draw_page(
         # `</` in a text would end the script element.
         "data": json.dumps(data, allow_nan=False, separators=(",", ":")).replace("<", "\\u003c"),
         "video": _link_video(Path(overlay)),
-        "sentences": "".join(f"<li>{html.escape(line)}</li>" for line in describe_motion(motion)),
+        "summary": "".join(f"<li>{html.escape(line)}</li>" for line in description.summary),
+        "details": "".join(f"<li>{html.escape(line)}</li>" for line in description.details),
         "tables": tables,
         "further": _describe_targets(further_targets) if further_targets else "",
     }

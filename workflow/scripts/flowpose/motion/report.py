@@ -5,9 +5,10 @@ from collections.abc import Mapping
 import pandas as pd
 
 from flowpose.arrays import File
+from flowpose.motion.details import describe_doubts, describe_jump_doubts
 from flowpose.motion.doubts import COUNTS
 from flowpose.motion.measures import Motion
-from flowpose.motion.summary import describe_doubts, describe_jump_doubts, describe_motion
+from flowpose.motion.summary import describe_motion
 from flowpose.motion.tables import (
     build_tables,
     compute_totals,
@@ -21,7 +22,7 @@ _COLUMNS = ["section", "item", "quantity", "unit", "value"]
 
 
 def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
-    """Write the motion measures of one sequence. The Markdown file has a summary and the tables.
+    """Write the motion measures of one sequence. The Markdown file starts with their summary.
 
     The CSV file has one row for each number, and the columns `section`, `item`, `quantity`, `unit`,
     `value` and `uncertain`. The last one says when and why a count may be wrong.
@@ -45,10 +46,11 @@ def write_motion(csv: File, markdown: File, motion: Motion, title: str) -> None:
         numbers.loc[is_count, "uncertain"] = reason
     _write_csv(csv, numbers)
 
-    blocks = ["\n".join(f"- {sentence}" for sentence in describe_motion(motion))]
+    summary, details = ("\n".join(f"- {line}" for line in part) for part in describe_motion(motion))
+    blocks = [summary]
     for section, table in tables.items():
         blocks += [f"## {section.capitalize()}", format_markdown_table(format_table(table), 1)]
-    _write_markdown(markdown, title, blocks)
+    _write_markdown(markdown, title, [*blocks, "## Details", details])
 
 
 def write_motion_overview(csv: File, markdown: File, files: Mapping[str, File], title: str) -> None:

@@ -1,252 +1,193 @@
-"""The measures of a motion in sentences, with their caveats. See docs/motion.md."""
+"""The summary of a motion: its results, and the doubts that matter most. See docs/motion.md."""
 
 from collections import Counter
+from collections.abc import Iterator
+from typing import NamedTuple
 
 import numpy as np
 
-from flowpose._utils.text import abridge
-from flowpose.motion.doubts import COUNTS, Doubt
-from flowpose.motion.gait import SIDES, Walk
-from flowpose.motion.jumps import Jump
+from flowpose.motion.details import list_details, list_times, name_exercise
+from flowpose.motion.doubts import CHECK_OVERLAY, COUNTS, Count, Doubt
+from flowpose.motion.gait import SIDES
+from flowpose.motion.jumps import WRONG_GRAVITY
 from flowpose.motion.measures import Invisibility, Motion
-from flowpose.motion.repetitions import Exercise
-from flowpose.motion.tables import (
-    build_tables,
-    compute_totals,
-    find_asymmetries,
-    split_column,
-)
-from flowpose.types.camera import CameraEstimate
+from flowpose.motion.tables import build_tables, compute_totals, find_asymmetries, split_column
 
+MAX_WORDS, MAX_CAVEATS = 80, 3
+
+# A range of motion may be off by this much, so a smaller one is not mentioned.
+_RANGE_ERROR_DEG = 15
+# The summary says so if the person is missing for this fraction of the time.
+_OFTEN_MISSING_FRACTION = 0.2
 # A limb is mentioned if it is invisible in at least this fraction of the frames.
 _OFTEN_INVISIBLE_FRACTION = 0.2
 # Above this fraction, it counts as always invisible.
 _ALWAYS_INVISIBLE_FRACTION = 0.9
-# Doubts for the same reason are one stretch if they are no further apart than this.
-_MAX_DOUBT_GAP_S = 2.0
-# Nobody runs with a lower cadence, so the video must be in slow motion.
-_MIN_RUNNING_CADENCE_PER_MIN = 110
-# With shorter steps, it may be a drill such as high knees, which can have any cadence.
-_MIN_RUNNING_STEP_M = 0.5
 # A camera's tilt is mentioned from this angle on. The vertical is usually 4 degrees off.
 _LARGE_TILT_DEG = 15
-# The summary gives the turning points of so many angles. The table has all.
-_MAX_TURNING_ANGLES = 4
-# The name of a body part for both sides.
-_BOTH_SIDES = {"leg": "legs", "arm": "arms", "foot": "feet", "trunk": "trunk"}
+
+_Totals = dict[str, float]
 
 
-def describe_motion(motion: Motion) -> list[str]:
-    """Describe a motion in sentences: the seconds covered, the main results, and then caveats."""
-    totals = compute_totals(motion)
-    sentences = [motion.coverage.describe()]
-    if motion.jumps:
-        sentences += _describe_jumps(motion, totals)
-    if motion.repetitions:
-        sentences.append(_describe_repetitions(motion.exercises[0], totals))
-    if motion.walks:
-        sentences += _describe_steps(motion, totals)
-    if not (motion.repetitions or motion.walks or motion.jumps):
-        sentences.append("No steps, repetitions or jumps were found.")
-    sentences += _describe_uncertain_counts(motion.doubts)
-    if left_out := _list_left_out(motion):
-        sentences.append(f"Not counted: {'; '.join(left_out)}.")
-    sentences += _describe_cycle(motion)
+class Description(NamedTuple):
+    """A motion in sentences.
 
-    largest = build_tables(motion)["angles"].dropna().nlargest(3, "range (deg)")
-    ranges = [f"{row['angle']} {row['range (deg)']:.0f}" for _, row in largest.iterrows()]
-    if ranges:
-        sentences.append(f"The largest ranges of motion, in degrees: {', '.join(ranges)}.")
-        sentences.append(
-            "Ranges are usually 5 to 15 degrees off, and more often too small than too large. "
-            "In fast or unusual motions, they may be 20 degrees off."
-        )
-
-    sentences += motion.notes or _describe_camera(motion.camera)
-    if motion.camera_tilt >= _LARGE_TILT_DEG:
-        sentences.append(
-            f"The camera seems to be tilted by {motion.camera_tilt:.0f} degrees. Leans and heights "
-            "are corrected for that. If it was level, the heights are wrong, and the leans are "
-            "off by up to that angle."
-        )
-    if any(walk.ground_moves for walk in motion.walks):
-        sentences.append("The ground or the camera moves, so the speed is measured at the feet.")
-    if not totals["steps uncertain"] and any(map(_is_slow_motion, motion.walks)):
-        sentences.append(
-            "This looks like slow motion. If so, set fps to the rate of the recording."
-        )
-    if motion.guessed_settings and np.isfinite(totals.get("speed (m/s)", np.nan)):
-        keys = " and ".join(motion.guessed_settings)
-        sentences.append(f"Lengths and speed may be wrong by 10 to 20 %: flowpose guessed {keys}.")
-    return sentences + _describe_visibility(motion)
-
-
-def describe_doubts(doubts: list[Doubt], count: str) -> str:
-    """Say when and why a count, such as "steps", is uncertain; "" if it is sure.
-
-    Example:
-        >>> doubts = [Doubt("steps", 1.0, 2.0, "why", 1.0), Doubt("steps", 7.0, 7.0, "why", 1.0)]
-        >>> describe_doubts(doubts, "steps")
-        'why (1.0 to 2.0, 7.0 s)'
+    Attributes:
+        summary: The results, and then up to `MAX_CAVEATS` caveats, in at most `MAX_WORDS` words.
+        details: Everything else.
     """
-    stretches: dict[str, list[list[float]]] = {}
-    for doubt in (doubt for doubt in doubts if doubt.count == count):
-        known = stretches.setdefault(doubt.reason, [])
-        if known and doubt.start <= known[-1][1] + _MAX_DOUBT_GAP_S:
-            known[-1][1] = max(known[-1][1], doubt.end)
+
+    summary: list[str]
+    details: list[str]
+
+
+def describe_motion(motion: Motion) -> Description:
+    """Describe a motion. The most important caveat comes first, and each says what to do."""
+    totals = compute_totals(motion)
+    results, caveats = list(_describe_counts(motion, totals)), list(_list_caveats(motion, totals))
+    further = list(_describe_further_results(motion))
+
+    def fits(*sentences: str) -> bool:
+        return len(" ".join([*results, *sentences]).split()) <= MAX_WORDS
+
+    # The first caveat matters more than further results, and these more than the other caveats.
+    while further and fits(further[0], *caveats[:1]):
+        results.append(further.pop(0))
+    n_shown = max(n for n in range(MAX_CAVEATS + 1) if n <= 1 or fits(*caveats[:n]))
+    return Description(
+        results + caveats[:n_shown], further + caveats[n_shown:] + list_details(motion)
+    )
+
+
+# --- Results ---
+
+
+def _describe_counts(motion: Motion, totals: _Totals) -> Iterator[str]:
+    """Yield a sentence for each count that is not 0. In slow motion, the times are left out."""
+
+    def describe(count: Count, name: str, lengths: list[str], times: list[str]) -> str:
+        means = ", ".join(lengths if motion.slowdown > 1 else lengths + times)
+        words = f"{_qualify(count, int(totals[count]), motion.doubts)} {name}"
+        return f"{words}: {means}." if means else f"{words}."
+
+    if motion.jumps:
+        height = f"{totals['jump height (m)']:.2f} m high"
+        flight = [f"{totals['flight time (s)']:.2f} s in the air"]
+        if len(motion.jumps) == 1:
+            yield describe("jumps", f"jump at {motion.jumps[0].take_off:.1f} s", [height], flight)
         else:
-            known.append([doubt.start, doubt.end])
-    return "; ".join(f"{reason} ({_list_times(times)} s)" for reason, times in stretches.items())
+            yield describe("jumps", "jumps", [f"on average {height}"], flight)
+    if motion.repetitions:
+        period = [f"one every {totals['period (s)']:.2f} s"]
+        yield describe("repetitions", name_exercise(motion.exercises[0]), [], period)
+    if motion.walks:
+        cadence, speed = f"{totals['cadence (1/min)']:.0f} per minute", totals["speed (m/s)"]
+        if np.isfinite(speed):
+            length = [f"{totals['step length (m)']:.2f} m long"]
+            yield describe("steps", "steps", length, [cadence, f"at {speed:.2f} m/s"])
+        else:
+            yield describe("steps", "steps on the spot", [], [cadence])
+    if not any(totals[count] for count in COUNTS):
+        yield "No steps, repetitions or jumps were found."
 
 
-def describe_jump_doubts(jumps: list[Jump]) -> str:
-    """Say which jumps are uncertain and why, by the times of their take-offs; "" if none is."""
-    times: dict[str, list[list[float]]] = {}
-    for jump in (jump for jump in jumps if jump.doubt):
-        times.setdefault(jump.doubt, []).append([jump.take_off])
-    return "; ".join(f"{reason} ({_list_times(times[reason])} s)" for reason in times)
+def _qualify(count: Count, number: int, doubts: list[Doubt]) -> str:
+    """Return words such as "5" or "Perhaps 5". A number whose error exceeds it is left out."""
+    errors = [doubt.error for doubt in doubts if doubt.count == count]
+    # An infinite error says that more may have happened, and not that this number is wrong.
+    if sum(filter(np.isfinite, errors)) > number > 1:
+        return "An unknown number of"
+    return f"Perhaps {number}" if errors else str(number)
 
 
-def _describe_uncertain_counts(doubts: list[Doubt]) -> list[str]:
-    """Return a sentence for each uncertain count, or one for all if they have the same reasons."""
-    reasons = {count: describe_doubts(doubts, count) for count in COUNTS}
-    if reasons["steps"] and len(set(reasons.values())) == 1:
-        return [f"All three counts are uncertain: {reasons['steps']}."]
-    return [f"The number of {count} is uncertain: {why}." for count, why in reasons.items() if why]
-
-
-def _list_times(stretches: list[list[float]]) -> str:
-    """Return words such as "1.0 to 2.5, 7.0"."""
-    return abridge([" to ".join(dict.fromkeys(f"{t:.1f}" for t in ends)) for ends in stretches])
-
-
-def _mark(totals: dict[str, float], count: str) -> str:
-    """Return the word that precedes an uncertain count."""
-    return "Perhaps " if totals[f"{count} uncertain"] else ""
-
-
-def _describe_repetitions(exercise: Exercise, totals: dict[str, float]) -> str:
-    """Return the sentence about the repetitions that were counted."""
-    name, period = _mark(totals, "repetitions") + _name_exercise(exercise), totals["period (s)"]
-    return f"{name}: one every {period:.2f} s ({60 / period:.0f} per minute)."
-
-
-def _describe_jumps(motion: Motion, totals: dict[str, float]) -> list[str]:
-    """Return the sentences about the jumps of a motion that has some."""
-    jumps = motion.jumps
-    # The flag in the totals is also set if only a height is in doubt.
-    mark = "Perhaps " if describe_doubts(motion.doubts, "jumps") else ""
-    means = f"{totals['jump height (m)']:.2f} m high, {totals['flight time (s)']:.2f} s in the air"
-    best = max(jumps, key=lambda jump: jump.height)
-    if len(jumps) == 1:
-        sentences = [f"{mark}1 jump at {best.take_off:.1f} s: {means}."]
-    else:
-        highest = f"The highest is {best.height:.2f} m, at {best.take_off:.1f} s."
-        sentences = [f"{mark}{len(jumps)} jumps: on average {means}. {highest}"]
-    if reasons := describe_jump_doubts(jumps):
-        sentences.append(f"Uncertain jumps: {reasons}.")
-    return sentences
-
-
-def _describe_cycle(motion: Motion) -> list[str]:
-    """Return the sentences about the period and the turning points of a motion that repeats."""
-    sentences = []
-    if (rhythm := motion.rhythm) and not motion.repetitions:
-        times = _list_times([[rhythm.start, rhythm.end]])
-        sentences.append(f"The motion from {times} s repeats every {rhythm.period:.2f} s.")
-    if (table := build_tables(motion).get("turning points")) is not None:
-        rows = table.head(_MAX_TURNING_ANGLES).itertuples(index=False)
-        angles = ", ".join(f"{name} {low:z.0f} to {high:z.0f}" for name, low, high in rows)
-        sentences.append(f"The mean angles at the turning points, in degrees: {angles}.")
-    return sentences
-
-
-def _list_left_out(motion: Motion) -> list[str]:
-    """Return the motions that are counted as nothing, in words."""
-    left_out = []
-    for main in motion.exercises[:1]:
-        kinds = {"incomplete": main.incomplete, "different": main.unlike, "hidden": main.guessed}
-        left_out += [
-            f"{len(times)} {kind} motion{'s' * (len(times) > 1)} "
-            f"(at {abridge([f'{time:.1f}' for time in times])} s)"
-            for kind, times in kinds.items()
-            if times
+def _describe_further_results(motion: Motion) -> Iterator[str]:
+    """Yield the highest jump, a limp, and what else is known if nothing is counted."""
+    if len(motion.jumps) > 1:
+        best = max(motion.jumps, key=lambda jump: jump.height)
+        yield f"The highest jump is {best.height:.2f} m, at {best.take_off:.1f} s."
+    if motion.walks and motion.slowdown == 1:
+        differences = [
+            f"{quantity} {sides.right:z.2f} and {sides.left:z.2f} {unit}"
+            for column, sides in find_asymmetries(motion.walks).items()
+            for quantity, unit in [split_column(column)]
+            if sides.is_significant
         ]
-    for other in motion.exercises[1:]:
-        first, last = other.repetitions[0], other.repetitions[-1]
-        end = np.fmax(last.end, motion.time[last.peak_frame])
-        left_out.append(
-            f"another exercise from {first.start:.1f} to {end:.1f} s, with {_name_exercise(other)}"
+        if differences:
+            yield f"Right and left differ: {', '.join(differences)}."
+    if (rhythm := motion.rhythm) and not motion.repetitions and motion.slowdown == 1:
+        times = list_times([[rhythm.start, rhythm.end]])
+        yield f"The motion from {times} s repeats every {rhythm.period:.2f} s."
+    ranges = build_tables(motion)["angles"].set_index("angle")["range (deg)"]
+    if not (motion.walks or motion.jumps) and ranges.max() > _RANGE_ERROR_DEG:
+        yield f"The largest range of motion is {ranges.max():.0f} degrees ({ranges.idxmax()})."
+
+
+# --- Caveats ---
+
+
+def _list_caveats(motion: Motion, totals: _Totals) -> Iterator[str]:
+    """Yield the caveats: first those of all numbers, then of the counts, and then of the others."""
+    if motion.slowdown > 1:
+        yield (
+            f"This looks like slow motion, by a factor of about {motion.slowdown}. If so, set fps "
+            f"to the rate of the recording, probably {motion.slowdown * motion.fps:.0f}."
         )
-    for part, name in (_BOTH_SIDES | {"body": "whole body"}).items():
-        if times := [[other.start, other.end] for other in motion.uncounted if other.part == part]:
-            left_out.append(f"motion of the {name} from {_list_times(times)} s")
-    return left_out
+    yield from motion.warnings
+    if motion.slowdown == 1:
+        yield from _list_doubts(motion, totals)
 
-
-def _name_exercise(exercise: Exercise) -> str:
-    """Return words such as "10 repetitions of the arms (5 right, 5 left)"."""
-    counts = Counter(repetition.side for repetition in exercise.repetitions)
-    if len(counts) == 1 and "" not in counts:
-        return f"{counts.total()} repetitions of the {next(iter(counts))} {exercise.part}"
-    words = f"{counts.total()} repetitions of the {_BOTH_SIDES[exercise.part]}"
-    if not all(counts[side] for side in SIDES):
-        return words
-    sides = [f"{counts[side]} {side or 'with both'}" for side in (*SIDES, "") if counts[side]]
-    return f"{words} ({', '.join(sides)})"
-
-
-def _describe_steps(motion: Motion, totals: dict[str, float]) -> list[str]:
-    """Return the sentences about the steps of a motion that has some."""
-    steps, cadence = f"{totals['steps']} steps", f"{totals['cadence (1/min)']:.0f} per minute"
-    length, speed, mark = totals["step length (m)"], totals["speed (m/s)"], _mark(totals, "steps")
-    if np.isfinite(speed):
-        sentences = [f"{mark}{steps}: {cadence}, {length:.2f} m long, at {speed:.2f} m/s."]
-    else:
-        sentences = [f"{mark}{steps} on the spot: {cadence}."]
-    differences, limits = [], []
-    for column, sides in find_asymmetries(motion.walks).items():
-        quantity, unit = split_column(column)
-        if sides.is_significant:
-            differences.append(
-                f"{quantity} {sides.right:z.2f} and {sides.left:z.2f} {unit} "
-                f"({abs(sides.index):.0f} % apart, give or take {sides.uncertainty:.0f})"
-            )
-        elif np.isfinite(sides.uncertainty):
-            limits.append(f"{sides.uncertainty:.0f} % in {quantity}")
-    if differences:
-        sentences.append(f"Right and left: {', '.join(differences)}.")
-    elif limits:
-        sentences.append(
-            f"Right and left differ by less than the uncertainty, which is {', '.join(limits)}."
+    coverage = motion.coverage
+    missing = sum(end - start for start, end in coverage.find_gaps(coverage.estimated))
+    if missing > _OFTEN_MISSING_FRACTION * np.ptp(coverage.edges):
+        yield (
+            f"The person is missing for {missing:.1f} s of the video's {coverage.duration:.1f} s. "
+            "If they are there, look for them in people.png, or set crop."
         )
-    return sentences
-
-
-def _is_slow_motion(walk: Walk) -> bool:
-    """Return whether somebody runs along with a cadence that gravity does not allow."""
-    travels = walk.speed * 60 / walk.cadence > _MIN_RUNNING_STEP_M
-    return bool(walk.running and travels and walk.cadence < _MIN_RUNNING_CADENCE_PER_MIN)
-
-
-def _describe_camera(camera: CameraEstimate) -> list[str]:
-    """Return sentences about a camera that does not rest, or whose focal length was estimated."""
-    sentences = {
-        "rests": [],
-        "turns": ["The camera turns. The background shows how, and the path is corrected for it."],
-        "travels": ["The camera travels or zooms."],
-        "unknown": ["The background is blank or hidden, so it does not show a camera's motion."],
-    }[camera.motion]
-    if camera.position is not None:
-        sentences.append("The path is taken from the feet, which is less exact.")
-    elif camera.motion == "travels":
-        sentences.append("The feet are not seen, so the path is not corrected for that.")
-    if camera.focal_length_px is not None and camera.focal_length_error is not None:
-        sentences.append(
-            f"The focal length is estimated as {camera.focal_length_px:.0f} px, "
-            f"give or take {100 * camera.focal_length_error:.0f} %."
+    if coverage.n_other_people:
+        yield "The video has several people. To measure another, see people.png and set person."
+    if motion.exercises[1:]:
+        start = motion.exercises[1].repetitions[0].start
+        yield (
+            f"A second exercise, from {start:.1f} s on, is not counted. "
+            "Select it with frames.start and frames.end."
         )
-    return sentences
+    yield from _list_caveats_of_lengths(motion, totals)
+    yield from _describe_visibility(motion)
+
+
+def _list_doubts(motion: Motion, totals: _Totals) -> Iterator[str]:
+    """Yield the main reason for each uncertain count, and why a height of a jump is uncertain."""
+    counts_by_reason: dict[str, list[Count]] = {}
+    for count in sorted(COUNTS, key=lambda count: not totals[count]):
+        errors: dict[str, float] = {}
+        for doubt in (doubt for doubt in motion.doubts if doubt.count == count):
+            errors[doubt.reason] = errors.get(doubt.reason, 0) + doubt.error
+        if errors:
+            counts_by_reason.setdefault(max(errors, key=errors.__getitem__), []).append(count)
+    for reason, counts in counts_by_reason.items():
+        doubts = [d for d in motion.doubts if d.reason == reason and d.count in counts]
+        start, end = min(d.start for d in doubts), max(d.end for d in doubts)
+        subject = f"The number of {counts[0]} is" if len(counts) == 1 else "The counts are"
+        yield f"{subject} uncertain: {reason} ({list_times([[start, end]])} s). {doubts[0].advice}"
+    for reason, n in Counter(jump.doubt for jump in motion.jumps if jump.doubt).most_common(1):
+        advice = "Check the settings height and fps." if reason == WRONG_GRAVITY else CHECK_OVERLAY
+        subject = "The height of a jump is" if n == 1 else f"The heights of {n} jumps are"
+        yield f"{subject} uncertain: {reason}. {advice}"
+
+
+def _list_caveats_of_lengths(motion: Motion, totals: _Totals) -> Iterator[str]:
+    """Yield why the scale, the vertical or the path may be wrong."""
+    has_speed = np.isfinite(totals.get("speed (m/s)", np.nan))
+    if has_speed and motion.guessed_settings:
+        keys = " and ".join(motion.guessed_settings)
+        yield f"Lengths and speed may be 10 to 20 % off. Set {keys}."
+    if (has_speed or motion.jumps) and motion.camera.motion == "travels":
+        yield "The camera moves or zooms, so lengths are less exact. Film from one place."
+    if motion.camera_tilt >= _LARGE_TILT_DEG:
+        yield (
+            f"The camera seems tilted by {motion.camera_tilt:.0f} degrees. If it was level, "
+            "heights and leans are wrong: film the person standing upright, too."
+        )
 
 
 def _describe_visibility(motion: Motion) -> list[str]:
@@ -261,7 +202,9 @@ def _describe_visibility(motion: Motion) -> list[str]:
         clauses += [f"the {subject} {reason}" for subject, reason in reasons.items() if reason]
     if not clauses:
         return []
-    return [f"{'; '.join(clauses).capitalize()}. Angles that were not seen are left out."]
+    # Four clauses would not leave room for the results.
+    reasons_text = "; ".join(clauses[:2]).capitalize()
+    return [f"{reasons_text}. For the missing angles, film from another place."]
 
 
 def _explain_invisibility(limb: Invisibility) -> str:

@@ -14,7 +14,7 @@ from flowpose.motion.repetitions import Exercise
 # pose may put the sides this far apart in every step: the far leg is seen worse.
 _SIDE_BIAS = {"step time (s)": 0.04, "step length (m)": 0.15, "contact time (s)": 0.04}
 # The number of decimals for each unit, in tables that people read.
-_DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "1/min": 0}
+_DECIMALS = {"deg": 0, "s": 2, "m": 2, "m/s": 2, "m/s²": 1, "1/min": 0}
 # An angle takes part in a repetition if it has this fraction of the counted part's largest range.
 _MIN_RANGE_FRACTION = 0.5
 # For each body part that can be counted: the joints of its angles.
@@ -172,8 +172,7 @@ def _tabulate_jumps(jumps: list[Jump]) -> pd.DataFrame:
             "take-off (s)": jump.take_off,
             "flight time (s)": jump.flight_time,
             "height (m)": jump.height,
-            "height from flight time (m)": jump.height_from_time,
-            "height from hips (m)": jump.height_from_hips,
+            "acceleration (m/s²)": jump.acceleration,
             "uncertain": int(bool(jump.doubt)),
         }
         for number, jump in enumerate(jumps, 1)

@@ -85,7 +85,7 @@ class PoseComparison:
         n_other_people: How many other people were tracked in the video.
         views: The cameras, if the refined pose comes from several. Then a joint counts as
             estimated, inside the image and visible if it is so in any of them.
-        notes: Sentences about these cameras; see `Pose`.
+        warnings: Why these cameras may not fit; see `Pose`.
     """
 
     header: FramesHeader
@@ -102,7 +102,7 @@ class PoseComparison:
     trimmed_frames: tuple[int, int] = (0, 0)
     n_other_people: int = 0
     views: Sequence[FittedView] = ()
-    notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
 
     @property
     def skeleton(self) -> Skeleton:
@@ -207,7 +207,7 @@ def compare_poses(
         refined.trimmed_frames,
         refined.n_other_people,
         views,
-        refined.notes,
+        refined.warnings,
     )
 
 

@@ -167,6 +167,17 @@ def get_both_sides(joints: Points3D, name: str) -> FootPoints:
     return joints[:, indices if indices[0] < joints.shape[1] else WITH_FEET.sides("ankle")]
 
 
+def compute_centre_of_mass(joints: Points3D) -> Vectors:
+    """Compute the body's centre of mass, shape (T, 3), from those of its joints that are known.
+
+    Args:
+        joints: METRO_14 or WITH_FEET, shape (T, J, 3); NaN if unknown.
+    """
+    mass = is_finite(joints) * _MASS[: joints.shape[1]]
+    total = np.where(mass.any(1), mass.sum(1), np.nan)
+    return np.einsum("tj,tji->ti", mass / total[:, None], np.nan_to_num(joints))
+
+
 def estimate_ground_velocity(feet: FootPoints, time: Times) -> Vectors:
     """Estimate the velocity of the ground: the most common one of the lower foot.
 
@@ -237,8 +248,7 @@ class _Body:
 
     def __init__(self, joints: Points3D, leg_weight: Float[np.ndarray, "T"]) -> None:
         known = is_finite(joints)
-        mass = known * _MASS[: joints.shape[1]]
-        self.centre = np.einsum("tj,tji->ti", mass / mass.sum(1)[:, None], np.nan_to_num(joints))
+        self.centre = compute_centre_of_mass(joints)
         self.offsets = np.nan_to_num(joints - self.centre[:, None]).astype(np.float32)
         # An unknown joint never touches the ground.
         self.clearance = np.where(known, _CLEARANCE_M[: joints.shape[1]], -np.inf).astype(

@@ -51,8 +51,8 @@ def add_pose(h5: h5py.File, refined: RefinedPose) -> None:
     h5.attrs.update(in_crop_camera=pose.in_crop_camera, needs_lifting=pose.needs_lifting)
     h5.attrs["ends_at_crossing"] = pose.ends_at_crossing
     h5.attrs.update(trimmed_frames=pose.trimmed_frames, n_other_people=pose.n_other_people)
-    if pose.notes:
-        write_text_attribute(h5, "notes", "\n".join(pose.notes))
+    if pose.warnings:
+        write_text_attribute(h5, "warnings", "\n".join(pose.warnings))
     if pose.residual is not None:
         add(h5, "residual", pose.residual, axes="frame joint", unit="m", joints=METRO_14.joints)
     if pose.ankle_flow is not None:
@@ -86,7 +86,7 @@ def read_pose(path: File) -> Pose:
         InputError: The file is missing or damaged, or an array has the wrong shape.
     """
     with open_file(path) as h5:
-        notes = read_text_attribute(h5, "notes") if "notes" in h5.attrs else ""
+        warnings = read_text_attribute(h5, "warnings") if "warnings" in h5.attrs else ""
         return read_fields(
             h5,
             Pose,
@@ -99,7 +99,7 @@ def read_pose(path: File) -> Pose:
             trimmed_frames=tuple(map(int, h5.attrs.get("trimmed_frames", (0, 0)))),
             n_other_people=int(h5.attrs.get("n_other_people", 0)),
             height=float(h5.attrs["height_m"]) if "height_m" in h5.attrs else None,
-            notes=tuple(notes.splitlines()),
+            warnings=tuple(warnings.splitlines()),
         )
 
 

@@ -27,7 +27,7 @@ from flowpose.views.cameras import (
 from flowpose.views.fused_pose import FusedPose, make_refined_pose, measure_fit
 from flowpose.views.matching import align_views, match_view
 from flowpose.views.refinement import Fusion, fuse_poses
-from flowpose.views.sentences import describe_views, list_warnings
+from flowpose.views.sentences import list_warnings
 from flowpose.views.sound import read_sound
 from flowpose.views.synchronisation import MIN_OVERLAP_S, correlate_sounds
 from flowpose.views.view_pose import ViewPose
@@ -77,7 +77,7 @@ def fuse_views(
 
     Returns:
         The pose in the frames and the axes of the first view, and the cameras. If the views may not
-        belong together, the log and the notes of the pose say so.
+        belong together, the log and the warnings of the pose say so.
 
     Raises:
         InputError: A camera moves, the calibration is not valid, or a view does not show the motion
@@ -121,8 +121,9 @@ def fuse_views(
     warnings = list_warnings(fitted, [match.doubt for match in matches])
     for warning in warnings:
         _log.warning("%s", warning)
-    notes = [*describe_views(fitted), *warnings]
-    refined = make_refined_pose(fusion, views[0].first, views[0].refined, swaps[0], height, notes)
+    refined = make_refined_pose(
+        fusion, views[0].first, views[0].refined, swaps[0], height, warnings
+    )
     return FusedPose(refined, fitted)
 
 

@@ -40,7 +40,7 @@ def make_refined_pose(
     own: RefinedPose,
     swapped: Bool[np.ndarray, "T 3"],
     height: float | None,
-    notes: Sequence[str],
+    warnings: Sequence[str],
 ) -> RefinedPose:
     """Put the fused joints in place of the first view's own.
 
@@ -48,7 +48,7 @@ def make_refined_pose(
         own: That view's own refined pose.
         swapped: In which LIMB_GROUPS the other views have swapped its sides, shape (T, 3).
         height: The height of the person, m, if it was given or measured.
-        notes: Sentences about the views, for the summary.
+        warnings: Why the views may not fit, in sentences for the summary.
 
     Returns:
         The pose with its world frame. A joint has the confidence and the residual of its best view.
@@ -75,7 +75,7 @@ def make_refined_pose(
         height=height,
         residual=np.fmin.reduce(np.array([each.residual for each in in_views])),
         ankle_flow=ankle_flow,
-        notes=tuple(notes),
+        warnings=tuple(warnings),
     )
     repairs = _add_swaps(own.repairs, swapped)
     keypoints = first.keypoints.apply_repairs(repairs)

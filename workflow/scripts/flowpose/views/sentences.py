@@ -1,4 +1,4 @@
-"""How well the views of a sequence fit, in sentences. See docs/views.md."""
+"""Warnings about views that do not fit, or that add little. See docs/views.md."""
 
 from collections.abc import Sequence
 
@@ -6,33 +6,6 @@ from flowpose.types.views import FittedView
 
 # Cameras that are nearer than this to one line through the person see nearly the same.
 _MIN_ANGLE_DEG = 20
-_SOURCES = {
-    "postures": "estimated from the poses",
-    "sound": "estimated from the audio",
-    "given": "refined from the given offset",
-}
-
-
-def describe_views(views: Sequence[FittedView]) -> list[str]:
-    """Say where the cameras are in time and in space, and how well the pose fits them.
-
-    There is a sentence for each further view and one with the reprojection errors.
-    """
-    first, sentences = views[0], []
-    for view in views[1:]:
-        when = f"{abs(view.offset):.3f} s {'before' if view.offset < 0 else 'after'} {first.name}"
-        who = f"person {view.person} of its people.png" if view.person > 1 else "the person"
-        sentences.append(
-            f"The view {view.name} begins {when} ({_SOURCES[view.offset_source]}). "
-            f"It sees {who} from {view.start:.1f} to {view.end:.1f} s, "
-            f"at an angle of {view.angle:.0f} degrees to {first.name}."
-        )
-    errors = (
-        f"{view.reprojection_error_px:.1f} px ({1000 * view.reprojection_error_m:.0f} mm) "
-        f"in {view.name}"
-        for view in views
-    )
-    return [*sentences, f"The reprojection error is {', '.join(errors)}."]
 
 
 def list_warnings(views: Sequence[FittedView], doubts: Sequence[str]) -> list[str]:
@@ -42,8 +15,7 @@ def list_warnings(views: Sequence[FittedView], doubts: Sequence[str]) -> list[st
     """
     first, *others = views
     warnings = [
-        f"It is not certain that {first.name} and {view.name} show the same motion: {doubt}. "
-        "If they do not, this pose is wrong, so check the videos."
+        f"{first.name} and {view.name} may not show the same motion: {doubt}. Check the videos."
         for view, doubt in zip(others, doubts, strict=True)
         if doubt
     ]
