@@ -46,6 +46,33 @@ def test_a_person_who_covers_most_of_the_image_is_not_the_background():
     assert (shifts(track(images))[:, 0] < -10).all()
 
 
+def add_captions(image):
+    image = image.astype(np.uint8)
+    for y in (30, 190, 225):
+        cv2.putText(image, "FINAL 100 m 9.81", (15, y), cv2.FONT_HERSHEY_SIMPLEX, 1, 255, 3)
+    return image
+
+
+def test_captions_do_not_hide_a_pan():
+    wall = texture(0) // 2
+    flow = track(add_captions(wall[:, left : left + 320]) for left in range(0, 120, 20))
+    known = shifts(flow)[np.isfinite(flow.centre[1:, 0])]
+    # Where too many corners pass behind the captions, a step is unknown.
+    assert len(known) >= 3 and np.abs(known - [-80, 0]).max() < 2
+
+
+def test_a_pan_that_is_too_blurred_to_follow_is_unknown_in_spite_of_captions():
+    blurred = (cv2.blur(texture(seed)[:, :320], (40, 1)) // 2 for seed in range(4))
+    assert np.isnan(track(map(add_captions, blurred)).homography).all()
+
+
+def test_a_camera_rests_in_spite_of_waves_and_a_new_exposure():
+    images = [texture(0)[:, :320] * gain for gain in (0.7, 0.7, 0.72, 0.7)]
+    for seed, image in enumerate(images, 1):
+        image[170:] = 0.7 * texture(seed)[170:, :320]
+    np.testing.assert_allclose(shifts(track(map(add_captions, images))), 0, atol=0.2)
+
+
 def test_the_flow_is_unknown_only_at_a_cut():
     flow = track(texture(seed)[:, :320] for seed in (0, 0, 0, 1, 1))
     assert np.isnan(flow.centre[:, 0]).tolist() == [True, False, False, True, False]

@@ -3,6 +3,9 @@
 Corners outside the people are tracked by the Lucas-Kanade method, and a homography is fitted to
 them. They are tracked from a keyframe, and not from the previous frame, so that errors add up only
 when the keyframe changes.
+
+Captions and logos stay in place while the camera moves. In a blurred pan, they may have the only
+corners that can be tracked. So corners that stay count only if most of the picture stays, too.
 """
 
 from array import array
@@ -39,6 +42,12 @@ _MIN_CORNERS_AT_REST = 4
 _INLIER_PX = 1.0
 # A corner that has moved less is at rest. Noise and compression shift corners by about this much.
 _REST_PX = 0.15
+# A pixel has changed if it differs by this many grey levels from all around it in the keyframe.
+_CHANGED_GREY_LEVELS = 4
+# A cell has changed if this fraction of its pixels has.
+_CHANGED_CELL_FRACTION = 0.05
+# The corners of a caption move by less than this, although the picture behind it drags them along.
+_CAPTION_PX = 1.0
 # The keyframe is replaced when a smaller fraction of its corners fits the homography,
 _MIN_INLIER_FRACTION = 0.7
 # or when they have moved this far, because perspective then deforms their windows.
@@ -54,9 +63,10 @@ _Homography = Float[np.ndarray, "3 3"]
 
 @dataclass
 class _Keyframe:
-    """An image with its corners, and their homography up to the latest frame."""
+    """An image with its people and corners, and their homography up to the latest frame."""
 
     image: _Grey
+    boxes: _Boxes
     corners: _Corners
     homography: _Homography
 
@@ -94,7 +104,7 @@ class BackgroundTracker:
             corners = _detect_corners(grey)
             corners = corners[_is_background(corners, boxes, grey)]
             if len(corners) >= _MIN_CORNERS_AT_REST:
-                self._keyframe = _Keyframe(grey.copy(), corners, np.eye(3))
+                self._keyframe = _Keyframe(grey.copy(), boxes, corners, np.eye(3))
 
     def result(self) -> BackgroundFlow:
         """Collect the flow, with a row for each call of `update`."""
@@ -109,9 +119,13 @@ class BackgroundTracker:
             The inliers in this image. None if it fails.
         """
         predicted = apply_homography(self._step @ keyframe.homography, keyframe.corners)
+        n_changed = _count_changed_cells(keyframe, grey, boxes)
         # The prediction is mostly good enough without the pyramid, which saves half the time.
         for levels in (0, _PYRAMID_LEVELS):
             start, end = _track_corners(keyframe, grey, predicted, boxes, levels)
+            stays = norm(end - start) < _CAPTION_PX
+            if n_changed > max(stays.sum(), _MIN_CORNERS):
+                start, end = start[~stays], end[~stays]
             homography = _fit_homography(start, end)
             if homography is not None:
                 inliers = norm(apply_homography(homography, start) - end) < _INLIER_PX
@@ -155,6 +169,22 @@ def _is_background(points: _Corners, boxes: _Boxes, grey: _Grey) -> Bool[np.ndar
     in_image = (points >= _WINDOW_PX / 2) & (points < np.array(grey.shape[::-1]) - _WINDOW_PX / 2)
     in_box = (points[:, None] > boxes[:, :2]) & (points[:, None] < boxes[:, 2:])
     return np.all(in_image, axis=1) & ~np.all(in_box, axis=2).any(1)
+
+
+def _count_changed_cells(keyframe: _Keyframe, grey: _Grey, boxes: _Boxes) -> int:
+    """Count the cells outside the people that look different than in the keyframe."""
+    before, after = cv2.pyrDown(keyframe.image), cv2.pyrDown(grey)
+    # Neither a new exposure nor a tremor is a change.
+    before = cv2.convertScaleAbs(before, alpha=after.mean() / max(before.mean(), 1))
+    around = np.ones((3, 3), np.uint8)
+    brighter = cv2.subtract(after, cv2.dilate(before, around))
+    darker = cv2.subtract(cv2.erode(before, around), after)
+    has_changed = (np.maximum(brighter, darker) > _CHANGED_GREY_LEVELS).astype(np.float32)
+    grid = [side // _CELL_PX for side in grey.shape[::-1]]
+    fractions = cv2.resize(has_changed, grid, interpolation=cv2.INTER_AREA)
+    cells = np.argwhere(fractions.T > _CHANGED_CELL_FRACTION)
+    centres = (cells + 0.5) / grid * grey.shape[::-1]
+    return int(_is_background(centres, np.vstack([keyframe.boxes, boxes]), grey).sum())
 
 
 def _track_corners(
