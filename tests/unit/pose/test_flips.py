@@ -49,6 +49,26 @@ def test_the_shorter_side_of_a_flip_is_not_visible(start, end):
     assert visible[(start - 0.5 > TIME) | (end + 0.5 < TIME)].all()
 
 
+@pytest.mark.parametrize("rate", [10, 30])
+@pytest.mark.parametrize("start", [0, 4])
+def test_a_smoothed_flip_of_a_wavering_trunk_is_found(start, rate):
+    time = np.arange(6 * rate) / rate
+    degrees = np.interp(time - start, [-0.5, 0, 0.3, 0.8], [-70, 0, 170, 240])
+    joints = turn(np.tile(JOINTS[0], (len(time), 1, 1)), degrees)
+    is_flipped = find_flipped_frames(joints, time, np.ones(len(time), bool))
+    is_wrong = time > 4.1 if start else time < 0.2
+    assert is_flipped[is_wrong].all() and is_flipped.sum() <= is_wrong.sum() + 0.3 * rate
+
+
+@pytest.mark.parametrize(("degrees", "is_possible"), [(80, True), (170, False)])
+def test_the_hips_cannot_turn_round_without_the_shoulders(degrees, is_possible):
+    joints = JOINTS.copy()
+    twist = np.interp(TIME, [2, 2.5, 3.5, 4], [0, degrees, degrees, 0])
+    joints[:, HIPS] = turn(JOINTS[:, HIPS], twist)
+    is_flipped = find_flipped_frames(joints, TIME, ALL)
+    assert (is_flipped[twist > 70] != is_possible).all() and not is_flipped[twist < 40].any()
+
+
 def test_a_flip_at_the_bottom_of_a_squat_does_not_double_the_range_of_the_hips():
     pose = filmed(blend(SQUATS, SQUATS * [1, 1, -1], 2.8, 3.3), TIME)
     flexion = pose.angles(pose.after)["flexion"][:, HIPS]

@@ -2,16 +2,18 @@
 
 The image of a small or dark person hardly shows which way they face. So a detector may mirror the
 depth, or swap left and right in the whole body. A mirrored depth is repaired before the refinement.
-Where the trunk of the refined pose still flips, the frames count as not seen.
+Where the trunk of the refined pose still flips, or only its hips or its shoulders do, the frames
+count as not seen.
 """
 
 import logging
 from collections.abc import Iterator
 
 import numpy as np
-from jaxtyping import Float
+from jaxtyping import Bool, Float
+from scipy.ndimage import binary_propagation
 
-from flowpose.arrays import FrameMask, Joints3D, Points3D, Times
+from flowpose.arrays import FrameMask, Indices, Joints3D, Points3D, Times, Values
 from flowpose.geometry.interpolation import find_runs
 from flowpose.geometry.skeletons import HIPS, MIRRORED, SHOULDERS
 from flowpose.geometry.vectors import is_finite, left_to_right, norm, normalize
@@ -25,10 +27,19 @@ _MAX_REST_DEG = 30
 _MIN_TRUNK_FLIP_DEG = 130
 # The same for the vector of all joints' depths. Real ones turned by up to 135 degrees.
 _MIN_DEPTH_FLIP_DEG = 140
+# The refinement may spread a flip of the trunk over this time. Some real half turns are as fast.
+_SLOW_FLIP_S = 0.31
+_MIN_SLOW_FLIP_DEG = 150
+# But these turn by more than this just before or after. The trunk of a dark person wavers by less.
+_MAX_WAVER_DEG = 45
+# No spine turns the shoulders this far against the hips, even with the errors of an estimate.
+_MAX_TWIST_DEG = 110
 # A longer stretch is left as it is, because the flip that ends it may have been missed.
 _MAX_MIRRORED_S = 2.0
 _MIRROR = (1, 1, -1)
 _HALF_TURN = (-1, 1, -1)
+
+_Flip = tuple[int, int, int]  # the frames before it, just past its middle, and after it
 
 _log = logging.getLogger(__name__)
 
@@ -43,7 +54,7 @@ def undo_depth_flips(joints: Joints3D, time: Times, estimated: FrameMask) -> Joi
     """
     depths = joints[..., 2] - joints[..., 2].mean(1, keepdims=True)
     is_mirrored = np.zeros(len(time), bool)
-    for start, middle, end in _find_flips(depths, time, estimated, _MIN_DEPTH_FLIP_DEG):
+    for start, middle, end in _Turns(depths, time, estimated).find_flips(_MIN_DEPTH_FLIP_DEG):
         # From the side, swapped names and a real half turn reverse the depths, too.
         after = joints[end]
         readings = np.array([after * _MIRROR, after, after[MIRRORED], after * _HALF_TURN])
@@ -69,9 +80,13 @@ def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> 
         time: The time of each frame in s, shape (T,).
         estimated: The frames that have an estimate, shape (T,).
     """
-    right = left_to_right(joints, HIPS) + left_to_right(joints, SHOULDERS)
-    is_flipped = np.zeros(len(time), bool)
-    for start, middle, end in _find_flips(right, time, estimated, _MIN_TRUNK_FLIP_DEG):
+    hips, shoulders = left_to_right(joints, HIPS), left_to_right(joints, SHOULDERS)
+    twist = np.where(estimated, _measure_angle(normalize(hips), normalize(shoulders)), 0)
+    is_flipped = binary_propagation(twist > _MAX_TWIST_DEG, mask=twist > _MAX_TWIST_DEG / 2)
+
+    right = hips + shoulders
+    turns = _Turns(right, time, estimated)
+    for start, middle, end in (*turns.find_flips(_MIN_TRUNK_FLIP_DEG), *turns.find_slow_flips()):
         alignment = right @ (normalize(right[end]) - normalize(right[start]))
         # How long the trunk has faced the old way, and how long it will face the new one.
         before = np.append(estimated[:middle][::-1] & (alignment[:middle][::-1] > 0), True).argmax()
@@ -81,27 +96,55 @@ def find_flipped_frames(joints: Points3D, time: Times, estimated: FrameMask) -> 
     return is_flipped
 
 
-def _find_flips(
-    vectors: Float[np.ndarray, "T d"], time: Times, estimated: FrameMask, min_turn_deg: float
-) -> Iterator[tuple[int, int, int]]:
-    """Yield the frames before, just past the middle of, and after each sudden turn of a vector."""
-    frames = np.flatnonzero(estimated & is_finite(vectors) & vectors.any(1))
-    vectors, time = normalize(vectors[frames]), time[frames]
-    earlier = np.searchsorted(time, time - _FLIP_S)
-    later = np.searchsorted(time, time + _FLIP_S, side="right") - 1
-    turn_before, turn = (
-        np.degrees(np.arccos(np.vecdot(vectors, vectors[other]).clip(-1, 1)))
-        for other in (earlier, later)
-    )
-    # At the ends of the video and at gaps, nothing shows that the body rests.
-    rests_before = (turn_before < _MAX_REST_DEG) & (time - time[earlier] > _FLIP_S / 2)
-    rests_after = (turn < _MAX_REST_DEG) & (time[later] - time > _FLIP_S / 2)
+class _Turns:
+    """The turns of a vector of shape (T, d), in the frames that have an estimate."""
 
-    is_sudden = rests_before | rests_after[later]
-    for run in find_runs(turn > min_turn_deg):
-        if not is_sudden[run].any():
-            continue
-        start = run.start + turn[run].argmax()
-        end = later[start]
-        is_turned = vectors[start : end + 1] @ (vectors[end] - vectors[start]) > 0
-        yield frames[start], frames[start + is_turned.argmax()], frames[end]
+    def __init__(
+        self, vectors: Float[np.ndarray, "T d"], time: Times, estimated: FrameMask
+    ) -> None:
+        self._frames = np.flatnonzero(estimated & is_finite(vectors) & vectors.any(1))
+        self._vectors, self._time = normalize(vectors[self._frames]), time[self._frames]
+        self._before, _ = self._measure(-_FLIP_S)
+        self._after, _ = self._measure(_FLIP_S)
+
+    def find_flips(self, min_turn_deg: float) -> Iterator[_Flip]:
+        """Yield the turns that begin or end at rest. An end of the video or a gap is no rest."""
+        turn, later = self._measure(_FLIP_S)
+        rests = (self._before < _MAX_REST_DEG) | (self._after[later] < _MAX_REST_DEG)
+        return self._locate(turn, later, min_turn_deg, rests)
+
+    def find_slow_flips(self) -> Iterator[_Flip]:
+        """Yield the half turns that are neither seen to gain their speed, nor to lose it."""
+        turn, later = self._measure(_SLOW_FLIP_S)
+        is_alone = np.fmax(self._before, self._after[later]) < _MAX_WAVER_DEG
+        return self._locate(turn, later, _MIN_SLOW_FLIP_DEG, is_alone)
+
+    def _measure(self, seconds: float) -> tuple[Values, Indices]:
+        """Return the turn in degrees to the farthest frame within this time, and that frame."""
+        time = self._time
+        if seconds < 0:
+            other = np.searchsorted(time, time + seconds)
+        else:
+            other = np.searchsorted(time, time + seconds, side="right") - 1
+        turn = _measure_angle(self._vectors, self._vectors[other])
+        # Too short a time does not show that a turn is small.
+        is_known = (np.abs(time[other] - time) > _FLIP_S / 2) | (turn > _MAX_WAVER_DEG)
+        return np.where(is_known, turn, np.nan), other
+
+    def _locate(
+        self, turn: Values, later: Indices, min_turn_deg: float, is_sudden: Bool[np.ndarray, "_"]
+    ) -> Iterator[_Flip]:
+        """Yield the largest turn of each run of large ones, if one of them is sudden."""
+        frames, vectors = self._frames, self._vectors
+        for run in find_runs(turn > min_turn_deg):
+            if not is_sudden[run].any():
+                continue
+            start = run.start + turn[run].argmax()
+            end = later[start]
+            is_turned = vectors[start : end + 1] @ (vectors[end] - vectors[start]) > 0
+            yield frames[start], frames[start + is_turned.argmax()], frames[end]
+
+
+def _measure_angle(first: Float[np.ndarray, "n d"], second: Float[np.ndarray, "n d"]) -> Values:
+    """Compute the angles between unit vectors in degrees."""
+    return np.degrees(np.arccos(np.vecdot(first, second).clip(-1, 1)))
