@@ -14,6 +14,7 @@ from flowpose.errors import InputError
 from flowpose.geometry.camera import PinholeCamera
 from flowpose.geometry.skeletons import MEDIAPIPE_33, METRO_14
 from flowpose.pose.assembly import assemble_pose
+from flowpose.pose.estimation.objects import is_object
 from flowpose.pose.estimation.people import track_people
 from flowpose.pose.sources import select_detections, select_joints
 from flowpose.settings import FrameSettings
@@ -80,6 +81,39 @@ def test_skipped_frames_do_not_make_a_slow_person_a_false_positive(video):
     person = [(150, 120, round(255 * 0.98**n)) for n in range(30)]
     people = track_people(video(person, fps=30), NETWORKS, frames=FrameSettings(first=0, rate=10))
     assert people.frames.tolist() == list(range(0, 30, 3))
+
+
+@pytest.mark.parametrize(("wobble_px", "numbers"), [(14, {1}), (1, {1, 2})], ids=["lamp", "person"])
+@pytest.mark.parametrize("pan_px", [0, 2])
+def test_a_skeleton_that_wobbles_on_rigid_pixels_is_nobody(tmp_path, wobble_px, numbers, pan_px):
+    """The network is unsure of the joints of the dimmer spot, which is fixed to the wall."""
+    rng = np.random.default_rng(0)
+
+    class Unsure(FakeMediaPipe):
+        def infer(self, image):
+            if (result := super().infer(image)) is not None and image.max() < 230:
+                result.values[:, :2] += rng.normal(0, wobble_px, (33, 2))
+            return result
+
+    wall = cv2.GaussianBlur(rng.uniform(0, 1, SIZE[::-1]), (0, 0), 2)
+    wall = cv2.normalize(wall, None, 0, 90, cv2.NORM_MINMAX).astype(np.uint8)
+    wall[116:125, 76:85], wall[116:125, 206:215] = 255, 200
+    images = np.array([np.roll(wall, pan_px * n, axis=1) for n in range(15)])[..., None]
+    path = write_video(tmp_path / "a.mkv", images.repeat(3, -1), "ffv1", pixels="yuv444p", fps=10)
+    people = track_people(path, Unsure(), frames=EVERY_FRAME)
+    assert set(people.numbers) == numbers and people.count_others(1) == len(numbers) - 1
+
+
+@pytest.mark.parametrize(
+    ("flow_error_px", "speed_px", "expected"),
+    [(0, 0, True), (5, 0, False), (0, 10, False)],
+    ids=["object", "limbs move", "outruns the flow"],
+)
+def test_a_person_whom_the_flow_cannot_follow_is_no_object(flow_error_px, speed_px, expected):
+    rng, frames = np.random.default_rng(0), np.arange(30)
+    joints = rng.uniform(0, 100, (14, 2)) + rng.normal(0, 5, (30, 14, 2))
+    joints[..., 0] += speed_px * frames[:, None]
+    assert is_object(joints, rng.normal(0, flow_error_px, (30, 3, 14, 2)), frames) == expected
 
 
 def test_only_the_crop_is_searched(video):
@@ -217,7 +251,8 @@ def test_a_crop_beyond_the_image_is_refused(video):
 
 def test_a_video_without_anybody_is_refused(video):
     message = (
-        r"walk.mkv: MediaPipe finds nobody in 3 frames, .* \(is a person visible from head to hips"
+        r"walk.mkv: MediaPipe finds nobody in 3 frames, .* in water, in the dark, .* another tool"
+        r".* smaller than a fifth of the image: then set crop"
     )
     with pytest.raises(InputError, match=message):
         track_people(video([None] * 3), NETWORKS, frames=EVERY_FRAME)

@@ -21,6 +21,12 @@ from flowpose.video.frame_selection import check_crop, check_frame_count, select
 _MIN_TRACKING_RATE_HZ = 18
 # The decoder may be this many frames ahead of the networks, so that neither waits for the other.
 _PREFETCH_FRAMES = 6
+# The networks do not tell why they find nobody, so each usual cause gets its own advice.
+_REMEDY_FOR_NOBODY = (
+    "it often fails in water, in the dark, and if the head or the trunk is hidden: then use the "
+    "keypoints of another tool, see docs/own-estimates.md. It also misses people who are smaller "
+    "than a fifth of the image: then set crop"
+)
 
 _log = logging.getLogger(__name__)
 
@@ -38,7 +44,8 @@ def track_people(
     """Track everybody in a video, and estimate their joints and the optical flow at these.
 
     While somebody moves fast, the tracker gets at least 18 frames per second, even if fewer are
-    used. Tracks that are very short or have unstable bone lengths are dropped as false positives.
+    used. Tracks are dropped as false positives if they are very short, have unstable bone lengths,
+    or are of a rigid object.
 
     Args:
         video: A video file, or a folder of images.
@@ -77,7 +84,7 @@ def track_people(
         len(people.frames) or allow_nobody,
         video,
         f"MediaPipe finds nobody in {len(used)} frames, except perhaps briefly",
-        "is a person visible from head to hips, and large enough? If so, see docs/own-estimates.md",
+        _REMEDY_FOR_NOBODY,
     )
     return people
 

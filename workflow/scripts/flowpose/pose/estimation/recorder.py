@@ -22,6 +22,7 @@ from flowpose.pose.estimation.identity import (
     sample_colours,
 )
 from flowpose.pose.estimation.keyframes import VideoFrame
+from flowpose.pose.estimation.objects import is_object
 from flowpose.pose.estimation.observation import Observation
 from flowpose.pose.estimation.tracker import MAX_BONE_JITTER
 from flowpose.pose.sparse_flow import update_background
@@ -68,9 +69,15 @@ class _Track:
         for name, row in rows.items():
             self._columns[name] += row.astype(np.float32).tobytes()
 
+    def get(self, name: str, *shape: int) -> np.ndarray:
+        """Return the rows of a column, which have this shape."""
+        return np.frombuffer(self._columns[name], np.float32).reshape(-1, *shape)
+
     def pop(self, name: str, *shape: int) -> np.ndarray:
-        """Remove a column, and return its rows, which have this shape."""
-        return np.frombuffer(self._columns.pop(name), np.float32).reshape(-1, *shape)
+        """Remove a column, and return its rows."""
+        rows = self.get(name, *shape)
+        del self._columns[name]
+        return rows
 
 
 class Recorder:
@@ -123,6 +130,7 @@ class Recorder:
         """
         tracks = self._drop_false_positives()
         flows = {i: track.joint_tracker.result(track.flow_rows) for i, track in tracks.items()}
+        tracks = {i: track for i, track in tracks.items() if not self._is_object(i, flows[i][0])}
         people = identify_people([self._to_tracklet(i, *flows[i]) for i in tracks])
         people.sort(key=lambda person: -sum(piece.radius.sum() for piece in person.tracklets))
         self._log_people(people)
@@ -200,6 +208,15 @@ class Recorder:
             if track.frames and is_long and jitter < MAX_BONE_JITTER:
                 tracks[track_id] = track
         return tracks
+
+    def _is_object(self, track_id: int, flow: np.ndarray) -> bool:
+        """Tell whether a track is of an object, such as a lamp. The flow is that of its joints."""
+        track = self._tracks[track_id]
+        joints_2d = track.get("joints_2d", len(MEDIAPIPE_33), 2)
+        keypoints = convert_joints(joints_2d, MEDIAPIPE_33, METRO_14)
+        if found := is_object(keypoints, flow, np.array(track.frames) // self._used.step):
+            _log.info("track %d is of an object: its joints move, but its pixels do not", track_id)
+        return found
 
     def _to_tracklet(self, track_id: int, flow: np.ndarray, fb_error: np.ndarray) -> Tracklet:
         """Collect what tells whose track it is. The flow and its error are those of its joints."""
