@@ -73,6 +73,13 @@ def test_a_camera_rests_in_spite_of_waves_and_a_new_exposure():
     np.testing.assert_allclose(shifts(track(map(add_captions, images))), 0, atol=0.2)
 
 
+def test_a_camera_rests_while_something_dark_enters_the_picture():
+    images = [(texture(0)[:, :320] // 8 + 180) for _ in range(5)]
+    for t, image in enumerate(images[1:], 1):
+        image[:, : 25 * t] = texture(1)[:, 100 - 25 * t : 100] // 4
+    np.testing.assert_allclose(shifts(track(images)), 0, atol=0.2)
+
+
 def test_the_flow_is_unknown_only_at_a_cut():
     flow = track(texture(seed)[:, :320] for seed in (0, 0, 0, 1, 1))
     assert np.isnan(flow.centre[:, 0]).tolist() == [True, False, False, True, False]

@@ -174,8 +174,10 @@ def _is_background(points: _Corners, boxes: _Boxes, grey: _Grey) -> Bool[np.ndar
 def _count_changed_cells(keyframe: _Keyframe, grey: _Grey, boxes: _Boxes) -> int:
     """Count the cells outside the people that look different than in the keyframe."""
     before, after = cv2.pyrDown(keyframe.image), cv2.pyrDown(grey)
-    # Neither a new exposure nor a tremor is a change.
-    before = cv2.convertScaleAbs(before, alpha=after.mean() / max(before.mean(), 1))
+    # A new exposure is no change. The median ignores something dark that enters the picture.
+    gain = np.median((after[::4, ::4] + 1.0) / (before[::4, ::4] + 1.0))
+    before = cv2.convertScaleAbs(before, alpha=float(gain))
+    # Nor is a tremor, so each pixel is compared with its neighbours, too.
     around = np.ones((3, 3), np.uint8)
     brighter = cv2.subtract(after, cv2.dilate(before, around))
     darker = cv2.subtract(cv2.erode(before, around), after)
